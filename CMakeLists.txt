@@ -5,10 +5,10 @@ set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1")
-# Enough for the sanitizers' reports, a tenth less to compile. For a debugger: -DCMAKE_CXX_FLAGS_DEBUG=-g
+# Line tables suffice for sanitizer reports, and compile 10% faster. For a debugger: -DCMAKE_CXX_FLAGS_DEBUG=-g
 set(CMAKE_CXX_FLAGS_DEBUG "-g1")
-# So that the programs and libdlog_verify.so link the same libraries. Hidden functions are called as directly as in a
-# program.
+# Position-independent code lets the programs and libdlog_verify.so link the same libraries. Hidden visibility keeps
+# calls as direct as in an executable.
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_C_VISIBILITY_PRESET hidden)
 set(CMAKE_CXX_VISIBILITY_PRESET hidden)
@@ -21,10 +21,10 @@ target_compile_options(dlog_options INTERFACE
     -Wall -Wextra -Werror -Wshadow -Wnon-virtual-dtor -Wimplicit-fallthrough
     -Wunused -Woverloaded-virtual -Wdouble-promotion -Wno-missing-designated-field-initializers
     -fno-omit-frame-pointer -fstack-protector-strong -march=x86-64-v2)
-# Tables of the linker are read-only once the program runs.
+# Full RELRO: relocation tables are read-only at run time.
 target_link_options(dlog_options INTERFACE -fuse-ld=lld -Wl,-z,relro,-z,now)
 if(DLOG_SANITIZE)
-    # In the unit tests themselves they look at memory only: that compiles in little more than half the time.
+    # Unit test code is instrumented only for memory errors, which nearly halves its compile time.
     string(REGEX MATCH "address|thread" in_tests ${DLOG_SANITIZE})
     string(REPLACE "," "$<COMMA>" everywhere ${DLOG_SANITIZE})
     set(is_test $<BOOL:$<TARGET_PROPERTY:DLOG_IS_TEST>>)

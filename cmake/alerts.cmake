@@ -1,4 +1,4 @@
-# Puts deploy/alerts.yml into the library of the module alerting, as the function `builtin_rules`.
+# Embeds deploy/alerts.yml in the alerting library, as the function `builtin_rules`.
 
 function(dlog_embed_rules)
     set(file ${CMAKE_SOURCE_DIR}/deploy/alerts.yml)

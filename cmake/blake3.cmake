@@ -1,5 +1,5 @@
-# BLAKE3: C and assembler source, which Debian ships in the package of its Rust crate. The program chooses between the
-# assembler for SSE4.1, AVX2 and AVX-512 when it runs; older processors run no DLog.
+# BLAKE3: C and assembly sources from Debian's package of the Rust crate. The SSE4.1, AVX2 or AVX-512 variant is
+# selected at run time; DLog does not support older processors.
 
 file(GLOB DLOG_BLAKE3 /usr/share/cargo/registry/blake3-*/c)
 if(NOT DLOG_BLAKE3)
@@ -15,8 +15,8 @@ target_compile_definitions(dlog_blake3 PRIVATE BLAKE3_NO_SSE2)
 target_compile_options(dlog_blake3 PRIVATE $<$<COMPILE_LANGUAGE:C>:-O3>)
 target_include_directories(dlog_blake3 SYSTEM INTERFACE ${DLOG_BLAKE3})
 
-# The shared library libdlog_verify.so, which checks proofs for programs in any language (include/dlog/verify.h): the
-# module proof/ and what it needs of those that it stands on. It exports the C interface and nothing else.
+# The shared library libdlog_verify.so verifies proofs for programs in any language (include/dlog/verify.h). It contains
+# the module proof/ and the code it depends on, and exports only the C interface.
 function(dlog_verify_library)
     add_library(dlog_verify SHARED $<TARGET_OBJECTS:dlog_proof>)
     target_link_libraries(dlog_verify PRIVATE dlog_proof)

@@ -1,5 +1,5 @@
-# Puts the commit into a program, as `kDlogCommit`. Every build asks git, and a new commit compiles one line. No library
-# has that line, so the test programs are not linked again.
+# Embeds the commit hash in a program, as `kDlogCommit`. Every build queries git, and a new commit recompiles one line.
+# No library contains that line, so test programs are not relinked.
 
 function(dlog_embed_commit target)
     set(source ${CMAKE_BINARY_DIR}/generated/commit.cc)

@@ -1,4 +1,4 @@
-# Bundles the page in console/, and puts its files into the library of the module console, as `embedded_files`.
+# Bundles the web console in console/, and embeds its files in the console library, as `embedded_files`.
 
 function(dlog_embed_console)
     set(page ${CMAKE_SOURCE_DIR}/console)

@@ -5,7 +5,7 @@ set(DLOG_DUCKDB ${CMAKE_SOURCE_DIR}/.cache/duckdb)
 if(NOT EXISTS ${DLOG_DUCKDB}/libduckdb.so)
     message(FATAL_ERROR "DuckDB is missing: run tools/setup/setup.sh build")
 endif()
-# Programs find it beside themselves.
+# Programs load the library from their own directory.
 file(CREATE_LINK ${DLOG_DUCKDB}/libduckdb.so ${CMAKE_BINARY_DIR}/libduckdb.so SYMBOLIC)
 
 function(dlog_engine_library)
@@ -28,13 +28,13 @@ function(dlog_engine_library)
     list(REMOVE_DUPLICATES dependencies)
     list(REMOVE_ITEM dependencies ${aliases})
     target_compile_features(dlog_engine PRIVATE cxx_std_23)
-    # DuckDB's headers are no C++23 with libstdc++ 12 unless its constexpr unique_ptr is an ordinary one.
+    # With libstdc++ 12, DuckDB's headers compile as C++23 only if its unique_ptr is not constexpr.
     target_compile_definitions(dlog_engine PRIVATE _GLIBCXX23_CONSTEXPR=)
     target_include_directories(dlog_engine SYSTEM PRIVATE ${DLOG_DUCKDB}/include ${DLOG_DUCKDB}/yyjson)
     dlog_precompile(dlog_engine DUCKDB ${dir}/duck/duckdb.h)
     target_link_libraries(dlog_engine PRIVATE ${dependencies} ${DLOG_DUCKDB}/libduckdb.so -l:libpugixml.a)
     if(DLOG_SANITIZE)
-        # DuckDB hides the types that "vptr" asks for.
+        # DuckDB hides the types that the "vptr" sanitizer needs.
         target_compile_options(dlog_engine PRIVATE -fno-sanitize=vptr)
     endif()
 

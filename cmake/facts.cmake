@@ -1,4 +1,4 @@
-# Puts the files of the module pgcatalog's directory facts/ into its library, as the function `fact_text`.
+# Embeds the files of pgcatalog/facts/ in the pgcatalog library, as the function `fact_text`.
 
 function(dlog_embed_facts)
     dlog_module_directory(pgcatalog dir)

@@ -1,5 +1,5 @@
-# `cmake --install`: the C++ client as a package, find_package(dlog) -> dlog::client. The modules that it is made of are
-# one archive, so that a program links one library and no order matters.
+# `cmake --install` installs the C++ client as a package: find_package(dlog) -> dlog::client. Its modules are merged
+# into one archive, so that programs link a single library and link order does not matter.
 
 include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
@@ -16,7 +16,7 @@ find_package(Threads REQUIRED)
 target_link_libraries(dlog_client_archive INTERFACE isal z lz4 zstd snappy -l:libre2.a
     ssl crypto idn unistring Threads::Threads)
 
-# ./run builds the program and no client: what is to be installed is built here.
+# ./run does not build the client, so the install step builds it.
 get_filename_component(directory ${CMAKE_BINARY_DIR} DIRECTORY)
 get_filename_component(preset ${CMAKE_BINARY_DIR} NAME)
 set(build_client ${CMAKE_COMMAND} -E env "DLOG_BUILD=${directory}"

@@ -18,7 +18,7 @@ function(dlog_schema_generator_ what module out_dir groups outputs)
         VERBATIM)
 endfunction()
 
-# Generates the codecs in GROUPS source files and sets OUT to all that is generated.
+# Generates the codecs in GROUPS source files and sets OUT to all generated files.
 function(dlog_generate_messages module)
     cmake_parse_arguments(ARG "" "GROUPS;OUT" "" ${ARGN})
     set(dir ${DLOG_GENERATED}/${module}/messages)
@@ -56,8 +56,8 @@ function(dlog_generate_message_cases module)
         list(APPEND outputs ${dir}/cases_${number}.cc)
     endforeach()
     dlog_schema_generator_(cases ${module} ${dir} ${ARG_GROUPS} "${outputs}")
-    # It fills test messages and is not what is tested: unoptimised and without sanitizers it compiles
-    # three times faster in release, and ten times with sanitizers.
+    # This code only fills test messages. Without optimisation and sanitizers it compiles three times faster in release
+    # builds, and ten times faster in sanitizer builds.
     set_source_files_properties(${outputs} PROPERTIES COMPILE_OPTIONS "-O0;-g0;-fno-sanitize=all")
     add_library(dlog_${module}_cases STATIC EXCLUDE_FROM_ALL ${outputs})
     target_link_libraries(dlog_${module}_cases PUBLIC dlog_${module})

@@ -1,11 +1,11 @@
-# A module is a directory in one of the directories of src/, or that directory itself (base, client). Its files say what they are by
-# their names:
+# A module is a subdirectory of a directory in src/, or that directory itself (base, client). File names determine the
+# targets:
 #   x_test.cc     unit tests, linked into the program test_<module>; the target unit_tests is all of these
 #   x_fuzz.cc     a libFuzzer target, the program fuzz_<module>_<x> (preset debug)
 #   x_bench.cc    a micro-benchmark with its own main, the program bench_<module>_<x>
-#   testing_x.cc  what tests share, the static library dlog_<module>_testing
+#   testing_x.cc  shared test helpers, the static library dlog_<module>_testing
 #   the rest      the static library dlog_<module>
-# What a module links is what layers.txt lets it include.
+# A module links the modules that layers.txt allows it to include.
 
 include(${CMAKE_CURRENT_LIST_DIR}/units.cmake)
 
@@ -45,25 +45,25 @@ function(dlog_module_dependencies module out)
     set(${out} ${all} PARENT_SCOPE)
 endfunction()
 
-# doctest's own code, compiled once for all modules and not optimised: it is not what is tested.
+# doctest's own code, compiled once for all modules and not optimised, because it is not under test.
 add_custom_target(unit_tests)
 add_library(dlog_doctest_main OBJECT EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/src/base/doctest_main.cc)
 target_compile_features(dlog_doctest_main PRIVATE cxx_std_23)
 target_include_directories(dlog_doctest_main PRIVATE ${CMAKE_SOURCE_DIR}/src)
 target_compile_options(dlog_doctest_main PRIVATE -O0 -g0)
 
-# Headers that are parsed once and not once a file: half of a clean build. `./dev check` finds what a file forgot to
-# include. The modules around a node's cores have one more.
+# Precompiled headers halve the time of a clean build. `./dev check` finds the missing includes that they hide. Modules
+# that use a node's cores precompile one more header.
 set(DLOG_STANDARD_HEADERS <algorithm> <array> <charconv> <coroutine> <cstring> <deque> <expected> <functional>
     <map> <memory> <optional> <set> <span> <string> <string_view> <unordered_map> <utility> <variant> <vector>)
 set(DLOG_NODE_HEADERS ${DLOG_STANDARD_HEADERS} [["node/core.h"]])
-# CMake names the header's text too, by a path that differs between clones: nothing needs it, and ccache minds it.
+# CMake also includes the header by a path that differs between clones. That is unnecessary and causes ccache misses.
 set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -Xclang -include-pch -Xclang <PCH_FILE>)
 
 # dlog_precompile(TARGET KEY HEADER...): targets with the same KEY share one precompiled header, which the first of them
 # builds. They must be compiled with the same options.
 function(dlog_precompile target key)
-    # ccache finds what was compiled against the header again only if the header has no time in it.
+    # ccache gets hits with a precompiled header only if the header has no timestamp.
     target_compile_options(${target} PRIVATE "SHELL:-Xclang -fno-pch-timestamp")
     get_property(owner GLOBAL PROPERTY DLOG_PRECOMPILED_${key})
     if(owner)

@@ -1,7 +1,7 @@
-# The product with a planted bug, for programs that have to notice it.
+# Builds product code with a planted bug, for tests that must detect it.
 
-# dlog_mutant(NAME FILE OLD NEW): the object library mutant_NAME, FILE ("module/file.cc") with the one place that says OLD
-# saying NEW. A program that links it does not get the file of the module's own library.
+# dlog_mutant(NAME FILE OLD NEW): the object library mutant_NAME, which is FILE ("module/file.cc") with the single
+# occurrence of OLD replaced by NEW. In a program that links it, it overrides that file of the module's library.
 function(dlog_mutant name source old new)
     get_filename_component(file ${source} NAME)
     get_filename_component(module ${source} DIRECTORY)

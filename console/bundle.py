@@ -1,4 +1,4 @@
-"""Bundles console/src into the files that a node serves. esbuild is a native program, so no Node.js runs."""
+"""Bundles console/src into the files that a node serves. esbuild is a native program, so Node.js is not needed."""
 
 import json
 import os
@@ -18,7 +18,7 @@ TYPES = {
 
 
 class BundleError(Exception):
-    """Its text is what esbuild has printed."""
+    """The message is esbuild's output."""
 
 
 def content_type(path: str) -> str:
@@ -26,7 +26,7 @@ def content_type(path: str) -> str:
 
 
 def bundle(*, is_readable: bool = False) -> dict[str, bytes]:
-    """Returns the files by their paths. "/" is the page; all others have the sum of their bytes in their names.
+    """Returns the files by their paths. "/" is the page; all others have a content hash in their names.
 
     With `is_readable` the scripts keep their names and have source maps.
     """

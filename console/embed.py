@@ -1,4 +1,4 @@
-"""embed.py FOLDER: writes the page for the program: table.cc lists its files, and bytes.s has their bytes."""
+"""embed.py DIR: generates the embedded console: table.cc lists its files, and bytes.s holds their contents."""
 
 import gzip
 import hashlib
@@ -17,7 +17,7 @@ std::span<const dlog::console::File> dlog::console::embedded_files() {{
     return kFiles;
 }}
 """
-# The sum makes the text differ whenever the bytes do, for the tools that look at the text alone.
+# The hash changes this text whenever the contents change, for build tools that compare only the text.
 BYTES = """# {sum}
 .section .rodata
 .globl dlog_console_bytes

@@ -1,4 +1,4 @@
-"""./dev console: serves the page from its sources, with a node behind it. A saved file reloads the page."""
+"""./dev console: serves the console from its sources and proxies to a node. Saving a file reloads the page."""
 
 import argparse
 import contextlib
@@ -16,12 +16,12 @@ RELOADER = b"""<script>
 const sum = () => fetch('sum').then((answer) => answer.text());
 sum().then((first) => setInterval(async () => (await sum()) === first || location.reload(), 500));
 </script>"""
-# These are about one connection, and not passed on (RFC 9110 section 7.6.1).
+# Hop-by-hop headers are not forwarded (RFC 9110 section 7.6.1).
 OWN_HEADERS = {"connection", "transfer-encoding", "keep-alive"}
 
 
 class Sources:
-    """The bundle, made anew when a source has changed."""
+    """The bundle, rebuilt when a source has changed."""
 
     def __init__(self):
         self.stamp, self.files = None, {}
@@ -84,15 +84,15 @@ def made_up_shop():
     with Node(settings=shop.SETTINGS) as node:
         shop.open_shop(node)
         signals.send_an_hour(node)
-        print(f"A made-up shop trades on {node.bootstrap}. Its super user is ann, with '{web.password_of('ann')}'.")
+        print(f"A demo shop is running on {node.bootstrap}. Its super user is ann, with '{web.password_of('ann')}'.")
         with shop.Trade(node.bootstrap):
             yield f"{node.host}:{node.http_port}"
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog="./dev console", description=__doc__.partition(": ")[2])
-    parser.add_argument("--node", metavar="URL", help="a node that runs, as http://127.0.0.1:9644; else a made-up shop")
-    parser.add_argument("--port", type=int, default=8080, help="where the page is served (8080)")
+    parser.add_argument("--node", metavar="URL", help="a running node, as http://127.0.0.1:9644 (default: a demo)")
+    parser.add_argument("--port", type=int, default=8080, help="the port to serve on (default: 8080)")
     options = parser.parse_args()
     given = options.node and contextlib.nullcontext(urllib.parse.urlsplit(options.node).netloc or options.node)
     with given or made_up_shop() as node, contextlib.suppress(KeyboardInterrupt):

@@ -2,8 +2,8 @@
 include(${CMAKE_SOURCE_DIR}/cmake/messages.cmake)
 include(${CMAKE_SOURCE_DIR}/cmake/blake3.cmake)
 
-# These files stay out of their modules' units. The canaries link a mutant in place of each of them, except the last,
-# which has a compiler option of its own.
+# These files are excluded from unity builds. The canaries link a mutant in place of each of them, except the last,
+# which has its own compiler option.
 foreach(file cluster/consensus/quorum/quorums.cc cluster/consensus/raft/group_follower.cc
         cluster/consensus/raft/group_leader.cc cluster/coordination/transaction/producers.cc
         cluster/coordinators/marker_sender.cc log/storage/batches.cc log/storage/latest_records.cc log/storage/log.cc
@@ -19,7 +19,7 @@ dlog_module(record)
 dlog_module(protocol MESSAGE_FILES 6 TEST_LIBRARIES dlog_protocol_cases)
 dlog_generate_message_cases(protocol GROUPS 4)
 dlog_module(unicode LIBRARIES unistring)
-dlog_module(pattern LIBRARIES -l:libre2.a) # static: the shared library keeps its hooks to itself
+dlog_module(pattern LIBRARIES -l:libre2.a) # static: the shared library does not export its hooks
 dlog_module(digest LIBRARIES crypto TEST_LIBRARIES crypto)
 dlog_module(schema)
 dlog_module(hashing)
@@ -32,8 +32,8 @@ dlog_module(iceberg COLD)
 dlog_module(port TEST_LIBRARIES dlog_sim)
 dlog_module(reactor)
 if(DLOG_SANITIZE MATCHES undefined)
-    # One test uses up all file descriptors. UBSan needs some when it meets a class, so it has to meet the class in the
-    # test before that, and not in the library afterwards.
+    # One test exhausts the file descriptors. UBSan needs some the first time it checks a class, so that check must
+    # happen earlier, in the test itself, and not later in the library.
     set_source_files_properties(system/reactor/net_test.cc PROPERTIES COMPILE_OPTIONS -fsanitize=vptr)
 endif()
 dlog_module(sandbox)
@@ -103,6 +103,7 @@ dlog_module(cypher)
 # observability
 dlog_module(api)
 dlog_module(promql TEST_LIBRARIES dlog_contract_testing)
+dlog_module(template)
 dlog_module(alerting COLD LIBRARIES yaml)
 include(${CMAKE_SOURCE_DIR}/cmake/alerts.cmake)
 dlog_embed_rules()
@@ -155,7 +156,7 @@ dlog_embed_commit(dlog)
 # `dlog` does not depend on the engine, so that ./run can start the node while the engine compiles.
 add_custom_target(programs DEPENDS dlog dlog-engine)
 
-# Bugs that the tests of Raft and the simulator's checkers have to notice.
+# Planted bugs that the Raft tests and the simulator's checkers must detect.
 include(${CMAKE_SOURCE_DIR}/cmake/mutants.cmake)
 dlog_mutant(terms consensus/raft/group_leader.cc "reached.term != ballot_.term || " "")
 dlog_mutant(fence consensus/raft/group_leader.cc "of_set(configuration.outgoing)) : until"

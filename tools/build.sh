@@ -45,7 +45,7 @@ elif [ "$root/CMakePresets.json" -nt "$dir/build.ninja" ]; then
     step "configuring the build" cmake -S "$root" --preset "$preset" -B "$dir"
 fi
 
-# Packages have changed since the last build: their headers may be others. ninja does not see that by itself.
+# If system packages changed since the last build, their headers may differ. ninja does not detect that.
 packages=${DPKG_ADMINDIR:-/var/lib/dpkg}/status
 if [ "$packages" -nt "$dir/packages" ]; then
     touch -r "$packages" "$dir/packages.new"

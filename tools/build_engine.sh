@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# build_engine.sh MARKER PID: builds the SQL engine beside the node that ./run has started, and stops if that process
-# ends first. The node reports that SQL is still compiling while the file MARKER is locked, as ./run passes it.
+# build_engine.sh MARKER PID: builds the SQL engine while the node started by ./run is serving, and stops if that node
+# exits. ./run passes MARKER already locked; while it stays locked, the node reports that SQL is still compiling.
 set -uo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 marker=${1:?usage: build_engine.sh MARKER PID} node=${2:?usage: build_engine.sh MARKER PID}

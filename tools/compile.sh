@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# compile.sh COMPILER ARGUMENT...: the compiler behind its cache. CMake calls it (CMakePresets.json).
+# compile.sh COMPILER ARGUMENT...: runs the compiler through ccache. CMake calls it (CMakePresets.json).
 root=${BASH_SOURCE[0]%/tools/*}
 
 # Two clones of the tree share the cache: paths below the root are made relative, and not part of the hash.
 export CCACHE_BASEDIR=$root CCACHE_NOHASHDIR=1
 export CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime,modules
-# A precompiled header holds the paths of its clone: the cache goes by the sum of its text without them, which lies
-# beside it.
+# A precompiled header contains its clone's paths. ccache therefore uses the .sum file next to it, which is a hash of
+# the preprocessed text without those paths.
 export CCACHE_PCH_EXTSUM=1
 # Huge pages for the compiler's heap save a tenth of its time.
 export GLIBC_TUNABLES=glibc.malloc.hugetlb=1
@@ -32,7 +32,7 @@ for word in "$@"; do
         *) words+=("$word") ;;
     esac
 done
-# The old sum must not stand beside the new header, nor a half of the new one.
+# The new header must never be paired with a stale or partially written checksum.
 rm -f "$sum"
 compile "$@"
 "${words[@]}" -E -P | sed "s#$root/##g" | sha256sum >"$sum.new"

@@ -30,25 +30,25 @@ SYNTAX = {
     "row_number", "unnest",
 }
 DIFFERENCES = {
-    "exp": "The result is a `double precision`, also for a `numeric`.",
+    "exp": "Returns `double precision`, even for a `numeric` argument.",
     "avg ln log log10 pow power sqrt stddev stddev_pop stddev_samp var_pop var_samp variance":
-        "A `numeric` result is [rounded to 18 decimal places](sql.md#numbers).",
-    "generate_series": "It takes no `numeric`.",
-    "date_trunc": "Of a `date` it gives a `timestamp` without a zone.",
+        "A `numeric` result is [rounded to 18 decimal places](sql.md#numeric-types-and-precision).",
+    "generate_series": "Does not accept `numeric`.",
+    "date_trunc": "For a `date`, returns a `timestamp` without time zone.",
     "bit_length ntile": "Integers are `bigint`.",
     "factorial": "Up to 33.",
-    "lower upper": "They know all letters of Unicode, although texts are sorted by their bytes.",
-    "string_agg": "It takes no `bytea`.",
-    "array_fill": "It makes one dimension.",
+    "lower upper": "Support all Unicode letters, although strings sort in byte order.",
+    "string_agg": "Does not accept `bytea`.",
+    "array_fill": "Creates only one-dimensional arrays.",
     "array_to_json row_to_json": "There is no second argument for line breaks.",
-    "pg_typeof": "The result is a text. It is `text` for a `varchar` too.",
+    "pg_typeof": "Returns a string, and reports `text` for a `varchar`.",
 }
 NO_HINT = "The error names a function with a similar name, if there is one."
 INTRODUCTION = """\
 # Functions
 
-All functions of PostgreSQL 15 that users call, and all of DuckDB, with what DLog does with each.
-[PostgreSQL's clients](postgres.md#functions) says more about them. `tools/function_list.py` writes this page.
+This reference lists all user-callable PostgreSQL 15 functions and all DuckDB functions, and whether DLog supports each.
+See [PostgreSQL compatibility](postgres.md#functions) for details. `tools/function_list.py` generates this page.
 """
 
 
@@ -95,16 +95,16 @@ def page(postgresql: psycopg.Connection, dlog: psycopg.Connection) -> str:
 
     return "\n".join((
         INTRODUCTION,
-        "## As in PostgreSQL\n",
+        "## PostgreSQL-compatible functions\n",
         paragraph((theirs & there) - different),
-        "## As in PostgreSQL, with a difference\n",
+        "## PostgreSQL functions with differences\n",
         table("difference", ((names.split(), text) for names, text in DIFFERENCES.items())),
-        "## DuckDB's own\n",
+        "## DuckDB functions\n",
         paragraph(there - theirs),
-        "## Refused\n",
-        "A call of one of PostgreSQL's functions below is the error 42883.\n",
+        "## Unsupported functions\n",
+        "Calling one of these PostgreSQL functions fails with SQLSTATE 42883.\n",
         table("hint", sorted((sorted(names), hint) for hint, names in by_hint.items())),
-        "These functions of DuckDB read files, or tell of the server and of other sessions:\n",
+        "These DuckDB functions are disabled because they read files or expose the server and other sessions:\n",
         paragraph(set(refusals) - there - theirs),
     ))
 

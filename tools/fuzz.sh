@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# fuzz.sh NAME [SECONDS]: builds fuzz_NAME and runs it on its seed corpus for so long. What it finds is kept in
+# fuzz.sh NAME [SECONDS]: builds fuzz_NAME and runs it on its seed corpus for SECONDS. New inputs are kept in
 # .cache/fuzz/NAME and used by the next run; a crashing input is left in build/debug/crashes and its path printed.
 # The seed corpus of MODULE's X_fuzz.cc is its directory testdata/fuzz/X.
 set -euo pipefail

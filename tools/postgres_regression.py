@@ -18,7 +18,7 @@ import psycopg
 from psycopg import pq
 
 sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "tests" / "support"))
-from sql_answers import rows_of
+from sql_results import rows_of
 
 TOKEN = re.compile(
     r"""--[^\n]* | /\*.*?\*/ | ^\\[^\n]* | \b[eE]'(?:[^'\\]|\\.|'')*' | '[^']*' | "[^"]*" | (\$\w*\$).*?\1 | .""",

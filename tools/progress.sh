@@ -1,14 +1,14 @@
-# progress.sh, to be sourced: `step TEXT COMMAND...` runs a command and shows on standard error how far it is.
+# progress.sh, to be sourced: `step TEXT COMMAND...` runs a command and shows its progress on standard error.
 #
-# A terminal has one line for the step, written anew each second. Elsewhere a line is added every ten seconds. A step
-# that takes less than half a second shows nothing. What the command itself prints is shown only if it fails.
+# A terminal shows one line per step, updated each second. Other outputs get a line every ten seconds. A step
+# that takes less than half a second shows nothing. The command's own output is shown only if it fails.
 
 step() ( # TEXT COMMAND...
     output=$(mktemp)
     trap 'rm -f "$output"' EXIT
     code=0
     # Nothing goes through the pipe. It closes when the command has ended, since only this shell holds it: a service
-    # that a package starts does not. "|| exit" keeps the shell from making way for the command.
+    # that a package starts does not. "|| exit" keeps the shell from exec'ing the command.
     { "${@:2}" >"$output" 2>&1 </dev/null || exit; } | show_progress "$1" "$output" || code=$?
     [ $code = 0 ] || grep -v '^\[[0-9]*/[0-9]*\] ' "$output" >&2 || true
     exit $code
@@ -34,7 +34,7 @@ is_open_after() { # SECONDS: whether standard input is; `read` ends with more th
     ((code > 128))
 }
 
-so_far() { # OUTPUT SECONDS: how much ninja has done by what it printed last, otherwise the time
+so_far() { # OUTPUT SECONDS: ninja's progress according to its last output, or else the elapsed time
     local made=0 all=0 minutes
     # The steps that ninja announces with 0 are CMake's, before it has counted its own.
     read -r made all < <(grep -oE '^\[[1-9][0-9]*/[0-9]+\]' "$1" | tail -n 1 | tr -c '0-9\n' ' ') || true

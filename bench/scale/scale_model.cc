@@ -131,9 +131,9 @@ sim::Options quiet() {
     options.disk.sync = {microseconds(100), microseconds(500)};
     options.disk.capacity_bytes = 1ULL << 40;
     options.net.latency = {microseconds(20), microseconds(100)};
-    options.net.segment_bytes_most = 256 << 10;
+    options.net.segment_bytes_max = 256 << 10;
     options.net.cut = {};
-    options.net.window_bytes_least = options.net.window_bytes_most = 4 << 20;
+    options.net.window_bytes_min = options.net.window_bytes_max = 4 << 20;
     return options;
 }
 

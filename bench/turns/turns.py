@@ -184,7 +184,7 @@ def snapshot(node: Node):
         rules = [{"ResourceType": 2, "ResourceName": f"{step}-{i}-" + "x" * 800, "ResourcePatternType": 3,
                   "Principal": "User:u", "Host": "*", "Operation": 3, "PermissionType": 3} for i in range(1_000)]
         call(node, "CreateAcls", 3, Creations=rules)
-    node.wait_for_log("a snapshot of the cluster's metadata was taken")
+    node.wait_for_log("took a snapshot of the cluster metadata")
     yield "20 MB of rules"
     anything = {"ResourceTypeFilter": 1, "ResourceNameFilter": None, "PatternTypeFilter": 1, "PrincipalFilter": None,
                 "HostFilter": None, "Operation": 1, "PermissionType": 1}

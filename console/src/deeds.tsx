@@ -1,4 +1,4 @@
-/// The events of the audit log, and the rules of access, as sentences.
+/// Formats audit log events and ACLs as sentences.
 import type { Rule } from './shapes';
 import { plural } from './text';
 
@@ -9,7 +9,7 @@ interface Entries {
   rules?: Rule[];
 }
 
-/// As docs/security.md has it.
+/// An audit log event, as specified in docs/security.md.
 export interface Deed {
   time: string;
   event: 'change' | 'sign-in' | 'refusal';
@@ -25,16 +25,16 @@ export interface Deed {
 /// Part of the JSON of every change.
 export const changeMark = '"event":"change"';
 
-/// Kafka's names of requests as people say them: what somebody wanted to do, and what somebody did.
+/// Verb phrases for Kafka API names: the infinitive and the past tense.
 export const verbs: Record<string, [string, string]> = {
   AlterClientQuotas: ['change quotas of', 'changed quotas of'],
   AlterConfigs: ['change settings of', 'changed settings of'],
   AlterPartitionReassignments: ['move partitions in', 'moved partitions in'],
   AlterUserScramCredentials: ['set the password of', 'set the password of'],
-  CreateAcls: ['add rules to', 'added rules to'],
+  CreateAcls: ['add ACLs to', 'added ACLs to'],
   CreatePartitions: ['add partitions to', 'added partitions to'],
   CreateTopics: ['create', 'created'],
-  DeleteAcls: ['delete rules of', 'deleted rules of'],
+  DeleteAcls: ['delete ACLs of', 'deleted ACLs of'],
   DeleteGroups: ['delete', 'deleted'],
   DeleteRecords: ['erase records of', 'erased records of'],
   DeleteTopics: ['delete', 'deleted'],
@@ -43,9 +43,9 @@ export const verbs: Record<string, [string, string]> = {
   OffsetDelete: ['delete offsets of', 'deleted offsets of'],
 };
 
-export const nameOf = (principal: string) => (principal === 'User:*' ? 'everybody' : principal.replace(/^User:/, ''));
+export const nameOf = (principal: string) => (principal === 'User:*' ? 'all users' : principal.replace(/^User:/, ''));
 
-/// The words of `dlog acl list`, without the principal.
+/// Describes an ACL as `dlog acl list` does, without the principal.
 export function ruleWords({
   permission,
   operation,
@@ -63,10 +63,10 @@ export function ruleWords({
   return `${permission} ${operation} on ${type === 'cluster' ? 'the cluster' : some}${host === '*' ? '' : ` from ${host}`}`;
 }
 
-/// A request that is allowed for the whole cluster names that too.
+/// Lists an event's resources. The cluster, which cluster-wide ACLs add, is omitted if there are others.
 function things(resources = ''): string {
   const named = resources.split(', ').filter((one) => one && one !== 'cluster:kafka-cluster');
-  // A refused user can choose any name. Unusual names are quoted, so that they cannot pass for part of the sentence.
+  // A denied user can choose any name. Unusual names are quoted, so that they cannot pass for part of the sentence.
   const inWords = (one: string) =>
     one.replace(
       /^([a-z-]+:)?(.*)$/s,
@@ -82,20 +82,20 @@ function entryWords({ users = [], roles = [], members = [], rules = [] }: Entrie
     ...users.map((user) => `${verb} user ${user}`),
     ...roles.map((role) => `${verb} role ${role}`),
     ...members.map(({ role, member }) =>
-      isAdded ? `gave role ${role} to ${nameOf(member)}` : `took role ${role} from ${nameOf(member)}`,
+      isAdded ? `granted role ${role} to ${nameOf(member)}` : `revoked role ${role} from ${nameOf(member)}`,
     ),
-    ...(rules.length ? [`${verb} ${rules.length === 1 ? 'a rule' : plural(rules.length, 'rule')}: ${ruleList}`] : []),
+    ...(rules.length ? [`${verb} ${rules.length === 1 ? 'an ACL' : plural(rules.length, 'ACL')}: ${ruleList}`] : []),
   ];
 }
 
 function predicate({ event, action, resources, outcome, access }: Deed): string {
   if (event === 'sign-in') return outcome === 'done' ? 'signed in' : `could not sign in: ${outcome}`;
-  if (event === 'refusal') return `may not ${outcome.split(' ')[0]} ${things(resources)}`;
+  if (event === 'refusal') return `was not authorized to ${outcome.split(' ')[0]} ${things(resources)}`;
   const changes = access ? [...entryWords(access.added, true), ...entryWords(access.removed, false)] : [];
   if (changes.length) return changes.join(', ');
   const [wanted, did] = verbs[action] ?? [`send ${action} for`, `sent ${action} for`];
   if (outcome === 'done') return `${did} ${things(resources)}`;
-  if (outcome.endsWith('AUTHORIZATION_FAILED')) return `may not ${wanted} ${things(resources)}`;
+  if (outcome.endsWith('AUTHORIZATION_FAILED')) return `was not authorized to ${wanted} ${things(resources)}`;
   return `could not ${wanted} ${things(resources)}: ${outcome}`;
 }
 

@@ -1,4 +1,4 @@
-/// The frame around every page: where one can go, what time it is shown for, and Ctrl K.
+/// The layout around every page: navigation, the time travel control and the Ctrl K command palette.
 import type { ComponentType } from 'preact';
 import { useEffect, useErrorBoundary, useRef, useState } from 'preact/hooks';
 import { keep, kept } from './kept';
@@ -14,9 +14,9 @@ import { changeTheme } from './theme';
 export interface PageProps {
   item: string;
   session: Session;
-  /// Undefined until the node has answered for the first time, and for a time that it does not know.
+  /// Undefined until the first response, and for a time that the node has no history for.
   cluster?: Cluster;
-  /// Why there is no cluster.
+  /// The error from loading `cluster`.
   trouble?: Refusal;
 }
 
@@ -30,19 +30,19 @@ const pages = new Map<string, Page>([
   ['', { name: 'Overview', load: () => import('./pages/overview') }],
   ['topics', { name: 'Topics', load: () => import('./pages/topics') }],
   ['groups', { name: 'Groups', load: () => import('./pages/groups') }],
-  ['sql', { name: 'SQL', group: 'Ask', load: () => import('./pages/sql') }],
+  ['sql', { name: 'SQL', group: 'Query', load: () => import('./pages/sql') }],
   ['graph', { name: 'Graphs', load: () => import('./pages/graph') }],
-  ['running', { name: 'Running', load: () => import('./pages/running') }],
+  ['running', { name: 'Activity', load: () => import('./pages/running') }],
   ['traces', { name: 'Traces', group: 'Observe', load: () => import('./pages/traces') }],
   ['logs', { name: 'Logs', load: () => import('./pages/logs') }],
   ['metrics', { name: 'Metrics', load: () => import('./pages/metrics') }],
-  ['proofs', { name: 'Proofs', group: 'Trust', load: () => import('./pages/proofs') }],
-  ['audit', { name: 'Who did what', load: () => import('./pages/audit') }],
-  ['access', { name: 'Who may what', load: () => import('./pages/access') }],
+  ['proofs', { name: 'Proofs', group: 'Security', load: () => import('./pages/proofs') }],
+  ['audit', { name: 'Audit log', load: () => import('./pages/audit') }],
+  ['access', { name: 'Access control', load: () => import('./pages/access') }],
 ]);
 
-/// An upgraded node has other scripts, and a browser does not ask twice for a script that has failed. So the page loads
-/// itself again, once the node answers, and not more than once a minute.
+/// Loads a page's script. An upgraded node has different script names, and browsers do not retry a failed import. So on
+/// failure the console reloads once the node responds, at most once a minute.
 async function load(page: Page): Promise<ComponentType<PageProps>> {
   try {
     return (await page.load()).default;
@@ -52,7 +52,7 @@ async function load(page: Page): Promise<ComponentType<PageProps>> {
       () => false,
     );
     if (answers && Date.now() - kept('reloaded', 0) > 60_000 && keep('reloaded', Date.now())) location.reload();
-    throw new Refusal('This part of the console cannot be loaded.', { hint: 'It tries again by itself.' });
+    throw new Refusal('This page could not be loaded.', { hint: 'Retrying automatically.' });
   }
 }
 
@@ -60,11 +60,11 @@ function Shown({ page, ...props }: PageProps & { page: Page }) {
   const { value: View, error } = useAnswer(() => load(page), []);
   const [fault] = useErrorBoundary((thrown) => reportError(thrown));
   if (View && !fault) return <View {...props} />;
-  const trouble = fault ? new Refusal('This page has a fault.', { hint: String(fault) }) : error;
+  const trouble = fault ? new Refusal('This page failed to render.', { hint: String(fault) }) : error;
   return <Waiting title={page.name} error={trouble} />;
 }
 
-/// Says when the page does not show what is so now.
+/// Shows a notice if the data is stale or the node was upgraded.
 function Notice({ cluster, trouble }: Pick<PageProps, 'cluster' | 'trouble'>) {
   const first = useRef<string>(undefined);
   first.current ??= cluster?.page;
@@ -72,7 +72,7 @@ function Notice({ cluster, trouble }: Pick<PageProps, 'cluster' | 'trouble'>) {
     return (
       <span role="alert">
         <State is="bad">
-          {trouble.message} You see {clock(new Date(cluster.time_ms))} UTC.
+          {trouble.message} Showing data from {clock(new Date(cluster.time_ms))} UTC.
         </State>
       </span>
     );
@@ -80,7 +80,7 @@ function Notice({ cluster, trouble }: Pick<PageProps, 'cluster' | 'trouble'>) {
   if (!cluster || cluster.page === first.current) return null;
   return (
     <button type="button" onClick={() => location.reload()}>
-      The node was upgraded. Load its console
+      The node was upgraded. Reload
     </button>
   );
 }
@@ -134,15 +134,15 @@ export function Frame({ session, signIn, signOut }: { session: Session; signIn: 
     ...[...pages].map(([address, { name }]) => ({ name, kind: 'page', run: () => to(address) })),
     ...(cluster?.topics ?? []).map(({ name }) => ({ name, kind: 'topic', run: () => to('topics', name) })),
     ...(cluster?.groups ?? []).map(({ id }) => ({ name: id, kind: 'group', run: () => to('groups', id) })),
-    { name: 'Dark or light', kind: 'action', run: () => void changeTheme() },
-    { name: 'Look at the past', kind: 'action', run: () => void setChoosing(true) },
+    { name: 'Toggle dark mode', kind: 'action', run: () => void changeTheme() },
+    { name: 'Time travel', kind: 'action', run: () => void setChoosing(true) },
   ];
 
   return (
     <>
       <Pages name={name} />
       <header class={at ? 'past' : ''}>
-        {at && <strong>You see {moment(at)}</strong>}
+        {at && <strong>Time travel: {moment(at)}</strong>}
         <button type="button" class="find" onClick={() => setFinding(true)}>
           Go to … <kbd>Ctrl K</kbd>
         </button>
@@ -151,10 +151,10 @@ export function Frame({ session, signIn, signOut }: { session: Session; signIn: 
           type="button"
           class="plain"
           aria-expanded={isChoosing}
-          title="Look at the past"
+          title="Time travel"
           onClick={() => setChoosing(!isChoosing)}
         >
-          {at ? 'Another time' : `${cluster ? clock(new Date(cluster.time_ms)) : '…'} UTC ▾`}
+          {at ? 'Change time' : `${cluster ? clock(new Date(cluster.time_ms)) : '…'} UTC ▾`}
         </button>
         {at && (
           <button type="button" onClick={() => change({ at: '' })}>
@@ -163,10 +163,10 @@ export function Frame({ session, signIn, signOut }: { session: Session; signIn: 
         )}
         {(session.user !== null || session.ways.length > 0) && (
           <button type="button" class="plain user" onClick={session.user === null ? signIn : signOut}>
-            {session.user === null ? 'Sign in' : `Sign ${session.user} out`}
+            {session.user === null ? 'Sign in' : `Sign out (${session.user})`}
           </button>
         )}
-        <button type="button" class="plain" onClick={changeTheme} aria-label="Dark or light">
+        <button type="button" class="plain" onClick={changeTheme} aria-label="Toggle dark mode">
           ◐
         </button>
         {isChoosing && <Times close={() => setChoosing(false)} />}

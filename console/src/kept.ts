@@ -1,4 +1,4 @@
-/// Stores values in the browser between visits. If the browser refuses, the page works without them.
+/// Stores values in the browser between visits. The console also works if storage is unavailable.
 
 export function kept<T>(name: string, otherwise: T): T {
   try {
@@ -8,7 +8,7 @@ export function kept<T>(name: string, otherwise: T): T {
   }
 }
 
-/// Returns false if the browser has refused.
+/// Returns false if storage is unavailable.
 export function keep(name: string, value: unknown): boolean {
   try {
     localStorage[name] = JSON.stringify(value);

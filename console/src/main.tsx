@@ -1,4 +1,4 @@
-/// Starts the page: it asks who the user is, and shows the frame or the form for signing in.
+/// The entry point: loads the session, then shows the console or the sign-in form.
 import { render } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { Frame } from './frame';

@@ -1,19 +1,19 @@
-/// Talks to the node that has served this page. Paths are relative, so a proxy may serve all of it in a folder.
+/// The HTTP client for the node that served this page. Paths are relative, so a proxy may add a path prefix.
 import { useEffect, useState } from 'preact/hooks';
 import { asOf, momentSeen } from './route';
 
-/// An error that the node has put in words.
+/// An error response from the node.
 export class Refusal extends Error {
   hint = '';
-  /// The status of HTTP. It is 0 if the node has not answered.
+  /// The HTTP status, or 0 if the node did not respond.
   status = 0;
   /// The SQLSTATE of a statement, or the `errorType` of Prometheus' API.
   code = '';
-  /// Where in a statement, in characters from 1 on.
+  /// The 1-based character position of the error in the statement.
   position = 0;
   /// With 410: the earliest time that the node knows.
   earliest = '';
-  /// With 401: how one can sign in.
+  /// With 401: the available sign-in methods.
   ways: string[] = [];
 
   constructor(message: string, more: Partial<Refusal> = {}) {
@@ -21,7 +21,7 @@ export class Refusal extends Error {
     Object.assign(this, more);
   }
 
-  /// Of the JSON in which the node says what is wrong.
+  /// The fields of the node's JSON error response.
   static of(json: Record<string, any>, status: number): Refusal {
     const { error, hint = '', position = 0, earliest = '', sqlstate, errorType = '' } = json;
     return new Refusal(error, { hint, position, earliest, status, code: sqlstate ?? errorType });
@@ -29,9 +29,9 @@ export class Refusal extends Error {
 }
 
 export const silence = () =>
-  new Refusal('The node does not answer.', { hint: 'This page goes on by itself once it does.' });
+  new Refusal('The node is not responding.', { hint: 'This page reconnects automatically.' });
 
-/// The frame listens here for `unknown`: the node has asked who the user is.
+/// Dispatches the event `unknown` when the node requires authentication.
 export const alarms = new EventTarget();
 
 /// Integers that JavaScript would round stay text: an id that is off by one is worse than none.
@@ -49,14 +49,14 @@ async function refusalIn(response: Response): Promise<Refusal> {
   const text = (await response.text()).trim();
   if (type.startsWith('application/json')) return Refusal.of(JSON.parse(text), status);
   const ways = /ways="(.*?)"/.exec(headers.get('WWW-Authenticate') ?? '')?.[1]?.split(' ') ?? [];
-  // A proxy answers with a page of its own.
-  return new Refusal((type.startsWith('text/plain') && text) || `The node answered ${status}.`, { status, ways });
+  // A proxy answers with its own error page.
+  return new Refusal((type.startsWith('text/plain') && text) || `The node returned HTTP ${status}.`, { status, ways });
 }
 
-/// Asks about the present, whatever moment the user looks at. Throws a Refusal, or the reason of an abort.
+/// Sends a request without time travel. Throws a Refusal, or the abort reason.
 export async function call(path: string, init: RequestInit = {}): Promise<Response> {
   const headers = { 'X-Requested-With': 'console', ...init.headers };
-  // Without a referrer some browsers do not say which page asks, and the node refuses them.
+  // Without a referrer, some browsers omit the origin, and the node rejects the request.
   const response = await fetch(path, { ...init, headers, referrerPolicy: 'same-origin' }).catch((error) => {
     throw init.signal?.aborted ? error : silence();
   });
@@ -74,7 +74,7 @@ export async function send<T>(method: string, path: string, body?: object): Prom
   return parse((await (await call(path, { method, body: body && JSON.stringify(body) })).text()) || 'null');
 }
 
-/// Gives the lines of an answer as they come. Returns false if it has stopped before their end, after `lettersMax`.
+/// Streams the lines of a response. Returns false if it stopped early, after `lettersMax` characters.
 export async function readLines(
   response: Response,
   take: (lines: string[]) => boolean,
@@ -88,7 +88,7 @@ export async function readLines(
     rest = lines.pop()!;
     letters += piece.value.length;
     if (take(lines) && letters < lettersMax) continue;
-    // The node stops as well, once nobody reads.
+    // The node stops as well, once the response is no longer read.
     await pieces.cancel();
     return false;
   }
@@ -100,8 +100,8 @@ export interface Answer<T> {
   error?: Refusal;
 }
 
-/// Asks again when one of `keys` has changed, and after `everyMs` while the present is in view, unless that is 0. The
-/// last answer stays until the next one is there.
+/// Refetches when one of `keys` changes, and every `everyMs` unless that is 0 or time travel is active. The previous
+/// result stays until the next one arrives.
 export function useAnswer<T>(
   question: (signal: AbortSignal) => Promise<T>,
   keys: unknown[],
@@ -136,9 +136,9 @@ export function useAnswer<T>(
   return answer;
 }
 
-/// Calls `take` with each event of a stream until the result is called, and `fail` whenever the stream is interrupted.
-/// It connects anew by itself; a stream of the past is read once. A tab that nobody sees lets go: browsers open six
-/// connections to a host, and one tab too many would hang all of them.
+/// Calls `take` for each event of a stream until the returned function is called, and `fail` on each interruption.
+/// Reconnects automatically; a time travel stream is read once. A hidden tab disconnects, because browsers allow six
+/// connections per host and one more would block all tabs.
 export function follow<T>(path: string, take: (event: T) => void, fail: (refusal: Refusal) => void): () => void {
   const [address, isPast] = [asOf(path), !!momentSeen()];
   let asked = new AbortController();

@@ -1,8 +1,8 @@
-/// Makes pictures of what openCypher and SPARQL find.
+/// Converts openCypher and SPARQL results to drawable graphs.
 import type { SimulationNodeDatum } from 'd3-force';
 import { ask, quoted, textOf } from './statements';
 
-/// More would be a ball of wool, whatever draws it.
+/// A larger graph would be unreadable.
 export const nodesMax = 300;
 const edgesMax = 1000;
 
@@ -57,7 +57,7 @@ function addElements(value: any, into: Picture): void {
   if (Array.isArray(value.labels) && value.props && 'id' in value) {
     const { id, labels, props } = value;
     const name = textOf(props.name ?? props.title ?? Object.values(props)[0] ?? labels[0] ?? 'node');
-    nodeIn(into, { id: textOf(id), name, kind: labels.join(' ') || 'without a label', properties: props });
+    nodeIn(into, { id: textOf(id), name, kind: labels.join(' ') || 'unlabeled', properties: props });
   } else if (typeof value.type === 'string' && 'from' in value && 'to' in value && 'id' in value) {
     addEdge(into, { id: textOf(value.id), type: value.type, from: textOf(value.from), to: textOf(value.to) });
   } else for (const part of Object.values(value)) addElements(part, into);
@@ -77,7 +77,7 @@ export const cypher: Language = {
 const shortName = (term: string) => /([^/#<>]+)\/?>$/.exec(term)?.[1] ?? term;
 const rdfType = '<http://www.w3.org/1999/02/22-rdf-syntax-ns#type>';
 
-/// A fact between two things is an edge. One with a value is a property, and a type gives the shape.
+/// A triple between two resources is an edge. A literal becomes a property, and the type selects the shape.
 function addFact(row: unknown[], into: Picture): void {
   const [subject, predicate, object] = row;
   if (row.length !== 3 || typeof subject !== 'string' || typeof predicate !== 'string' || typeof object !== 'string')
@@ -86,8 +86,8 @@ function addFact(row: unknown[], into: Picture): void {
   const thing = (term: string) =>
     nodeIn(into, {
       id: term,
-      name: term.startsWith('_:') ? 'no name' : shortName(term),
-      kind: 'without a type',
+      name: term.startsWith('_:') ? 'blank node' : shortName(term),
+      kind: 'untyped',
       properties: { '@id': term },
     });
   const node = thing(subject);
@@ -108,7 +108,7 @@ function addFact(row: unknown[], into: Picture): void {
 export const sparql: Language = {
   name: 'SPARQL',
   first: 'CONSTRUCT WHERE { ?subject ?predicate ?object } LIMIT 100',
-  advice: 'CONSTRUCT or DESCRIBE facts, or SELECT a subject, a predicate and an object.',
+  advice: 'CONSTRUCT or DESCRIBE triples, or SELECT a subject, a predicate and an object.',
   // In SQL its answer has an end, and cannot be an update.
   request: (graph, query) => ['v1/sql', `FROM sparql(${quoted(graph)}, ${quoted(query)}, terms => true)`],
   add: addFact,

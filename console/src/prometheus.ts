@@ -1,4 +1,4 @@
-/// Asks the node by Prometheus' HTTP API, as Grafana does.
+/// Queries the node through the Prometheus HTTP API, as Grafana does.
 import { call, Refusal } from './node';
 import { minute, type Range } from './range';
 import type { Curve } from './shapes';
@@ -52,7 +52,7 @@ export async function askApi<T>(path: string, signal: AbortSignal, form?: Labels
     text += piece.value;
     if (text.length <= lettersMax) continue;
     await pieces.cancel();
-    throw new Refusal('The answer is too large for this page.', {
+    throw new Refusal('The result is too large to display.', {
       status: 413,
       hint: 'Use sum by (…) or topk(10, …).',
     });

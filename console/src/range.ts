@@ -1,4 +1,4 @@
-/// The times that a page of telemetry shows. The address has `minutes`, or the moments `from` and `until`.
+/// The time range of a telemetry page. The URL has either `minutes`, or `from` and `until`.
 import { momentSeen, queryNow } from './route';
 import { quoted } from './statements';
 import { clock, day, moment, span } from './text';

@@ -1,4 +1,4 @@
-/// Checks a receipt without asking anybody. The format is docs/formats/receipt.md, what is hashed record-leaf.md.
+/// Verifies a receipt offline. docs/formats/receipt.md specifies the format, and record-leaf.md the hashed data.
 import { blake3 } from '@noble/hashes/blake3.js';
 
 export interface Signer {
@@ -60,7 +60,7 @@ function readRecord(bytes: Uint8Array) {
     at += 8 + name + (value === none ? 0 : value);
   }
   if (valueSize !== none && valueSize > 0 && at === bytes.length) {
-    throw new Unchecked('The value is too large to be in the receipt. `dlog verify` takes it as a file.');
+    throw new Unchecked('The receipt omits this large value. Pass it to `dlog verify` as a file.');
   }
   // The leaf is filled up with zeros, so a record with other bytes behind it must not count.
   if (at + (valueSize === none ? 0 : valueSize) !== bytes.length) throw new RangeError();
@@ -113,9 +113,8 @@ async function checkSigner(key: string, text: string, signatures: string[], isWi
 async function check(text: string): Promise<Receipt> {
   const [head = '', body = '', notes = ''] = text.split('\n\n');
   const [form, extra = '', index = '', ...path] = head.split('\n');
-  if (form !== 'c2sp.org/tlog-proof@v1') throw new Unchecked('This is no receipt of DLog.');
-  if (!crypto.subtle)
-    throw new Unchecked('Browsers check signatures on pages that came by HTTPS or from this machine.');
+  if (form !== 'c2sp.org/tlog-proof@v1') throw new Unchecked('This is not a DLog receipt.');
+  if (!crypto.subtle) throw new Unchecked('The browser can verify signatures only over HTTPS or on localhost.');
 
   const all = bytesOf(extra.replace('extra ', ''));
   const border = all.findIndex((byte, i) => byte === 10 && all[i + 1] === 10);
@@ -153,7 +152,7 @@ export const readReceipt = (text: string): Promise<Receipt> =>
     if (error instanceof Unchecked) throw error;
     throw new Unchecked(
       error.name === 'NotSupportedError'
-        ? 'This browser cannot check signatures of Ed25519.'
-        : 'This receipt is damaged.',
+        ? 'This browser cannot verify Ed25519 signatures.'
+        : 'This receipt is malformed.',
     );
   });

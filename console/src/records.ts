@@ -1,4 +1,4 @@
-/// Lists topics, and follows the records of one.
+/// Lists topics and tails a topic's records.
 import { useEffect, useState } from 'preact/hooks';
 import type { PageProps } from './frame';
 import { type Answer, call, follow, type Refusal, useAnswer } from './node';

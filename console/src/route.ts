@@ -1,5 +1,5 @@
-/// Where the user is. All of it is in the address behind `#`, so that every view can be sent to somebody, and no
-/// server or proxy on the way gets to see what was searched for.
+/// Routing. All state is in the URL fragment, so every view can be shared as a link, and no server or proxy sees the
+/// search terms.
 import { useEffect, useState } from 'preact/hooks';
 
 export interface Place {
@@ -38,20 +38,19 @@ export function usePlace(): Place {
 
 export const queryNow = () => here().query;
 
-/// The moment that the user looks at, or null for now.
+/// The time travel timestamp, or null for the present.
 export function momentSeen(): Date | null {
   const time = new Date(here().query.get('at') ?? '');
   return time.getUTCFullYear() >= 1970 && time.getUTCFullYear() <= 9999 ? time : null;
 }
 
-/// The address of a page. A user who looks at the past stays there.
+/// Returns the URL of a page, keeping the time travel timestamp.
 export function to(page: string, item = '', query: Record<string, string> = {}): string {
   const at = momentSeen()?.toISOString();
   return addressOf({ page, item, query: new URLSearchParams({ ...(at && { at }), ...query }) });
 }
 
-/// Changes some of what the address says. An empty value takes a name out. With `replaces`, Back passes over the
-/// address that was there.
+/// Updates URL parameters. An empty value removes one. With `replaces`, no history entry is added.
 export function change(query: Record<string, string>, replaces = false): void {
   const place = here();
   for (const [name, value] of Object.entries(query)) value ? place.query.set(name, value) : place.query.delete(name);
@@ -60,7 +59,7 @@ export function change(query: Record<string, string>, replaces = false): void {
   else location.hash = addressOf(place);
 }
 
-/// Adds the moment that the user looks at to a path of the node.
+/// Adds the time travel timestamp to an API path.
 export function asOf(path: string): string {
   const at = momentSeen();
   return at ? `${path}${path.includes('?') ? '&' : '?'}at=${at.toISOString()}` : path;

@@ -1,4 +1,4 @@
-/// What the node answers (docs/console.md). A number is null if the user may not see it, or its node has not told.
+/// The API response types (docs/console.md). A number is null if the user may not see it or no node reported it.
 
 export interface Session {
   /// Null for somebody who has not signed in.
@@ -91,11 +91,11 @@ export interface GroupDetail {
   }[];
 }
 
-/// Something that a person should look at, in words that stand alone.
+/// A warning or error, with a self-contained message.
 export interface Problem {
   level: 'warn' | 'bad';
   text: string;
-  /// A command that says more or mends it.
+  /// A command that diagnoses or fixes the problem.
   command: string;
 }
 

@@ -1,4 +1,4 @@
-/// Runs statements of SQL and openCypher, and reads their rows.
+/// Runs SQL and openCypher statements and reads their rows.
 import { call, Refusal, readLines } from './node';
 import { asOf } from './route';
 

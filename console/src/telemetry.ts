@@ -1,4 +1,4 @@
-/// Reads the tables of traces and logs (docs/telemetry.md).
+/// Queries the trace and log tables (docs/telemetry.md).
 import { useState } from 'preact/hooks';
 import { type Refusal, useAnswer } from './node';
 import { quoted, sql } from './statements';

@@ -1,4 +1,4 @@
-/// Dark or light: as the system has it, until the user chooses.
+/// The dark or light theme. It follows the system setting until the user chooses one.
 import { keep, kept } from './kept';
 
 const root = document.documentElement;

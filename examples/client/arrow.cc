@@ -1,5 +1,4 @@
-// arrow BOOTSTRAP STATEMENT: writes the answer to standard output as a stream of Arrow's IPC
-// format.
+// arrow BOOTSTRAP STATEMENT: writes the query result to standard output as an Arrow IPC stream.
 
 #include <dlog/query.h>
 
@@ -22,10 +21,10 @@ int main(int argc, char** argv) {
     dlog::Result<dlog::Client> client = dlog::Client::connect(argv[1], {.client_id = "example"});
     if (!client) return fail(client.error());
 
-    auto answer = client->query_arrow(argv[2]);
-    if (!answer) return fail(answer.error());
-    while (const auto bytes = answer->next()) {
+    auto result = client->query_arrow(argv[2]);
+    if (!result) return fail(result.error());
+    while (const auto bytes = result->next()) {
         std::fwrite(bytes->data(), 1, bytes->size(), stdout);
     }
-    if (!answer->is_complete()) return fail(answer->error());
+    if (!result->is_complete()) return fail(result->error());
 }

@@ -1,5 +1,5 @@
-// consume BOOTSTRAP TOPIC SECONDS: prints what was written to the topic in the last SECONDS, and
-// ends when nothing has come for a second.
+// consume BOOTSTRAP TOPIC SECONDS: prints the records written to the topic in the last SECONDS, and
+// exits when no record has arrived for a second.
 
 #include <dlog/client.h>
 

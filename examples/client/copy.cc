@@ -1,5 +1,5 @@
-// copy BOOTSTRAP FROM TO NAME: copies a topic into another, every record exactly once, also when
-// this program or a broker is killed meanwhile and started again. Runs until it is stopped.
+// copy BOOTSTRAP FROM TO NAME: copies one topic to another with exactly-once semantics, even if
+// this program or a broker is killed and restarted. Runs until it is stopped.
 
 #include <dlog/client.h>
 

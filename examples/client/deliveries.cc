@@ -1,4 +1,4 @@
-// deliveries BOOTSTRAP TOPIC: the ways to hear what became of a record.
+// deliveries BOOTSTRAP TOPIC: gets delivery reports by callback, future, observer and coroutine.
 
 #include <dlog/client.h>
 #include <dlog/future.h>
@@ -28,7 +28,7 @@ void report(const char* how, const dlog::Result<dlog::Delivery>& outcome) {
     }
 }
 
-// The least coroutine type; a program that uses coroutines has one of its own.
+// A minimal coroutine type. A program that uses coroutines has its own.
 struct Task {
     struct promise_type {
         Task get_return_object() { return {}; }

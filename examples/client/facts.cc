@@ -1,4 +1,4 @@
-// facts BOOTSTRAP: states facts, corrects one, and asks what was known before.
+// facts BOOTSTRAP: adds facts (RDF triples), corrects one, and queries the earlier state.
 
 #include <dlog/facts.h>
 
@@ -40,7 +40,7 @@ int main(int argc, char** argv) {
                     change.value.plain().c_str());
     }
 
-    // The moment of the first change: only one name was known.
+    // At the time of the first change, the entity had only its original name.
     const auto first = client->entity_at(entity("user:123"), names->front().written);
     if (!first) return fail(first.error());
     for (const dlog::KnownFact& known : *first) {

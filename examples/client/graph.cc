@@ -1,4 +1,4 @@
-// graph BOOTSTRAP: makes a graph, changes it and asks it, in openCypher.
+// graph BOOTSTRAP: creates, updates and queries a graph in openCypher.
 
 #include <dlog/query.h>
 

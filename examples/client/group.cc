@@ -1,5 +1,5 @@
-// group BOOTSTRAP TOPIC GROUP: reads the topic as a member of the group, prints what it is given,
-// and ends when nothing has come for ten seconds.
+// group BOOTSTRAP TOPIC GROUP: reads the topic as a consumer group member, prints its assignments
+// and record counts, and exits when no record has arrived for five seconds.
 
 #include <dlog/client.h>
 

@@ -28,7 +28,7 @@ int main(int argc, char** argv) {
 
     auto file = table->map(argv[3]);
     if (!file) return fail(file.error());
-    // A file from an earlier run answers at once, with the values of that time.
+    // A file from an earlier run can be read at once, but its values may be stale.
     const auto current = file->wait_until_current(std::chrono::seconds(30));
     if (!current) return fail(current.error());
 

@@ -1,4 +1,4 @@
-// observe BOOTSTRAP: writes an order, and asks a node with --observe where the time went.
+// observe BOOTSTRAP: writes an order, and queries its trace from a node started with --observe.
 
 #include <dlog/query.h>
 
@@ -16,7 +16,7 @@ int fail(const dlog::Error& error) {
     return 1;
 }
 
-/// The spans of the shop's first trace since a time, once the node has added its own.
+/// Selects the spans of the shop's first trace since $1, once the node has added its own spans.
 constexpr const char* kTrace = R"(
     WITH spans AS (SELECT * FROM dlog_traces WHERE trace_id =
         (SELECT trace_id FROM dlog_traces WHERE service = 'shop' AND epoch_ms(timestamp) >= $1
@@ -57,6 +57,7 @@ int main(int argc, char** argv) {
         if (!rows->is_complete()) return fail(rows->error());
         if (count > 0) return 0;
     }
-    std::fprintf(stderr, "observe: the node has written no spans; does it run with --observe?\n");
+    std::fprintf(stderr,
+                 "observe: the node has written no spans; was it started with --observe?\n");
     return 1;
 }

@@ -1,4 +1,4 @@
-// produce BOOTSTRAP TOPIC COUNT: makes the topic with three partitions and writes COUNT orders to
+// produce BOOTSTRAP TOPIC COUNT: creates the topic with three partitions and writes COUNT orders to
 // it, keyed by customer.
 
 #include <dlog/admin.h>

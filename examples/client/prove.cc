@@ -29,7 +29,7 @@ int main(int argc, char** argv) {
     const auto receipt =
         client->write_with_proof({.topic = "payments", .value = "ann pays bob 10"});
     if (!receipt) return fail(receipt.error());
-    // From here on no broker is needed, today or in ten years.
+    // Verifying a receipt needs no broker, today or in ten years.
     const auto proven = dlog::verify(receipt->text);
     if (!proven) return fail(proven.error());
     std::printf("%s, signed by %s\n", proven->value.c_str(), proven->key_of_log.c_str());

@@ -1,4 +1,4 @@
-// query BOOTSTRAP: makes a table of visits and asks who came most.
+// query BOOTSTRAP: creates a table of visits and queries the most frequent visitors.
 
 #include <dlog/query.h>
 

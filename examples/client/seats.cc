@@ -1,4 +1,4 @@
-// seats BOOTSTRAP GUEST: takes a seat, unless somebody else has it.
+// seats BOOTSTRAP GUEST: reserves a seat with a conditional write, unless it is already taken.
 
 #include <dlog/admin.h>
 #include <dlog/table.h>
@@ -22,7 +22,7 @@ int reserve(dlog::Client& client, const char* guest) {
             std::printf("%s sits there\n", seat->value.c_str());
             return 0;
         }
-        // If two guests come this far, one of them is told of the other.
+        // If two guests reach this point, one of the writes fails with a conflict.
         const auto taken = seats->put_if("7A", guest, seat->version);
         if (taken) {
             std::printf("the seat is yours\n");

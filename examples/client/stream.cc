@@ -1,5 +1,5 @@
-// stream BOOTSTRAP COUNT: prints how many events each user has had in each minute, as they come,
-// and ends after COUNT changes. The topic `events` has a column `user_id`.
+// stream BOOTSTRAP COUNT: prints each user's event count per minute as events arrive, and exits
+// after COUNT changes. The topic `events` must have a column `user_id`.
 
 #include <dlog/query.h>
 

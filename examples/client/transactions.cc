@@ -1,5 +1,5 @@
-// transactions BOOTSTRAP ORDERS RECEIPTS: writes a record of its own, then an order and its receipt
-// in one transaction, and aborts another one.
+// transactions BOOTSTRAP ORDERS RECEIPTS: commits a single-record transaction, commits an order and
+// its receipt in one transaction, and aborts a third transaction.
 
 #include <dlog/client.h>
 
@@ -12,7 +12,7 @@ int fail(const dlog::Error& error) {
     return 1;
 }
 
-/// Both or neither, for those who read committed records.
+/// A read_committed consumer sees both records or neither.
 dlog::Result<void> pay(dlog::TransactionalProducer& producer, const char* orders,
                        const char* receipts) {
     if (auto begun = producer.begin(); !begun) return begun;

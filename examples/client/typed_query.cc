@@ -1,5 +1,4 @@
-// typed_query BOOTSTRAP: makes tables of users and orders, and asks for them in C++ that the
-// compiler checks.
+// typed_query BOOTSTRAP: creates tables of users and orders, and runs type-checked queries on them.
 
 #include <dlog/query.h>
 

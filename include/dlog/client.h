@@ -1,6 +1,6 @@
-/// DLog's client for C++: producers and consumers. <dlog/admin.h> and <dlog/future.h> stand apart,
-/// since they need the standard library's slow headers. It speaks Kafka's protocol, so Apache
-/// Kafka's brokers answer it as well.
+/// DLog's C++ client. It uses the Kafka protocol, so producers and consumers also work with Apache
+/// Kafka. <dlog/admin.h> and <dlog/future.h> are separate because they need standard headers that
+/// are slow to compile.
 ///
 ///     #include <dlog/client.h>
 ///
@@ -44,120 +44,132 @@ class Table;
 class Term;
 struct VerifiedLog;
 
+/// Options for `Client::connect`. The timeouts and `backoff_min` must be positive.
 struct ClientOptions {
-    /// Names this client in the brokers' logs.
+    /// Kafka's client.id, which identifies this client in broker logs and quotas.
     Text client_id = "dlog-cpp";
+    /// The time allowed to connect to one broker, negotiate API versions and authenticate.
     TimeSpan connect_timeout = TimeSpan::seconds(10);
-    /// Limits one request, and a blocking call with all its retries.
+    /// The timeout of one request, and of a blocking call including its retries. It does not limit
+    /// the run time of `query_sql` and the other queries.
     TimeSpan request_timeout = TimeSpan::seconds(30);
-    /// The wait between retries grows from `backoff_min` to `backoff_max`.
+    /// The retry backoff doubles from `backoff_min` up to `backoff_max`, with jitter.
     TimeSpan backoff_min = TimeSpan::milliseconds(50);
     TimeSpan backoff_max = TimeSpan::seconds(1);
-    /// The metadata of a topic is fetched again after this time.
+    /// Cached topic metadata is refreshed when it is older than this.
     TimeSpan metadata_age_max = TimeSpan::seconds(300);
-    /// TLS, and the credentials of the client.
+    /// TLS and SASL settings. The default is plaintext without authentication.
     SecurityOptions security;
 };
 
-/// For a client that traces its own requests (docs/observe.md).
+/// Options for a client that traces its own produce requests (docs/observe.md).
 struct ObservabilityConfig {
-    /// As for `Client::connect`.
+    /// The bootstrap servers, in the format of `Client::connect`.
     Text bootstrap = "127.0.0.1:9092";
-    /// The program's name in its spans. If it is empty, the client's id is.
+    /// The service name in the spans. If it is empty, `options.client_id` is used.
     Text service = "";
-    /// So many produce requests a second are traced at most, from 1 to 1,000.
+    /// The maximum number of produce requests traced per second, from 1 to 1,000.
     std::uint32_t traces_per_second = 5;
     ClientOptions options = {};
 };
 
-/// Owns the connections to one cluster and the thread that serves them. Its producers, consumers
-/// and admins share both. Any thread may call it.
+/// Owns the connections to one cluster and the I/O thread ("the client thread") that its producers,
+/// consumers and admins share. Thread-safe. Calls that contact a broker block; on the client
+/// thread, for example in a delivery callback, they fail with kWouldBlock.
 class Client {
   public:
-    /// `bootstrap` lists the brokers to try first, "host:port,host:port". Fails if none of them
-    /// answers.
+    /// Connects to one of the `bootstrap` servers, "host:port,host:port". Fails with kBadRequest
+    /// for an invalid address or option, kUnreachable if no server accepts a connection, and
+    /// kSignIn if authentication fails.
     [[nodiscard]] static Result<Client> connect(std::string_view bootstrap,
                                                 ClientOptions options = {});
-    /// Like `connect`. The client writes spans of some of its produce requests to the topic
-    /// `dlog_traces`, which it makes if need be. A node with `--observe` adds its own spans to the
-    /// same traces.
+    /// Like `connect`, but writes spans for a sample of the produce requests to the topic
+    /// `dlog_traces`, which it creates if necessary. A node started with `--observe` adds its own
+    /// spans to the same traces.
     [[nodiscard]] static Result<Client> new_with_observability(ObservabilityConfig config);
     Client(Client&& other) noexcept;
     Client& operator=(Client&& other) noexcept;
-    /// Closes its producers, consumers and admins: from then on their calls return kClosed. Flush
-    /// the producers first.
+    /// Closes the client's producers, consumers and admins and stops the client thread. Their later
+    /// requests fail with kClosed. Undelivered records fail, so flush the producers first.
     ~Client();
 
+    /// Returns an admin client that shares these connections. Requires <dlog/admin.h>.
     [[nodiscard]] Admin admin();
+    /// Creates a producer without contacting a broker. Fails with kBadRequest for invalid options.
     [[nodiscard]] Result<Producer> producer(ProducerOptions options = {});
+    /// Creates a consumer without contacting a broker. Fails with kBadRequest for invalid options.
     [[nodiscard]] Result<Consumer> consumer(ConsumerOptions options = {});
-    /// Makes a producer for transactions. An earlier producer with the same `transactional_id` can
-    /// write no more, and its open transaction is aborted.
+    /// Creates a transactional producer (KIP-98), blocking for up to `options.block_max`. It fences
+    /// any earlier producer with the same `transactional_id` and aborts that producer's open
+    /// transaction. The id must not be empty, and `options.is_idempotent` must be true.
     [[nodiscard]] Result<TransactionalProducer> transactional_producer(
         std::string_view transactional_id, ProducerOptions options = {});
 
-    /// Writes one record in a transaction of its own, and returns once that is committed. Threads
-    /// take turns; TransactionalProducer is for more than one record at a time.
+    /// Writes one record in its own transaction and blocks until it is committed. Concurrent calls
+    /// are serialized. Use TransactionalProducer to write several records atomically.
     [[nodiscard]] Result<void> produce_transactional(std::string_view topic, Bytes key,
                                                      Bytes value);
 
-    /// Runs one statement of SQL over the cluster's topics, with values for $1, $2 and so on.
-    /// Include <dlog/query.h> for it.
+    /// Runs one SQL statement in a new session, with `parameters` bound to $1, $2 and so on. Blocks
+    /// until the first rows arrive. An SQL error is kBadRequest, and its text ends with the
+    /// SQLSTATE in brackets. A broker without SQL returns kUnsupported. Requires <dlog/query.h>.
     [[nodiscard]] Result<QueryRows> query_sql(std::string_view statement,
                                               std::initializer_list<SqlValue> parameters = {});
-    /// Like `query_sql`, but returns the rows as a stream of Arrow's IPC format, for its reader and
-    /// for libraries that have one.
+    /// Like `query_sql`, but returns the result as bytes in the Arrow IPC streaming format.
     [[nodiscard]] Result<QueryBytes> query_arrow(std::string_view statement,
                                                  std::initializer_list<SqlValue> parameters = {});
-    /// Returns the rows of a SELECT or of a table, and then each change of them, without end:
-    /// `next` waits for it. Behind the query's columns, `_change` is "upsert" or "delete", and
-    /// `_row` tells which earlier row is meant. docs/live.md has windows and joins.
+    /// Runs a continuous query on a SELECT or a table: returns the current rows, then every change.
+    /// The result has no end, and `next` blocks until a change arrives. Two columns follow the
+    /// query's own: `_change` is "upsert" or "delete", and `_row` identifies the affected row.
+    /// docs/live.md describes windows and joins.
     [[nodiscard]] Result<QueryRows> stream_sql(std::string_view query);
 
-    /// Runs a query of openCypher on a graph. All its changes are one transaction.
-    /// `parameters` is a JSON object with the values of $name and so on. Include <dlog/query.h> for
-    /// it.
+    /// Runs an openCypher query on a graph, as one transaction. `parameters` is a JSON object with
+    /// the values of $name and so on. Fails like `query_sql`. Requires <dlog/query.h>.
     [[nodiscard]] Result<QueryRows> query_cypher(std::string_view graph, std::string_view query,
                                                  std::string_view parameters = "{}");
 
-    /// Finds what a JSONPath (RFC 9535) such as `$.items[?@.price > 100].sku` selects in the values
-    /// of a topic. A row for each match: the record's key, partition and offset, and the match as
-    /// JSON. Records whose value is no JSON have none. Include <dlog/query.h> for it.
+    /// Applies a JSONPath (RFC 9535) such as `$.items[?@.price > 100].sku` to the values of a
+    /// topic. Returns one row per match: the record's key, partition and offset, and the match as
+    /// JSON. Values that are not JSON are skipped. Fails like `query_sql`. Requires <dlog/query.h>.
     [[nodiscard]] Result<QueryRows> query_jsonpath(std::string_view topic, std::string_view path);
 
-    /// Gives access to a table of facts. The next four functions use the table `facts`. Include
-    /// <dlog/facts.h> for all five.
+    /// Returns a handle to a table of facts (RDF triples) without contacting a broker. The next
+    /// four functions use the table `facts`. All five require <dlog/facts.h>.
     [[nodiscard]] Facts facts(std::string_view table = "facts");
-    /// Makes all changes, or none.
+    /// Applies all changes atomically. See `Facts::transact`.
     Result<void> transact(std::initializer_list<FactChange> changes);
-    /// Returns the facts about an entity as the table had them at that time.
+    /// Returns the facts about an entity as of `time`, sorted by attribute.
     [[nodiscard]] Result<KnownFacts> entity_at(const Term& entity, TimePoint time);
-    /// Returns every change of an attribute's values, the oldest first.
+    /// Returns every change to an attribute's values, oldest first.
     [[nodiscard]] Result<KnownFacts> history(const Term& entity, const Term& attribute);
-    /// Runs one query or update of SPARQL 1.1. A row has the variables' plain text.
+    /// Runs one SPARQL 1.1 query or update. Each row has the variables' values as plain text.
     [[nodiscard]] Result<QueryRows> query_sparql(std::string_view sparql);
 
-    /// Writes one record to a verified topic, and returns the proof that it is in the log. Include
-    /// <dlog/proof.h> for it.
+    /// Writes one record to an existing topic with `verification=true`, and blocks until it can
+    /// return the receipt (inclusion proof). An error may occur after the record was written.
+    /// Requires <dlog/proof.h>.
     [[nodiscard]] Result<Receipt> write_with_proof(const ProducerRecord& record);
-    /// Returns the proof for a record that was written before.
+    /// Returns the receipt of an existing record. Blocks until the record is committed.
     [[nodiscard]] Result<Receipt> prove(std::string_view topic, std::int32_t partition,
                                         std::int64_t offset);
-    /// Checks a receipt, and that the log has only grown since it was given: the record still has
-    /// its place there, though retention may have deleted its bytes. `key` is as in `verify`. Fails
-    /// with ErrorKind::kCorrupt if not.
+    /// Verifies a receipt, and that the log has only been appended to since it was issued: the
+    /// record's hash is still at its offset, even if retention has deleted the record. `key` is the
+    /// log's public key, as for `dlog::verify`. Fails with kCorrupt if a check fails.
     [[nodiscard]] Result<ProvenRecord> verify_record(const Receipt& receipt,
                                                      std::string_view key = {});
-    /// Reads the records from `first` up to, not including, `end`, or all there are, and checks
-    /// that they are those that the log has signed. Fails with ErrorKind::kCorrupt if one is not.
+    /// Reads the offsets [`first`, `end`) and compares each record with the hash that the log has
+    /// signed. A negative `end` means the log end. `key` is described at `verify`. Fails with
+    /// kCorrupt on a mismatch, and with kBadRequest for an invalid range or an encrypted topic.
     [[nodiscard]] Result<VerifiedLog> verify_log(std::string_view topic, std::int32_t partition,
                                                  std::int64_t first = 0, std::int64_t end = -1,
                                                  std::string_view key = {});
-    /// Proves that something with this BLAKE3 hash, 32 bytes, exists now: writes the hash to the
-    /// topic `notary`, which it makes if need be.
+    /// Proves that data with this BLAKE3 hash exists now, by writing the hash to the topic
+    /// `notary`, which it creates if necessary. Fails with kBadRequest unless `hash` has 32 bytes.
     [[nodiscard]] Result<Receipt> notarize(Bytes hash);
 
-    /// A compacted topic as keys and values. Include <dlog/table.h> for it.
+    /// Returns a key-value handle to a compacted topic. It does not check that the topic exists.
+    /// Requires <dlog/table.h>.
     [[nodiscard]] Result<Table> table(std::string_view topic);
 
   private:

@@ -1,12 +1,12 @@
-/// Reads records. The members of a group share the partitions of topics, and the group remembers
-/// how far they have read:
+/// The consumer. The members of a consumer group share the partitions of their topics, and the
+/// group stores their committed offsets:
 ///
 ///     auto consumer = client.consumer({.on_missing_offset = dlog::MissingOffset::kBeginning,
 ///                                      .group = {.id = "billing"}});
 ///     consumer->subscribe({"orders"});
 ///     while (auto records = consumer->poll(100ms)) handle(*records);
 ///
-/// Without a group, the caller chooses the partitions and where to begin:
+/// Without a group, the caller assigns the partitions and their start offsets:
 ///
 ///     auto consumer = client.consumer();
 ///     consumer->assign_topic("orders", dlog::From::beginning());
@@ -31,29 +31,30 @@ class ConsumerCore;
 class RecordsCore;
 }  // namespace sdk
 
-/// Says what to do if the next offset to read does not exist, because retention has deleted it or
-/// because the group has committed none.
+/// The offset reset policy (Kafka's auto.offset.reset). It applies if the next offset is out of
+/// range, for example after retention, or if the group has no committed offset.
 enum class MissingOffset : std::uint8_t {
-    kFail,       ///< `poll` returns an error (OFFSET_OUT_OF_RANGE); call `seek` to continue.
-    kBeginning,  ///< Continue at the first offset that exists.
-    kEnd,        ///< Continue with records that are written from now on.
+    kFail,       ///< `poll` returns an error. Call `seek` to continue.
+    kBeginning,  ///< Continue at the log start offset.
+    kEnd,        ///< Continue at the end of the log.
 };
 
-/// Says which records of transactions a consumer reads.
+/// The isolation level (KIP-98): which transactional records a consumer reads.
 enum class Isolation : std::uint8_t {
-    kReadUncommitted,  ///< All records in the log.
-    /// Leaves out the records of aborted transactions. Reading ends at the last stable offset,
+    kReadUncommitted,  ///< All records up to the high watermark.
+    /// Skips the records of aborted transactions, and reads only up to the last stable offset,
     /// where the first open transaction begins.
     kReadCommitted,
 };
 
+/// Identifies a partition. It does not own `topic`.
 struct TopicPartition {
     std::string_view topic;
     std::int32_t partition = 0;
     friend bool operator==(const TopicPartition&, const TopicPartition&) = default;
 };
 
-/// The partitions that a RebalanceObserver is told of. The list is valid only during the call.
+/// The partitions passed to a RebalanceObserver. The list is valid only during the callback.
 class PartitionList {
   public:
     PartitionList(const TopicPartition* first, std::size_t size) : first_(first), size_(size) {}
@@ -66,74 +67,78 @@ class PartitionList {
     std::size_t size_;
 };
 
-/// Is told how a member's partitions change. `poll` and `close` call it, on the thread that called
-/// them. It may call the consumer, but not `poll` or `close`.
+/// Receives rebalance callbacks, like Kafka's ConsumerRebalanceListener. They run inside `poll` and
+/// `close`, on the calling thread, and may call any consumer function except those two.
 class RebalanceObserver {
   public:
-    /// The member got these partitions in addition, possibly none. `seek` sets where they begin.
+    /// Reports newly assigned partitions, possibly none. Call `seek` to set their start offsets.
     virtual void assigned(PartitionList partitions) = 0;
-    /// Other members get these partitions after this returns. Until then `commit_sync` works.
+    /// The partitions are reassigned after this returns. Until then, `commit_sync` still works.
     virtual void revoked(PartitionList partitions) = 0;
-    /// The member has lost these partitions: it did not poll, or sent no heartbeat, for too long.
+    /// Reports partitions lost after a poll or session timeout. It is too late to commit them.
     virtual void lost(PartitionList partitions) { revoked(partitions); }
 
   protected:
     ~RebalanceObserver() = default;
 };
 
-/// Says how the members of a classic group share partitions. All members must offer the same one.
-/// The names are Kafka's.
+/// The partition assignment strategy of a classic group. All members need one in common.
 enum class Assignor : std::uint8_t {
-    kRange,  ///< "range": consecutive partitions for each member, topic by topic.
-    /// "cooperative-sticky": partitions stay with their members as far as that is fair, and can be
-    /// read while others move.
+    kRange,  ///< "range": each member gets consecutive partitions of each topic.
+    /// "cooperative-sticky" (KIP-429): moves as few partitions as balance allows. The other
+    /// partitions are still consumed during a rebalance.
     kCooperativeSticky,
-    /// Offers both, like Java's default. Use it to move a group from one to the other.
+    /// Offers "range" and "cooperative-sticky", like the Java client. Use it to migrate a group.
     kRangeOrCooperativeSticky,
 };
 
+/// The rebalance protocol (Kafka's group.protocol).
 enum class GroupProtocol : std::uint8_t {
-    kClassic,   ///< One of the members assigns the partitions.
-    kConsumer,  ///< The broker assigns them (KIP-848). Its timeouts apply, not those here.
+    kClassic,  ///< The group leader assigns the partitions.
+    /// The broker assigns them, and sets the session timeout and heartbeat interval (KIP-848).
+    kConsumer,
 };
 
+/// Consumer group options. The timeouts and `heartbeat_interval` must be positive.
 struct GroupOptions {
-    /// The group's name. If it is empty, the consumer belongs to no group.
+    /// Kafka's group.id. If it is empty, the consumer belongs to no group.
     Text id = {};
-    /// Makes the consumer a static member. The name must be unique in the group. If the consumer
-    /// restarts within `session_timeout`, it keeps its partitions.
+    /// Makes the consumer a static member (KIP-345), which keeps its partitions if it restarts
+    /// within `session_timeout`. The id must be unique in the group.
     Text instance_id = {};
     GroupProtocol protocol = GroupProtocol::kClassic;
     Assignor assignor = Assignor::kRangeOrCooperativeSticky;
     /// A member that sends no heartbeat for this long is removed from the group.
     TimeSpan session_timeout = TimeSpan::seconds(45);
     TimeSpan heartbeat_interval = TimeSpan::seconds(3);
-    /// A member that does not call `poll` for this long gives its partitions to the others.
+    /// A member that does not call `poll` for this long loses its partitions (KIP-62).
     TimeSpan poll_interval_max = TimeSpan::seconds(300);
-    /// If true, `poll` commits the records of earlier polls once every `commit_interval`. A
-    /// rebalance and `close` commit them too.
+    /// Auto-commit: `poll` commits the offsets of earlier polls once per `commit_interval`. A
+    /// rebalance and `close` also commit them.
     bool commits_by_itself = true;
     TimeSpan commit_interval = TimeSpan::seconds(5);
-    /// It must outlive the consumer.
+    /// Optional. The observer must outlive the consumer.
     RebalanceObserver* observer = nullptr;
 };
 
+/// Options for `Client::consumer`.
 struct ConsumerOptions {
-    /// How long the broker may hold a request while there is nothing new.
+    /// How long the broker may delay a fetch response while it waits for `fetch_bytes_min` bytes.
     TimeSpan fetch_wait_max = TimeSpan::milliseconds(500);
     std::int32_t fetch_bytes_min = 1;
+    /// Soft size limits of a fetch response, in total and per partition (KIP-74).
     std::int32_t fetch_bytes_max = 50 << 20;
     std::int32_t partition_bytes_max = 1 << 20;
-    /// Limits the records that are fetched before `poll` asks for them.
+    /// Prefetching pauses when this many bytes are buffered for `poll`.
     std::size_t queued_bytes_max = 16 << 20;
-    /// `poll` adds no further batch once it has this many records.
+    /// A soft limit: `poll` returns whole batches, and stops once it has this many records.
     std::size_t poll_records_max = 1000;
     MissingOffset on_missing_offset = MissingOffset::kFail;
     Isolation isolation = Isolation::kReadUncommitted;
     GroupOptions group = {};
 };
 
-/// Says where to begin reading a partition.
+/// The position at which to start reading a partition.
 class From {
   public:
     enum class Kind : std::uint8_t { kBeginning, kEnd, kOffset, kTime };
@@ -142,11 +147,11 @@ class From {
     /// Reads only records that are written from now on.
     [[nodiscard]] static From end() { return From(Kind::kEnd, 0); }
     [[nodiscard]] static From offset(std::int64_t offset) { return From(Kind::kOffset, offset); }
-    /// Begins at the first record with this time or a later one, or at the end if there is none.
+    /// Starts at the first record with a timestamp at or after `time`, or at the end if none has.
     [[nodiscard]] static From time(TimePoint time) { return From(Kind::kTime, time.ms); }
 
     [[nodiscard]] Kind kind() const { return kind_; }
-    /// The offset, or the time in milliseconds since 1970.
+    /// The offset, or the time in milliseconds since the Unix epoch.
     [[nodiscard]] std::int64_t number() const { return number_; }
 
   private:
@@ -155,8 +160,8 @@ class From {
     std::int64_t number_;
 };
 
-/// The result of a `poll`: records, and the memory that they view. The records of one partition are
-/// in the order of their offsets.
+/// The result of a `poll`. Owns the memory that its records refer to. The records of each partition
+/// are in offset order.
 class Records {
   public:
     Records(Records&& other) noexcept;
@@ -176,70 +181,76 @@ class Records {
     std::size_t size_ = 0;
 };
 
-/// Only one thread at a time may call it, but any thread may call `wake_up`.
+/// Reads records, which the client thread prefetches. Not thread-safe, except for `wake_up`. Calls
+/// on an unassigned partition, and group calls without a group id, fail with kBadRequest.
 class Consumer {
   public:
     Consumer(Consumer&& other) noexcept;
     Consumer& operator=(Consumer&& other) noexcept;
-    /// Does the same as `close`.
+    /// Calls `close` and ignores its error.
     ~Consumer();
 
-    /// Reads only these topics, together with the other members of the group. Each partition begins
-    /// at the offset that the group has committed. `poll` then joins the group, takes part in its
-    /// rebalances and calls the observer. Cannot be combined with `assign`.
+    /// Replaces the subscription with these topics, without blocking. `poll` then takes part in the
+    /// group's rebalances and calls the observer. Each partition starts at the group's committed
+    /// offset. Fails with kBadRequest if the list is empty or `assign` was used.
     [[nodiscard]] Result<void> subscribe(std::initializer_list<std::string_view> topics) {
         return subscribe(topics.begin(), topics.size());
     }
     [[nodiscard]] Result<void> subscribe(const std::string_view* topics, std::size_t count);
-    /// Subscribes to all topics whose whole name matches the regular expression (RE2's syntax),
-    /// including topics created later. Replaces any earlier subscription. In the classic protocol
-    /// the client looks for topics, again every `ClientOptions::metadata_age_max`, and leaves out
-    /// internal ones; in the new protocol the broker looks for them, in its own time.
+    /// Replaces the subscription with all topics whose whole name matches the RE2 regular
+    /// expression, including topics created later. In the classic protocol, the client matches
+    /// non-internal topics every `ClientOptions::metadata_age_max`. With KIP-848 the broker matches
+    /// them. Fails with kBadRequest if the pattern is invalid.
     [[nodiscard]] Result<void> subscribe_pattern(std::string_view pattern);
 
-    /// Commits the records that `poll` has returned so far, for all partitions that the group gave
-    /// this member, and waits for the answer.
+    /// Commits the current position of every assigned partition, and blocks until the coordinator
+    /// responds. Fails with kBroker if it rejects the commit, for example after a rebalance.
     [[nodiscard]] Result<void> commit_sync();
-    /// Commits one partition at `offset`, the one to be read next.
+    /// Commits one partition. `offset` is the offset of the next record to read.
     [[nodiscard]] Result<void> commit_sync(const TopicPartition& partition, std::int64_t offset);
-    /// Like `commit_sync()`, but does not wait. If the commit is refused, `poll` returns the error.
+    /// Like `commit_sync()`, but does not block. A later `poll` returns a failure, unless the
+    /// failure is retriable or caused by a rebalance.
     [[nodiscard]] Result<void> commit_async();
 
-    /// Returns to the committed offset in every partition that the group gave this member. Use it
-    /// after a transaction was aborted.
+    /// Seeks every assigned partition to its committed offset, or applies `on_missing_offset` if it
+    /// has none. Blocks. Use it after a transaction was aborted.
     [[nodiscard]] Result<void> rewind();
 
-    /// Commits, unless the options say otherwise, and leaves the group; a static member stays in
-    /// it. Afterwards every call returns kClosed. If the commit or the leaving fails, the consumer
-    /// is closed all the same, and the first error is returned.
+    /// Commits if auto-commit is on, and leaves the group; a static member keeps its membership.
+    /// Blocks. Afterwards `poll` returns kClosed. If the commit or the leave request fails, the
+    /// consumer is still closed, and the first error is returned.
     Result<void> close();
 
-    /// Reads all partitions that the topic has now, in addition to those assigned already.
+    /// Adds all current partitions of the topic to the assignment. Blocks to look up the offsets.
+    /// Fails with kBadRequest after `subscribe`.
     [[nodiscard]] Result<void> assign_topic(std::string_view topic, From from);
-    /// Reads this partition too. If it is assigned already, reading continues at `from`.
+    /// Like `assign_topic`, for one partition. If it is already assigned, this seeks to `from`.
     [[nodiscard]] Result<void> assign(const TopicPartition& partition, From from);
+    /// Stops reading the partition and drops its prefetched records. Ignores unassigned ones.
     void unassign(const TopicPartition& partition);
-    /// Reads the topic's records from this time on: `assign_topic(topic, From::time(time))`.
+    /// Shorthand for `assign_topic(topic, From::time(time))`.
     [[nodiscard]] Result<void> consume_from_timestamp(std::string_view topic, TimePoint time) {
         return assign_topic(topic, From::time(time));
     }
 
-    /// Returns the records that have arrived, or waits for some, for at most `timeout`. The result
-    /// is empty if none arrived in time, or an error if the brokers cannot be asked at the moment.
-    /// An error of one partition (its offset is gone, its bytes are damaged) is returned once; then
-    /// the partition is not read until you call `assign` or `seek`.
+    /// Returns the prefetched records, or blocks for up to `timeout` until some arrive. On timeout
+    /// it returns an empty result, or a retriable error if the brokers are unavailable. A partition
+    /// error (offset out of range, kCorrupt) is returned once; that partition is then not fetched
+    /// until you call `assign` or `seek`.
     [[nodiscard]] Result<Records> poll(TimeSpan timeout);
-    /// Makes a waiting `poll` return at once, or else the next one.
+    /// Makes the current or next `poll` return instead of waiting. Any thread may call it.
     void wake_up();
 
-    /// The partition must be assigned.
+    /// Moves the position of an assigned partition. Blocks if the offset must be looked up.
     [[nodiscard]] Result<void> seek(const TopicPartition& partition, From from);
-    /// The offset of the next record that `poll` will give.
+    /// Returns the offset of the next record that `poll` will return. Does not block.
     [[nodiscard]] Result<std::int64_t> position(const TopicPartition& partition) const;
-    /// The end of the readable records, as of the broker's last answer; -1 before the first one.
+    /// Returns the high watermark from the last fetch response, or -1 before the first one. With
+    /// kReadCommitted it returns the last stable offset.
     [[nodiscard]] Result<std::int64_t> high_watermark(const TopicPartition& partition) const;
-    /// `poll` returns no records of the partition until `resume`. The position stays.
+    /// `poll` returns no records of the partition until `resume`. The position is unchanged.
     [[nodiscard]] Result<void> pause(const TopicPartition& partition);
+    /// Resumes fetching a paused partition from its position.
     [[nodiscard]] Result<void> resume(const TopicPartition& partition);
 
   private:

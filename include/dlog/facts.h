@@ -1,6 +1,6 @@
-/// Facts: who or what has which attribute with which value, since when, by whom. They are a topic
-/// of DLog (`CREATE FACTS`) which keeps its whole history. Not included by <dlog/client.h>. Works
-/// only with DLog's brokers.
+/// Facts are RDF triples (entity, attribute, value) with a valid time and an author. They are
+/// stored in a topic (`CREATE FACTS`) that keeps its full history. Not included by <dlog/client.h>.
+/// Requires DLog brokers.
 ///
 ///     using dlog::attr, dlog::entity;
 ///     auto done = client.transact({
@@ -26,7 +26,8 @@
 
 namespace dlog {
 
-/// A part of a fact. Texts, numbers and truths convert into values; `entity` and `attr` make names.
+/// An RDF term: the entity, attribute or value of a fact. Strings, numbers and bools convert to
+/// literals; `entity` and `attr` create IRIs.
 class Term {
   public:
     Term(std::string_view text);    // NOLINT(google-explicit-constructor)
@@ -37,13 +38,13 @@ class Term {
     template <std::integral Number>
     Term(Number value)  // NOLINT(google-explicit-constructor)
         : Term(integer(std::to_string(value))) {}
-    /// A term as N-Triples writes it, such as `"chat"@fr`, or a date:
+    /// Creates a term from its N-Triples form, such as `"chat"@fr` or the date
     /// `"2024-05-01"^^<http://www.w3.org/2001/XMLSchema#date>`.
     [[nodiscard]] static Term written(std::string text);
 
-    /// As N-Triples writes it.
+    /// Returns the term in N-Triples syntax.
     [[nodiscard]] const std::string& text() const { return text_; }
-    /// An entity's name, or a value without quotes and type.
+    /// Returns an IRI without angle brackets, or a literal without quotes and datatype.
     [[nodiscard]] std::string plain() const;
 
   private:
@@ -52,21 +53,23 @@ class Term {
     std::string text_;
 };
 
-/// The entity of this name, which in SPARQL is the IRI `<user:123>`.
+/// Returns the IRI of an entity: "user:123" is `<user:123>` in SPARQL. Characters that an IRI
+/// cannot contain are percent-encoded.
 [[nodiscard]] Term entity(std::string_view name);
-/// The attribute of this name, `<name>` in SPARQL.
+/// Returns the IRI of an attribute, like `entity`: "name" is `<name>` in SPARQL.
 [[nodiscard]] Term attr(std::string_view name);
 
-/// The details that an author can add to a fact.
+/// Optional metadata of a fact.
 struct FactNotes {
-    /// When the fact holds in the world. `Facts::valid_at` filters by these times. Leave them unset
-    /// if they are not known.
+    /// The valid time, [`valid_from`, `valid_to`): when the fact is true in the real world.
+    /// `Facts::valid_at` filters by it. An unset bound is open.
     TimePoint valid_from = {};
     TimePoint valid_to = {};
-    /// Where the fact comes from: a record such as "orders/0/17", a file, an address.
+    /// The provenance of the fact: a record such as "orders/0/17", a file or a URL.
     std::string source = {};
 };
 
+/// One change for `Facts::transact`. Create it with `fact::add`, `fact::set` or `fact::remove`.
 struct FactChange {
     enum class Kind : std::uint8_t { kAdd, kSet, kRemove };
     Kind kind = Kind::kAdd;
@@ -77,59 +80,66 @@ struct FactChange {
 };
 
 namespace fact {
+/// Returns a change that adds the value and keeps the attribute's other values.
 [[nodiscard]] FactChange add(Term entity, Term attribute, Term value, FactNotes notes = {});
-/// Replaces all other values of the attribute.
+/// Returns a change that adds the value and removes all other values of the attribute.
 [[nodiscard]] FactChange set(Term entity, Term attribute, Term value, FactNotes notes = {});
+/// Returns a change that removes the value. It has no effect if the fact does not exist.
 [[nodiscard]] FactChange remove(Term entity, Term attribute, Term value);
 }  // namespace fact
 
-/// A fact, or a change of one, with where it comes from.
+/// A stored fact, or one change to it, with its provenance.
 struct KnownFact {
     Term attribute;
     Term value;
     /// True if this change removed the fact. Only `history` returns such changes.
     bool is_removed = false;
     FactNotes notes = {};
-    /// The user who stated it, or took it back. Empty if the record does not say.
+    /// The user who added or removed the fact. Empty if the record has no author.
     std::string author = {};
-    /// When it was written, and the offset of its record.
+    /// The timestamp and offset of the record.
     TimePoint written = {};
     std::int64_t offset = -1;
 };
 
+/// A vector of facts. It is a struct so that <dlog/client.h> can forward-declare it.
 struct KnownFacts : std::vector<KnownFact> {
     using std::vector<KnownFact>::vector;
 };
 
-/// A knowledge base, now or as of a time. Any thread may call it. The client must outlive it.
+/// A handle to a table of facts, current or as of a time. Thread-safe. Calls that return a `Result`
+/// block, and fail like `Client::query_sql`. The client must outlive it.
 class Facts {
   public:
-    /// Makes all changes in their order, or none. The table is made if it is not there.
+    /// Applies the changes atomically, in order, and creates the table if it does not exist. Fails
+    /// with kBadRequest on a handle from `as_of`.
     Result<void> transact(std::span<const FactChange> changes) const;
     Result<void> transact(std::initializer_list<FactChange> changes) const {
         return transact(std::span(changes.begin(), changes.size()));
     }
 
-    /// The entity's facts, by attribute.
+    /// Returns the entity's facts, sorted by attribute and value.
     [[nodiscard]] Result<KnownFacts> entity(const Term& entity) const;
+    /// Shorthand for `as_of(time).entity(entity)`.
     [[nodiscard]] Result<KnownFacts> entity_at(const Term& entity, TimePoint time) const {
         return as_of(time).entity(entity);
     }
-    /// Every change of the attribute's values, the oldest first.
+    /// Returns every change to the attribute's values, oldest first. Scans the whole topic, and
+    /// ignores `valid_at`.
     [[nodiscard]] Result<KnownFacts> history(const Term& entity, const Term& attribute) const;
-    /// Runs one query or update of SPARQL 1.1. A row has the variables' plain text.
+    /// Runs one SPARQL 1.1 query or update. Each row has the variables' values as plain text.
     [[nodiscard]] Result<QueryRows> query(std::string_view sparql) const;
 
-    /// Returns this knowledge base as it was at that time.
+    /// Returns a read-only handle to the table as it was at `time` (time travel).
     [[nodiscard]] Facts as_of(TimePoint time) const;
-    /// Returns this knowledge base with only the facts that hold in the world at that time, by
-    /// `valid_from` and `valid_to`. Those without these times always hold.
+    /// Returns a handle that reads only the facts whose valid time includes `time`. Facts without
+    /// `valid_from` and `valid_to` are always included.
     [[nodiscard]] Facts valid_at(TimePoint time) const;
 
   private:
     friend class Client;
     Facts(sdk::Core* core, std::string_view table) : core_(core), table_(table) {}
-    /// The table as it stands behind FROM in a statement.
+    /// Returns the table reference for a FROM clause.
     [[nodiscard]] std::string source() const;
 
     sdk::Core* core_;

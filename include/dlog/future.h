@@ -1,5 +1,5 @@
-/// Returns deliveries as `std::future`. Not included by <dlog/client.h>: <future> is slow to
-/// compile, and a shared state for each record is the most expensive way to learn its outcome.
+/// Delivery reports as `std::future`. Not included by <dlog/client.h>: <future> is slow to compile,
+/// and one shared state per record makes this the most expensive kind of report.
 ///
 ///     std::future<dlog::Result<dlog::Delivery>> written = dlog::send_future(*producer, record);
 #pragma once
@@ -11,6 +11,8 @@
 
 namespace dlog {
 
+/// Calls `Producer::send`, and blocks as it does. If the send fails, the future is ready at once
+/// with that error. Do not wait for the future on the client thread, which fulfils it.
 [[nodiscard]] inline std::future<Result<Delivery>> send_future(Producer& producer,
                                                                const ProducerRecord& record) {
     std::promise<Result<Delivery>> promise;

@@ -1,5 +1,5 @@
-/// Writes records: gathers them into batches, sends the batches to the partitions' leaders, and
-/// retries failed ones, in order and without writing anything twice.
+/// The producer. It collects records into batches, sends them to the partition leaders, and retries
+/// failures. With idempotence, the default, retries neither reorder nor duplicate records.
 ///
 ///     auto producer = client.producer({.compression = dlog::Compression::kLz4});
 ///     producer->send({.topic = "orders", .key = "42", .value = "paid"});
@@ -22,51 +22,55 @@ namespace sdk {
 class ProducerCore;
 }
 
+/// The acknowledgement that a record needs to count as delivered (Kafka's acks).
 enum class Acks : std::int8_t {
-    kNone = 0,    ///< No answer: a record counts as delivered once it is sent.
+    kNone = 0,    ///< No acknowledgement: a record counts as delivered once it is sent.
     kLeader = 1,  ///< The leader has the record.
     kAll = -1,    ///< All in-sync replicas have the record.
 };
 
+/// The compression codec of record batches (Kafka's compression.type).
 enum class Compression : std::uint8_t { kNone, kGzip, kSnappy, kLz4, kZstd };
 
+/// Options for `Client::producer` and `Client::transactional_producer`.
 struct ProducerOptions {
     Acks acks = Acks::kAll;
-    /// Batches are numbered, so that the broker recognises one that comes twice. Needs kAll.
+    /// Adds sequence numbers so that the broker discards duplicates (KIP-98). Requires Acks::kAll.
     bool is_idempotent = true;
     Compression compression = Compression::kNone;
     /// How long a batch waits for more records before it is sent.
     TimeSpan linger = TimeSpan::milliseconds(5);
+    /// Soft size limits of a batch before compression (1 to 2^30) and of a produce request.
     std::size_t batch_bytes_max = 256 << 10;
     std::size_t request_bytes_max = 1 << 20;
-    /// Memory for undelivered records. `send` blocks while it is full.
+    /// The buffer size for undelivered records. `send` blocks while the buffer is full.
     std::size_t buffer_bytes_max = 32 << 20;
-    /// How long `send` waits for room or for the topic's metadata, and how long each call of a
-    /// transaction waits for the brokers.
+    /// How long `send` blocks for buffer space or topic metadata, and how long each transaction
+    /// call blocks for the brokers.
     TimeSpan block_max = TimeSpan::seconds(60);
-    /// The longest time from `send` to success or failure.
+    /// The maximum time from `send` to the delivery report, including retries (KIP-91).
     TimeSpan delivery_timeout = TimeSpan::seconds(120);
-    /// Unanswered requests to one broker, 1 to 5.
+    /// The maximum number of in-flight requests per broker, from 1 to 5.
     std::uint32_t in_flight_max = 5;
     Partitioning partitioning = Partitioning::kMurmur2;
-    /// Your own partitioner, used instead of `partitioning`. It must outlive the producer.
+    /// A custom partitioner that overrides `partitioning`. It must outlive the producer.
     Partitioner* partitioner = nullptr;
     /// Lets the broker create a missing topic (if its auto.create.topics.enable allows it).
     bool may_create_topics = true;
-    /// The brokers abort a transaction that is open for longer. Only for a TransactionalProducer,
-    /// whose `delivery_timeout` is at most this.
+    /// The coordinator aborts a transaction that is open for longer than this. It also caps the
+    /// `delivery_timeout` of a TransactionalProducer, and has no effect on other producers.
     TimeSpan transaction_timeout = TimeSpan::seconds(60);
 };
 
-/// Where a record was written. `offset` is -1 when the broker did not say: with Acks::kNone, or
-/// when it recognised a batch that it had before.
+/// The location of a delivered record. `offset` is -1 if the broker did not report it: with
+/// Acks::kNone, or for a batch that it recognised as a duplicate.
 struct Delivery {
     std::int32_t partition = -1;
     std::int64_t offset = -1;
 };
 
-/// Gets the outcome of one record, once, on the client's thread: be quick and do not block. It may
-/// call `try_send`. This is the cheapest way to learn an outcome; the others build on it.
+/// Receives the delivery report of a record, exactly once. The callback runs on the client thread,
+/// so it must not block; it may call `try_send`. This is the cheapest kind of report.
 class DeliveryObserver {
   public:
     virtual void delivered(const Result<Delivery>& outcome) = 0;
@@ -77,48 +81,51 @@ class DeliveryObserver {
 
 class DeliveryAwaiter;
 
-/// Any thread may call it, several at once. Records that one thread sends to one partition keep
+/// Writes records asynchronously. Thread-safe. Records that one thread sends to one partition keep
 /// their order.
 class Producer {
   public:
     Producer(Producer&& other) noexcept;
     Producer& operator=(Producer&& other) noexcept;
-    /// Does the same as `close` with 10 seconds.
+    /// Calls `close` with a timeout of 10 seconds and ignores its error.
     ~Producer();
 
-    /// Copies the record; blocks while there is no room. Success means that the record was taken,
-    /// not that it was delivered: `flush` reports failures. If it would have to block the client's
-    /// own thread, it fails at once with kWouldBlock.
+    /// Copies the record into the buffer. Success means queued, not delivered: `flush` reports
+    /// delivery failures. Blocks for up to `block_max` for buffer space or topic metadata, then
+    /// fails with kTimedOut; on the client thread it fails with kWouldBlock instead of blocking.
+    /// Also fails with kBadRequest (invalid partition), kBroker (unknown topic) or kClosed.
     Result<void> send(const ProducerRecord& record) { return take(record, nullptr, true); }
-    /// Like `send(record)`, and tells `observer` the outcome, unless `send` itself fails.
+    /// Like `send(record)`, and reports the outcome to `observer` unless `send` itself fails. The
+    /// observer must stay alive until then.
     Result<void> send(const ProducerRecord& record, DeliveryObserver& observer) {
         return take(record, &observer, true);
     }
-    /// Like `send(record)`, and calls `callback` with the outcome:
+    /// Like `send(record)`, and calls `callback` with the outcome on the client thread:
     ///     producer.send(record, [](const auto& outcome) { if (!outcome) … });
     template <class Callback>
         requires requires(Callback& c, const Result<Delivery>& outcome) { c(outcome); }
     Result<void> send(const ProducerRecord& record, Callback callback);
 
-    /// Never blocks. Returns kWouldBlock if there is no room or the topic is not known yet; in the
-    /// second case the call also asks the brokers about the topic.
+    /// Like `send`, but never blocks. Fails with kWouldBlock if the buffer is full or the topic's
+    /// metadata is not cached yet; in the second case it also requests the metadata.
     Result<void> try_send(const ProducerRecord& record) { return take(record, nullptr, false); }
     Result<void> try_send(const ProducerRecord& record, DeliveryObserver& observer) {
         return take(record, &observer, false);
     }
 
     /// For coroutines: `Result<Delivery> written = co_await producer.deliver(record);`. Waits for
-    /// room without blocking. The coroutine resumes on the client's thread; the memory that the
-    /// record views must live until then. See also <dlog/future.h>.
+    /// buffer space without blocking a thread. The coroutine resumes on the client thread; the
+    /// record's memory must stay valid until then. See also <dlog/future.h>.
     [[nodiscard]] DeliveryAwaiter deliver(const ProducerRecord& record);
 
-    /// Sends everything now and waits until each record is delivered or has failed. Returns an
-    /// error if the time is over, or else the first failure since the last flush of a record that
-    /// has no observer.
+    /// Sends all buffered records now, and blocks until each is delivered or has failed. Returns
+    /// kTimedOut, or else the first failure since the last flush of a record without an observer.
     Result<void> flush(TimeSpan timeout);
-    /// Flushes, fails the records that are left, and takes no new ones.
+    /// Flushes for up to `timeout`, fails the remaining records, and returns the result of the
+    /// flush. Later sends fail with kClosed.
     Result<void> close(TimeSpan timeout);
 
+    /// Returns the number of queued or in-flight records. Does not block.
     [[nodiscard]] std::uint64_t undelivered_records() const;
 
   protected:
@@ -129,13 +136,13 @@ class Producer {
     friend class Client;
     friend class DeliveryAwaiter;
     Result<void> take(const ProducerRecord& record, DeliveryObserver* observer, bool may_block);
-    /// Takes the record now or when there is room.
+    /// Queues the record now, or as soon as there is buffer space.
     Result<void> queue(const ProducerRecord& record, DeliveryObserver& observer);
 
     sdk::ProducerCore* core_ = nullptr;
 };
 
-/// What `Producer::deliver` returns. Await it at once.
+/// The awaitable that `Producer::deliver` returns. Await it immediately.
 class [[nodiscard]] DeliveryAwaiter final : private DeliveryObserver {
   public:
     DeliveryAwaiter(Producer& producer, const ProducerRecord& record)
@@ -146,7 +153,7 @@ class [[nodiscard]] DeliveryAwaiter final : private DeliveryObserver {
     [[nodiscard]] bool await_ready() const { return false; }
     bool await_suspend(std::coroutine_handle<> waiter) {
         waiter_ = waiter;
-        // Once it is taken, the outcome may come on the other thread and this object be gone.
+        // Once the record is queued, the client thread may resume and destroy this object.
         Result<void> taken = producer_.queue(record_, *this);
         if (taken) return true;
         outcome_ = std::unexpected(std::move(taken).error());

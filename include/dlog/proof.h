@@ -1,5 +1,5 @@
-/// Receipts: proofs that a record is in the log, which are checked without any broker. Not included
-/// by <dlog/client.h>. Works only with DLog's brokers, and topics made with `verification=true`.
+/// Receipts: Merkle inclusion proofs for records, which can be verified offline. Not included by
+/// <dlog/client.h>. Requires DLog brokers and topics created with `verification=true`.
 ///
 ///     auto receipt = client.write_with_proof({.topic = "audit", .value = "transfer 1000"});
 ///     if (!receipt) return fail(receipt.error().text.c_str());
@@ -18,41 +18,41 @@
 
 namespace dlog {
 
-/// The place of a record, and all that it takes to prove it.
+/// An inclusion proof for one record, together with the record's location.
 struct Receipt {
-    std::string text;  ///< to be kept: a file of some hundred bytes, and the record
+    std::string text;  ///< The proof to store: a few hundred bytes plus the record.
     std::string topic;
     std::int32_t partition = 0;
     std::int64_t offset = 0;
 };
 
-/// The record that a receipt proves, and the log that has it.
+/// The record that a receipt proves, and the log that contains it.
 struct ProvenRecord {
-    std::string log;  ///< the name under which the log signs
+    std::string log;  ///< The log's name in its signed checkpoints.
     std::string key_of_log;
     std::int64_t offset = 0;
-    TimePoint time = {};       ///< the record's
-    TimePoint signed_at = {};  ///< by when it was in the log
+    TimePoint time = {};       ///< The record's timestamp.
+    TimePoint signed_at = {};  ///< The record was in the log by this time.
     std::string key;
     std::string value;
 };
 
-/// The outcome of `Client::verify_log`.
+/// The result of `Client::verify_log`.
 struct VerifiedLog {
-    std::string log;  ///< the name under which the log signs
+    std::string log;  ///< The log's name in its signed checkpoints.
     std::string key_of_log;
-    std::int64_t size = 0;     ///< of the whole log, in records
-    TimePoint signed_at = {};  ///< when it had that size
-    std::int64_t records = 0;  ///< how many were read, all of them as they were signed
-    /// How many records have only their hashes left, after retention, compaction or a deletion. If
-    /// nothing was deleted and this is not 0, a broker has kept records back.
+    std::int64_t size = 0;     ///< The size of the whole log, in records.
+    TimePoint signed_at = {};  ///< When that size was signed.
+    std::int64_t records = 0;  ///< The number of records read. All of them match their hashes.
+    /// The number of offsets with a hash but no record, after retention, compaction or a deletion.
+    /// If nothing was deleted and this is not 0, a broker has withheld records.
     std::int64_t missing = 0;
 };
 
-/// Checks a receipt without any broker. `key` is the log's, or all its keys as a node tells them
-/// under `keys`. If it is empty the one in the receipt counts, which proves nothing about who made
-/// it: compare `key_of_log`. Fails with ErrorKind::kCorrupt if the receipt proves nothing, and says
-/// why.
+/// Verifies a receipt offline. Thread-safe. `key` is the log's public key, or the key list that a
+/// node publishes under `keys`. If `key` is empty, the key in the receipt is used, which does not
+/// authenticate the signer: check `key_of_log` yourself. Fails with kCorrupt if the receipt is
+/// invalid, and with kBadRequest if `key` cannot be parsed.
 [[nodiscard]] Result<ProvenRecord> verify(std::string_view receipt, std::string_view key = {});
 
 }  // namespace dlog

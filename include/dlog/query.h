@@ -1,5 +1,5 @@
-/// Queries that the compiler checks: a column that does not exist, or one of another type, does not
-/// compile. Not included by <dlog/client.h>. Works only with DLog's brokers.
+/// Type-checked queries: using an unknown field or a value of the wrong type does not compile. Not
+/// included by <dlog/client.h>. Requires DLog brokers.
 ///
 ///     struct User {
 ///         std::int64_t id;
@@ -13,7 +13,7 @@
 ///     auto names = where(column(&User::age) > 25) | select(&User::name);
 ///     dlog::Result<std::vector<std::string>> few = (from<User>("users") | names).run(*client);
 ///
-/// If the struct leaves its types open, its columns have names of their own:
+/// If the struct is a template over its field types, columns can be accessed by name:
 ///
 ///     template <template <class> class Of>
 ///     struct User {
@@ -52,8 +52,8 @@ namespace dlog::query {
 template <class Row>
 class Query;
 
-/// The rows of an answer, which arrive while you read them. Only one thread at a time may call it.
-/// The client must outlive it.
+/// A forward-only cursor over typed rows, which are streamed from the broker. Not thread-safe. The
+/// client must outlive it.
 ///
 ///     auto users = query.stream(*client);
 ///     if (!users) return fail(users.error().text.c_str());
@@ -65,14 +65,15 @@ class Answer {
     using Value = typename sdk::Shape<Row>::Value;
     explicit Answer(QueryRows rows) : reader_(std::move(rows)) {}
 
-    /// Waits for the next row. Returns nothing after the last row or a failure.
+    /// Blocks until the next row arrives. Returns nullopt after the last row or an error. A value
+    /// that does not fit its field is a kBadRequest error.
     [[nodiscard]] std::optional<Value> next() {
         if (!reader_.next()) return std::nullopt;
         Value value = sdk::Shape<Row>::read(reader_);
         if (!reader_.is_complete()) return std::nullopt;
         return value;
     }
-    /// Call it after the last row. True if no rows are missing.
+    /// Returns false if the rows ended because of `error`. Call it after the last row.
     [[nodiscard]] bool is_complete() const { return reader_.is_complete(); }
     [[nodiscard]] const Error& error() const { return reader_.error(); }
 
@@ -91,7 +92,7 @@ class Answer {
         Answer* answer_;
         std::optional<Value> value_;
     };
-    /// Begins with the row that has not been read yet.
+    /// Starts at the next unread row. The rows can be iterated only once.
     [[nodiscard]] Iterator begin() { return Iterator(this); }
     [[nodiscard]] End end() const { return {}; }
 
@@ -99,15 +100,15 @@ class Answer {
     sdk::RowReader reader_;
 };
 
-/// Rows by groups, from `Query::group_by`.
+/// The grouped rows that `Query::group_by` returns.
 template <class Key, class Row>
 class Groups {
   public:
     Groups(sdk::Select select, std::vector<std::string> keys)
         : select_(std::move(select)), keys_(std::move(keys)) {}
 
-    /// A row for each group. `make` is called with the keys and the row, whose columns belong into
-    /// `sum`, `count` and the like.
+    /// Returns a query with one row per group. `make` is called with the keys and the row. It may
+    /// use the row's columns only inside aggregate functions such as `sum` and `count`.
     template <class Make>
     [[nodiscard]] auto map(Make make) const;
 
@@ -116,73 +117,82 @@ class Groups {
     std::vector<std::string> keys_;
 };
 
-/// A query that has not run yet. Each step returns a new query, and `run` sends it to a node. A
-/// step calls its function once, with columns in the place of values. After `join` the functions
-/// take an argument for each side. Any thread may use it.
+/// An immutable, lazily evaluated query. Thread-safe. Each step returns a new query; only `stream`,
+/// `run` and `first` contact a broker. A step calls its function once, with column expressions
+/// instead of values. After `join`, the functions take one argument per side.
 template <class Row>
 class Query {
   public:
     using Value = typename sdk::Shape<Row>::Value;
     explicit Query(sdk::Select select) : select_(std::move(select)) {}
 
+    /// WHERE: keeps the rows for which `condition` is true, and drops those for which it is NULL.
     template <class Condition>
     [[nodiscard]] Query filter(Condition condition) const;
+    /// SELECT: `make` returns a column, a constant, a struct's columns, or a `row` of these.
     template <class Make>
     [[nodiscard]] auto map(Make make) const;
-    /// `make` returns a query for each row; the answer has the rows of all of them.
+    /// A lateral join: `make` returns a query for each row, and the result has the rows of all
+    /// those queries.
     template <class Make>
     [[nodiscard]] auto flat_map(Make make) const;
 
-    /// Pairs each row with those of `other` that meet the condition.
+    /// An inner join. `condition` takes the parts of both rows.
     template <class Other, class Condition>
     [[nodiscard]] auto join(const Query<Other>& other, Condition condition) const;
-    /// Like `join`, but keeps a row without a partner: that side is a `std::optional` then.
+    /// A left outer join. The right side is a `std::optional`, which is empty for unmatched rows.
     template <class Other, class Condition>
     [[nodiscard]] auto left_join(const Query<Other>& other, Condition condition) const;
-    /// Pairs the first row with the first one of `other`, the second with the second, as far as
-    /// both go. One statement reads both sides, at one moment.
+    /// Pairs the rows of both queries by position, and stops at the end of the shorter one. One
+    /// statement reads both sides, from the same snapshot.
     template <class Other>
     [[nodiscard]] auto zip(const Query<Other>& other) const;
-    /// The rows of both.
+    /// UNION ALL: returns the rows of both queries, including duplicates, in no defined order.
     [[nodiscard]] Query concat(const Query& other) const;
 
-    /// `key` returns a column, or several as a `row`.
+    /// GROUP BY. `key` returns one column, or several as a `row`. Call `map` on the result.
     template <class Key>
     [[nodiscard]] auto group_by(Key key) const;
-    /// One row about all rows: `aggregate([](auto u) { return row(count(), max(u.age)); })`.
+    /// Aggregates all rows into one: `aggregate([](auto u) { return row(count(), max(u.age)); })`.
     template <class Make>
     [[nodiscard]] auto aggregate(Make make) const;
 
-    /// Replaces the order of an earlier call. `descending` puts the greatest values first.
+    /// ORDER BY, ascending unless a key is wrapped in `descending`. Replaces any earlier order.
     template <class... Keys>
     [[nodiscard]] Query order_by(Keys... keys) const;
+    /// LIMIT: keeps the first `count` rows. Steps apply in call order, so call `skip` first to
+    /// page.
     [[nodiscard]] Query limit(std::uint64_t count) const;
+    /// OFFSET: drops the first `count` rows.
     [[nodiscard]] Query skip(std::uint64_t count) const;
-    /// Forgets the order, as joins and groups do.
+    /// Removes duplicate rows. Discards any earlier order, as `group_by` does.
     [[nodiscard]] Query distinct() const;
-    /// Reads the topics as they were then, but for a side that has a time of its own.
+    /// Time travel: reads the topics as of `time`, except for inputs with their own `as_of`.
     [[nodiscard]] Query as_of(TimePoint time) const;
-    /// The columns of the row as the fields of a plain struct, in their order.
+    /// Maps the columns to the fields of a plain struct by position. A mismatch does not compile.
     template <class Struct>
     [[nodiscard]] Query<sdk::Columns<Struct>> as() const;
 
-    /// The first run of a client compares each struct with its topic. Fails with
-    /// ErrorKind::kBadRequest if a column is missing or of another type.
+    /// Runs the query, and blocks until the first rows arrive. Each client checks a struct against
+    /// its topic on first use, and fails with kBadRequest if a column is missing or has an
+    /// incompatible type. Other errors are those of `Client::query_sql`.
     [[nodiscard]] Result<Answer<Row>> stream(Client& client) const;
+    /// Like `stream`, but blocks until all rows are in memory. Returns no rows after an error.
     [[nodiscard]] Result<std::vector<Value>> run(Client& client) const;
-    /// The first row, if there is any.
+    /// Runs the query with LIMIT 1. Returns nullopt if there is no row.
     [[nodiscard]] Result<std::optional<Value>> first(Client& client) const;
+    /// Returns the SQL statement that the query runs.
     [[nodiscard]] std::string sql() const { return select_.text(sdk::output_of<Row>()); }
 
-    /// For the library only.
+    /// Internal to the library.
     [[nodiscard]] const sdk::Select& select() const { return select_; }
 
   private:
     sdk::Select select_;
 };
 
-/// The rows of a topic. The fields of the struct are its columns, or some of them; one that can be
-/// NULL is a `std::optional`.
+/// Returns a query over all rows of a topic. The struct has 1 to 26 fields, which are matched to
+/// columns by name and may be a subset. Use `std::optional` for a nullable column.
 template <class Struct>
 [[nodiscard]] Query<sdk::Columns<Struct>> from(std::string_view topic);
 template <template <template <class> class> class Struct>
@@ -190,6 +200,6 @@ template <template <template <class> class> class Struct>
 
 }  // namespace dlog::query
 
-// The bodies of the templates that are declared above.
+// The definitions of the templates declared above.
 #include "dlog/query/stages.h"  // IWYU pragma: export
 #include "dlog/query/steps.h"   // IWYU pragma: export

@@ -1,4 +1,4 @@
-/// Records to produce, and records that were consumed. They only view memory that others own.
+/// Records to produce and consumed records. All types here are non-owning views.
 #pragma once
 
 #include <cstddef>
@@ -9,9 +9,9 @@
 
 namespace dlog {
 
-/// A key, a value or a header's value: a view of bytes, or null, which Kafka distinguishes from
-/// empty. Converts from text, nullptr and anything with `data()` and `size()` in bytes (a
-/// `std::string`, a `std::vector<std::byte>`, a `std::span<const std::uint8_t>`).
+/// A key, value or header value: a view of bytes, or null, which Kafka distinguishes from empty.
+/// Converts from a C string, nullptr, and any byte range with `data()` and `size()`, such as
+/// `std::string`, `std::vector<std::byte>` or `std::span<const std::uint8_t>`.
 class Bytes {
   public:
     constexpr Bytes() = default;
@@ -33,7 +33,7 @@ class Bytes {
     [[nodiscard]] constexpr std::size_t size() const { return size_; }
     [[nodiscard]] constexpr bool empty() const { return size_ == 0; }
     [[nodiscard]] constexpr const char* data() const { return data_; }
-    /// Returns empty text for null.
+    /// Returns the bytes as a string view, which is empty for null.
     [[nodiscard]] constexpr std::string_view text() const { return {data_, size_}; }
 
   private:
@@ -41,12 +41,13 @@ class Bytes {
     std::size_t size_ = 0;
 };
 
+/// A record header (KIP-82). Keys may repeat, and the value may be null.
 struct Header {
     std::string_view key;
     Bytes value;
 };
 
-/// A view of headers that lie one after the other, as in an array or a vector.
+/// A view of contiguous headers, such as an array or a vector.
 ///
 ///     const dlog::Header headers[] = {{"trace", "7f"}, {"origin", "web"}};
 ///     producer.send({.topic = "orders", .value = "paid", .headers = headers});
@@ -74,7 +75,7 @@ class HeaderList {
     std::size_t count_ = 0;
 };
 
-/// A record to send. Before `send` returns, it copies the memory that the record views.
+/// A record to send. `send` copies the referenced memory before it returns.
 ///
 ///     producer.send({.topic = "orders", .key = "42", .value = "paid"});
 struct ProducerRecord {
@@ -88,18 +89,18 @@ struct ProducerRecord {
     TimePoint timestamp = {};
 };
 
-/// The headers of a record that was consumed, decoded one by one.
+/// A cursor over the headers of a consumed record, which decodes them one at a time.
 ///
 ///     for (dlog::Headers rest = record.headers; rest.count() > 0;) use(rest.next());
 class Headers {
   public:
     Headers() = default;
-    /// For the library only: `count` headers, already checked, in `size` bytes from `at` on.
+    /// Internal to the library. `at` points to `count` validated headers of `size` bytes in total.
     Headers(const std::uint8_t* at, std::uint32_t size, std::uint32_t count)
         : at_(at), size_(size), left_(count) {}
-    /// The number of headers that are left.
+    /// Returns the number of remaining headers.
     [[nodiscard]] std::uint32_t count() const { return left_; }
-    /// Returns the next header. count() must be above 0.
+    /// Returns the next header, in the order in which they were sent. `count()` must be positive.
     Header next();
 
   private:
@@ -108,7 +109,7 @@ class Headers {
     std::uint32_t left_ = 0;
 };
 
-/// A consumed record. It views memory of the `Records` that it came with.
+/// A consumed record. It is valid only as long as the `Records` object that contains it.
 struct Record {
     std::string_view topic;
     std::int64_t offset = -1;

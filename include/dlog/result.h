@@ -1,4 +1,4 @@
-/// Expected failures: every function that can fail returns a `Result`, which is `std::expected`.
+/// Error handling: every function that can fail returns a `Result`, which is a `std::expected`.
 ///
 ///     dlog::Result<dlog::Client> client = dlog::Client::connect("127.0.0.1:9092");
 ///     if (!client) return fail(client.error().text.c_str());
@@ -11,37 +11,40 @@
 
 namespace dlog {
 
+/// The category of an `Error`.
 enum class ErrorKind : std::uint8_t {
-    kUnreachable,   ///< No connection could be made.
-    kDisconnected,  ///< The connection ended before the answer came.
-    kTimedOut,      ///< The answer, or room for a record, did not come in time.
-    kBroker,        ///< The broker refused with Kafka's error `code`.
-    kUnsupported,   ///< The broker does not offer this.
-    kBadResponse,   ///< The broker's bytes are not what the protocol says.
-    kBadRequest,    ///< The request is invalid: for example an option, a name or an offset.
-    kCorrupt,       ///< Records arrived damaged.
-    kClosed,        ///< The client was closed.
-    kWouldBlock,    ///< `Producer::try_send`: there is no room for the record at the moment.
-    kSignIn,        ///< The broker refused the sign-in, or asks for another one.
-    kConflict,      ///< `Table::put_if`: the key has another version by now.
+    kUnreachable,   ///< No connection could be established.
+    kDisconnected,  ///< The connection closed before the response arrived.
+    kTimedOut,      ///< A response, or buffer space, did not arrive in time.
+    kBroker,        ///< The broker returned the Kafka error `code`.
+    kUnsupported,   ///< The broker does not support the API or version.
+    kBadResponse,   ///< The response violates the protocol.
+    kBadRequest,    ///< An option, name, offset or SQL statement is invalid.
+    kCorrupt,       ///< Data failed a checksum or a proof.
+    kClosed,        ///< The client, producer or consumer was closed.
+    kWouldBlock,    ///< The call would block: in `try_send`, or on the client thread.
+    kSignIn,        ///< SASL authentication or TLS verification failed.
+    kConflict,      ///< `Table::put_if` or `erase_if`: the key has a different version.
 };
 
+/// A failure, with flags that indicate how to recover from it.
 struct Error {
     ErrorKind kind = ErrorKind::kClosed;
-    /// Kafka's error code if `kind` is kBroker, else 0.
+    /// The Kafka error code that the broker returned, or 0.
     std::int16_t code = 0;
     /// The same call may succeed later.
     bool is_retriable = false;
-    /// The answer was lost, so the call may or may not have taken effect.
+    /// The operation may or may not have taken effect. Set only for deliveries and commits.
     bool is_unknown = false;
     /// The transaction cannot be committed. Abort it, then begin another.
     bool needs_abort = false;
-    /// The transactional producer cannot write any more. Close it.
+    /// The transactional producer is unusable, for example because it was fenced. Close it.
     bool is_fatal = false;
-    /// What happened, in one sentence for a person, without a full stop.
+    /// A human-readable message: one sentence without a full stop.
     Text text;
 };
 
+/// Either a value or an `Error`.
 template <class T>
 using Result = std::expected<T, Error>;
 

@@ -1,5 +1,5 @@
-/// Settings for brokers that require TLS or a sign-in. The fields are named after librdkafka's
-/// settings: `sasl_username` is its `sasl.username`.
+/// TLS and SASL settings. The fields are named after librdkafka's settings: `sasl_username` is
+/// `sasl.username`.
 #pragma once
 
 #include <cstdint>
@@ -9,45 +9,49 @@
 
 namespace dlog {
 
+/// Kafka's security.protocol.
 enum class SecurityProtocol : std::uint8_t {
-    kImplied,  ///< TLS if a field `ssl_…` is set, a sign-in if a field `sasl_…` is.
+    kImplied,  ///< TLS if any `ssl_…` field is set, and SASL if any `sasl_…` credential is.
     kPlaintext,
     kSsl,
     kSaslPlaintext,
     kSaslSsl,
 };
 
+/// SCRAM (RFC 5802, RFC 7677), PLAIN (RFC 4616) or OAUTHBEARER (RFC 7628).
 enum class SaslMechanism : std::uint8_t { kScramSha256, kScramSha512, kPlain, kOauthBearer };
 
-/// Gives tokens for OAUTHBEARER.
+/// Supplies tokens for SASL/OAUTHBEARER (RFC 7628).
 class TokenSource {
   public:
-    /// Called on the client's thread whenever a connection signs in, so it must be fast: keep a
-    /// token ready. An error ends the sign-in.
+    /// Called on the client thread whenever a connection authenticates. It must not block, so cache
+    /// the token. An error fails the authentication with kSignIn.
     [[nodiscard]] virtual Result<Text> token() = 0;
 
   protected:
     ~TokenSource() = default;
 };
 
+/// `Client::connect` fails with kBadRequest if these options are incomplete or contradictory.
 struct SecurityOptions {
     SecurityProtocol protocol = SecurityProtocol::kImplied;
 
     SaslMechanism sasl_mechanism = SaslMechanism::kScramSha256;
     Text sasl_username;
     Text sasl_password;
-    /// A file that contains the password, read at each sign-in. Use it instead of `sasl_password`.
-    /// Other users of the machine must not be able to read it.
+    /// A file that contains the password, read at each authentication. An alternative to
+    /// `sasl_password`. The file must not be world-readable.
     Text sasl_password_file;
-    /// With kOauthBearer, set one of these two. The source must outlive the client.
+    /// With kOauthBearer, set either the file or the source. The source must outlive the client.
     Text sasl_token_file;
     TokenSource* sasl_token_source = nullptr;
 
-    /// PEM files. Without `ssl_ca_location`, the authorities that this machine trusts are used.
+    /// Paths of PEM files. Without `ssl_ca_location`, the system's trusted CAs are used. The
+    /// certificate and key are for mutual TLS.
     Text ssl_ca_location;
     Text ssl_certificate_location;
     Text ssl_key_location;
-    /// Checks that a broker's certificate is valid for the host name that the client uses.
+    /// Verifies that the broker's certificate matches the host name that the client connects to.
     bool ssl_checks_host = true;
 };
 

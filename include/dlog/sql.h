@@ -1,5 +1,5 @@
-/// Questions to topics in SQL, and their rows. <dlog/query.h> includes it, <dlog/client.h> does
-/// not. Works only with DLog's brokers.
+/// SQL queries over topics, and their results. Included by <dlog/query.h>, but not by
+/// <dlog/client.h>. Requires DLog brokers.
 ///
 ///     auto rows = client.query_sql(
 ///         "SELECT user_id, COUNT(*) AS event_count FROM events WHERE action = $1 GROUP BY
@@ -31,7 +31,7 @@ namespace sdk {
 struct RowsCore;
 }
 
-/// A value for `$1`, `$2` and so on in a statement.
+/// A parameter for `$1`, `$2` and so on, sent in text format. `std::nullopt` is NULL.
 class SqlValue {
   public:
     SqlValue(std::nullopt_t) {}                         // NOLINT(google-explicit-constructor)
@@ -49,36 +49,40 @@ class SqlValue {
     std::optional<std::string> text_;
 };
 
+/// The name and type of a result column.
 struct QueryColumn {
     std::string name;
-    /// PostgreSQL's number of the type: 20 for BIGINT, 25 for TEXT (`pg_type.oid`).
+    /// The PostgreSQL type OID (`pg_type.oid`): 20 for BIGINT, 25 for TEXT.
     std::int32_t type = 25;
 };
 
-/// The rows of an answer, which arrive while you read them. Only one thread at a time may call it.
+/// A forward-only cursor over a query result, which is streamed from the broker. Not thread-safe.
 /// The client must outlive it.
 class QueryRows {
   public:
     explicit QueryRows(sdk::RowsCore* core) : core_(core) {}
     QueryRows(QueryRows&& other) noexcept;
     QueryRows& operator=(QueryRows&& other) noexcept;
-    /// If rows are left unread, the broker ends the statement.
+    /// Closes the session. If rows are unread, the broker cancels the statement.
     ~QueryRows();
 
+    /// Returns the result columns in order. Empty for a statement that returns no result set.
     [[nodiscard]] const std::vector<QueryColumn>& columns() const;
-    /// Moves to the next row, and waits for it. Returns false after the last row or a failure.
+    /// Advances to the next row, blocking until it arrives. Call it before reading the first row.
+    /// Returns false after the last row or an error.
     [[nodiscard]] bool next();
-    /// Call it after `next` has returned false. True if no rows are missing.
+    /// Returns false if the rows ended because of `error`. Call it after `next` has returned false.
     [[nodiscard]] bool is_complete() const;
     [[nodiscard]] const Error& error() const;
 
-    // The values of the current row.
+    // Tests a value of the current row. Columns are numbered from 0.
 
     [[nodiscard]] bool is_null(std::size_t column) const { return !text(column).has_value(); }
-    /// The value as PostgreSQL writes it; valid until the next call of `next`.
+    /// Returns the value in PostgreSQL's text format, or nullopt for NULL or an invalid column. The
+    /// view is valid until the next call to `next`.
     [[nodiscard]] std::optional<std::string_view> text(std::size_t column) const;
-    /// Returns the value as a number, a bool or a text. Returns 0, false or an empty text if the
-    /// value is null or of another type.
+    /// Converts the value to a number, a bool or a string. NULL yields 0, false or an empty string,
+    /// and so does a value that cannot be parsed as `T`.
     template <class T>
     [[nodiscard]] T get(std::size_t column) const {
         const std::string_view value = text(column).value_or("");
@@ -100,25 +104,24 @@ class QueryRows {
     sdk::RowsCore* core_ = nullptr;
 };
 
-/// An answer as a file, whose bytes arrive while you read them: a stream of Arrow's IPC format with
-/// a schema, batches of rows and an end. Only one thread at a time may call it. The client must
-/// outlive it.
+/// A query result in the Arrow IPC streaming format (schema, record batches, end marker), streamed
+/// from the broker in chunks. Not thread-safe. The client must outlive it.
 ///
-///     auto answer = client.query_arrow("SELECT * FROM events");
-///     if (!answer) return fail(answer.error().text.c_str());
+///     auto result = client.query_arrow("SELECT * FROM events");
+///     if (!result) return fail(result.error().text.c_str());
 ///     arrow::ipc::StreamDecoder decoder(listener);
-///     while (const auto bytes = answer->next()) decoder.Consume(bytes->data(), bytes->size());
-///     if (!answer->is_complete()) return fail(answer->error().text.c_str());
+///     while (const auto bytes = result->next()) decoder.Consume(bytes->data(), bytes->size());
+///     if (!result->is_complete()) return fail(result->error().text.c_str());
 class QueryBytes {
   public:
     explicit QueryBytes(QueryRows pieces) : pieces_(std::move(pieces)) {}
 
-    /// Waits for more bytes, which are valid until the next call. Returns nothing after the last or
-    /// a failure.
+    /// Blocks until more bytes arrive. They are valid until the next call. Returns nullopt at the
+    /// end of the stream or after an error.
     [[nodiscard]] std::optional<std::string_view> next() {
         return pieces_.next() ? pieces_.text(0) : std::nullopt;
     }
-    /// Call it after `next` has returned nothing. True if no bytes are missing.
+    /// Returns false if the stream ended because of `error`. Call it after the last `next`.
     [[nodiscard]] bool is_complete() const { return pieces_.is_complete(); }
     [[nodiscard]] const Error& error() const { return pieces_.error(); }
 

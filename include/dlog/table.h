@@ -1,11 +1,11 @@
-/// Keys and their values: a compacted topic that many clients read and change. Not included by
-/// <dlog/client.h>. Only `Table::map` works with other brokers than DLog's.
+/// A key-value API over a compacted topic that many clients can read and write. Not included by
+/// <dlog/client.h>. Everything except `Table::map` requires DLog brokers.
 ///
 ///     auto seats = client.table("seats");
 ///     if (!seats) return fail(seats.error().text.c_str());
 ///     auto seat = seats->get("7");
 ///     if (!seat) return fail(seat.error().text.c_str());
-///     // Fails with ErrorKind::kConflict if somebody else was faster.
+///     // Fails with ErrorKind::kConflict if another client wrote the key first.
 ///     auto taken = seats->put_if("7", R"({"guest":"ann"})", seat->version);
 #pragma once
 
@@ -31,29 +31,30 @@ namespace sdk {
 struct TableCore;
 }
 
-/// The version of a key that is not there.
+/// The version of a key that does not exist.
 inline constexpr std::int64_t kAbsent = -1;
 
 /// A key with its value.
 struct Entry {
     std::string key;
     std::string value = {};
-    /// Grows with each change of the key: the offset of its record. `kAbsent` if the key is not
-    /// there.
+    /// The offset of the key's latest record, so it increases with every change. `kAbsent` if the
+    /// key does not exist.
     std::int64_t version = kAbsent;
-    TimePoint time = {};  ///< when the record was written
+    TimePoint time = {};  ///< The record's timestamp.
 
     [[nodiscard]] bool exists() const { return version != kAbsent; }
 };
 
-/// The entries of a scan, which arrive while you read them. Only one thread at a time may call it.
+/// A cursor over the entries of a scan, which are streamed from the broker. Not thread-safe.
 class TableScan {
   public:
     explicit TableScan(QueryRows rows) : rows_(std::move(rows)) {}
 
-    /// The next entry, valid until the next call. Null after the last one or a failure.
+    /// Blocks for the next entry, which is valid until the next call. Returns null after the last
+    /// entry or an error.
     [[nodiscard]] const Entry* next();
-    /// Call it after `next` has returned null. True if no entries are missing.
+    /// Returns false if the scan ended because of `error`. Call it after `next` has returned null.
     [[nodiscard]] bool is_complete() const { return rows_.is_complete(); }
     [[nodiscard]] const Error& error() const { return rows_.error(); }
 
@@ -62,11 +63,12 @@ class TableScan {
     Entry entry_;
 };
 
-/// The changes of one key. Only one thread at a time may call it.
+/// A stream of the committed changes to one key. Not thread-safe.
 class TableWatch {
   public:
-    /// The entry as it is now, if it exists, and then each change of it, with the value as it was
-    /// written; one that does not exist was erased. Returns nothing if none came within `timeout`.
+    /// Returns the current entry first, if the key exists, and then each change with the value as
+    /// it was written. For a deletion, `exists()` is false. Blocks for up to `timeout`, then
+    /// returns nullopt. Fails like `Consumer::poll`.
     [[nodiscard]] Result<std::optional<Entry>> next(TimeSpan timeout);
 
   private:
@@ -78,41 +80,48 @@ class TableWatch {
     Entry now_;
     bool is_new_;
     std::optional<Records> records_;
-    std::size_t at_ = 0;  ///< of `records_`
+    std::size_t at_ = 0;  ///< Index into `records_`.
 };
 
-/// Any thread may call it. Calls block until the broker has answered; a read sees every write that
-/// was answered before it began. With a time, reads see the table as it was then, as far back as
-/// the topic keeps what has changed. The client must outlive it.
+/// Key-value access to a compacted topic. Thread-safe. Calls block until the broker responds. A
+/// read sees every write that was acknowledged before it began. With `as_of`, it sees the table at
+/// that time, as far back as the topic retains history. The client must outlive the table.
 class Table {
   public:
     Table(Table&& other) noexcept;
     Table& operator=(Table&& other) noexcept;
     ~Table();
 
+    /// Returns the key's entry. A missing key is not an error: `exists()` is then false.
     [[nodiscard]] Result<Entry> get(std::string_view key, TimePoint as_of = {});
-    /// One entry for each key, in the same order.
+    /// Like `get`. Returns one entry per key, in the order of `keys`.
     [[nodiscard]] Result<std::vector<Entry>> get_many(std::span<const std::string_view> keys,
                                                       TimePoint as_of = {});
     [[nodiscard]] Result<std::vector<Entry>> get_many(std::initializer_list<std::string_view> keys,
                                                       TimePoint as_of = {}) {
         return get_many(std::span(keys.begin(), keys.size()), as_of);
     }
-    /// All entries whose keys begin with `prefix`, in the order of the keys.
+    /// Returns all entries whose keys start with `prefix`, sorted by key.
     [[nodiscard]] Result<TableScan> scan(std::string_view prefix = {}, TimePoint as_of = {});
+    /// Starts watching a key. Fails with kBadRequest if the topic has a `compaction.strategy` under
+    /// which the latest record may not be the current value.
     [[nodiscard]] Result<TableWatch> watch(std::string_view key);
-    /// Opens the table as a file of this machine, and builds the file first if it is missing. While
-    /// the result lives, a thread keeps the file up to date, unless another process does.
+    /// Opens the table as a local memory-mapped file, and blocks to build the file if it is
+    /// missing. While the result exists, a thread keeps the file up to date, unless another process
+    /// does.
     [[nodiscard]] Result<TableFile> map(std::string_view path);
 
-    /// Replaces the whole value and returns the new version. Where the topic declares columns,
-    /// `value` is a JSON object; another one is refused with ErrorKind::kBadRequest.
+    /// Replaces the whole value and returns the new version. If the topic declares columns, `value`
+    /// must be a JSON object. Fails with kBadRequest if it is not, or if the topic has a constraint
+    /// that only SQL can check.
     Result<std::int64_t> put(std::string_view key, std::string_view value);
-    /// Writes only if the key has this version, `kAbsent` for one that is not there. Fails with
-    /// ErrorKind::kConflict if it has another one: read the key again.
+    /// Compare-and-set: writes only if the key has `version`; `kAbsent` requires that it does not
+    /// exist. Otherwise fails with kConflict: read the key again and retry.
     [[nodiscard]] Result<std::int64_t> put_if(std::string_view key, std::string_view value,
                                               std::int64_t version);
+    /// Writes a tombstone, whether or not the key exists.
     Result<void> erase(std::string_view key);
+    /// Like `erase`, but fails with kConflict unless the key has `version`.
     [[nodiscard]] Result<void> erase_if(std::string_view key, std::int64_t version);
 
   private:

@@ -1,5 +1,5 @@
-/// A compacted topic as a file that all programs of a machine map into their memory. A look-up
-/// takes no lock and no system call. docs/table-files.md is the guide.
+/// A compacted topic as a memory-mapped file that all processes on a host can share. A lookup takes
+/// no lock and makes no system call. See docs/table-files.md.
 ///
 ///     auto users = dlog::TableFile::open("users.tbl");
 ///     if (!users) return fail(users.error().text.c_str());
@@ -22,36 +22,36 @@ namespace sdk {
 struct TableFileCore;
 }
 
-/// How far a table file has followed its topic.
+/// How up to date a table file is with its topic.
 struct TableProgress {
-    /// The file has every record that was committed before this time, by this machine's clock. An
-    /// open transaction holds back the records behind it, and this time does not show that.
+    /// The file has every record committed before this time, by the local clock. Records that
+    /// follow an open transaction are delayed, and this time does not reflect that.
     TimePoint as_of;
-    /// By partition: the file has the records before this offset.
+    /// For each partition, the next offset to apply to the file.
     std::vector<std::int64_t> offsets;
-    /// How many offsets the file was behind when the topic last answered.
+    /// The file's lag in offsets, as of the last response from the broker.
     std::int64_t lag = 0;
 };
 
-/// Only one thread at a time may call it: other threads open the file again, which shares its
-/// memory. Calls fail with ErrorKind::kCorrupt if they meet damage, and never return damaged bytes.
+/// A read handle to a table file. Not thread-safe: open one per thread, and they share the mapped
+/// memory. Calls fail with kCorrupt if they detect corruption, and never return corrupt data.
 class TableFile {
   public:
-    /// Opens a file of `dlog table build` or of `Table::map`. It needs no client, and sees the
-    /// changes that another process adds.
+    /// Opens a file created by `dlog table build` or `Table::map`. It needs no client, and sees the
+    /// changes that another process writes. Fails with kBadRequest if the file cannot be opened.
     [[nodiscard]] static Result<TableFile> open(std::string_view path);
     TableFile(TableFile&& other) noexcept;
     TableFile& operator=(TableFile&& other) noexcept;
     ~TableFile();
 
-    /// The value of the key as it was written, or nothing if the key is not there. The view is
+    /// Returns the key's value as it was written, or nullopt if the key does not exist. The view is
     /// valid until the next call.
     [[nodiscard]] Result<std::optional<std::string_view>> get(std::string_view key);
 
+    /// Reads the file's progress without contacting a broker.
     [[nodiscard]] Result<TableProgress> progress();
-    /// Waits until the file has every record that was committed before the call, which takes up to
-    /// a second. Fails with ErrorKind::kTimedOut, or with the reason for which this handle cannot
-    /// follow the topic.
+    /// Blocks until the file has every record committed before the call, which normally takes up to
+    /// a second. Fails with kTimedOut, or with the error that stops this handle from refreshing.
     [[nodiscard]] Result<void> wait_until_current(TimeSpan timeout);
 
   private:

@@ -1,11 +1,12 @@
-/// Text that owns its bytes: <string> alone takes longer to compile than all of these headers.
+/// A string type for the public API, because <string> alone compiles slower than all these headers.
 #pragma once
 
 #include <string_view>
 
 namespace dlog {
 
-/// An immutable string. Converts from whatever a `std::string_view` is made of, and into one.
+/// An immutable string that owns its bytes. Converts from anything that converts to
+/// `std::string_view`, and to `std::string_view`.
 class Text {
   public:
     Text() = default;
@@ -26,7 +27,7 @@ class Text {
     [[nodiscard]] std::string_view view() const { return view_; }
     // NOLINTNEXTLINE(google-explicit-constructor): made to convert
     operator std::string_view() const { return view_; }
-    /// Ends with a zero byte.
+    /// Returns a null-terminated string, valid until this object is assigned to or destroyed.
     [[nodiscard]] const char* c_str() const { return view_.data() == nullptr ? "" : view_.data(); }
 
   private:

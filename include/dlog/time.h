@@ -1,13 +1,13 @@
-/// Spans of time and points in time. The types of <chrono> convert into them, but this header does
-/// not include <chrono>, which alone takes longer to compile than all of ours.
+/// Durations and timestamps. The <chrono> types convert to them, but this header does not include
+/// <chrono>, which alone compiles slower than all of these headers.
 #pragma once
 
 #include <cstdint>
 
 namespace dlog {
 
-/// A span of time in nanoseconds. `dlog::TimeSpan t = std::chrono::milliseconds(5);` works, and so
-/// does every function that takes one: `consumer.poll(100ms)`.
+/// A duration in nanoseconds. Any `std::chrono` duration converts to it, as in
+/// `consumer.poll(100ms)`. The client clamps timeouts to between zero and one year.
 struct TimeSpan {
     std::int64_t ns = 0;
 
@@ -32,11 +32,12 @@ struct TimeSpan {
     [[nodiscard]] static constexpr TimeSpan seconds(std::int64_t count) {
         return nanoseconds(count * 1'000'000'000);
     }
+    /// Returns whole milliseconds, rounded toward zero.
     [[nodiscard]] constexpr std::int64_t ms() const { return ns / 1'000'000; }
     friend constexpr bool operator==(TimeSpan, TimeSpan) = default;
 
   private:
-    /// Limits the span to 146 years in either direction.
+    /// Clamps the duration to about 146 years in either direction.
     template <class Period, class ChronoDuration>
     [[nodiscard]] static constexpr std::int64_t in_ns(const ChronoDuration& d) {
         constexpr double kLimit = 4.6e18;
@@ -52,10 +53,10 @@ struct TimeSpan {
     }
 };
 
-/// A point in time as a record's timestamp has it: milliseconds since 1970-01-01 UTC. A
-/// `std::chrono::system_clock::time_point` converts into it.
+/// A timestamp in milliseconds since the Unix epoch (UTC), as in Kafka records. A
+/// `std::chrono::system_clock::time_point` converts to it.
 struct TimePoint {
-    std::int64_t ms = -1;  ///< -1: none
+    std::int64_t ms = -1;  ///< -1: not set
 
     constexpr TimePoint() = default;
     constexpr explicit TimePoint(std::int64_t ms_since_1970) : ms(ms_since_1970) {}

@@ -1,5 +1,5 @@
-/// Writes records, and commits how far a consumer has read, in transactions: a reader with
-/// Isolation::kReadCommitted sees all of a transaction or nothing of it.
+/// Transactions (KIP-98) write records and commit consumer offsets atomically. A consumer with
+/// Isolation::kReadCommitted sees either all of a transaction or none of it.
 ///
 ///     auto producer = client.transactional_producer("billing");
 ///     producer->begin();
@@ -14,20 +14,23 @@
 
 namespace dlog {
 
-/// A producer that takes records only between `begin` and `commit` or `abort`. Any thread may send;
-/// the calls below wait for each other. Their errors say what to do: repeat the call
-/// (`is_retriable`), `abort` and begin anew (`needs_abort`), or close this producer (`is_fatal`).
-/// The destructor aborts a transaction that is still open.
+/// A producer that accepts records only between `begin` and `commit` or `abort`. Thread-safe: the
+/// calls below block and are serialized. After an error, repeat the call if `is_retriable`, call
+/// `abort` and start again if `needs_abort`, and close the producer if `is_fatal`. The destructor
+/// aborts a transaction that is still open.
 class TransactionalProducer final : public Producer {
   public:
+    /// Opens a transaction without contacting a broker. Fails with kBadRequest if one is
+    /// unfinished.
     [[nodiscard]] Result<void> begin();
-    /// Commits the consumer's progress with the transaction: the records that `poll` has returned,
-    /// of the partitions from its group. The consumer's `commits_by_itself` must be false.
+    /// Adds the consumer's positions in its assigned partitions to the transaction (KIP-447). Fails
+    /// with kBadRequest unless the consumer has a group and its `commits_by_itself` is false.
     [[nodiscard]] Result<void> send_offsets(Consumer& consumer);
-    /// Delivers all records, then makes them visible at once. After an error with `is_retriable`
-    /// the transaction may be committed or not: call `commit` again.
+    /// Flushes all records, then commits them atomically. After an error with `is_retriable`, the
+    /// transaction may or may not be committed: call `commit` again.
     [[nodiscard]] Result<void> commit();
-    /// Discards the transaction's records and offsets. `Consumer::rewind` reads the input again.
+    /// Discards the transaction's records and offsets. Call `Consumer::rewind` to read the input
+    /// again. Fails with kBadRequest if no transaction is open or a commit is unresolved.
     Result<void> abort();
 
   private:

@@ -1,4 +1,4 @@
-/// Letters of ASCII in upper and lower case. Other characters stay as they are.
+/// ASCII character classes and case conversion, independent of the locale.
 #pragma once
 
 #include <algorithm>
@@ -6,6 +6,27 @@
 #include <string_view>
 
 namespace dlog {
+
+[[nodiscard]] constexpr bool is_digit(char c) {
+    return c >= '0' && c <= '9';
+}
+[[nodiscard]] constexpr bool is_letter(char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
+}
+[[nodiscard]] constexpr bool is_alphanumeric(char c) {
+    return is_letter(c) || is_digit(c);
+}
+/// A letter, a digit or an underscore.
+[[nodiscard]] constexpr bool is_name_character(char c) {
+    return is_alphanumeric(c) || c == '_';
+}
+[[nodiscard]] constexpr bool is_hex_digit(char c) {
+    return is_digit(c) || (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F');
+}
+/// Like `isspace` in the C locale, this includes the vertical tab and the form feed.
+[[nodiscard]] constexpr bool is_space(char c) {
+    return c == ' ' || (c >= '\t' && c <= '\r');
+}
 
 [[nodiscard]] constexpr char lower_ascii(char c) {
     return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
@@ -25,7 +46,7 @@ namespace dlog {
     return upper;
 }
 
-/// Returns true if the texts differ in nothing but the case of letters of ASCII.
+/// Returns true if the strings are equal when ASCII case is ignored.
 [[nodiscard]] constexpr bool equal_ignoring_case(std::string_view one, std::string_view other) {
     return std::ranges::equal(one, other,
                               [](char a, char b) { return lower_ascii(a) == lower_ascii(b); });

@@ -12,7 +12,7 @@ TEST_CASE("only letters of ASCII change their case") {
 TEST_CASE("texts are compared without regard to case, and as wholes") {
     CHECK(equal_ignoring_case("Read_Only", "rEAD_oNLY"));
     CHECK_FALSE(equal_ignoring_case("on", "one"));
-    // They differ in the bit that tells small letters from capitals.
+    // These characters differ only in the bit that distinguishes lowercase from uppercase.
     CHECK_FALSE(equal_ignoring_case("@[", "`{"));
     CHECK_FALSE(equal_ignoring_case("\xc3\x84", "\xc3\xa4"));
 }

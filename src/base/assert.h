@@ -1,5 +1,5 @@
-/// Assertions that stay on in release. They are for programmer's errors and corrupt memory; what
-/// the outside world can cause is a `Result`.
+/// Assertions that stay enabled in release builds. They catch programming errors and memory
+/// corruption. Failures that external input can cause are returned as a `Result`.
 #pragma once
 
 #include <concepts>
@@ -53,11 +53,11 @@ template <class... Values>
 
 }  // namespace dlog
 
-/// Aborts with the condition and the named values when `condition` is false.
+/// Aborts if `condition` is false, and prints the condition and the remaining arguments.
 #define DLOG_ASSERT(condition, ...)                                           \
     ((condition) ? static_cast<void>(0)                                       \
                  : ::dlog::assert_failed_with(__FILE__, __LINE__, #condition, \
                                               #__VA_ARGS__ __VA_OPT__(, ) __VA_ARGS__))
 
-/// Marks a place that control cannot reach.
+/// Marks unreachable code.
 #define DLOG_UNREACHABLE() ::dlog::assert_failed(__FILE__, __LINE__, "unreachable", "", nullptr, 0)

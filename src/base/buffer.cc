@@ -8,8 +8,8 @@
 
 namespace dlog {
 
-// The count uses the compiler's atomic builtins: a slice made on one core may be dropped on
-// another, and that is the only thing in the pure rooms that two threads ever touch.
+// The reference count is atomic because a slice created on one core may be destroyed on another. It
+// is the only state in the pure modules that threads share.
 struct Buffer::Block {
     std::uint64_t references;
     std::size_t size;

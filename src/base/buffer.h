@@ -1,5 +1,5 @@
-/// A shared block of bytes. A request's frame is read into one Buffer; the batches in it, the tail
-/// that readers are served from and the bytes that go to disk are slices of that same block.
+/// A reference-counted byte buffer. A request frame is read into one Buffer. Its record batches,
+/// the in-memory log tail and the disk writes are all slices of that allocation.
 #pragma once
 
 #include <cstddef>
@@ -9,9 +9,9 @@
 
 namespace dlog {
 
-/// A slice [offset, offset + size) of a reference-counted block. Copying shares the block; the last
-/// slice frees it. The count is atomic: slices may be dropped on any core. The bytes are not
-/// guarded: they may be written only while one core holds every slice.
+/// A slice [offset, offset + size) of a reference-counted block. Copies share the block, and the
+/// last slice frees it. The count is atomic, so slices may be destroyed on any core. The bytes are
+/// not synchronized: write them only while one core holds every slice.
 class Buffer {
   public:
     Buffer() = default;
@@ -33,11 +33,11 @@ class Buffer {
 
     /// The bytes [position, position + length) of this slice, sharing the block.
     [[nodiscard]] Buffer slice(std::size_t position, std::size_t length) const;
-    /// The slice that covers `part`, which lies within this one.
+    /// Returns the slice that covers `part`, which must be inside this slice.
     [[nodiscard]] Buffer slice_of(ByteView part) const;
-    /// The memory that this slice keeps in use: the size of the whole block.
+    /// The size of the whole block, which this slice keeps allocated.
     [[nodiscard]] std::size_t block_size() const;
-    /// True when no other slice of the block is alive: its bytes may be written over.
+    /// True if this is the only slice of its block, so the bytes may be overwritten.
     [[nodiscard]] bool is_sole_slice() const;
     [[nodiscard]] bool shares_block_with(const Buffer& other) const {
         return block_ != nullptr && block_ == other.block_;

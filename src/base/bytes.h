@@ -1,5 +1,5 @@
-/// Views of bytes and the loads and stores of fixed-width integers, big-endian as Kafka's wire has
-/// them and little-endian as our own files have them.
+/// Byte views, and loads and stores of fixed-width integers: big-endian for the Kafka protocol,
+/// little-endian for DLog's own files.
 #pragma once
 
 #include <bit>

@@ -1,9 +1,14 @@
-/// The Gregorian calendar, which also counts the years before it began.
+/// The proleptic Gregorian calendar.
 #pragma once
 
 #include <cstdint>
 
 namespace dlog {
+
+/// Rounds towards negative infinity. The divisor must be positive.
+[[nodiscard]] constexpr std::int64_t floor_divide(std::int64_t number, std::int64_t divisor) {
+    return number / divisor - (number % divisor < 0 ? 1 : 0);
+}
 
 struct CivilDate {
     std::int64_t year = 1970;  ///< 0 is 1 BC
@@ -11,8 +16,8 @@ struct CivilDate {
     std::int64_t day = 1;
 };
 
-// Howard Hinnant, "chrono-Compatible Low-Level Date Algorithms": years begin in March, so that the
-// leap day is the last, and the calendar repeats after 400 of them.
+// Howard Hinnant, "chrono-Compatible Low-Level Date Algorithms": years start in March, so the leap
+// day is the last day of the year, and the calendar repeats every 400 years.
 
 /// Days since 1970-01-01.
 [[nodiscard]] constexpr std::int64_t days_of(const CivilDate& date) {

@@ -1,4 +1,4 @@
-/// A topic's `compaction.strategy` (KIP-280): which record of a key stays.
+/// A topic's `compaction.strategy` (KIP-280), which selects the record to retain for each key.
 #pragma once
 
 #include <cstdint>
@@ -16,10 +16,11 @@ struct CompactionStrategy {
     };
 
     Kind kind = Kind::kOffset;
-    /// The header's name, or the member of a JSON value. Empty if the whole value is the number.
+    /// The header name, or the field name in a JSON value. Empty if the whole value is the number.
     std::string source = {};
 
-    /// Whether a later record can lose against an earlier one.
+    /// True if the strategy picks each key's record by rank (see `rank.h`), so that compaction can
+    /// retain an earlier record instead of a later one.
     [[nodiscard]] bool is_ranked() const { return kind != Kind::kOffset; }
     bool operator==(const CompactionStrategy&) const = default;
 };

@@ -1,4 +1,4 @@
-/// Fractions as text.
+/// Fixed-point formatting of floating-point numbers.
 #pragma once
 
 #include <charconv>
@@ -8,9 +8,9 @@
 
 namespace dlog {
 
-/// The number with `digits` digits after the decimal point, at most 9.
+/// Formats the number with `digits` digits (at most 9) after the decimal point.
 [[nodiscard]] inline std::string decimal(double number, int digits) {
-    char text[320];  // the greatest double has 309 digits before the point
+    char text[320];  // the largest double has 309 integer digits
     const auto written =
         std::to_chars(text, text + sizeof text, number, std::chars_format::fixed, digits);
     DLOG_ASSERT(written.ec == std::errc(), digits);

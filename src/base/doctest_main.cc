@@ -3,8 +3,8 @@
 
 #include "base/testing_files.h"
 
-// Tests are run from the root of the tree. Without the path of their clone in them, clones share
-// the compiler cache.
+// Tests run from the repository root. Test binaries contain no absolute path, so several clones can
+// share the compiler cache.
 std::string dlog::source_path(std::string_view name) {
     return std::string(name);
 }

@@ -10,7 +10,7 @@ void keep_freed_memory() {
     static_cast<void>(::mallopt(M_TOP_PAD, 1 << 20));
 }
 
-void give_back_memory() {
+void release_free_memory() {
     static_cast<void>(::malloc_trim(0));
 }
 

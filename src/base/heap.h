@@ -1,13 +1,13 @@
-/// The allocator's settings for programs that pass records on.
+/// Allocator tuning for programs that stream records.
 #pragma once
 
 namespace dlog {
 
-/// Frames come and go by the megabyte. By default glibc gives their pages back to the system each
-/// time, to fault them in again for the next one. To be called once, at the program's start.
+/// Stops glibc from returning freed pages to the OS, which would cause page faults for every
+/// megabyte-sized frame. Call once at startup.
 void keep_freed_memory();
 
-/// Gives freed memory back to the system after all. Takes milliseconds.
-void give_back_memory();
+/// Returns freed memory to the OS. Takes milliseconds.
+void release_free_memory();
 
 }  // namespace dlog

@@ -1,5 +1,5 @@
-/// Strong types for the numbers that mean something. They do not convert into each other or into
-/// integers by themselves; `.value` is the number.
+/// Strong types for offsets, epochs and identifiers. They have no implicit conversions; `.value` is
+/// the underlying integer.
 #pragma once
 
 #include <compare>
@@ -8,7 +8,7 @@
 
 namespace dlog {
 
-/// An integer with a meaning. `Tag` only tells the types apart.
+/// A strongly typed integer. `Tag` only distinguishes the types.
 template <class Tag, class Rep>
 struct StrongId {
     using Representation = Rep;
@@ -34,22 +34,22 @@ struct StrongId {
     }
 };
 
-/// A record's position in its partition. Dense from 0.
+/// A record's position in its partition. Offsets are consecutive and start at 0.
 using Offset = StrongId<struct OffsetTag, std::int64_t>;
-/// The term in which a leader wrote a batch (Kafka's leader epoch, later Raft's term).
+/// The term in which a leader wrote a batch (Kafka's leader epoch, Raft's term).
 using LeaderEpoch = StrongId<struct LeaderEpochTag, std::int32_t>;
 using NodeId = StrongId<struct NodeIdTag, std::int32_t>;
 using PartitionId = StrongId<struct PartitionIdTag, std::int32_t>;
 using ProducerId = StrongId<struct ProducerIdTag, std::int64_t>;
 using ProducerEpoch = StrongId<struct ProducerEpochTag, std::int16_t>;
-/// The index of a core's loop in this process, 0 to cores - 1.
+/// The index of an event-loop thread in this process, from 0 to cores - 1.
 using CoreId = StrongId<struct CoreIdTag, std::uint32_t>;
 
 inline constexpr Offset kNoOffset{-1};
 inline constexpr LeaderEpoch kNoEpoch{-1};
 inline constexpr ProducerId kNoProducer{-1};
 
-/// A topic's identity, which outlives its name (KIP-516): 128 random bits, zero for none.
+/// A topic's unique id, independent of its name (KIP-516): 128 random bits, or zero if unset.
 struct TopicId {
     std::uint64_t high = 0;
     std::uint64_t low = 0;

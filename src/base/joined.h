@@ -1,4 +1,4 @@
-/// Lists as text.
+/// Joins lists into strings.
 #pragma once
 
 #include <string>
@@ -9,7 +9,7 @@
 
 namespace dlog {
 
-/// The texts that `text_of` returns for the items, with `between` between them.
+/// Joins `text_of(item)` for all items, with `between` as the separator.
 template <class Items, class TextOf>
 [[nodiscard]] std::string joined(const Items& items, std::string_view between, TextOf text_of) {
     std::string all;
@@ -18,13 +18,13 @@ template <class Items, class TextOf>
     return all;
 }
 
-/// "a, b"
+/// Joins strings: "a, b".
 template <class Texts>
 [[nodiscard]] std::string joined(const Texts& texts, std::string_view between = ", ") {
     return joined(texts, between, [](std::string_view text) { return text; });
 }
 
-/// "1, 3"
+/// Joins node ids: "1, 3".
 [[nodiscard]] inline std::string joined(const std::vector<NodeId>& nodes,
                                         std::string_view between = ", ") {
     return joined(nodes, between, [](NodeId node) { return std::to_string(node.value); });

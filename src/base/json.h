@@ -1,4 +1,4 @@
-/// Makes JSON for `--json` and for HTTP. Every function returns a complete JSON value.
+/// JSON output for `--json` and HTTP. Every function returns a complete JSON value.
 #pragma once
 
 #include <initializer_list>
@@ -13,9 +13,9 @@
 
 namespace dlog {
 
-/// Text in quotes, escaped by `append_json_text`.
+/// Returns a quoted JSON string, escaped by `append_json_text`.
 [[nodiscard]] std::string json_string(std::string_view text);
-/// The bytes as text; {"hex":"00ff"} if they are not UTF-8; null if there are none.
+/// Returns a JSON string, or {"hex":"00ff"} if the bytes are not UTF-8, or null if absent.
 [[nodiscard]] std::string json_bytes(const std::optional<ByteView>& bytes);
 [[nodiscard]] std::string json_bool(bool value);
 [[nodiscard]] std::string json_array(const std::vector<std::string>& values);

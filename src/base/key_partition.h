@@ -1,4 +1,4 @@
-/// The partition that a record's key belongs in.
+/// Maps a record key to its partition.
 #pragma once
 
 #include <cstdint>
@@ -12,11 +12,11 @@ namespace dlog {
 /// (org.apache.kafka.common.utils.Utils.murmur2).
 [[nodiscard]] std::uint32_t murmur2(ByteView bytes);
 
-/// The partition of a key, as Kafka's Java client chooses it. Tables with a PRIMARY KEY look for a
-/// row only there. `partition_count` > 0.
+/// Returns the key's partition, as Kafka's Java client computes it. Tables with a PRIMARY KEY look
+/// up a row only in that partition. `partition_count` must be positive.
 [[nodiscard]] std::int32_t partition_for_key(ByteView key, std::int32_t partition_count);
 
-/// The column `_error` begins so for a record that lies in another partition than its key's.
+/// The prefix of the `_error` column for a record that is not in its key's partition.
 inline constexpr std::string_view kWrongPartitionError = "the key belongs in partition ";
 
 }  // namespace dlog

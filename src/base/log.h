@@ -1,5 +1,5 @@
-/// Structured log lines. The program that is composed provides the sink: text or JSON lines in the
-/// server, a recorder in the simulator. Pure rooms do not log: they return what happened.
+/// Structured logging. The program provides the sink: text or JSON lines in the server, a recorder
+/// in the simulator. Pure modules do not log; they return events to the caller.
 #pragma once
 
 #include <concepts>
@@ -16,11 +16,11 @@ enum class LogLevel : std::uint8_t { kDebug, kInfo, kWarn, kError };
 
 [[nodiscard]] std::string_view log_level_name(LogLevel level);
 
-/// A name and a value of a log line, e.g. {"file", path} or {"position", 4096}.
+/// A key-value field of a log line, e.g. {"file", path} or {"position", 4096}.
 struct LogField {
     std::string_view name;
     std::string value;
-    /// True for numbers and booleans, which JSON writes bare.
+    /// True for numbers and booleans, which are unquoted in JSON.
     bool is_bare = false;
 
     LogField(std::string_view field_name, std::string_view text) : name(field_name), value(text) {}
@@ -38,7 +38,7 @@ struct LogField {
     LogField(std::string_view field_name, Id id) : LogField(field_name, id.value) {}
 };
 
-/// Where log lines go. `write` may be called from any core and does not block on a slow reader.
+/// A log destination. `write` may be called from any core and does not block on a slow reader.
 class LogSink {
   public:
     virtual ~LogSink() = default;

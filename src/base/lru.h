@@ -1,4 +1,4 @@
-/// A bounded map that forgets what was used longest ago.
+/// A bounded cache that evicts the least recently used entry.
 #pragma once
 
 #include <cstddef>
@@ -12,15 +12,15 @@
 
 namespace dlog {
 
-/// Values under text keys, each with a cost; the costs together stay at or below the capacity,
-/// except that the newest value always stays. Not shared between cores.
+/// Maps string keys to values that each have a cost. The total cost never exceeds the capacity,
+/// except that the newest entry is never evicted. Not thread-safe.
 template <class Value>
 class Lru {
   public:
     explicit Lru(std::size_t capacity) : capacity_(capacity) {}
 
-    /// The value under `key`, which becomes the most recently used; nullptr when there is none.
-    /// Valid until the next call that is not const.
+    /// Returns the value for `key` and marks it most recently used, or nullptr on a miss. The
+    /// pointer is valid until the next non-const call.
     [[nodiscard]] Value* find(std::string_view key) {
         const auto found = by_key_.find(key);
         if (found == by_key_.end()) return nullptr;
@@ -28,7 +28,7 @@ class Lru {
         return &entries_.front().value;
     }
 
-    /// Adds or replaces.
+    /// Inserts or replaces an entry.
     void put(std::string key, Value value, std::size_t cost = 1) {
         erase(key);
         entries_.push_front(Entry{std::move(key), std::move(value), cost});
@@ -42,7 +42,7 @@ class Lru {
         if (const auto found = by_key_.find(key); found != by_key_.end()) drop(found->second);
     }
 
-    /// Erases every key that begins with `prefix`. Looks at all of them.
+    /// Erases every key that begins with `prefix`. Scans all entries.
     void erase_prefix(std::string_view prefix) {
         for (auto entry = entries_.begin(); entry != entries_.end();) {
             const auto next = std::next(entry);
@@ -73,7 +73,7 @@ class Lru {
     std::size_t cost_ = 0;
     Entries entries_;  // most recently used first
     std::unordered_map<std::string_view, typename Entries::iterator>
-        by_key_;  // keys lie in entries_
+        by_key_;  // keys point into entries_
 };
 
 }  // namespace dlog

@@ -6,7 +6,7 @@
 namespace dlog {
 
 int edit_distance(std::string_view a, std::string_view b) {
-    // Rows of the table of distances between prefixes; a swap looks two rows back (Damerau 1964,
+    // Three rows of the prefix distance matrix, because a swap reads two rows back (Damerau 1964,
     // restricted form).
     std::vector<int> before_last(b.size() + 1);
     std::vector<int> last(b.size() + 1);

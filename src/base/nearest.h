@@ -1,4 +1,4 @@
-/// Which known name somebody probably meant.
+/// "Did you mean" suggestions for misspelled names.
 #pragma once
 
 #include <span>
@@ -7,11 +7,11 @@
 
 namespace dlog {
 
-/// How many insertions, deletions, replacements and swaps of neighbours turn `a` into `b`.
+/// The number of insertions, deletions, substitutions and adjacent swaps that turn `a` into `b`.
 [[nodiscard]] int edit_distance(std::string_view a, std::string_view b);
 
-/// The name closest to `wanted`, or an empty view when none is close enough to be worth naming
-/// (more than a third of its letters would have to change).
+/// Returns the name closest to `wanted`, or an empty view if every name differs in more than a
+/// third of the characters.
 [[nodiscard]] std::string_view nearest_name(std::string_view wanted,
                                             std::span<const std::string> names);
 

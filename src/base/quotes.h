@@ -1,4 +1,4 @@
-/// Names and texts as SQL writes them.
+/// Quoting of SQL identifiers and string literals.
 #pragma once
 
 #include <string>
@@ -6,7 +6,7 @@
 
 namespace dlog {
 
-/// The text between two quotes; those in it are doubled.
+/// Encloses `text` in quotes and doubles any embedded quote.
 [[nodiscard]] inline std::string in_quotes(std::string_view text, char quote) {
     std::string all(1, quote);
     for (const char c : text) all.append(c == quote ? 2 : 1, c);

@@ -6,15 +6,6 @@ namespace dlog {
 
 namespace {
 
-/// splitmix64: spreads a seed over the generator's state.
-std::uint64_t splitmix(std::uint64_t& x) {
-    x += 0x9e3779b97f4a7c15ULL;
-    std::uint64_t z = x;
-    z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9ULL;
-    z = (z ^ (z >> 27)) * 0x94d049bb133111ebULL;
-    return z ^ (z >> 31);
-}
-
 constexpr std::uint64_t rotate_left(std::uint64_t x, int k) {
     return (x << k) | (x >> (64 - k));
 }
@@ -22,7 +13,7 @@ constexpr std::uint64_t rotate_left(std::uint64_t x, int k) {
 }  // namespace
 
 Random::Random(std::uint64_t seed) {
-    for (std::uint64_t& word : state_) word = splitmix(seed);
+    for (std::uint64_t& word : state_) word = splitmix64(seed += 0x9e3779b97f4a7c15ULL);
 }
 
 std::uint64_t Random::next() {

@@ -1,5 +1,5 @@
-/// A small seeded generator (xoshiro256**, Blackman and Vigna 2018). Same seed, same numbers, on
-/// every machine.
+/// A small seeded random number generator (xoshiro256**, Blackman and Vigna 2018). A seed yields
+/// the same sequence on every platform.
 #pragma once
 
 #include <cstddef>
@@ -8,6 +8,13 @@
 #include <vector>
 
 namespace dlog {
+
+/// The output function of SplitMix64: a bijection that spreads the bits of a number.
+[[nodiscard]] constexpr std::uint64_t splitmix64(std::uint64_t bits) {
+    bits = (bits ^ bits >> 30) * 0xbf58'476d'1ce4'e5b9;
+    bits = (bits ^ bits >> 27) * 0x94d0'49bb'1331'11eb;
+    return bits ^ bits >> 31;
+}
 
 class Random {
   public:
@@ -20,15 +27,15 @@ class Random {
     [[nodiscard]] std::int64_t between(std::int64_t low, std::int64_t high);
     /// True with probability numerator/denominator.
     [[nodiscard]] bool chance(std::uint64_t numerator, std::uint64_t denominator);
-    /// A generator whose stream is independent of this one's later numbers; one per component keeps
-    /// their draws apart.
+    /// Returns an independent generator. Give each component its own, so that one component's draws
+    /// do not affect another's.
     [[nodiscard]] Random fork();
 
   private:
     std::uint64_t state_[4];
 };
 
-/// Every order is as likely.
+/// Every permutation is equally likely.
 template <class T>
 void shuffle(std::vector<T>& values, Random& random) {
     for (std::size_t left = values.size(); left > 1; --left) {

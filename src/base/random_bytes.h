@@ -1,4 +1,4 @@
-/// Bytes from a source of random numbers: `Random`, or the port Entropy for secrets.
+/// Random bytes from a generator: `Random`, or the `Entropy` interface for secrets.
 #pragma once
 
 #include <algorithm>

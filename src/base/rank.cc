@@ -7,6 +7,7 @@
 #include <limits>
 #include <string>
 
+#include "base/parse_number.h"
 #include "base/trim.h"
 
 namespace dlog {
@@ -15,26 +16,18 @@ namespace {
 
 using StrategyKind = CompactionStrategy::Kind;
 
-template <class Number>
-std::optional<Number> whole_text_as(std::string_view text) {
-    Number number{};
-    const char* const end = text.data() + text.size();
-    const auto read = std::from_chars(text.data(), end, number);
-    if (read.ec != std::errc() || read.ptr != end) return std::nullopt;
-    return number;
-}
-
-/// KIP-280 has eight bytes, big-endian. Command lines can only write digits.
+/// KIP-280 specifies eight big-endian bytes. Decimal digits are accepted too, because command-line
+/// tools can only send text.
 Rank rank_of_header(std::string_view header) {
     if (header.empty()) return kLowestRank;
-    if (const auto number = whole_text_as<std::int64_t>(header)) return rank_of_integer(*number);
+    if (const auto number = parse_as<std::int64_t>(header)) return rank_of_integer(*number);
     if (header.size() != sizeof(std::int64_t)) return kLowestRank;
     std::uint64_t bits = 0;
     for (const char byte : header) bits = bits << 8 | static_cast<std::uint8_t>(byte);
     return rank_of_integer(static_cast<std::int64_t>(bits));
 }
 
-/// Clients often write decimals in quotes, so those count too.
+/// Clients often quote decimal numbers, so quoted numbers are accepted too.
 std::string_view unquoted_number(std::string_view text) {
     text = trim(text);
     if (text.size() >= 2 && text.front() == '"' && text.back() == '"') {
@@ -43,7 +36,7 @@ std::string_view unquoted_number(std::string_view text) {
     return text;
 }
 
-/// "-0.0120e5" -> "12"
+/// Returns the digits without sign, exponent, and leading or trailing zeros: "-0.0120e5" -> "12".
 std::string significant_digits(std::string_view number) {
     std::string digits(number.substr(0, number.find_first_of("eE")));
     std::erase(digits, '.');
@@ -51,9 +44,9 @@ std::string significant_digits(std::string_view number) {
 }
 
 Rank rank_of_number(std::string_view text) {
-    const auto number = text.empty() ? std::nullopt : whole_text_as<double>(text);
+    const auto number = parse_as<double>(text);
     if (!number || !std::isfinite(*number)) return kLowestRank;
-    // The bits of IEEE 754 ascend with the magnitude. Both zeros get one rank.
+    // IEEE 754 bit patterns increase with the magnitude. +0 and -0 get the same rank.
     const auto bits = std::bit_cast<Rank>(*number == 0 ? 0.0 : *number);
     return *number < 0 ? ~bits : bits | Rank{1} << 63;
 }
@@ -65,8 +58,8 @@ std::size_t string_end(std::string_view json, std::size_t start) {
     return std::min(at, json.size());
 }
 
-/// Returns the text of the object's first member of this name, if that is a number; otherwise some
-/// text that is none. It does not check the rest of the JSON.
+/// Returns the text of the first top-level member with this name if it is a number; otherwise
+/// returns some non-numeric text. Does not validate the rest of the JSON.
 std::string_view find_member(std::string_view json, std::string_view name) {
     json = trim(json);
     if (!json.starts_with('{')) return {};
@@ -129,7 +122,7 @@ bool is_rank_rounded(const CompactionStrategy& strategy, std::string_view value)
     if (strategy.kind != StrategyKind::kValue) return false;
     const std::string_view text = ranked_number(strategy, value);
     if (std::ssize(text) <= Limits::digits10) return false;
-    const auto number = whole_text_as<double>(text);
+    const auto number = parse_as<double>(text);
     if (!number || !std::isfinite(*number)) return false;
     const std::string digits = significant_digits(text);
     const auto prints_alike = [&](auto... precision) {
@@ -138,8 +131,8 @@ bool is_rank_rounded(const CompactionStrategy& strategy, std::string_view value)
                                            std::chars_format::scientific, precision...);
         return significant_digits({printed, written.ptr}) == digits;
     };
-    // Programs print a double with the fewest digits, or with %.17g. From 2^53 on, these two forms
-    // can be different integers.
+    // Programs print a double either in shortest form or with %.17g. From 2^53 upward, these two
+    // forms can be different integers.
     return !prints_alike() &&
            !(std::fabs(*number) < 0x1p53 && prints_alike(Limits::max_digits10 - 1));
 }

@@ -1,6 +1,6 @@
-/// Expected failures. Each room has a closed error enum `Error` of its own and an alias
-/// `template <class T> using Result = std::expected<T, Error>`; a room converts its callees' errors
-/// at its edge.
+/// Error propagation macros. Each module has its own closed `Error` enum and an alias `template
+/// <class T> using Result = std::expected<T, Error>`, and converts the errors of its dependencies
+/// at its boundary.
 #pragma once
 
 #include <expected>
@@ -15,7 +15,7 @@ using std::unexpected;
 #define DLOG_CONCAT_(a, b) a##b
 #define DLOG_CONCAT(a, b) DLOG_CONCAT_(a, b)
 
-/// `DLOG_TRY(expr)`: returns expr's error from this function when it failed.
+/// `DLOG_TRY(expr)`: if expr fails, returns its error from the enclosing function.
 #define DLOG_TRY(expression)                                          \
     do {                                                              \
         if (auto try_result = (expression); !try_result) [[unlikely]] \
@@ -31,7 +31,7 @@ using std::unexpected;
         return ::std::unexpected(std::move(name).error()); \
     declaration = *std::move(name)
 
-/// Like the two macros above, for coroutines.
+/// Coroutine versions of DLOG_TRY and DLOG_TRY_ASSIGN.
 #define DLOG_CO_TRY(expression)                                         \
     do {                                                                \
         if (auto try_result = (expression); !try_result) [[unlikely]]   \

@@ -1,5 +1,4 @@
-/// Keys of records for rows of a table whose key has several columns: a JSON array, as in
-/// `["a",7]`.
+/// Encodes a multi-column primary key as a record key: a JSON array such as `["a",7]`.
 #pragma once
 
 #include <string>
@@ -9,11 +8,11 @@
 
 namespace dlog {
 
-/// Appends a column's value, in the text that SQL writes for it. The caller adds the last bracket.
-/// `is_number` is true for columns of numbers and for BOOLEAN, whose values need no quotes.
+/// Appends a column value in its SQL text form. The caller appends the closing bracket. `is_number`
+/// is true for numeric and BOOLEAN columns, whose values are not quoted.
 inline void append_key_column(std::string& key, std::string_view text, bool is_number) {
     key += key.empty() ? '[' : ',';
-    // JSON has neither "nan" nor "inf", in which there is an n, nor "-.5".
+    // "nan" and "inf" (both contain an n) and "-.5" are not valid JSON numbers.
     const bool is_json =
         is_number && !text.contains('n') && !text.starts_with('.') && !text.starts_with("-.");
     if (is_json)

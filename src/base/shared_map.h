@@ -1,5 +1,5 @@
-/// An ordered map whose copies are cheap and independent: they share what has not changed since.
-/// Two of them are compared in the time that their differences take.
+/// A copy-on-write ordered map. Copies are cheap and share unchanged chunks, so comparing two
+/// copies takes time proportional to their differences.
 #pragma once
 
 #include <algorithm>
@@ -14,9 +14,9 @@
 
 namespace dlog {
 
-/// Entries lie in sorted chunks. A change copies the chunk that it is in, unless no copy of the map
-/// has that. Copies may be read on any thread; all that descend from one map are changed, and
-/// copied, on one.
+/// Entries are stored in sorted chunks. A write copies the affected chunk if it may be shared.
+/// Copies may be read on any thread, but all copies of one map must be created and modified on a
+/// single thread.
 template <class Key, class Value>
 class SharedMap {
   public:
@@ -44,7 +44,7 @@ class SharedMap {
         friend class SharedMap;
         const_iterator(const SharedMap* map, std::size_t chunk, std::size_t at)
             : map_(map), chunk_(chunk), at_(at) {}
-        /// At the beginning of a chunk: which one. Null elsewhere.
+        /// Returns the chunk's address if the iterator is at the start of a chunk, else null.
         [[nodiscard]] const void* begun_chunk() const {
             return at_ == 0 && *this != map_->end() ? map_->chunks_[chunk_].entries.get() : nullptr;
         }
@@ -87,7 +87,7 @@ class SharedMap {
         return find(name) != end();
     }
 
-    /// Also the key is replaced, which may be a view of other bytes.
+    /// Also replaces the stored key, because an equal key may be a view of different memory.
     void set(Key key, Value value) {
         if (chunks_.empty()) {
             chunks_.push_back({std::make_shared<Entries>()});
@@ -105,10 +105,10 @@ class SharedMap {
         entries.emplace(entries.begin() + static_cast<std::ptrdiff_t>(at), std::move(key),
                         std::move(value));
         ++size_;
-        if (entries.size() > kEntriesMost) split(chunk);
+        if (entries.size() > kEntriesMax) split(chunk);
     }
 
-    /// Returns false if there was none.
+    /// Returns false if the key was not present.
     template <class Name>
     bool erase(const Name& name) {
         const const_iterator found = find(name);
@@ -122,8 +122,8 @@ class SharedMap {
         return true;
     }
 
-    /// Calls `visit(before, after)` with the entries of each key that one of the maps has, in
-    /// order: null where it has none. With `only_changes`, entries that are equal are left out.
+    /// Calls `visit(before, after)` in key order for each key in either map, with null for a
+    /// missing entry. With `only_changes`, equal entries are skipped.
     template <class Visit>
     static void compare(const SharedMap& before, const SharedMap& after, bool only_changes,
                         Visit visit) {
@@ -148,15 +148,15 @@ class SharedMap {
     }
 
   private:
-    static constexpr std::size_t kEntriesMost = 128;
+    static constexpr std::size_t kEntriesMax = 128;
     using Entries = std::vector<value_type>;
     struct Chunk {
         std::shared_ptr<Entries> entries;
-        /// A copy of the map may have it too.
+        /// True if a copy of the map may also reference this chunk.
         mutable bool is_shared = false;
     };
 
-    /// The first chunk that ends at or behind `name`, or how many there are.
+    /// The index of the first chunk whose last key is not less than `name`, or the chunk count.
     template <class Name>
     [[nodiscard]] std::size_t chunk_of(const Name& name) const {
         const auto ends_before = [](const Chunk& chunk, const Name& wanted) {
@@ -189,7 +189,7 @@ class SharedMap {
                        {std::move(upper)});
     }
 
-    /// Ascending, none of them empty.
+    /// Sorted by key. No chunk is empty.
     std::vector<Chunk> chunks_;
     std::size_t size_ = 0;
 };

@@ -21,7 +21,7 @@ Model model_of(const Map& map) {
     return model;
 }
 
-/// The first map after the changes that `compare` reports.
+/// Applies the changes that `compare` reports to the first map.
 Model changed(const Map& before, const Map& after, std::size_t& visits) {
     Model model = model_of(before);
     Map::compare(before, after, true, [&](const auto* old, const auto* now) {

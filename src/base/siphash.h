@@ -1,4 +1,5 @@
-/// SipHash (Aumasson and Bernstein, 2012): without its secret, nobody can choose keys that collide.
+/// SipHash (Aumasson and Bernstein, 2012): an attacker cannot construct collisions without the
+/// secret key.
 #pragma once
 
 #include <bit>
@@ -22,7 +23,7 @@ class SipHash {
         return state.next_word();
     }
 
-    /// The variant with 128 bits of output, the low word first.
+    /// Computes the 128-bit variant of SipHash, and returns its low 64 bits first.
     [[nodiscard]] static std::pair<std::uint64_t, std::uint64_t> wide(ByteView message,
                                                                       std::uint64_t low,
                                                                       std::uint64_t high) {

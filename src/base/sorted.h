@@ -1,4 +1,4 @@
-/// Vectors that serve as sets.
+/// Sorted vectors used as sets.
 #pragma once
 
 #include <algorithm>
@@ -6,9 +6,9 @@
 
 namespace dlog {
 
-/// Sorts the items, and keeps one of each group of equal ones.
+/// Sorts the items and removes duplicates.
 template <class T>
-void sort_without_repeats(std::vector<T>& all) {
+void sort_unique(std::vector<T>& all) {
     std::ranges::sort(all);
     all.erase(std::ranges::unique(all).begin(), all.end());
 }

@@ -1,4 +1,4 @@
-/// Texts as lists.
+/// String splitting.
 #pragma once
 
 #include <cstddef>
@@ -7,7 +7,7 @@
 
 namespace dlog {
 
-/// The parts between separators, also empty ones. An empty text has no parts.
+/// Splits at each separator and keeps empty parts. An empty string yields no parts.
 [[nodiscard]] inline std::vector<std::string_view> split_at(std::string_view text, char separator) {
     std::vector<std::string_view> parts;
     if (text.empty()) return parts;

@@ -10,14 +10,9 @@ namespace dlog {
 
 namespace {
 
-bool is_digit(char c) {
-    return c >= '0' && c <= '9';
-}
-
-/// Every byte beyond ASCII is a letter.
+/// Every non-ASCII byte counts as a letter.
 bool is_word_start(char c) {
-    return (lower_ascii(c) >= 'a' && lower_ascii(c) <= 'z') || c == '_' ||
-           static_cast<std::uint8_t>(c) >= 128;
+    return is_letter(c) || c == '_' || static_cast<std::uint8_t>(c) >= 128;
 }
 
 bool is_word_part(char c) {
@@ -37,7 +32,7 @@ std::string SqlToken::value() const {
     return decoded ? *std::move(decoded) : std::string(text);
 }
 
-void SqlLexer::skip_blanks() {
+void SqlLexer::skip_whitespace() {
     while (true) {
         text_.remove_prefix(skip_line_space(text_, 0));
         if (!text_.starts_with("/*")) return;
@@ -45,7 +40,7 @@ void SqlLexer::skip_blanks() {
     }
 }
 
-/// Comments may stand in comments.
+/// Block comments can be nested.
 void SqlLexer::skip_comment() {
     int depth = 0;
     do {
@@ -63,7 +58,7 @@ std::size_t SqlLexer::quoted_size(char quote, bool has_escapes) {
     return text_.size();
 }
 
-/// 0 when no string begins here.
+/// Returns 0 if no dollar-quoted string starts here.
 std::size_t SqlLexer::dollar_string_size() {
     const std::size_t tag_end = text_.find('$', 1);
     if (tag_end == std::string_view::npos) return 0;
@@ -86,7 +81,7 @@ SqlToken SqlLexer::take(SqlToken::Kind kind, std::size_t size) {
 
 SqlToken SqlLexer::next() {
     using Kind = SqlToken::Kind;
-    skip_blanks();
+    skip_whitespace();
     if (text_.empty()) return {.kind = Kind::kEnd, .text = text_};
     const char first = text_[0];
     if (const auto quote = opening_quote(text_))

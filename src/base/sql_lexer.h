@@ -1,5 +1,5 @@
-/// SQL as words, strings and signs: as much as it takes to find where statements end, and what in
-/// them is said otherwise to the engine. `quotes.h` writes what this reads.
+/// A minimal SQL lexer, sufficient to split statements and to find the tokens that must be
+/// rewritten for the SQL engine. `quotes.h` is the inverse for quoted tokens.
 #pragma once
 
 #include <cstddef>
@@ -13,35 +13,35 @@ namespace dlog {
 struct SqlToken {
     enum class Kind : std::uint8_t {
         kEnd,
-        kWord,       ///< also a number
-        kName,       ///< in double quotes
-        kString,     ///< in single quotes, or between dollar signs
+        kWord,       ///< a keyword, unquoted identifier or number
+        kName,       ///< a double-quoted identifier
+        kString,     ///< a single-quoted or dollar-quoted string
         kParameter,  ///< $1
-        kSign,       ///< one character
+        kSign,       ///< one punctuation character
     };
     Kind kind = Kind::kEnd;
-    /// As it stands in the statement, quotes included.
+    /// The token's source text, including quotes.
     std::string_view text;
 
-    /// `word` is in lower case.
+    /// Case-insensitive keyword match. `word` must be lowercase.
     [[nodiscard]] bool is(std::string_view word) const;
     [[nodiscard]] bool is_sign(char sign) const { return kind == Kind::kSign && text[0] == sign; }
-    /// A name as it is meant: without quotes, and in lower case if there were none. A string
-    /// without its quotes; anything else as it stands.
+    /// Returns the decoded value: quotes are removed, and unquoted words are lowercased. Other
+    /// tokens are returned unchanged.
     [[nodiscard]] std::string value() const;
 };
 
-/// Leaves out blanks and comments. A token without an end goes to the end of the text.
+/// Skips whitespace and comments. An unterminated token extends to the end of the input.
 class SqlLexer {
   public:
     explicit SqlLexer(std::string_view text) : text_(text) {}
     [[nodiscard]] SqlToken next();
-    /// The sign of a quote (', " or $) or of a comment (*) that the text ends in; 0 if there is
-    /// none. To be asked after `next`.
+    /// If the input ends inside a quote or comment, returns its delimiter (', ", $, or * for a
+    /// comment); otherwise 0. Call it after `next`.
     [[nodiscard]] char open() const { return open_; }
 
   private:
-    void skip_blanks();
+    void skip_whitespace();
     void skip_comment();
     [[nodiscard]] std::size_t quoted_size(char quote, bool has_escapes);
     [[nodiscard]] std::size_t dollar_string_size();
@@ -51,7 +51,7 @@ class SqlLexer {
     char open_ = 0;
 };
 
-/// The statements between semicolons, each as it stands, without those that are empty.
+/// Splits the input at semicolons. Returns each statement verbatim and omits empty ones.
 [[nodiscard]] std::vector<std::string_view> split_statements(std::string_view text);
 
 }  // namespace dlog

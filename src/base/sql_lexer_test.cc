@@ -18,7 +18,7 @@ TEST_CASE("statements end at semicolons that belong to no string") {
     CHECK(split_statements("; -- nothing\n /* at all").empty());
 }
 
-/// Reads the whole text. Returns the sign of the quote or comment that it ends in.
+/// Lexes the whole text. Returns the delimiter of an unterminated quote or comment.
 char open_in(std::string_view text) {
     SqlLexer lexer(text);
     while (lexer.next().kind != SqlToken::Kind::kEnd) {

@@ -11,10 +11,6 @@
 namespace dlog {
 namespace {
 
-bool is_blank(char c) {
-    return c == ' ' || (c >= '\t' && c <= '\r');
-}
-
 /// Returns the position after the closing quote, or nothing if there is none. Calls `each` with
 /// the pieces of the content, which doubled quotes and line continuations separate.
 template <class Each>
@@ -76,7 +72,7 @@ class EscapeDecoder {
     }
 
     void add_unicode(std::string_view text, char escape) {
-        if (hex_value(escape) >= 0 || is_blank(escape) || escape == '+' || escape == '"')
+        if (hex_value(escape) >= 0 || is_space(escape) || escape == '+' || escape == '"')
             is_valid_ = false;
         for (rest_ = text; !rest_.empty();) {
             if (!take(escape) || rest_.starts_with(escape))
@@ -137,12 +133,12 @@ class EscapeDecoder {
 
     std::string_view rest_;
     std::string value_;
-    /// A code that is valid only as the first half of a UTF-16 surrogate pair.
+    /// A decoded UTF-16 high surrogate, which is valid only if a low surrogate follows.
     std::optional<char32_t> surrogate_;
     bool is_valid_ = true;
 };
 
-/// `$$text$$` or `$tag$text$tag$`.
+/// Strips the delimiters from `$$text$$` or `$tag$text$tag$`.
 std::string without_dollars(std::string_view text) {
     const std::size_t tag = text.find('$', 1) + 1;
     text.remove_prefix(tag);
@@ -155,7 +151,7 @@ std::string without_dollars(std::string_view text) {
 std::size_t skip_line_space(std::string_view text, std::size_t at) {
     while (at < text.size()) {
         const std::string_view rest = text.substr(at);
-        const std::size_t size = is_blank(rest[0])        ? 1
+        const std::size_t size = is_space(rest[0])        ? 1
                                  : rest.starts_with("--") ? rest.find_first_of("\n\r")
                                                           : unicode_space_size(rest);
         if (size == 0) break;

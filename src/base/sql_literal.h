@@ -15,8 +15,9 @@ namespace dlog {
 /// The position of the opening quote if the text, which is not empty, starts with ', ", E', U&' or
 /// U&".
 [[nodiscard]] std::optional<std::size_t> opening_quote(std::string_view text);
-/// For a text that has an `opening_quote`. Includes continuation lines and a UESCAPE clause.
-/// Returns nothing if the literal is unterminated.
+/// Returns the size of the literal that starts `text`, which must have an `opening_quote`,
+/// including continuation lines and a UESCAPE clause. Returns nothing if the literal is
+/// unterminated.
 [[nodiscard]] std::optional<std::size_t> quoted_literal_size(std::string_view text,
                                                              bool has_escapes);
 

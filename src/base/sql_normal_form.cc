@@ -55,7 +55,8 @@ std::expected<std::string, std::string> normalize_sql(std::string_view text) {
                                                          : "unterminated quoted string");
         const std::string_view gap(text.data(), token.text.data());
         text.remove_prefix(gap.size() + token.text.size());
-        // A line break would join two strings once both are in plain quotes.
+        // SQL concatenates two plain string literals that a line break separates, so avoid that
+        // here.
         if (has_spaces || (previous == Kind::kString && token.kind == Kind::kString))
             normal.append(gap.size(), ' ');
         else

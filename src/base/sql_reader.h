@@ -1,4 +1,4 @@
-/// Reads the few statements that DLog parses by itself, token by token.
+/// A token-level parser for the few statements that DLog parses itself.
 #pragma once
 
 #include <initializer_list>
@@ -10,18 +10,17 @@
 
 namespace dlog {
 
-/// A function that begins with `take` moves on only if it finds what it is asked for. A copy is a
-/// way to look ahead.
+/// Each `take` function consumes tokens only if they match. Copy the reader to look ahead.
 class SqlReader {
   public:
-    /// `text` outlives it.
+    /// `text` must outlive the reader.
     explicit SqlReader(std::string_view text) : lexer_(text), next_(lexer_.next()) {}
 
     [[nodiscard]] const SqlToken& peek() const { return next_; }
     [[nodiscard]] bool is_at_end() const { return next_.kind == SqlToken::Kind::kEnd; }
     void skip() { next_ = lexer_.next(); }
 
-    /// Takes all of these words, which are in lower case, or none.
+    /// Consumes all of these keywords or none of them. They must be given in lowercase.
     bool take(std::initializer_list<std::string_view> words) {
         SqlReader ahead = *this;
         for (const std::string_view word : words) {
@@ -38,7 +37,7 @@ class SqlReader {
         return true;
     }
 
-    /// Takes a word as it is written, or a name without its double quotes. No name is empty.
+    /// Consumes an identifier, preserving its case and removing double quotes. Rejects empty names.
     std::optional<std::string> take_name() {
         const bool is_word =
             next_.kind == SqlToken::Kind::kWord && (next_.text[0] < '0' || next_.text[0] > '9');

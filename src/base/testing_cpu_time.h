@@ -15,8 +15,8 @@ namespace dlog {
     return static_cast<double>(now.tv_sec) * 1e9 + static_cast<double>(now.tv_nsec);
 }
 
-/// The time of one call in nanoseconds: the median over the rounds, each of `calls` calls. `call`
-/// takes the number of the call, or nothing.
+/// Returns the median time per call in nanoseconds, over rounds of `calls` calls. `call` may take
+/// the call index as an argument.
 template <class Call>
 [[nodiscard]] double median_ns(int rounds, int calls, Call call) {
     std::vector<double> times;

@@ -1,5 +1,4 @@
-/// Where a test finds the files of the source tree: its data, and the documents it holds to what
-/// the program does.
+/// Locates files in the source tree for tests: test data, and documentation that tests verify.
 #pragma once
 
 #include <string>
@@ -7,7 +6,7 @@
 
 namespace dlog {
 
-/// The path of a file that is named from the root of the tree: "src/format/record/testdata/a.txt".
+/// Resolves a path relative to the repository root: "src/format/record/testdata/a.txt".
 [[nodiscard]] std::string source_path(std::string_view name);
 
 }  // namespace dlog

@@ -1,4 +1,4 @@
-/// For tests that compare bytes, or have them as digits.
+/// Hex decoding for test vectors.
 #pragma once
 
 #include <cstddef>
@@ -10,7 +10,7 @@
 
 namespace dlog {
 
-/// Reads what `hex` writes.
+/// The inverse of `hex`.
 [[nodiscard]] inline std::vector<std::uint8_t> bytes_of_hex(std::string_view text) {
     std::vector<std::uint8_t> bytes;
     for (std::size_t i = 0; i + 1 < text.size(); i += 2) {

@@ -10,9 +10,9 @@ namespace dlog {
 
 namespace {
 
-/// Controls, of which some terminals also obey U+0080 to U+009F; the separators of lines and
-/// paragraphs; and what overrides the direction of writing (Unicode Bidirectional Algorithm §2).
-bool steers_terminal(char32_t code) {
+/// Matches control characters (some terminals also interpret U+0080 to U+009F), line and paragraph
+/// separators, and direction overrides (Unicode Bidirectional Algorithm §2).
+bool is_terminal_control(char32_t code) {
     return code < 0x20 || (code >= 0x7f && code < 0xa0) || (code >= 0x2028 && code <= 0x202e) ||
            (code >= 0x2066 && code <= 0x2069);
 }
@@ -30,7 +30,7 @@ std::string printable(std::string_view text) {
     std::string out;
     while (!text.empty()) {
         const Character character = take_character(text);
-        if (character.code != kNoCharacter && !steers_terminal(character.code)) {
+        if (character.code != kNoCharacter && !is_terminal_control(character.code)) {
             out += character.bytes;
             continue;
         }
@@ -44,7 +44,7 @@ void append_json_text(std::string& out, std::string_view text) {
         const auto [bytes, code] = take_character(text);
         if (code == kNoCharacter)
             append_utf8(out, kReplacement);
-        else if (code == '"' || code == '\\' || steers_terminal(code))
+        else if (code == '"' || code == '\\' || is_terminal_control(code))
             append_json_escape(out, code);
         else
             out += bytes;

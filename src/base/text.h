@@ -1,21 +1,27 @@
-/// Text from outside (names of groups, clients, topics) on its way to a terminal, a log or JSON.
+/// Escapes untrusted strings (group, client and topic names) for terminals, logs and JSON.
 #pragma once
 
+#include <concepts>
 #include <string>
 #include <string_view>
 
 namespace dlog {
 
-/// Whether all of it is UTF-8 (RFC 3629 §4).
+/// Returns true if the whole string is valid UTF-8 (RFC 3629 §4).
 [[nodiscard]] bool is_utf8(std::string_view text);
 
-/// The text as a terminal may show it. Characters that would steer the terminal or turn the
-/// direction of writing, line ends, and bytes that are not UTF-8 are written as \xNN, so that two
-/// names never look alike; within $'…' a shell reads them back.
+/// Escapes a string for display on a terminal. Control characters, bidirectional overrides, line
+/// breaks and invalid UTF-8 bytes become \xNN, so different names stay distinguishable. A shell can
+/// read the result back inside $'…'.
 [[nodiscard]] std::string printable(std::string_view text);
 
-/// Appends the text as the inside of a JSON string (RFC 8259 §7). Bytes that `printable` writes as
-/// \xNN become \uNNNN, which keeps the text exact; only bytes that are not UTF-8 become U+FFFD.
+/// Appends the escaped content of a JSON string, without quotes (RFC 8259 §7). Characters that
+/// `printable` escapes become \uNNNN, which is lossless. Only invalid UTF-8 becomes U+FFFD.
 void append_json_text(std::string& out, std::string_view text);
+
+/// Returns "1 topic" or "2 topics".
+[[nodiscard]] std::string plural(std::integral auto count, std::string_view noun) {
+    return std::to_string(count) + ' ' + std::string(noun) + (count == 1 ? "" : "s");
+}
 
 }  // namespace dlog

@@ -21,7 +21,7 @@ TEST_CASE("a name from outside cannot steer the terminal, and stays another than
     CHECK(printable("a\x1b[2Jb\x7f\n") == "a\\x1b[2Jb\\x7f\\x0a");
     CHECK(printable("\xc2\x9b"
                     "2J") == "\\xc2\\x9b2J");                       // CSI as one C1 control
-    CHECK(printable("a\xe2\x80\xaetxt") == "a\\xe2\\x80\\xaetxt");  // writes from right to left
+    CHECK(printable("a\xe2\x80\xaetxt") == "a\\xe2\\x80\\xaetxt");  // right-to-left override
 }
 
 TEST_CASE("what is not UTF-8 is told from what is") {

@@ -1,4 +1,4 @@
-/// Points and spans of time as plain values. Nothing here reads a clock.
+/// Value types for instants and durations. Nothing here reads a clock.
 #pragma once
 
 #include <compare>
@@ -6,7 +6,7 @@
 
 namespace dlog {
 
-/// A span of time in nanoseconds.
+/// A duration in nanoseconds.
 struct Duration {
     std::int64_t ns = 0;
     constexpr auto operator<=>(const Duration&) const = default;

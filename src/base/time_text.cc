@@ -19,7 +19,7 @@ void append_number(std::string& out, std::int64_t number, std::size_t digits, ch
     out += after;
 }
 
-/// Takes exactly `count` digits off the front of `text`.
+/// Consumes exactly `count` digits from the start of `text`.
 bool take_digits(std::string_view& text, std::size_t count, std::int64_t& number) {
     if (text.size() < count) return false;
     number = 0;
@@ -37,7 +37,7 @@ bool take(std::string_view& text, char wanted) {
     return true;
 }
 
-/// The milliseconds of ".5", ".123456"; further digits are cut off.
+/// Parses a fraction such as ".5" or ".123456" as milliseconds, truncating further digits.
 bool take_fraction(std::string_view& text, std::int64_t& ms) {
     ms = 0;
     if (!take(text, '.')) return true;
@@ -52,7 +52,7 @@ bool take_fraction(std::string_view& text, std::int64_t& ms) {
     return count > 0;
 }
 
-/// "Z" or "+01:00" as milliseconds east of UTC.
+/// Parses "Z" or "+01:00" as milliseconds east of UTC.
 bool take_zone(std::string_view& text, std::int64_t& ms) {
     ms = 0;
     if (take(text, 'Z') || take(text, 'z')) return true;
@@ -95,7 +95,7 @@ bool take_time_of_day(std::string_view& text, std::int64_t& ms) {
     return true;
 }
 
-/// "1h" -> 3600000.
+/// Parses a duration into milliseconds: "1h" -> 3600000.
 std::expected<std::int64_t, std::string> parse_span(std::string_view text) {
     struct Unit {
         std::string_view name;
@@ -114,8 +114,7 @@ std::expected<std::int64_t, std::string> parse_span(std::string_view text) {
     }
     return unexpected(
         "\"-" + std::string(text) +
-        "\" is not a span of time: write a number and ms, s, m, h, d or w, as in -90s "
-        "or -1h");
+        "\" is not a duration: write a number and ms, s, m, h, d or w, as in -90s or -1h");
 }
 
 }  // namespace
@@ -162,16 +161,17 @@ std::expected<Timestamp, std::string> parse_time(std::string_view text, Timestam
         const auto ms = parse_rfc3339(text);
         if (ms) return Timestamp{*ms};
         const std::string given(text);
-        // PostgreSQL's clients print a zone of whole hours without its minutes.
+        // PostgreSQL clients omit the minutes of a whole-hour UTC offset.
         if (const auto longer = parse_rfc3339(given + ":00")) return Timestamp{*longer};
         if (parse_rfc3339(given + 'Z')) {
             return unexpected('"' + given +
                               "\" has no time zone: add Z for UTC, or an offset such as +01:00");
         }
         if (parse_span(text)) {
-            return unexpected('"' + given + "\" is not a time: for so long ago, write -" + given);
+            return unexpected('"' + given + "\" is not a time: for a relative time, write -" +
+                              given);
         }
-        return unexpected(ms.error() + ", or a span before now such as -15m");
+        return unexpected(ms.error() + ", or a relative time such as -15m");
     }
     DLOG_TRY_ASSIGN(const std::int64_t span_ms, parse_span(text.substr(1)));
     return Timestamp{span_ms > now.ms ? 0 : now.ms - span_ms};

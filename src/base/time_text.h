@@ -1,4 +1,4 @@
-/// Points in time as text.
+/// Formatting and parsing of timestamps.
 #pragma once
 
 #include <cstdint>
@@ -10,15 +10,15 @@
 
 namespace dlog {
 
-/// In UTC, as in "2026-12-21T09:16:45.123Z" (RFC 3339). The years 0 to 9999 have four digits.
+/// Formats in UTC, as in "2026-12-21T09:16:45.123Z" (RFC 3339). Years 0 to 9999 have four digits.
 [[nodiscard]] std::string utc_text(Timestamp time);
 
 /// "2026-11-22T20:00:00.5+01:00" -> ms since the Unix epoch. A leap second (:60) counts as the next
 /// second.
 [[nodiscard]] std::expected<std::int64_t, std::string> parse_rfc3339(std::string_view text);
 
-/// Reads a time of RFC 3339, a day (its midnight in UTC), or a span before `now` such as "-1h". The
-/// error shows the valid forms.
+/// Parses an RFC 3339 timestamp, a date (midnight UTC), or a time relative to `now` such as "-1h".
+/// The error message lists the valid forms.
 [[nodiscard]] std::expected<Timestamp, std::string> parse_time(std::string_view text,
                                                                Timestamp now);
 

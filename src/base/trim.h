@@ -1,4 +1,4 @@
-/// Text without the blanks around it.
+/// Whitespace trimming.
 #pragma once
 
 #include <cstddef>
@@ -6,7 +6,7 @@
 
 namespace dlog {
 
-/// A view into `text` without any of `blanks` at its ends.
+/// Returns `text` without leading and trailing characters from `blanks`.
 [[nodiscard]] constexpr std::string_view trim(std::string_view text,
                                               std::string_view blanks = " \t\r\n") {
     const std::size_t first = text.find_first_not_of(blanks);

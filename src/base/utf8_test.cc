@@ -62,7 +62,7 @@ TEST_CASE("two surrogates make a character, and no other pair does") {
 TEST_CASE("characters are counted and found, and not bytes") {
     const std::string_view text = "a\xc3\xa9\xe2\x82\xac\xf0\x9f\x90\x9fz";
     CHECK(count_characters(text) == 5);
-    CHECK(place_of_character(text, 0) == 0);
-    CHECK(place_of_character(text, 3) == 6);
-    CHECK(place_of_character(text, 9) == text.size());
+    CHECK(character_position(text, 0) == 0);
+    CHECK(character_position(text, 3) == 6);
+    CHECK(character_position(text, 9) == text.size());
 }

@@ -21,14 +21,14 @@ namespace {
 using protocol::ErrorCode;
 using sasl::Mechanism;
 
-/// Ten years: longer ones would overflow a Duration.
+/// Caps session lifetimes at ten years, so that they cannot overflow a Duration.
 constexpr std::int64_t kLifetimeMsMax = std::int64_t{3'650} * 86'400'000;
 
 Error sign_in_error(std::string text) {
     return {.kind = ErrorKind::kSignIn, .detail = std::move(text)};
 }
 
-std::unique_ptr<sasl::ClientExchange> exchange_for(const SignIn& how, std::string secret,
+std::unique_ptr<sasl::ClientExchange> exchange_for(const Authenticator& how, std::string secret,
                                                    port::Entropy& entropy) {
     switch (how.mechanism) {
         case Mechanism::kPlain:
@@ -44,25 +44,26 @@ std::unique_ptr<sasl::ClientExchange> exchange_for(const SignIn& how, std::strin
     DLOG_UNREACHABLE();
 }
 
-/// The handshake was refused.
-Error refused_mechanism(const std::string& peer, Mechanism wanted,
-                        const protocol::SaslHandshakeResponse& response) {
+/// Returns the error for a rejected SaslHandshake.
+Error rejected_mechanism(const std::string& peer, Mechanism wanted,
+                         const protocol::SaslHandshakeResponse& response) {
     if (response.error_code != ErrorCode::kUnsupportedSaslMechanism) {
-        return sign_in_error(peer + " asks for no sign-in on this port (" +
+        return sign_in_error(peer + " does not use SASL on this port (" +
                              std::string(protocol::error_code_name(response.error_code)) + ")");
     }
-    std::string text = peer + " takes no sign-in by " + std::string(sasl::name_of(wanted));
+    std::string text =
+        peer + " does not support SASL mechanism " + std::string(sasl::name_of(wanted));
     for (const std::string& known : response.mechanisms) {
-        text += (&known == response.mechanisms.data() ? ", but by " : ", ") + known;
+        text += (&known == response.mechanisms.data() ? "; it supports " : ", ") + known;
     }
     return sign_in_error(std::move(text));
 }
 
-Error refused_secret(const std::string& peer, const SignIn& how,
-                     const protocol::SaslAuthenticateResponse& response) {
+Error rejected_secret(const std::string& peer, const Authenticator& how,
+                      const protocol::SaslAuthenticateResponse& response) {
     const bool is_token = how.mechanism == Mechanism::kOauthBearer;
     std::string text =
-        peer + " refused " + (is_token ? "the token" : "the user name or the password");
+        peer + " rejected " + (is_token ? "the token" : "the user name or the password");
     if (response.error_message && !response.error_message->empty()) {
         text += " (\"" + *response.error_message + "\")";
     }
@@ -71,14 +72,15 @@ Error refused_secret(const std::string& peer, const SignIn& how,
 
 }  // namespace
 
-port::Task<Result<Duration>> sign_in(Connection* connection, SignInPtr how, Instant deadline) {
+port::Task<Result<Duration>> sign_in(Connection* connection, AuthenticatorPtr how,
+                                     Instant deadline) {
     const std::string peer = connection->peer();
     auto secret = how->secret();
     if (!secret) co_return unexpected(sign_in_error(std::move(secret).error()));
-    // From version 1 on what follows are Kafka's messages, and not bare ones (KIP-152).
+    // From SaslHandshake version 1, SASL tokens are wrapped in Kafka requests (KIP-152).
     if (!connection->version_of<protocol::SaslHandshakeRequest>() ||
         !connection->version_of<protocol::SaslAuthenticateRequest>()) {
-        co_return unexpected(sign_in_error(peer + " asks for no sign-in on this port"));
+        co_return unexpected(sign_in_error(peer + " does not use SASL on this port"));
     }
     protocol::SaslHandshakeRequest handshake;
     handshake.mechanism = sasl::name_of(how->mechanism);
@@ -86,7 +88,7 @@ port::Task<Result<Duration>> sign_in(Connection* connection, SignInPtr how, Inst
                        co_await connection->call(std::move(handshake),
                                                  {.deadline = deadline, .is_sign_in = true}));
     if (greeting->error_code != ErrorCode::kNone) {
-        co_return unexpected(refused_mechanism(peer, how->mechanism, greeting.message));
+        co_return unexpected(rejected_mechanism(peer, how->mechanism, greeting.message));
     }
     const auto exchange = exchange_for(*how, *std::move(secret), connection->ports().entropy);
     std::optional<std::string> message = exchange->begin();
@@ -98,7 +100,7 @@ port::Task<Result<Duration>> sign_in(Connection* connection, SignInPtr how, Inst
             const auto answer,
             co_await connection->call(request, {.deadline = deadline, .is_sign_in = true}));
         if (answer->error_code != ErrorCode::kNone) {
-            co_return unexpected(refused_secret(peer, *how, answer.message));
+            co_return unexpected(rejected_secret(peer, *how, answer.message));
         }
         lifetime =
             milliseconds(std::clamp<std::int64_t>(answer->session_lifetime_ms, 0, kLifetimeMsMax));

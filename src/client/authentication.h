@@ -1,4 +1,4 @@
-/// Signs a client in at a broker (SASL).
+/// Client-side SASL authentication.
 #pragma once
 
 #include <expected>
@@ -16,21 +16,21 @@ namespace dlog::client {
 
 class Connection;
 
-struct SignIn {
+struct Authenticator {
     sasl::Mechanism mechanism = sasl::Mechanism::kScramSha256;
     /// Not used with a token, which contains the user.
     std::string user = {};
-    /// Returns the password or the token. Called at each sign-in, so that it may change; the error
-    /// is a sentence. Called on the client's loop, so it must be fast.
+    /// Returns the password or token, or an error message. Called for each authentication, so the
+    /// secret may change. Runs on the client's event loop, so it must be fast.
     std::function<std::expected<std::string, std::string>()> secret;
-    /// For OAUTHBEARER: further fields for the broker (KIP-342).
+    /// SASL extensions for OAUTHBEARER (KIP-342).
     std::map<std::string, std::string> extensions = {};
 };
-using SignInPtr = std::shared_ptr<const SignIn>;
+using AuthenticatorPtr = std::shared_ptr<const Authenticator>;
 
-/// Signs `connection` in and returns how long the session lasts (KIP-368); zero if it does not end.
-/// `connection` must outlive the call.
-[[nodiscard]] port::Task<Result<Duration>> sign_in(Connection* connection, SignInPtr how,
+/// Authenticates `connection` and returns the session lifetime (KIP-368), or zero if it is
+/// unlimited. `connection` must outlive the call.
+[[nodiscard]] port::Task<Result<Duration>> sign_in(Connection* connection, AuthenticatorPtr how,
                                                    Instant deadline);
 
 }  // namespace dlog::client

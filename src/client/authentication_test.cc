@@ -16,12 +16,11 @@ namespace {
 
 using sasl::Mechanism;
 using test::FakeBroker;
-using test::FakePartition;
 
-SignInPtr sign_in_as(const std::string& user, const std::string& password,
-                     Mechanism mechanism = Mechanism::kScramSha256) {
-    return std::make_shared<SignIn>(
-        SignIn{.mechanism = mechanism, .user = user, .secret = [password] { return password; }});
+AuthenticatorPtr sign_in_as(const std::string& user, const std::string& password,
+                            Mechanism mechanism = Mechanism::kScramSha256) {
+    return std::make_shared<Authenticator>(Authenticator{
+        .mechanism = mechanism, .user = user, .secret = [password] { return password; }});
 }
 
 /// Counts what was written.
@@ -34,7 +33,7 @@ struct Written final : DeliveryListener {
 };
 
 struct Run {
-    SignInPtr sign_in;
+    AuthenticatorPtr sign_in;
     int records = 1;
     Written outcome;
     std::string error;
@@ -65,9 +64,9 @@ port::Task<void> sign_in_and_produce(port::Ports& ports, Run& run) {
     run.is_done = true;
 }
 
-/// The outcome for a client that signs in and writes to a broker that asks for it.
-struct SignInSetup {
-    SignInSetup() {
+/// Runs a client that authenticates and writes to a broker that requires SASL.
+struct AuthSetup {
+    AuthSetup() {
         users.add(sasl::ScramMechanism::kSha256, "ann", "sesame");
         broker.sign_in.users = &users;
         broker.topics["orders"].resize(1);
@@ -84,7 +83,7 @@ struct SignInSetup {
 };
 
 TEST_CASE("a client signs in before it asks for anything") {
-    SignInSetup setup;
+    AuthSetup setup;
     Run run{.sign_in = sign_in_as("ann", "sesame")};
     setup.run(run);
     CHECK(run.error == "");
@@ -92,18 +91,18 @@ TEST_CASE("a client signs in before it asks for anything") {
 }
 
 TEST_CASE("a client that is refused says so in one sentence") {
-    const std::pair<SignInPtr, std::string> refused[] = {
+    const std::pair<AuthenticatorPtr, std::string> refused[] = {
         {sign_in_as("ann", "Sesame"),
-         "broker:9092 refused the user name or the password "
+         "broker:9092 rejected the user name or the password "
          "(\"The user name or the password is wrong.\")"},
         {sign_in_as("ann", "sesame", Mechanism::kPlain),
-         "broker:9092 takes no sign-in by PLAIN, but by SCRAM-SHA-256"},
-        {std::make_shared<SignIn>(
-             SignIn{.secret = [] { return std::unexpected<std::string>("the file is gone"); }}),
+         "broker:9092 does not support SASL mechanism PLAIN; it supports SCRAM-SHA-256"},
+        {std::make_shared<Authenticator>(Authenticator{
+             .secret = [] { return std::unexpected<std::string>("the file is gone"); }}),
          "the file is gone"},
     };
     for (const auto& [how, problem] : refused) {
-        SignInSetup setup;
+        AuthSetup setup;
         Run run{.sign_in = how};
         setup.run(run);
         CHECK(run.error == problem);
@@ -111,23 +110,23 @@ TEST_CASE("a client that is refused says so in one sentence") {
 }
 
 TEST_CASE("a broker that asks for no sign-in is named") {
-    SignInSetup setup;
+    AuthSetup setup;
     setup.broker.sign_in.users = nullptr;
     Run run{.sign_in = sign_in_as("ann", "sesame")};
     setup.run(run);
-    CHECK(run.error == "broker:9092 asks for no sign-in on this port");
+    CHECK(run.error == "broker:9092 does not use SASL on this port");
 }
 
 TEST_CASE("a client that does not sign in hears that it may have to") {
-    SignInSetup setup;
+    AuthSetup setup;
     Run run{.sign_in = nullptr};
     setup.run(run);
-    CHECK(run.error.contains("it ends like this if the broker asks for a sign-in"));
+    CHECK(run.error.contains("this happens if the broker requires authentication"));
     CHECK(run.outcome.written == 0);
 }
 
 TEST_CASE("a client signs in again while it writes, and nothing is lost") {
-    SignInSetup setup;
+    AuthSetup setup;
     setup.broker.sign_in.session_lifetime_ms = 500;
     Run run{.sign_in = sign_in_as("ann", "sesame"), .records = 300};
     setup.run(run);

@@ -15,11 +15,12 @@ namespace dlog::client {
 namespace {
 
 constexpr std::size_t kLengthBytes = 4;
-/// How a TLS server begins to complain (RFC 8446 §5.1). As a length it would be above 256 MiB.
+/// The first bytes of a TLS alert (RFC 8446 §5.1). As a frame length they would exceed 256 MiB.
 constexpr std::uint8_t kTlsAlert = 21;
 constexpr std::uint8_t kTlsMajorVersion = 3;
 
-/// A connect that may be given up: it ends by itself later, and what it made is dropped then.
+/// A connection attempt that the caller may abandon. It then finishes in the background, and its
+/// connection is dropped.
 struct Connecting {
     bool is_done = false;
     port::NetResult<port::ConnectionPtr> result{unexpected(port::NetError::kTimedOut)};
@@ -62,17 +63,17 @@ port::Task<Result<std::shared_ptr<Channel>>> Channel::open(const port::Ports* po
 }
 
 Error Channel::error_of(port::NetError error) const {
-    // The two sides do not trust each other, which another try does not change.
+    // TLS verification failed, and a retry would fail too.
     if (error == port::NetError::kDenied && why_denied_ != nullptr) {
         return {.kind = ErrorKind::kSignIn,
-                .detail = "no safe connection to " + peer_ + ": " + why_denied_()};
+                .detail = "cannot establish TLS with " + peer_ + ": " + why_denied_()};
     }
     std::string detail = peer_ + " (" + std::string(port::net_error_name(error)) + ")";
     if (answers_ == 0 && why_denied_ == nullptr) {
-        detail += "; it ends like this if the port speaks TLS";
+        detail += "; this happens if the port speaks TLS";
     }
-    // Kafka says which versions it has, and nothing else, to those whom it does not know.
-    if (answers_ == 1) detail += "; it ends like this if the broker asks for a sign-in";
+    // Kafka serves only ApiVersions to unauthenticated clients, and disconnects on other requests.
+    if (answers_ == 1) detail += "; this happens if the broker requires authentication";
     return {.kind = ErrorKind::kDisconnected, .detail = std::move(detail)};
 }
 
@@ -112,7 +113,7 @@ port::Task<Result<void>> Channel::send(std::vector<port::OutPart> frame) {
     co_return Result<void>();
 }
 
-/// `pending` waits for the answer; nullptr for a frame that is not answered.
+/// `pending` receives the response. It is null for a frame that has no response.
 void Channel::enqueue(std::vector<port::OutPart> frame, std::shared_ptr<Pending> pending) {
     ++enqueued_frames_;
     if (is_held_) ++held_frames_;
@@ -141,7 +142,7 @@ void Channel::start_writing() {
     ports_.spawn.spawn(write_loop(shared_from_this()));
 }
 
-/// Frames that are queued while a write is under way go out together in the next one.
+/// Frames queued during a write are sent together in the next write.
 port::Task<void> Channel::write_loop(std::shared_ptr<Channel> self) {
     while (!self->unsent_.empty() && !self->is_closed_) {
         const std::uint64_t covered = self->enqueued_frames_ - self->held_frames_;
@@ -171,7 +172,7 @@ port::Task<void> Channel::read_loop(std::shared_ptr<Channel> self) {
             self->close(std::move(frame).error());
         } else if (!self->deliver(*std::move(frame))) {
             self->close({.kind = ErrorKind::kBadResponse,
-                         .detail = self->peer_ + " answered a request that was not sent"});
+                         .detail = self->peer_ + " sent a response that matches no request"});
         }
     }
 }
@@ -185,7 +186,7 @@ port::Task<Result<Buffer>> Channel::read_frame() {
     if (head[0] == kTlsAlert && head[1] == kTlsMajorVersion) {
         co_return unexpected(
             Error{.kind = ErrorKind::kBadResponse,
-                  .detail = peer_ + " speaks TLS: security.protocol is to be ssl or sasl_ssl"});
+                  .detail = peer_ + " requires TLS: set security.protocol to ssl or sasl_ssl"});
     }
     if (length < 4 || static_cast<std::size_t>(length) > kFrameBytesMax) {
         co_return unexpected(Error{.kind = ErrorKind::kBadResponse,
@@ -199,7 +200,7 @@ port::Task<Result<Buffer>> Channel::read_frame() {
     co_return frame;
 }
 
-/// Brokers answer in the order of the requests, so the answer belongs to the oldest one.
+/// Brokers respond in request order, so the response belongs to the oldest request.
 bool Channel::deliver(Buffer frame) {
     const auto correlation_id = load_big_endian<std::int32_t>(frame.data());
     if (pending_.empty() || pending_.front()->correlation_id != correlation_id) return false;

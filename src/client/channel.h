@@ -1,5 +1,5 @@
-/// One stream of frames to a broker. Requests go out without waiting for earlier answers; answers
-/// come back in order and are matched to their requests by correlation id.
+/// A stream of frames to one broker. Requests are pipelined; responses arrive in order and are
+/// matched to their requests by correlation id.
 #pragma once
 
 #include <cstdint>
@@ -19,15 +19,14 @@
 
 namespace dlog::client {
 
-/// Belongs to one core. Held by shared_ptr: the coroutines that read and write keep it alive until
-/// the stream has ended. An answer has at most `kFrameBytesMax`. If a request is not answered by
-/// its deadline, the stream ends, as in Kafka's clients, since the answers behind it are late as
-/// well.
+/// Belongs to one core. Held by shared_ptr: the reader and writer coroutines keep it alive until
+/// the stream ends. A response has at most `kFrameBytesMax` bytes. As in Kafka's clients, a request
+/// timeout closes the stream, because all later responses would be late too.
 class Channel : public std::enable_shared_from_this<Channel> {
   public:
     static constexpr std::size_t kFrameBytesMax = std::size_t{256} << 20;
 
-    /// `why_denied` explains the error kDenied of a Net; it may be empty.
+    /// `why_denied` returns the reason for a NetError::kDenied. It may be empty.
     using Explain = std::function<std::string()>;
     [[nodiscard]] static port::Task<Result<std::shared_ptr<Channel>>> open(const port::Ports* ports,
                                                                            port::Endpoint endpoint,
@@ -45,22 +44,22 @@ class Channel : public std::enable_shared_from_this<Channel> {
     /// Returns the correlation id for the next request's header.
     [[nodiscard]] std::int32_t next_correlation_id() { return next_correlation_id_++; }
 
-    /// Sends a whole frame (including its length) and returns the answer, beginning at its
-    /// correlation id. If `is_first`, the frame is sent even while others are held.
+    /// Sends a whole frame, including its length, and returns the response, starting at its
+    /// correlation id. With `is_first`, the frame is sent even while other frames are held.
     [[nodiscard]] port::Task<Result<Buffer>> exchange(std::int32_t correlation_id,
                                                       std::vector<port::OutPart> frame,
                                                       Instant deadline, bool is_first = false);
-    /// Sends a frame that gets no answer (produce with acks=0). Returns when the system has taken
-    /// it.
+    /// Sends a frame that has no response (Produce with acks=0). Returns once it is written to the
+    /// socket.
     [[nodiscard]] port::Task<Result<void>> send(std::vector<port::OutPart> frame);
 
-    /// From now on frames wait, in order, until `release`.
+    /// Delays all further frames, in order, until `release` is called.
     void hold();
     void release();
 
-    /// The next answer is the last one of this protocol. After it, `take_stream` hands the
-    /// connection to another protocol.
-    void leave_after_answer() { is_leaving_ = true; }
+    /// Stops reading after the next response, so that `take_stream` can pass the connection to
+    /// another protocol.
+    void detach_after_response() { is_leaving_ = true; }
     [[nodiscard]] port::ConnectionPtr take_stream();
 
     /// Ends every pending exchange with the error `why`.
@@ -68,10 +67,9 @@ class Channel : public std::enable_shared_from_this<Channel> {
     [[nodiscard]] bool is_open() const { return !is_closed_; }
     [[nodiscard]] const std::string& peer() const { return peer_; }
     [[nodiscard]] const port::Ports& ports() const { return ports_; }
-    [[nodiscard]] std::size_t in_flight() const { return pending_.size(); }
 
   private:
-    /// A request that waits for its answer.
+    /// An in-flight request.
     struct Pending {
         std::int32_t correlation_id = 0;
         bool is_done = false;

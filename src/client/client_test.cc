@@ -6,8 +6,8 @@
 
 #include "client/admin/admin.h"
 #include "client/cluster.h"
-#include "client/fake_broker.h"
 #include "client/consumer/fetcher.h"
+#include "client/fake_broker.h"
 #include "client/producer/producer.h"
 #include "port/clock.h"
 #include "record/reader.h"
@@ -88,7 +88,7 @@ std::vector<std::string> expected_values(std::uint64_t records) {
     return values;
 }
 
-/// A world with a broker on one host and a client on another.
+/// A simulation with a broker on one host and a client on another.
 struct Setup {
     explicit Setup(std::uint64_t seed, sim::Options options = {})
         : world(seed, options),
@@ -252,7 +252,8 @@ TEST_CASE("a record for a topic or partition that is not there is refused at onc
     setup.client_host.ports().spawn.spawn(produce(setup.client_host.ports(), run));
     REQUIRE(setup.run(run.is_done));
     REQUIRE(run.send_error.has_value());
-    CHECK(run.send_error->text().find("2 partitions, so none is number 7") != std::string::npos);
+    CHECK(run.send_error->text().find("2 partitions, so there is no partition 7") !=
+          std::string::npos);
 
     ProduceRun other{.records = 1};
     Setup empty(6);
@@ -349,7 +350,7 @@ TEST_CASE("a fetcher reads every record once, from any offset, while connections
     }
 }
 
-/// Seeks while a fetch is under way: what it brings is not what is wanted any more.
+/// Seeks during an in-flight fetch, whose records must then be discarded.
 port::Task<void> seek_meanwhile(port::Ports& ports, FetchRun& run) {
     Cluster cluster(ports, cluster_config());
     Fetcher fetcher(cluster, {.wait_max = milliseconds(10)});
@@ -357,14 +358,14 @@ port::Task<void> seek_meanwhile(port::Ports& ports, FetchRun& run) {
     fetcher.assign("orders", 1, Offset{0});
     fetcher.set_paused("orders", 1, true);
     record::ReaderScratch scratch;
-    // The first poll is interrupted at once; its request goes on.
+    // The first poll is interrupted at once, but its request stays in flight.
     fetcher.interrupt();
     const auto interrupted = co_await fetcher.poll(ports.clock.now() + seconds(60));
     CHECK(interrupted.has_value());
     fetcher.seek("orders", 0, run.from);
     while (run.values.size() < run.wanted) {
         const auto polled = co_await fetcher.poll(ports.clock.now() + seconds(60));
-        if (!polled) co_return;  // the test misses the end
+        if (!polled) co_return;  // The test then fails, because the run never finishes.
         for (const Fetched& fetched : *polled) {
             if (fetched.partition == 0) take(fetched, scratch, run);
         }

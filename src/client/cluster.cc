@@ -29,7 +29,7 @@ std::expected<std::vector<port::Endpoint>, std::string> parse_bootstrap(std::str
         port::Endpoint endpoint;
         const std::string_view one = text.substr(0, comma);
         const bool is_endpoint = port::parse_endpoint(one, endpoint);
-        // A socket that is a file of this machine has no port.
+        // A Unix domain socket has no port.
         if (!is_endpoint || (endpoint.port == 0 && !endpoint.host.starts_with("unix:"))) {
             return unexpected("bootstrap: \"" + std::string(one) +
                               "\" is not HOST:PORT, such as 127.0.0.1:9092");
@@ -120,8 +120,8 @@ port::Task<Result<ConnectionPtr>> Cluster::connect(NodeId node, Lane lane) {
 
 port::Task<Result<ConnectionPtr>> Cluster::any_connection() {
     if (is_closed_) co_return unexpected(Error{.kind = ErrorKind::kClosed});
-    // A bootstrap connection stays open after its broker has lost power. The failure of the
-    // broker's own connection shows that, and a second timeout would use up the caller's deadline.
+    // A bootstrap connection stays open after its broker loses power. Skip it if another connection
+    // to that address has failed, because a second timeout would use up the caller's deadline.
     const auto has_failed = [this](const port::Endpoint& endpoint) {
         return std::ranges::any_of(nodes_, [&](const auto& entry) {
             const ConnectionPtr& connection = entry.second->line(Lane::kCalls).connection;
@@ -134,7 +134,7 @@ port::Task<Result<ConnectionPtr>> Cluster::any_connection() {
         if (open && (id.value >= 0 || !has_failed(node->endpoint))) co_return open;
         ids.push_back(id);
     }
-    // Real nodes first, then the bootstrap addresses.
+    // Try known brokers first, then the bootstrap addresses.
     std::reverse(ids.begin(), ids.end());
     Error last{.kind = ErrorKind::kUnreachable};
     for (const NodeId id : ids) {
@@ -195,7 +195,7 @@ TopicInfoPtr Cluster::learn_topic(const Topic& topic) {
     info->partitions.resize(topic.partitions.size());
     for (const auto& partition : topic.partitions) {
         const auto index = static_cast<std::size_t>(partition.partition_index);
-        if (index >= info->partitions.size()) continue;  // a gap: the topic is being made
+        if (index >= info->partitions.size()) continue;  // The topic is still being created.
         PartitionInfo& known = info->partitions[index];
         known.leader = NodeId{partition.leader_id};
         known.leader_epoch = LeaderEpoch{partition.leader_epoch};
@@ -271,7 +271,7 @@ port::Task<Result<TopicInfoPtr>> Cluster::ask_topic(std::string name, bool may_c
         co_return learn_topic(topic);
     }
     co_return unexpected(
-        Error{.kind = ErrorKind::kBadResponse, .detail = "Metadata: nothing about topic " + name});
+        Error{.kind = ErrorKind::kBadResponse, .detail = "Metadata: no entry for topic " + name});
 }
 
 port::Task<Result<std::vector<TopicInfoPtr>>> Cluster::all_topics(Instant deadline) {
@@ -287,7 +287,7 @@ port::Task<Result<std::vector<TopicInfoPtr>>> Cluster::all_topics(Instant deadli
     co_return topics;
 }
 
-/// A topic keeps its name as long as it lives, so what is known of that does not age.
+/// A topic id never changes its name, so cached names do not expire.
 port::Task<Result<TopicNames>> Cluster::names_of(std::vector<TopicId> ids, Instant deadline) {
     TopicNames names;
     std::ranges::sort(ids);

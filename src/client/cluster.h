@@ -1,11 +1,11 @@
-/// A client's view of a cluster: its brokers, the leaders of its partitions, and a connection to
-/// each broker.
+/// A client's metadata cache (brokers and partition leaders) and its connections to the brokers.
 #pragma once
 
 #include <cstdint>
 #include <expected>
 #include <map>
 #include <memory>
+#include <numeric>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -27,22 +27,22 @@ struct ClusterConfig {
     std::vector<port::Endpoint> bootstrap;
     ConnectionConfig connection;
     Duration request_timeout = seconds(30);
-    /// The wait between retries grows from `backoff_min` to `backoff_max`; half of it is random.
+    /// The retry backoff doubles from `backoff_min` to `backoff_max`. Half of each wait is jitter.
     Duration backoff_min = milliseconds(50);
     Duration backoff_max = seconds(1);
-    /// The metadata of a topic is fetched again after this time.
+    /// Cached topic metadata is refreshed when it is older than this.
     Duration metadata_age_max = seconds(300);
-    /// A new topic may be unknown to some brokers for a moment. If it is still unknown after this
-    /// many tries, it does not exist.
+    /// Some brokers may not know a new topic yet. A topic that is still unknown after this many
+    /// attempts is reported as missing.
     int unknown_topic_tries = 4;
 };
 
-/// Parses "host:port,host:port", at least one. The error says which one is wrong, and why.
+/// Parses a non-empty list "host:port,host:port". The error names the invalid entry.
 [[nodiscard]] std::expected<std::vector<port::Endpoint>, std::string> parse_bootstrap(
     std::string_view text);
 
 struct PartitionInfo {
-    NodeId leader{-1};  ///< -1: none at the moment
+    NodeId leader{-1};  ///< -1: no leader
     LeaderEpoch leader_epoch = kNoEpoch;
     std::vector<NodeId> replicas = {};  ///< the preferred leader first
     std::vector<NodeId> in_sync = {};
@@ -54,22 +54,27 @@ struct TopicInfo {
     bool is_internal = false;
     std::vector<PartitionInfo> partitions;  ///< by partition number
     Instant learned_at;
-    /// Some partition has no leader, so this is kept for a moment only.
+    /// Some partition has no leader, so this metadata expires quickly.
     bool lacks_leaders = false;
+
+    [[nodiscard]] std::vector<std::int32_t> partition_numbers() const {
+        std::vector<std::int32_t> numbers(partitions.size());
+        std::iota(numbers.begin(), numbers.end(), 0);
+        return numbers;
+    }
 };
 using TopicInfoPtr = std::shared_ptr<const TopicInfo>;
 using TopicNames = std::map<TopicId, std::string>;
 
-/// `span` in whole milliseconds, as requests have it: at least `least`, at most what fits into the
-/// type.
+/// Converts `span` to whole milliseconds for a request field, clamped to [`least`, INT32_MAX].
 [[nodiscard]] std::int32_t wire_ms(Duration span, std::int32_t least = 1);
 
-/// Computes the wait before each retry.
+/// Computes exponential backoff with jitter.
 class Backoff {
   public:
     Backoff(const ClusterConfig& config, Random& random) : config_(config), random_(random) {}
     [[nodiscard]] Duration next();
-    /// Call it after a success: the next wait is the shortest again.
+    /// Resets the backoff to its minimum. Call it after a success.
     void reset() { next_ns_ = 0; }
 
   private:
@@ -78,12 +83,12 @@ class Backoff {
     std::int64_t next_ns_ = 0;
 };
 
-/// A connection answers its requests in order. So requests that a broker may hold for a while (a
-/// fetch that waits for records) use a connection of their own.
+/// Responses on a connection arrive in order, so requests that a broker may delay, such as
+/// long-polling fetches, use a separate connection.
 enum class Lane : std::uint8_t { kCalls, kWaits };
 
-/// Belongs to one core; calls may overlap. It must outlive them: close it, and end the coroutines
-/// that use it, before it is destroyed.
+/// Belongs to one core. Calls may overlap, and the cluster must outlive them: close it and end the
+/// coroutines that use it before destroying it.
 class Cluster {
   public:
     Cluster(const port::Ports& ports, ClusterConfig config);
@@ -96,45 +101,45 @@ class Cluster {
     [[nodiscard]] Random& random() { return random_; }
     [[nodiscard]] Instant default_deadline() const;
 
-    /// Returns the topic's metadata; asks a broker if it is missing or too old. If the topic has no
-    /// leader at all, retries until the deadline; if it is unknown, a few times. `may_create` lets
-    /// the broker create it (auto.create.topics.enable).
+    /// Returns the topic's metadata, and fetches it if the cached copy is missing or stale. Retries
+    /// until the deadline if no partition has a leader, and a few times if the topic is unknown.
+    /// `may_create` lets the broker create it (auto.create.topics.enable).
     [[nodiscard]] port::Task<Result<TopicInfoPtr>> topic(std::string name, bool may_create,
                                                          Instant deadline);
     /// Like `topic`, for callers that need only its id and its number of partitions. Any of the
     /// leaders may be missing.
     [[nodiscard]] port::Task<Result<TopicInfoPtr>> shape_of(std::string name, Instant deadline);
-    /// nullptr if no metadata is known at the moment, or no partition has a leader.
+    /// Returns the cached metadata, or nullptr if there is none or no partition has a leader.
     [[nodiscard]] TopicInfoPtr known_topic(std::string_view name) const;
-    /// Call it if the leaders have changed: the next use asks for the metadata again.
+    /// Evicts the topic's cached metadata. Call it when a leader may have changed.
     void forget_topic(std::string_view name);
     /// Returns all topics. Sends one request; retries it only after transport failures.
     [[nodiscard]] port::Task<Result<std::vector<TopicInfoPtr>>> all_topics(Instant deadline);
-    /// Returns the names of the topics with these ids, without ids that do not exist. Asks for all
-    /// unknown ids in one request, and retries it only after transport failures.
+    /// Returns the names of the topics with these ids, omitting ids that do not exist. Looks up all
+    /// uncached ids in one request, which is retried only after transport failures.
     [[nodiscard]] port::Task<Result<TopicNames>> names_of(std::vector<TopicId> ids,
                                                           Instant deadline);
 
     /// Returns the connection to a broker, and opens it if there is none.
     [[nodiscard]] port::Task<Result<ConnectionPtr>> connection_to(NodeId node,
                                                                   Lane lane = Lane::kCalls);
-    /// Stores the address of a broker that an answer named.
+    /// Stores a broker address taken from a response.
     void learn_broker(NodeId node, port::Endpoint endpoint);
     /// Returns the open connection to a broker, or nullptr.
     [[nodiscard]] ConnectionPtr open_connection(NodeId node, Lane lane = Lane::kCalls) const;
-    /// The brokers of the cluster, as its last answer named them.
+    /// Returns the brokers listed in the last metadata response.
     [[nodiscard]] std::vector<NodeId> known_brokers() const;
     /// The address of a known broker.
     [[nodiscard]] const port::Endpoint& address_of(NodeId node) const;
     /// Returns a connection to any broker of the cluster.
     [[nodiscard]] port::Task<Result<ConnectionPtr>> any_connection();
-    /// Returns the address of a broker that answers.
+    /// Returns the address of a reachable broker.
     [[nodiscard]] port::Task<Result<port::Endpoint>> any_address();
 
     /// Sends `request` to any broker, and retries after transport failures until the deadline. Only
     /// for requests that are safe to repeat.
     template <class Request>
-    [[nodiscard]] port::Task<Result<Answer<typename Request::Response>>> call_any(
+    [[nodiscard]] port::Task<Result<RawResponse<typename Request::Response>>> call_any(
         Request request, Instant deadline) {
         Backoff backoff(config_, random_);
         for (;;) {
@@ -167,7 +172,7 @@ class Cluster {
     };
     struct Node {
         port::Endpoint endpoint;
-        /// False for a broker that left the cluster. It may still be connected, and may come back.
+        /// False for a broker that left the cluster. It may still be connected, and may rejoin.
         bool is_member = false;
         Line lines[2];  ///< By Lane.
 

@@ -43,25 +43,26 @@ port::Task<Result<CompactionStrategy>> describe_strategy(Cluster& cluster, std::
                                    values[std::string(kStrategyHeaderSetting)],
                                    values[std::string(kStrategyFieldSetting)]);
     if (strategy) co_return *std::move(strategy);
-    co_return unexpected(ranked_topic_error(topic, "this version does not know that strategy"));
+    co_return unexpected(
+        ranked_topic_error(topic, "this client version does not support the strategy"));
 }
 
 Error ranked_topic_error(std::string_view topic, std::string_view advice) {
     return {.kind = ErrorKind::kBadRequest,
             .detail = "topic " + std::string(topic) +
-                      " has a compaction.strategy, so a key's last record may lose: " +
+                      " has a compaction.strategy, so a key's last record may not be its value: " +
                       std::string(advice)};
 }
 
 port::Task<Result<void>> check_watch(Cluster& cluster, std::string topic, Instant deadline) {
     DLOG_CO_TRY_ASSIGN(const auto strategy, co_await describe_strategy(cluster, topic, deadline));
     if (!strategy.is_ranked()) co_return {};
-    co_return unexpected(ranked_topic_error(topic, "follow it with a table file, or in SQL"));
+    co_return unexpected(ranked_topic_error(topic, "watch it with `dlog table follow` or in SQL"));
 }
 
 Error ranked_put_error(std::string_view topic) {
     return ranked_topic_error(
-        topic, "produce a record that competes, or erase the key and put it if it is absent");
+        topic, "produce the record directly, or erase the key and put it if it is absent");
 }
 
 }  // namespace dlog::client

@@ -1,4 +1,4 @@
-/// Asks for a topic's compaction strategy, for programs that read its records as a table.
+/// Reads a topic's compaction strategy, for programs that read its records as a table.
 #pragma once
 
 #include <functional>
@@ -22,18 +22,20 @@ using SettingValues = std::map<std::string, std::string, std::less<>>;
 [[nodiscard]] port::Task<Result<SettingValues>> describe_table_settings(
     Cluster& cluster, std::string topic, std::vector<std::string> names, Instant deadline);
 
-/// DLog tells it to all who may read or write the topic. Brokers that refuse have only the default.
+/// DLog reports the strategy to every user who may read or write the topic. If the broker denies
+/// the request, the default strategy is assumed.
 [[nodiscard]] port::Task<Result<CompactionStrategy>> describe_strategy(Cluster& cluster,
                                                                        std::string topic,
                                                                        Instant deadline);
 
-/// The error of an operation that needs the last record of a key to win. `advice` ends its text.
+/// Returns the error for an operation that requires the last record of a key to win. `advice` ends
+/// the message.
 [[nodiscard]] Error ranked_topic_error(std::string_view topic, std::string_view advice);
 
-/// Fails if a key's records are not all changes of its value.
+/// Fails if the strategy can discard a key's newest record, which a watch would report as a change.
 [[nodiscard]] port::Task<Result<void>> check_watch(Cluster& cluster, std::string topic,
                                                    Instant deadline);
-/// The error of a put, whose record could lose.
+/// Returns the error for a put whose record could lose to an earlier record.
 [[nodiscard]] Error ranked_put_error(std::string_view topic);
 
 }  // namespace dlog::client

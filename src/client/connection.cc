@@ -10,7 +10,7 @@ namespace dlog::client {
 
 namespace {
 
-/// Version 4 only changes what the broker says of features, 5 asks which cluster is meant.
+/// ApiVersions 4 only changes how features are reported, and 5 adds a check of the cluster id.
 constexpr std::int16_t kVersionsVersion = 3;
 
 std::string fault_text(protocol::ApiKey key, const protocol::Error& error) {
@@ -26,7 +26,7 @@ port::Task<Result<std::shared_ptr<Connection>>> Connection::open(const port::Por
     DLOG_CO_TRY_ASSIGN(auto channel, co_await Channel::open(ports, std::move(endpoint), deadline,
                                                             std::move(config.why_denied)));
     auto connection = std::make_shared<Connection>(std::move(channel), std::move(config.client_id));
-    DLOG_CO_TRY(co_await connection->ask_versions(deadline));
+    DLOG_CO_TRY(co_await connection->negotiate_versions(deadline));
     if (config.sign_in != nullptr) {
         connection->sign_in_ = config.sign_in;
         DLOG_CO_TRY_ASSIGN(const Duration lifetime,
@@ -36,7 +36,8 @@ port::Task<Result<std::shared_ptr<Connection>>> Connection::open(const port::Por
     co_return connection;
 }
 
-/// At 85 to 95% of the time that the broker gives, as Kafka's clients do: not all at once.
+/// Schedules reauthentication at a random 85 to 95% of the lifetime, as Kafka's clients do, so that
+/// connections do not all renew at once.
 void Connection::signed_in(Duration lifetime) {
     renew_at_ = kNever;
     if (lifetime.ns == 0) return;
@@ -44,15 +45,15 @@ void Connection::signed_in(Duration lifetime) {
     renew_at_ = ports().clock.now() + Duration{lifetime.ns / 100 * percent};
 }
 
-void Connection::renew_sign_in() {
+void Connection::reauthenticate_if_due() {
     if (renew_at_ == kNever || ports().clock.now() < renew_at_ || !is_open()) return;
     renew_at_ = kNever;
     channel_->hold();
     ports().spawn.spawn(renew(shared_from_this()));
 }
 
-/// Has no deadline: the requests that wait for it have their own, and the broker first answers all
-/// earlier requests, which may take long.
+/// Reauthentication has no deadline: the waiting requests have their own, and the broker first
+/// responds to all earlier requests, which may take long.
 port::Task<void> Connection::renew(std::shared_ptr<Connection> self) {
     const auto lifetime = co_await sign_in(self.get(), self->sign_in_, kNever);
     if (!lifetime) {
@@ -63,20 +64,21 @@ port::Task<void> Connection::renew(std::shared_ptr<Connection> self) {
     self->channel_->release();
 }
 
-/// A broker that does not know the version asked for answers in version 0 and with the versions
-/// that it knows (KIP-511).
-port::Task<Result<void>> Connection::ask_versions(Instant deadline) {
-    DLOG_CO_TRY_ASSIGN(const bool is_done, co_await ask_versions_in(kVersionsVersion, deadline));
+/// A broker that does not support the requested version responds in version 0, with the versions
+/// that it supports (KIP-511).
+port::Task<Result<void>> Connection::negotiate_versions(Instant deadline) {
+    DLOG_CO_TRY_ASSIGN(const bool is_done,
+                       co_await request_api_versions(kVersionsVersion, deadline));
     if (is_done) co_return Result<void>();
-    DLOG_CO_TRY_ASSIGN(const bool is_done_now, co_await ask_versions_in(0, deadline));
+    DLOG_CO_TRY_ASSIGN(const bool is_done_now, co_await request_api_versions(0, deadline));
     if (is_done_now) co_return Result<void>();
     co_return unexpected(
         Error{.kind = ErrorKind::kUnsupported,
-              .detail = channel_->peer() + " does not answer ApiVersions; is it a Kafka broker?"});
+              .detail = channel_->peer() + " does not support ApiVersions; is it a Kafka broker?"});
 }
 
-/// False when the broker asks for another version.
-port::Task<Result<bool>> Connection::ask_versions_in(std::int16_t version, Instant deadline) {
+/// Returns false if the broker rejects this version.
+port::Task<Result<bool>> Connection::request_api_versions(std::int16_t version, Instant deadline) {
     protocol::ApiVersionsRequest request;
     request.client_software_name = version >= 3 ? "dlog" : "";
     request.client_software_version = version >= 3 ? "1" : "";
@@ -86,10 +88,10 @@ port::Task<Result<bool>> Connection::ask_versions_in(std::int16_t version, Insta
                        co_await channel_->exchange(id, std::move(parts), deadline));
     constexpr std::size_t kHeaderBytes = 4;  // header version 0, whatever the request's version
     const ByteView body = frame.view().subspan(kHeaderBytes);
-    const bool is_refused =
+    const bool is_rejected =
         body.size() >= 2 && load_big_endian<std::int16_t>(body.data()) ==
                                 static_cast<std::int16_t>(protocol::ErrorCode::kUnsupportedVersion);
-    if (is_refused) co_return false;
+    if (is_rejected) co_return false;
     protocol::Reader reader(body);
     const auto response = protocol::decode_body<protocol::ApiVersionsResponse>(reader, version);
     if (!response) co_return unexpected(bad_response(request.kKey, response.error()));
@@ -111,7 +113,7 @@ Result<std::int16_t> Connection::choose_version(protocol::ApiKey key, std::int16
         if (version >= lowest && version >= api.lowest) return version;
         return unexpected(Error{.kind = ErrorKind::kUnsupported,
                                 .detail = std::string(protocol::api_name(key)) +
-                                          ": no version of it is known to both sides"});
+                                          ": no version in common with the broker"});
     }
     return unexpected(
         Error{.kind = ErrorKind::kUnsupported,

@@ -1,5 +1,5 @@
-/// A connection to one broker that speaks Kafka's protocol. It takes any request struct and returns
-/// the response, in the newest version that both sides know.
+/// A Kafka protocol connection to one broker. It sends any request struct and returns the response,
+/// using the highest version that both sides support.
 #pragma once
 
 #include <algorithm>
@@ -14,9 +14,9 @@
 #include "base/buffer.h"
 #include "base/result.h"
 #include "base/time.h"
+#include "client/authentication.h"
 #include "client/channel.h"
 #include "client/error.h"
-#include "client/authentication.h"
 #include "port/net.h"
 #include "port/ports.h"
 #include "port/task.h"
@@ -27,17 +27,17 @@ namespace dlog::client {
 
 struct ConnectionConfig {
     std::string client_id = "dlog";
-    /// Limits connecting, asking for the broker's versions and signing in together.
+    /// The total time allowed to connect, negotiate API versions and authenticate.
     Duration connect_timeout = seconds(10);
-    /// nullptr: the client does not sign in.
-    SignInPtr sign_in = nullptr;
-    /// Explains why the Net has just refused the other side. May be empty.
+    /// nullptr: the client does not authenticate.
+    AuthenticatorPtr sign_in = nullptr;
+    /// Returns why TLS last rejected a broker, for error messages. The function may be empty.
     std::function<std::string()> why_denied = nullptr;
 };
 
-/// A response together with the frame that its `bytes` and `records` fields view.
+/// A response together with the frame that its `bytes` and `records` fields point into.
 template <class Message>
-struct Answer {
+struct RawResponse {
     Message message;
     Buffer frame;
     std::int16_t version = 0;
@@ -51,14 +51,14 @@ struct CallOptions {
     Instant deadline = kNever;
     /// The highest version to use.
     std::int16_t version_max = INT16_MAX;
-    /// The buffers behind the request's `Records::external(size, token)`, by token.
+    /// The buffers for the request's `Records::external(size, token)`, indexed by token.
     std::vector<Buffer> externals = {};
-    /// True for requests of a sign-in. Other requests wait for them.
+    /// True for SASL requests. Other requests wait for them.
     bool is_sign_in = false;
 };
 
-/// Belongs to one core. Calls may overlap: each is sent at once, and answers come in order. A
-/// signed-in connection signs in again before its session ends (KIP-368); other requests wait
+/// Belongs to one core. Calls may overlap: requests are pipelined, and responses arrive in order.
+/// The connection reauthenticates before its session expires (KIP-368); other requests wait
 /// meanwhile.
 class Connection : public std::enable_shared_from_this<Connection> {
   public:
@@ -72,8 +72,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
         channel_->close({.kind = ErrorKind::kDisconnected, .detail = channel_->peer()});
     }
 
-    /// Returns the version in which `Request` is sent, or an error if the broker serves no version
-    /// that this client knows.
+    /// Returns the version used to send `Request`, or an error if the client and the broker have no
+    /// version in common.
     template <class Request>
     [[nodiscard]] Result<std::int16_t> version_of(std::int16_t version_max = INT16_MAX) const {
         const std::int16_t highest =
@@ -82,12 +82,12 @@ class Connection : public std::enable_shared_from_this<Connection> {
     }
 
     template <class Request>
-    [[nodiscard]] port::Task<Result<Answer<typename Request::Response>>> call(Request request,
-                                                                              CallOptions options) {
+    [[nodiscard]] port::Task<Result<RawResponse<typename Request::Response>>> call(
+        Request request, CallOptions options) {
         using Response = typename Request::Response;
         DLOG_CO_TRY_ASSIGN(const std::int16_t version, version_of<Request>(options.version_max));
         const std::shared_ptr<Channel> channel = channel_;
-        if (!options.is_sign_in) renew_sign_in();
+        if (!options.is_sign_in) reauthenticate_if_due();
         const std::int32_t id = channel->next_correlation_id();
         DLOG_CO_TRY_ASSIGN(auto parts, encode(request, version, id, options.externals));
         DLOG_CO_TRY_ASSIGN(
@@ -98,22 +98,22 @@ class Connection : public std::enable_shared_from_this<Connection> {
         if (!header) co_return unexpected(bad_response(Request::kKey, header.error()));
         auto message = protocol::decode_body<Response>(reader, version);
         if (!message) co_return unexpected(bad_response(Request::kKey, message.error()));
-        co_return Answer<Response>{*std::move(message), std::move(frame), version};
+        co_return RawResponse<Response>{*std::move(message), std::move(frame), version};
     }
 
-    /// Sends a request that the broker does not answer (Produce with acks=0).
+    /// Sends a request that has no response (Produce with acks=0).
     template <class Request>
     [[nodiscard]] port::Task<Result<void>> send(Request request, CallOptions options) {
         DLOG_CO_TRY_ASSIGN(const std::int16_t version, version_of<Request>(options.version_max));
         const std::shared_ptr<Channel> channel = channel_;
-        renew_sign_in();
+        reauthenticate_if_due();
         const std::int32_t id = channel->next_correlation_id();
         DLOG_CO_TRY_ASSIGN(auto parts, encode(request, version, id, options.externals));
         co_return co_await channel->send(std::move(parts));
     }
 
-    /// See Channel.
-    void leave_after_answer() { channel_->leave_after_answer(); }
+    /// Stops reading after the next response, so that `take_stream` can hand over the connection.
+    void detach_after_response() { channel_->detach_after_response(); }
     [[nodiscard]] port::ConnectionPtr take_stream() { return channel_->take_stream(); }
 
     /// Ends all pending calls with kClosed.
@@ -139,24 +139,24 @@ class Connection : public std::enable_shared_from_this<Connection> {
         if (!encoded) return unexpected(bad_request(encoded.error()));
         return join(writer, externals);
     }
-    /// The written bytes, with the external buffers in their places.
+    /// Returns the written bytes with the external buffers spliced in.
     [[nodiscard]] static std::vector<port::OutPart> join(protocol::Writer& writer,
                                                          std::span<const Buffer> externals);
     [[nodiscard]] static Error bad_request(const protocol::Error& error);
     [[nodiscard]] Error bad_response(protocol::ApiKey key, const protocol::Error& error) const;
     [[nodiscard]] Result<std::int16_t> choose_version(protocol::ApiKey key, std::int16_t lowest,
                                                       std::int16_t highest) const;
-    port::Task<Result<void>> ask_versions(Instant deadline);
-    port::Task<Result<bool>> ask_versions_in(std::int16_t version, Instant deadline);
-    /// Begins to sign in again if it is time to.
-    void renew_sign_in();
+    port::Task<Result<void>> negotiate_versions(Instant deadline);
+    port::Task<Result<bool>> request_api_versions(std::int16_t version, Instant deadline);
+    /// Starts reauthentication if it is due.
+    void reauthenticate_if_due();
     static port::Task<void> renew(std::shared_ptr<Connection> self);
     void signed_in(Duration lifetime);
 
     std::shared_ptr<Channel> channel_;
     const std::string client_id_;
     std::vector<ServedApi> served_;
-    SignInPtr sign_in_;
+    AuthenticatorPtr sign_in_;
     Instant renew_at_ = kNever;
 };
 

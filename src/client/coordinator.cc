@@ -4,8 +4,6 @@
 
 namespace dlog::client {
 
-using protocol::ErrorCode;
-
 namespace {
 
 constexpr std::int16_t kFirstVersionOfMany = 4;
@@ -16,8 +14,8 @@ std::string noun_of(CoordinatorKind kind) {
     return kind == CoordinatorKind::kGroup ? "group " : "transactional id ";
 }
 
-port::Task<Result<CoordinatorPlace>> locate_coordinator(Cluster& cluster, std::string key,
-                                                        Instant deadline, CoordinatorKind kind) {
+port::Task<Result<CoordinatorAddress>> locate_coordinator(Cluster& cluster, std::string key,
+                                                          Instant deadline, CoordinatorKind kind) {
     DLOG_CO_TRY_ASSIGN(const ConnectionPtr any, co_await cluster.any_connection());
     DLOG_CO_TRY_ASSIGN(const std::int16_t version,
                        any->version_of<protocol::FindCoordinatorRequest>());
@@ -41,19 +39,19 @@ port::Task<Result<CoordinatorPlace>> locate_coordinator(Cluster& cluster, std::s
         co_return unexpected(Error{.kind = ErrorKind::kBadResponse, .detail = "FindCoordinator"});
     }
     const auto& found = response.coordinators.front();
-    if (found.error_code != ErrorCode::kNone) {
+    if (found.error_code != protocol::ErrorCode::kNone) {
         co_return unexpected(
             broker_error(found.error_code, found.error_message.value_or(noun_of(kind) + key)));
     }
-    CoordinatorPlace place{NodeId{found.node_id},
-                           {found.host, static_cast<std::uint16_t>(found.port)}};
+    CoordinatorAddress place{NodeId{found.node_id},
+                             {found.host, static_cast<std::uint16_t>(found.port)}};
     cluster.learn_broker(place.node, place.endpoint);
     co_return place;
 }
 
 port::Task<Result<ConnectionPtr>> find_coordinator(Cluster& cluster, std::string key,
                                                    Instant deadline, CoordinatorKind kind) {
-    DLOG_CO_TRY_ASSIGN(const CoordinatorPlace place,
+    DLOG_CO_TRY_ASSIGN(const CoordinatorAddress place,
                        co_await locate_coordinator(cluster, std::move(key), deadline, kind));
     co_return co_await cluster.connection_to(place.node);
 }

@@ -19,17 +19,17 @@ namespace dlog::client {
 /// The kind of key that a coordinator is responsible for. The numbers are the protocol's.
 enum class CoordinatorKind : std::int8_t { kGroup = 0, kTransaction = 1 };
 
-struct CoordinatorPlace {
+struct CoordinatorAddress {
     NodeId node;
     port::Endpoint endpoint;
 };
 
-/// Asks which broker coordinates the group or transactional id `key`. Tries once.
-[[nodiscard]] port::Task<Result<CoordinatorPlace>> locate_coordinator(
+/// Looks up the coordinator of the group or transactional id `key`, without retries.
+[[nodiscard]] port::Task<Result<CoordinatorAddress>> locate_coordinator(
     Cluster& cluster, std::string key, Instant deadline,
     CoordinatorKind kind = CoordinatorKind::kGroup);
 
-/// Asks for the coordinator once, and connects to it.
+/// Looks up the coordinator, without retries, and connects to it.
 [[nodiscard]] port::Task<Result<ConnectionPtr>> find_coordinator(
     Cluster& cluster, std::string key, Instant deadline,
     CoordinatorKind kind = CoordinatorKind::kGroup);
@@ -44,11 +44,11 @@ struct CoordinatorPlace {
 /// "group " or "transactional id ", for errors.
 [[nodiscard]] std::string noun_of(CoordinatorKind kind);
 
-/// Sends `request` to the coordinator of `key`, and retries while the coordinator moves or cannot
-/// be reached. The request must be safe to repeat. `error_of` finds the answer's error; the caller
-/// handles all errors except those of a moving coordinator.
+/// Sends `request` to the coordinator of `key`, and retries while the coordinator is moving or
+/// unreachable. The request must be idempotent. `error_of` extracts the response's error code; the
+/// caller handles all codes except those of a moving coordinator.
 template <class Request, class ErrorOf>
-[[nodiscard]] port::Task<Result<Answer<typename Request::Response>>> call_coordinator(
+[[nodiscard]] port::Task<Result<RawResponse<typename Request::Response>>> call_coordinator(
     Cluster& cluster, std::string key, Request request, CallOptions options, ErrorOf error_of,
     CoordinatorKind kind = CoordinatorKind::kGroup) {
     const Instant deadline = options.deadline;
@@ -74,10 +74,10 @@ template <class Request, class ErrorOf>
     }
 }
 
-/// Like `call_coordinator`, for a request about `key` alone. `list` is the member of the response
-/// that has an element with an error code for each key. Returns an answer with exactly one.
+/// Like `call_coordinator`, for a request about `key` alone. `list` is the response field that has
+/// one element, with an error code, per key. The returned response has exactly one element.
 template <class Request, class List>
-[[nodiscard]] port::Task<Result<Answer<typename Request::Response>>> ask_about_key(
+[[nodiscard]] port::Task<Result<RawResponse<typename Request::Response>>> call_key_coordinator(
     Cluster& cluster, std::string key, Request request, List list, Instant deadline,
     CoordinatorKind kind = CoordinatorKind::kGroup) {
     const auto error_of = [list](const typename Request::Response& response) {

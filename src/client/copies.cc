@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <map>
-#include <optional>
 #include <utility>
 
 #include "base/assert.h"
@@ -23,7 +22,7 @@ using protocol::ErrorCode;
 
 namespace {
 
-/// One append on its way.
+/// The state of one append.
 struct Pending {
     CopyAppend append;
     Result<CopyRange> result = unexpected(Error{.kind = ErrorKind::kTimedOut, .detail = "a copy"});
@@ -42,27 +41,27 @@ std::vector<Result<CopyRange>> results_of(std::vector<Pending> all) {
     return results;
 }
 
-/// Forgets the topics of the appends that are not done, so the next try looks up their leaders.
+/// Evicts the metadata of unfinished appends, so that the next attempt looks up their leaders.
 void forget_unfinished(Cluster& cluster, const std::vector<Pending>& all) {
     for (const Pending& one : all) {
         if (!one.is_done) cluster.forget_topic(one.append.topic);
     }
 }
 
-/// The offset that the first record of the append may have.
+/// Returns the base offset of the first batch, or `to` if there is none.
 Offset first_offset_of(const CopyAppend& append) {
     const auto header = record::read_batch_header(append.batches.view());
     return header ? header->base_offset : append.to;
 }
 
-/// The next request of an append. A gap that is too wide for one request takes several.
+/// Builds the next request of an append. A gap too wide for one request takes several.
 AppendCopyRequest::CopyPartition next_step(const CopyAppend& append, CallOptions& options) {
     AppendCopyRequest::CopyPartition step{
         .partition_index = append.partition, .from = append.from.value, .to = append.to.value};
     if (append.from == kNoOffset) return step;
     const Offset gap_end =
-        std::min(first_offset_of(append), append.from + record::kCopiedOffsetsMost);
-    if (append.to.since(append.from) > record::kCopiedOffsetsMost && gap_end > append.from) {
+        std::min(first_offset_of(append), append.from + record::kCopiedOffsetsMax);
+    if (append.to.since(append.from) > record::kCopiedOffsetsMax && gap_end > append.from) {
         step.to = gap_end.value;
     } else if (append.batches.size() > 0) {
         const auto token = static_cast<std::uint32_t>(options.externals.size());
@@ -83,18 +82,18 @@ void take_copy_response(Pending& one, const AppendCopyResponse::CopyPartitionRes
     if (answer.error_code != ErrorCode::kNone) {
         std::string detail = partition_text(append.topic, append.partition);
         if (answer.error_code == ErrorCode::kPolicyViolation) {
-            detail += " is no copy of " + append.source;
+            detail += " is not a copy of " + append.source;
         } else if (!answer.error_message.value_or("").empty()) {
             detail += ": " + *answer.error_message;
         } else if (answer.error_code == ErrorCode::kTopicAuthorizationFailed) {
-            detail += " (a copy needs the rights to write and delete, a live view a super user)";
+            detail += " (a copy requires write and delete privileges, a live view a super user)";
         }
         return fail(one, broker_error(answer.error_code, std::move(detail)));
     }
     const CopyRange range{.start = Offset(answer.start), .end = Offset(answer.end)};
     const bool is_in_gap =
         range.end > append.from && range.end < append.to && range.end <= first_offset_of(append);
-    // An earlier try has appended the batches, and may have failed before the deletion.
+    // An earlier attempt appended the batches, but may not have advanced the log start offset.
     const bool lacks_start =
         !answer.is_appended && range.end == append.to && range.start < append.start;
     one.is_done = append.from == kNoOffset || (!is_in_gap && !lacks_start);
@@ -150,7 +149,7 @@ port::Task<Result<NodeId>> leader_of(Cluster* cluster, const CopyAppend* append,
     co_return leader;
 }
 
-/// Sends each append that is not done once.
+/// Makes one attempt for each unfinished append.
 port::Task<void> send_round(Cluster* cluster, std::vector<Pending>* all, Instant deadline) {
     std::map<NodeId, std::vector<Pending*>> shares;
     for (Pending& one : *all) {

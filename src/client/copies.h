@@ -1,5 +1,5 @@
-/// Writes copies of other logs: batches that keep their offsets. `Fetcher` reads them, with
-/// `keeps_all_batches`.
+/// Writes to mirror topics and restored topics: appends batches with their original offsets.
+/// `Fetcher` reads such batches with `keeps_all_batches`.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +17,7 @@
 
 namespace dlog::client {
 
-/// While a topic has this setting, it refuses producers and takes `append_copies`.
+/// While a topic has this setting, it rejects producers and accepts `append_copies`.
 inline constexpr std::string_view kMirrorSourceSetting = "mirror.source";
 
 struct CopyAppend {
@@ -25,32 +25,32 @@ struct CopyAppend {
     std::int32_t partition = 0;
     /// The topic's `mirror.source`.
     std::string source;
-    /// The append is made only if the copy ends here. kNoOffset only asks for the copy's end.
+    /// The expected log end offset; otherwise nothing is appended. kNoOffset only queries the end.
     Offset from = kNoOffset;
-    /// The copy ends here afterwards. Offsets that `batches` leaves out stay without records.
+    /// The log end offset after the append. Offsets that `batches` omits remain gaps.
     Offset to = kNoOffset;
-    /// The records before this offset are deleted afterwards, which takes the right to delete. It
-    /// is at most `to`.
+    /// Records before this offset are deleted after the append, which requires the delete
+    /// privilege. It is at most `to`.
     Offset start = kNoOffset;
-    /// Whole batches of [from, to), one after the other.
+    /// The whole batches in [from, to), concatenated.
     Buffer batches = {};
 };
 
 struct CopyRange {
     Offset start;
-    /// Everything before it is committed. If it is not the `to` of the append, the copy did not end
-    /// at `from`, and the caller goes on from here.
+    /// All earlier offsets are committed. If it differs from the append's `to`, the log did not end
+    /// at `from`, and the caller must continue from here.
     Offset end;
 };
 
-/// Returns one result for each append, in order; no two may name the same partition. It sends one
-/// request to each leader, all at once, so the batches should total a few MiB. After failures that
-/// may pass it retries until the deadline, which never writes anything twice. POLICY_VIOLATION: the
-/// topic is no copy of `source`. A node may say so for a moment after the setting has changed.
+/// Returns one result per append, in order; each partition may appear only once. Sends one request
+/// per leader, concurrently, so the batches should total a few MiB. Retries retriable failures
+/// until the deadline, without writing duplicates. POLICY_VIOLATION means that the topic's
+/// `mirror.source` is not `source`, which a node may also report briefly after the setting changes.
 [[nodiscard]] port::Task<std::vector<Result<CopyRange>>> append_copies(
     Cluster& cluster, std::vector<CopyAppend> appends, Instant deadline);
 
-/// Like `append_copies`, but sends each append once, so that one which fails delays no other.
+/// Like `append_copies`, but without retries, so that a failing append does not delay the others.
 [[nodiscard]] port::Task<std::vector<Result<CopyRange>>> try_copies(Cluster& cluster,
                                                                     std::vector<CopyAppend> appends,
                                                                     Instant deadline);
@@ -59,7 +59,7 @@ struct CopyRange {
 [[nodiscard]] port::Task<Result<CopyRange>> append_copy(Cluster& cluster, CopyAppend append,
                                                         Instant deadline);
 
-/// The part of `frame` that consecutive `batches` cover, as `Fetched` has them.
+/// Returns the slice of `frame` that holds these consecutive batches of a `Fetched`.
 [[nodiscard]] Buffer join_batches(const Buffer& frame, std::span<const ByteView> batches);
 
 }  // namespace dlog::client

@@ -19,18 +19,18 @@ std::string Error::text() const {
         case ErrorKind::kDisconnected:
             return with_detail("the connection to the broker was lost", detail);
         case ErrorKind::kTimedOut:
-            return with_detail("the broker did not answer in time", detail);
+            return with_detail("the broker did not respond in time", detail);
         case ErrorKind::kBroker:
             return with_detail(std::string(protocol::error_code_text(code)), detail) + " (" +
                    std::string(protocol::error_code_name(code)) + ")";
         case ErrorKind::kUnsupported:
-            return with_detail("the broker does not offer this", detail);
+            return with_detail("not supported by the broker", detail);
         case ErrorKind::kBadResponse:
-            return with_detail("the broker's answer cannot be understood", detail);
+            return with_detail("invalid response from the broker", detail);
         case ErrorKind::kBadRequest:
             return with_detail("the request cannot be sent", detail);
         case ErrorKind::kCorrupt:
-            return with_detail("records came damaged", detail);
+            return with_detail("received corrupt records", detail);
         case ErrorKind::kClosed:
             return with_detail("the client was closed", detail);
         case ErrorKind::kSignIn:

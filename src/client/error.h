@@ -1,4 +1,4 @@
-/// Errors between a client and its brokers, with a text for people.
+/// Errors between a client and its brokers, with human-readable messages.
 #pragma once
 
 #include <cstdint>
@@ -10,24 +10,23 @@
 namespace dlog::client {
 
 enum class ErrorKind : std::uint8_t {
-    kUnreachable,   ///< No connection could be made.
-    kDisconnected,  ///< The connection ended before the answer came: nobody knows what was done.
-    kTimedOut,      ///< The answer did not come in time: nobody knows what was done.
-    kBroker,        ///< The broker answered with `code`.
-    kUnsupported,   ///< The broker does not serve the API, or no version of it that this client
-                    ///< speaks.
-    kBadResponse,   ///< The broker's bytes are not what the protocol says.
-    kBadRequest,    ///< The request of the caller cannot be sent.
-    kCorrupt,       ///< Record batches arrived damaged.
+    kUnreachable,   ///< No connection could be established.
+    kDisconnected,  ///< The connection closed before the response. The outcome is unknown.
+    kTimedOut,      ///< The response did not arrive in time. The outcome is unknown.
+    kBroker,        ///< The broker returned the error `code`.
+    kUnsupported,   ///< The broker does not support the API, or any version that this client does.
+    kBadResponse,   ///< The response violates the protocol.
+    kBadRequest,    ///< The caller's request is invalid and was not sent.
+    kCorrupt,       ///< Fetched record batches are corrupt.
     kClosed,        ///< This client was closed.
-    kSignIn,        ///< The broker refused the sign-in.
-    kRefused,       ///< The broker will not do it: `detail` says why.
+    kSignIn,        ///< SASL authentication or TLS verification failed.
+    kRefused,       ///< The broker rejected the request; `detail` has the reason.
 };
 
 struct Error {
     ErrorKind kind = ErrorKind::kClosed;
     protocol::ErrorCode code = protocol::ErrorCode::kNone;
-    /// The address, the topic or the broker's own words: "127.0.0.1:9092", "topic orders".
+    /// The address, the topic or the broker's message: "127.0.0.1:9092", "topic orders".
     std::string detail;
 
     /// One sentence, without a full stop.

@@ -1,4 +1,4 @@
-/// For this room's tests: the part of a broker that signs clients in.
+/// Test support: the SASL authentication of the fake broker.
 #pragma once
 
 #include <cstdint>
@@ -12,13 +12,13 @@
 namespace dlog::client::test {
 
 /// Uses SCRAM-SHA-256, for one client at a time.
-class FakeSignIn {
+class FakeAuthentication {
   public:
-    const sasl::Users* users = nullptr;  ///< nullptr: anybody may come.
+    const sasl::Users* users = nullptr;  ///< nullptr: no authentication is required.
     std::int64_t session_lifetime_ms = 0;
     int sign_ins = 0;
 
-    /// Kafka ends a connection that sends any other request before or during a sign-in.
+    /// Kafka closes a connection that sends any other request before or during authentication.
     [[nodiscard]] bool allows(protocol::ApiKey key) const {
         return users == nullptr || is_signed_in_ || key == protocol::ApiKey::kApiVersions ||
                key == protocol::ApiKey::kSaslHandshake ||
@@ -37,7 +37,7 @@ class FakeSignIn {
         return response;
     }
 
-    /// The response views memory of this object.
+    /// The response points into this object's memory.
     protocol::SaslAuthenticateResponse authenticate(
         const protocol::SaslAuthenticateRequest& request) {
         reply_ = exchange_->step(request.auth_bytes);
@@ -56,7 +56,7 @@ class FakeSignIn {
 
   private:
     std::unique_ptr<sasl::ServerExchange> exchange_;
-    std::expected<sasl::Reply, sasl::SignInFailure> reply_;
+    std::expected<sasl::Reply, sasl::AuthFailure> reply_;
     bool is_signed_in_ = false;
 };
 

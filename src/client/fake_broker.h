@@ -1,4 +1,4 @@
-/// For this room's tests: a broker in a few lines that fails on request.
+/// Test support: a minimal broker with fault injection.
 #pragma once
 
 #include <deque>
@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "base/buffer.h"
-#include "client/fake_partition.h"
 #include "client/fake_authentication.h"
+#include "client/fake_partition.h"
 #include "client/fake_transactions.h"
 #include "port/clock.h"
 #include "port/net.h"
@@ -33,9 +33,9 @@ namespace dlog::client::test {
 /// The fault that the next Produce request gets.
 struct ProduceFault {
     ErrorCode code = ErrorCode::kNone;
-    bool appends_first = false;  ///< the batch is written all the same
+    bool appends_first = false;  ///< the batch is written despite the fault
     bool drops_connection = false;
-    Duration delay;  ///< the delay of the answer
+    Duration delay;  ///< delays the response
 };
 
 class FakeBroker {
@@ -45,16 +45,16 @@ class FakeBroker {
     std::map<std::string, std::vector<FakePartition>> topics;
     std::deque<ProduceFault> produce_faults;
     std::int16_t api_versions_max = 4;
-    bool answers = true;  ///< false: reads requests and says nothing
+    bool answers = true;  ///< false: reads requests but never responds
     bool damages_fetches = false;
-    bool fetches_one_partition = false;  ///< The first one with records fills the answer.
+    bool fetches_one_partition = false;  ///< A response has records of only one partition.
     std::uint64_t produce_requests = 0;
     std::int64_t next_producer_id = 100;
     port::Endpoint endpoint{"broker", 9092};  ///< port 0: any, known once it is listening
-    const FakeBroker* successor = nullptr;    ///< If set, leads everything instead of this one.
-    FakeSignIn sign_in;
+    const FakeBroker* successor = nullptr;    ///< If set, that broker leads all partitions.
+    FakeAuthentication sign_in;
     FakeTransactions transactions;
-    /// More APIs, each in its version 0.
+    /// Handlers for additional APIs, each in version 0.
     using Handler =
         std::function<std::optional<Frame>(const protocol::RequestStart&, protocol::Reader&)>;
     std::map<protocol::ApiKey, Handler> more_apis;
@@ -93,7 +93,7 @@ class FakeBroker {
         connection->close();
     }
 
-    /// Returns nothing to end the connection, and an empty frame to send no answer.
+    /// Returns nullopt to close the connection, and an empty frame to send no response.
     std::optional<Frame> handle(const Buffer& frame) {
         const auto start = protocol::read_request_start(frame.view());
         protocol::Reader reader(frame.view());
@@ -206,8 +206,8 @@ class FakeBroker {
             for (const auto& data : topic.partition_data) {
                 auto& answer = answered.partition_responses.emplace_back();
                 answer.index = data.index;
-                const bool is_refused = fault.code != ErrorCode::kNone && !fault.appends_first;
-                if (!is_refused) append(topic.name, data, answer);
+                const bool is_rejected = fault.code != ErrorCode::kNone && !fault.appends_first;
+                if (!is_rejected) append(topic.name, data, answer);
                 if (fault.code != ErrorCode::kNone) answer.error_code = fault.code;
             }
         }
@@ -218,7 +218,7 @@ class FakeBroker {
 
     void append(const std::string& topic,
                 const protocol::ProduceRequest::PartitionProduceData& data,
-                FakePartition::Answer& answer) {
+                FakePartition::RawResponse& answer) {
         const auto found = topics.find(topic);
         if (successor != nullptr) {
             answer.error_code = ErrorCode::kNotLeaderOrFollower;
@@ -281,7 +281,7 @@ class FakeBroker {
     }
 
     port::Ports& ports_;
-    Duration delay_;  ///< of the answer that was just made
+    Duration delay_;  ///< the delay of the last response built
 };
 
 }  // namespace dlog::client::test

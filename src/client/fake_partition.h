@@ -1,5 +1,5 @@
-/// For this room's tests: a partition of the fake broker. It keeps batches in memory and checks
-/// sequences as Kafka does.
+/// Test support: a partition of the fake broker. It keeps batches in memory and checks sequences as
+/// Kafka does.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@ namespace dlog::client::test {
 using protocol::ErrorCode;
 
 struct FakePartition {
-    using Answer = protocol::ProduceResponse::PartitionProduceResponse;
+    using RawResponse = protocol::ProduceResponse::PartitionProduceResponse;
     struct Sequences {
         ProducerEpoch epoch;
         /// First sequence, last sequence, base offset of the last five batches.
@@ -30,7 +30,7 @@ struct FakePartition {
     bool has_leader = true;
     std::map<std::int64_t, Sequences> producers;
 
-    void append(ByteView records, Answer& answer) {
+    void append(ByteView records, RawResponse& answer) {
         Buffer batch = Buffer::copy_of(records);
         const auto header = record::read_batch_header(batch.view());
         if (!header || !record::verify_crc(batch.view())) {
@@ -59,7 +59,7 @@ struct FakePartition {
     }
 
   private:
-    bool check_sequence(const record::BatchHeader& header, Answer& answer) {
+    bool check_sequence(const record::BatchHeader& header, RawResponse& answer) {
         auto& state = producers[header.producer_id.value];
         if (std::exchange(state.epoch, header.producer_epoch) != header.producer_epoch) {
             state.batches.clear();
@@ -70,7 +70,7 @@ struct FakePartition {
                 return false;
             }
         }
-        // Any sequence may be the first of a producer that is not known.
+        // An unknown producer may start with any sequence number.
         const bool is_next =
             state.batches.empty() || header.base_sequence == std::get<1>(state.batches.back()) + 1;
         if (!is_next) {

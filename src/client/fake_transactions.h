@@ -1,5 +1,4 @@
-/// For this room's tests: a transaction coordinator that records its requests, and fails on
-/// request.
+/// Test support: a transaction coordinator that records its requests and injects faults.
 #pragma once
 
 #include <cstdint>
@@ -48,7 +47,7 @@ struct FakeTransactions {
     std::int64_t producer_id = 500;
     std::int16_t epoch = -1;
 
-    /// Returns nothing to end the connection.
+    /// Returns nullopt to close the connection.
     std::optional<Frame> serve(const protocol::RequestStart& start, protocol::Reader& reader,
                                const port::Endpoint& endpoint) {
         switch (static_cast<protocol::ApiKey>(start.api_key)) {

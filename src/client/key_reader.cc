@@ -1,13 +1,14 @@
 #include "client/key_reader.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include "base/ascii.h"
 #include "base/key_partition.h"
+#include "base/parse_number.h"
 #include "base/quotes.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "client/compaction_strategy.h"
 #include "protocol/error_code.h"
 #include "schema/columns.h"
@@ -18,9 +19,9 @@ namespace {
 
 constexpr std::string_view kGet = "get";
 /// PostgreSQL's code for a column that does not exist.
-constexpr std::string_view kNoColumn = "42703";
+constexpr std::string_view kNoColumn = sqlstate::kUndefinedColumn;
 
-/// As PostgreSQL writes an array.
+/// Formats the strings as a PostgreSQL array literal.
 std::string array_text(const std::vector<std::string>& texts) {
     std::string array = "{";
     for (const std::string& text : texts) {
@@ -35,20 +36,14 @@ std::string array_text(const std::vector<std::string>& texts) {
     return array + "}";
 }
 
-std::int64_t number_of(std::string_view text) {
-    std::int64_t number = -1;
-    std::from_chars(text.data(), text.data() + text.size(), number);
-    return number;
-}
-
-/// An answer up to the point where the session is ready again.
-struct KeyAnswer {
+/// The result of one statement, up to ReadyForQuery.
+struct KeyLookupResult {
     std::vector<KeyEntry> entries;
     std::optional<SqlFailure> failure;
 };
 
-port::Task<Result<KeyAnswer>> read_answer(SqlSession* session) {
-    KeyAnswer answer;
+port::Task<Result<KeyLookupResult>> read_answer(SqlSession* session) {
+    KeyLookupResult answer;
     for (;;) {
         DLOG_CO_TRY_ASSIGN(const SqlMessage message, co_await session->next());
         if (std::holds_alternative<SqlReady>(message)) co_return answer;
@@ -85,7 +80,7 @@ std::string document_text_sql(const schema::Column& column) {
     return name + "::VARCHAR";
 }
 
-/// The start of a query for entries, which `KeyReader::select` continues.
+/// Returns the first part of the SELECT for key-value entries. `KeyReader::select` adds the rest.
 port::Task<Result<std::string>> select_key_and_value(Cluster* cluster, std::string topic,
                                                      bool has_rows, Instant deadline) {
     if (!has_rows) {
@@ -111,19 +106,22 @@ port::Task<Result<std::string>> select_key_and_value(Cluster* cluster, std::stri
 
 Error error_of(const SqlFailure& failure) {
     using protocol::ErrorCode;
-    const ErrorCode code = failure.sqlstate == "42P01"   ? ErrorCode::kUnknownTopicOrPartition
-                           : failure.sqlstate == "42501" ? ErrorCode::kTopicAuthorizationFailed
-                                                         : ErrorCode::kInvalidRequest;
+    const ErrorCode code = failure.sqlstate == sqlstate::kUndefinedTable
+                               ? ErrorCode::kUnknownTopicOrPartition
+                           : failure.sqlstate == sqlstate::kInsufficientPrivilege
+                               ? ErrorCode::kTopicAuthorizationFailed
+                               : ErrorCode::kInvalidRequest;
     const std::string hint = failure.hint.empty() ? "" : " (" + failure.hint + ")";
     return broker_error(code, failure.message + hint);
 }
 
 std::optional<KeyEntry> entry_of(const SqlRow& row) {
     if (row.values.size() != 4 || !row.values[0] || !row.values[1]) return std::nullopt;
-    return KeyEntry{.key = std::string(*row.values[0]),
-                    .value = std::string(*row.values[1]),
-                    .version = Offset{number_of(row.values[2].value_or(""))},
-                    .timestamp = Timestamp{number_of(row.values[3].value_or(""))}};
+    return KeyEntry{
+        .key = std::string(*row.values[0]),
+        .value = std::string(*row.values[1]),
+        .version = Offset{parse_prefix<std::int64_t>(row.values[2].value_or(""), -1)},
+        .timestamp = Timestamp{parse_prefix<std::int64_t>(row.values[3].value_or(""), -1)}};
 }
 
 port::Task<Result<std::vector<KeyEntry>>> KeyReader::get(std::vector<std::string> keys,
@@ -134,7 +132,7 @@ port::Task<Result<std::vector<KeyEntry>>> KeyReader::get(std::vector<std::string
         auto entries = co_await try_get(&keys, as_of, deadline);
         const bool is_late = !entries && entries.error().kind == ErrorKind::kTimedOut;
         if (entries || (is_new && !is_late)) co_return entries;
-        // The broker may have ended the session, or the topic is another one by now.
+        // The broker may have closed the session, or the topic may have been recreated.
         session_.reset();
         if (is_late) co_return entries;
     }
@@ -145,14 +143,14 @@ port::Task<Result<std::vector<KeyEntry>>> KeyReader::try_get(const std::vector<s
                                                              Instant deadline) {
     DLOG_CO_TRY(co_await prepare(deadline));
     if (keys->size() == 1 && !as_of) {
-        DLOG_CO_TRY(co_await session_->ask_prepared(std::string(kGet), {keys->front()}));
+        DLOG_CO_TRY(co_await session_->execute_prepared(std::string(kGet), {keys->front()}));
     } else {
         DLOG_CO_TRY_ASSIGN(const std::string start,
                            co_await select_key_and_value(&cluster_, topic_, has_rows_, deadline));
         DLOG_CO_TRY(co_await session_->ask(
             start + select("_key IN (SELECT unnest($1::VARCHAR[]))", as_of), {array_text(*keys)}));
     }
-    DLOG_CO_TRY_ASSIGN(KeyAnswer answer, co_await read_answer(session_.get()));
+    DLOG_CO_TRY_ASSIGN(KeyLookupResult answer, co_await read_answer(session_.get()));
     if (answer.failure) co_return unexpected(error_of(*answer.failure));
     co_return std::move(answer.entries);
 }
@@ -173,8 +171,8 @@ port::Task<Result<std::optional<std::int32_t>>> KeyReader::partition_of(std::str
     co_return partition_for_key(as_bytes(key), static_cast<std::int32_t>(topic->partitions.size()));
 }
 
-/// Opens a session, and finds out which columns the topic has: only one whose records are rows each
-/// shows their values.
+/// Opens a session, and detects whether the topic has a PRIMARY KEY: only a topic without one
+/// exposes the `_value` column.
 port::Task<Result<void>> KeyReader::prepare(Instant deadline) {
     if (session_ != nullptr) co_return {};
     DLOG_CO_TRY_ASSIGN(auto session, co_await SqlSession::open(&cluster_, deadline,
@@ -185,7 +183,7 @@ port::Task<Result<void>> KeyReader::prepare(Instant deadline) {
                            co_await select_key_and_value(&cluster_, topic_, has_rows, deadline));
         DLOG_CO_TRY(co_await session->prepare(std::string(kGet),
                                               start + select("_key = $1", std::nullopt)));
-        DLOG_CO_TRY_ASSIGN(const KeyAnswer answer, co_await read_answer(session.get()));
+        DLOG_CO_TRY_ASSIGN(const KeyLookupResult answer, co_await read_answer(session.get()));
         if (!answer.failure) break;
         if (has_rows || answer.failure->sqlstate != kNoColumn) {
             co_return unexpected(error_of(*answer.failure));
@@ -203,7 +201,7 @@ port::Task<Result<void>> KeyReader::prepare(Instant deadline) {
                            co_await describe_strategy(cluster_, topic_, deadline));
         if (strategy.is_ranked()) {
             co_return unexpected(ranked_topic_error(
-                topic_, "read it with a table file, or give it a schema with a PRIMARY KEY"));
+                topic_, "use `dlog table build`, or give it a schema with a PRIMARY KEY"));
         }
     }
     session_ = std::move(session);
@@ -225,8 +223,8 @@ std::string KeyReader::select(std::string_view condition, std::optional<Timestam
     }
     const std::string newest = "SELECT DISTINCT ON (_key, _partition) _key AS k, _value AS v, " +
                                place + from + " ORDER BY _key, _partition, _offset DESC";
-    // Offsets do not order the records of different partitions. Only an earlier tombstone in
-    // another partition leaves no doubt about a key's value.
+    // Records in different partitions have no order. A key found in several partitions is therefore
+    // ambiguous, unless all but one of them end with an earlier tombstone.
     const std::string compared =
         "SELECT *, count(v) OVER w > 1 OR max(ms) FILTER (WHERE v IS NULL) OVER w >= ms AS "
         "is_split FROM (" +

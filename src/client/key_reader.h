@@ -1,5 +1,5 @@
-/// Reads a compacted topic as keys and values, in SQL. A topic with a PRIMARY KEY shows the rows
-/// that the node has of it; any other one is read to its end for each answer.
+/// Reads a compacted topic as keys and values, using SQL. A topic with a PRIMARY KEY is read from
+/// the node's row store; any other topic is scanned in full for each query.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@
 
 namespace dlog::client {
 
-/// The newest record of a key, or the one that it had at a time.
+/// The latest record of a key, now or as of a given time.
 struct KeyEntry {
     std::string key;
     std::string value;
@@ -26,23 +26,23 @@ struct KeyEntry {
     Timestamp timestamp = kNoTimestamp;
 };
 
-/// Belongs to one core. One call at a time. Keeps its session, and opens another one if the broker
-/// has ended it.
+/// Belongs to one core. One call at a time. Reuses its SQL session, and opens a new one if the
+/// broker has closed it.
 class KeyReader {
   public:
     KeyReader(Cluster& cluster, std::string topic) : cluster_(cluster), topic_(std::move(topic)) {}
 
-    /// The entries of those keys that are there, in the order of the keys; with `as_of`, as they
-    /// were then.
+    /// Returns the entries of the keys that exist, sorted by key. With `as_of`, returns them as of
+    /// that time.
     [[nodiscard]] port::Task<Result<std::vector<KeyEntry>>> get(std::vector<std::string> keys,
                                                                 std::optional<Timestamp> as_of,
                                                                 Instant deadline);
-    /// A statement for the entries whose keys begin with $1, in the order of the keys. Its columns
-    /// are those that `entry_of` reads.
+    /// Returns a statement that selects the entries whose keys start with $1, sorted by key, with
+    /// the columns that `entry_of` reads.
     [[nodiscard]] port::Task<Result<std::string>> scan_text(std::optional<Timestamp> as_of,
                                                             Instant deadline);
-    /// The partition where a table with a PRIMARY KEY has the key's row. Returns nothing for other
-    /// topics, whose producers may choose any.
+    /// Returns the key's partition in a table with a PRIMARY KEY. Returns nullopt for other topics,
+    /// whose producers may choose any partition.
     [[nodiscard]] port::Task<Result<std::optional<std::int32_t>>> partition_of(std::string key,
                                                                                Instant deadline);
     void close() { session_.reset(); }
@@ -58,11 +58,11 @@ class KeyReader {
     Cluster& cluster_;
     const std::string topic_;
     std::unique_ptr<SqlSession> session_;
-    /// The topic has a PRIMARY KEY. Known once there is a session.
+    /// True if the topic has a PRIMARY KEY. Valid only after a session has been opened.
     bool has_rows_ = false;
 };
 
-/// The failure of a statement as Kafka would say it.
+/// Converts an SQL error to the closest Kafka error.
 [[nodiscard]] Error error_of(const SqlFailure& failure);
 
 /// Returns nothing if the row's columns are not those of an entry.

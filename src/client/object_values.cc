@@ -7,8 +7,8 @@
 #include "base/rank.h"
 #include "base/result.h"
 #include "client/admin/admin.h"
-#include "client/consumer/fetcher.h"
 #include "client/compaction_strategy.h"
+#include "client/consumer/fetcher.h"
 #include "port/clock.h"
 #include "record/reader.h"
 #include "schema/columns.h"
@@ -26,7 +26,8 @@ std::unexpected<Error> reject_key_write(std::string_view topic, const std::strin
                             .detail = "topic " + std::string(topic) + ' ' + reason});
 }
 
-/// Tombstones do not count, since they are the way to remove a misplaced key.
+/// Whether the last record's key belongs in another partition. Tombstones are ignored, because they
+/// are used to remove such keys.
 bool ends_with_misplaced_key(const Fetched& fetched, std::int32_t partition_count) {
     record::ReaderScratch scratch;
     bool is_misplaced = false;
@@ -55,7 +56,7 @@ port::Task<Result<bool>> has_misplaced_keys(Cluster* cluster, std::string topic,
                        co_await list_offsets(*cluster, topic, partitions, kLatestOffset, deadline));
     Fetcher fetcher(*cluster, {.wait_max = {}});
     for (const ListedOffset& end : ends) {
-        // The last offset may be a transaction marker.
+        // Start two offsets before the end, because the last one may be a transaction marker.
         if (end.offset > Offset{0})
             fetcher.assign(topic, end.partition, std::max(end.offset - 2, Offset{0}));
     }
@@ -87,7 +88,8 @@ port::Task<Result<SettingValues>> read_value_settings(Cluster* cluster, std::str
     std::vector<std::string> names = {"model", "schema", "constraints"};
     DLOG_CO_TRY_ASSIGN(values, co_await describe_table_settings(*cluster, topic, names, deadline));
     if (values.empty()) {
-        // A node from before feature level 12 denies a request that names the constraints.
+        // Below feature level 12, a node denies requests for the constraints setting, so retry
+        // without it.
         names.pop_back();
         DLOG_CO_TRY_ASSIGN(values,
                            co_await describe_table_settings(*cluster, topic, names, deadline));
@@ -133,13 +135,14 @@ port::Task<Result<KeyedValues>> describe_for_write(Cluster& cluster, std::string
     DLOG_CO_TRY_ASSIGN(KeyedValues values, co_await describe_values(cluster, topic, deadline));
     if (schema::has_key(values.columns)) co_return values;
     deadline = std::min(deadline, cluster.ports().clock.now() + kSampleTimeout);
-    // A write needs neither the privilege to read nor the other partitions, so errors are ignored.
+    // This check is best effort: a writer may lack the read privilege, and other partitions may be
+    // down.
     const auto is_mixed = co_await has_misplaced_keys(&cluster, topic, deadline);
     if (!is_mixed.value_or(false)) co_return values;
-    co_return reject_key_write(topic,
-                               "has keys that another partitioner than Java's has placed, so this "
-                               "write could miss the key's value: run `dlog topic repartition`, "
-                               "and give librdkafka partitioner=murmur2_random");
+    co_return reject_key_write(
+        topic,
+        "has keys written by a partitioner other than Java's, so this write could miss the key's "
+        "value: run `dlog topic repartition`, and set partitioner=murmur2_random in librdkafka");
 }
 
 Result<void> check_key_write(std::string_view topic, const KeyedValues& values,
@@ -150,11 +153,11 @@ Result<void> check_key_write(std::string_view topic, const KeyedValues& values,
                                            ", which only SQL checks: use INSERT, UPDATE or DELETE");
     }
     if (!value) return {};
-    // A record for an absent key has no rival.
+    // A record for an absent key cannot lose to an earlier record.
     if (values.is_ranked && !expects_absence) return unexpected(ranked_put_error(topic));
     if (!values.are_objects) return {};
-    // Without columns, all that these rules ask for is an object.
-    if (const auto misfit = schema::ValueRules::of({}).value().find_misfit(*value)) {
+    // Without columns, these rules only require a JSON object.
+    if (const auto misfit = schema::ValueRules::of({}).value().find_value_error(*value)) {
         return reject_key_write(topic, "has columns, and " + *misfit);
     }
     const schema::Column* const column = schema::find_null_violation(values.columns, *value);

@@ -1,4 +1,4 @@
-/// Tells from a topic's settings how the values of its keys are stored.
+/// Determines from a topic's settings how its values are stored.
 #pragma once
 
 #include <optional>
@@ -21,7 +21,7 @@ struct KeyedValues {
     bool are_objects = false;
     /// The topic is not compacted, and its retention deletes the newest value of a key too.
     bool may_expire = false;
-    /// The topic has a compaction strategy under which a new record can lose.
+    /// The topic's compaction strategy may prefer an older record to a new one.
     bool is_ranked = false;
     std::vector<schema::Column> columns = {};
     std::vector<schema::Constraint> constraints = {};

@@ -4,8 +4,8 @@
 
 namespace dlog::client {
 
-void ask_for_offset(OffsetRequests& requests, const TopicInfo& topic, std::int32_t partition,
-                    Timestamp time) {
+void add_offset_request(OffsetRequests& requests, const TopicInfo& topic, std::int32_t partition,
+                        Timestamp time) {
     const auto index = static_cast<std::size_t>(partition);
     DLOG_ASSERT(index < topic.partitions.size(), partition, topic.partitions.size());
     const PartitionInfo& info = topic.partitions[index];

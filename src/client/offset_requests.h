@@ -1,4 +1,4 @@
-/// Groups requests for offsets by the leaders of the partitions.
+/// Groups ListOffsets requests by partition leader.
 #pragma once
 
 #include <cstdint>
@@ -13,9 +13,9 @@ namespace dlog::client {
 
 using OffsetRequests = std::map<NodeId, protocol::ListOffsetsRequest>;
 
-/// Adds a partition of `topic` to the request for its leader, unless it has none. Add all
-/// partitions of one topic one after the other.
-void ask_for_offset(OffsetRequests& requests, const TopicInfo& topic, std::int32_t partition,
-                    Timestamp time);
+/// Adds a partition of `topic` to its leader's request; skips a partition without a leader. Add the
+/// partitions of one topic consecutively.
+void add_offset_request(OffsetRequests& requests, const TopicInfo& topic, std::int32_t partition,
+                        Timestamp time);
 
 }  // namespace dlog::client

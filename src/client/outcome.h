@@ -1,4 +1,4 @@
-/// The error code and message in a broker's answer as a `Result`.
+/// Converts the error code and message of a response to a `Result`.
 #pragma once
 
 #include <optional>

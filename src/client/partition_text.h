@@ -1,4 +1,4 @@
-/// Partitions in texts for people.
+/// Formats partition names for messages.
 #pragma once
 
 #include <concepts>
@@ -15,7 +15,7 @@ namespace dlog::client {
     return std::string(topic) + " partition " + std::to_string(partition);
 }
 
-/// A batch of the partition, or a record in it, cannot be read.
+/// Returns the error for a corrupt batch or record in the partition.
 [[nodiscard]] inline Error unreadable(std::string_view topic, std::integral auto partition,
                                       record::Error error) {
     return {

@@ -16,15 +16,15 @@ using protocol::ErrorCode;
 
 namespace {
 
-/// The log of the cluster's metadata. It is no topic, but verified like one.
+/// The cluster's metadata log. It is not a topic, but is verified like one.
 constexpr std::string_view kMetadataLog = "__cluster_metadata";
 
 template <class Request>
-using AnswerTo = Answer<typename Request::Response>;
+using ResponseTo = RawResponse<typename Request::Response>;
 
 template <class Request>
-port::Task<Result<AnswerTo<Request>>> ask_leader(Cluster* cluster, TopicInfoPtr topic,
-                                                 Request request, Instant deadline) {
+port::Task<Result<ResponseTo<Request>>> ask_leader(Cluster* cluster, TopicInfoPtr topic,
+                                                   Request request, Instant deadline) {
     const std::string place = partition_text(topic->name, request.partition);
     if (request.partition < 0 ||
         std::cmp_greater_equal(request.partition, topic->partitions.size())) {
@@ -39,9 +39,10 @@ port::Task<Result<AnswerTo<Request>>> ask_leader(Cluster* cluster, TopicInfoPtr 
     co_return co_await connection->call(std::move(request), {.deadline = deadline});
 }
 
-/// The answer, unless it is an error itself.
+/// Converts an error code in the response to an `Error`.
 template <class Response>
-Result<Answer<Response>> check(Result<Answer<Response>> answer, const std::string& place) {
+Result<RawResponse<Response>> check(Result<RawResponse<Response>> answer,
+                                    const std::string& place) {
     if (!answer || (*answer)->error_code == ErrorCode::kNone) return answer;
     const Response& response = answer->message;
     if (response.error_code == ErrorCode::kInvalidRequest) {
@@ -51,11 +52,11 @@ Result<Answer<Response>> check(Result<Answer<Response>> answer, const std::strin
     return unexpected(broker_error(response.error_code, place));
 }
 
-/// Asks whoever leads the partition, until the deadline. The log behind all topics has no leader
-/// that clients know of: any node passes the request on.
+/// Sends the request to the partition leader, and retries until the deadline. Clients do not know
+/// the leader of the metadata log, so any node forwards requests for it.
 template <class Request>
-port::Task<Result<AnswerTo<Request>>> ask_for_proof(Cluster* cluster, Request request,
-                                                    Instant deadline) {
+port::Task<Result<ResponseTo<Request>>> ask_for_proof(Cluster* cluster, Request request,
+                                                      Instant deadline) {
     Backoff backoff(cluster->config(), cluster->random());
     const std::string place = partition_text(request.topic, request.partition);
     const bool is_topic = request.topic != kMetadataLog;
@@ -86,7 +87,7 @@ port::Task<Result<std::string>> prove_record(Cluster& cluster, std::string topic
     co_return std::string(as_text(answer->receipt));
 }
 
-port::Task<Result<Answer<protocol::ProveLeavesResponse>>> prove_leaves(
+port::Task<Result<RawResponse<protocol::ProveLeavesResponse>>> prove_leaves(
     Cluster& cluster, std::string topic, std::int32_t partition, Offset offset,
     std::int64_t known_size, Instant deadline) {
     return ask_for_proof(&cluster,

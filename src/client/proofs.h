@@ -1,4 +1,4 @@
-/// Receipts for records of verified topics, and the hashes of many.
+/// Requests receipts (inclusion proofs) and leaf hashes for the records of verified topics.
 #pragma once
 
 #include <cstdint>
@@ -19,15 +19,14 @@ namespace dlog::client {
                                                            std::int32_t partition, Offset offset,
                                                            Instant deadline);
 
-/// Returns the hashes of some records, the one at `offset` among them, with all that it takes to
-/// check them. Nothing is checked yet. `known_size` is the size of the log by the last answer, or
-/// 0.
-[[nodiscard]] port::Task<Result<Answer<protocol::ProveLeavesResponse>>> prove_leaves(
+/// Returns the hashes of a range of records that includes `offset`, with their proofs. The caller
+/// must verify them. `known_size` is the log size from the previous response, or 0.
+[[nodiscard]] port::Task<Result<RawResponse<protocol::ProveLeavesResponse>>> prove_leaves(
     Cluster& cluster, std::string topic, std::int32_t partition, Offset offset,
     std::int64_t known_size, Instant deadline);
 
-/// Makes a topic for the hashes of files: verified, with one partition, kept for ever. Returns
-/// false if a topic of that name is there.
+/// Creates a topic for file hashes: verified, with one partition and unlimited retention. Returns
+/// false if the topic already exists.
 [[nodiscard]] port::Task<Result<bool>> make_notary(Cluster& cluster, std::string topic,
                                                    Instant deadline);
 

@@ -19,12 +19,12 @@ using Requests = std::map<NodeId, protocol::ListRangesRequest>;
 
 /// A transaction ends in all its partitions within milliseconds.
 constexpr Duration kPause = milliseconds(1);
-/// After this time somebody has to look why it does not.
+/// A transaction that is still incomplete after this time needs an operator's attention.
 constexpr Duration kPatience = seconds(10);
 
 struct RangesQuery {
     const TopicSizes& topics;
-    /// The ends of the ranges, and the epochs that are asked for. Null: as they are now.
+    /// The range ends and epochs to query. Null: the current ones.
     const TopicRanges* ends = nullptr;
     std::vector<std::int64_t> producers = {};
     bool wants_columns = false;
@@ -51,7 +51,7 @@ Result<void> add_topic(Requests& requests, const RangesQuery& question, const To
         auto& partition = asked.back().partitions.emplace_back();
         partition.partition_index = static_cast<std::int32_t>(i);
         if (question.ends == nullptr) continue;
-        const RangeAnswer& known = question.ends->at(topic.name)[i];
+        const RangeResponse& known = question.ends->at(topic.name)[i];
         partition.end = known.end;
         partition.epoch = known.epoch;
     }
@@ -61,7 +61,7 @@ Result<void> add_topic(Requests& requests, const RangesQuery& question, const To
 Result<void> take_ranges(TopicRanges& ranges, const protocol::ListRangesResponse& response) {
     for (const auto& topic : response.topics) {
         const auto found = ranges.find(topic.name);
-        for (const RangeAnswer& answer : topic.partitions) {
+        for (const RangeResponse& answer : topic.partitions) {
             const auto index = static_cast<std::size_t>(answer.partition_index);
             if (answer.error_code != ErrorCode::kNone) {
                 return unexpected(
@@ -96,7 +96,7 @@ port::Task<Result<TopicRanges>> ask_once(Cluster& cluster, const RangesQuery* qu
     co_return ranges;
 }
 
-/// Asks again while leaders move.
+/// Retries during leader changes.
 port::Task<Result<TopicRanges>> ask(Cluster& cluster, RangesQuery question, Instant deadline) {
     Backoff backoff(cluster.config(), cluster.random());
     for (int tries = 1;; ++tries) {
@@ -115,7 +115,7 @@ bool is_simple(const TopicRanges& ranges) {
     bool is_plain = true;
     for (const auto& [name, partitions] : ranges) {
         count += partitions.size();
-        is_plain = is_plain && std::ranges::all_of(partitions, &RangeAnswer::is_plain);
+        is_plain = is_plain && std::ranges::all_of(partitions, &RangeResponse::is_plain);
     }
     return count < 2 || is_plain;
 }
@@ -123,23 +123,23 @@ bool is_simple(const TopicRanges& ranges) {
 std::vector<std::int64_t> unseen_producers(const TopicRanges& ranges) {
     std::set<std::int64_t> producers;
     for (const auto& [name, partitions] : ranges) {
-        for (const RangeAnswer& partition : partitions) {
+        for (const RangeResponse& partition : partitions) {
             for (const auto& unseen : partition.unseen) producers.insert(unseen.producer_id);
         }
     }
     return {producers.begin(), producers.end()};
 }
 
-/// A producer of which a partition tells.
-struct Told {
+/// A producer id and epoch that a partition's leader listed in its response.
+struct Notice {
     std::string place;
     std::int64_t producer;
     std::int32_t epoch;
 };
 
 template <class Producers>
-std::vector<Told> list_told(const TopicRanges& ranges, Producers RangeAnswer::* producers) {
-    std::vector<Told> told;
+std::vector<Notice> list_told(const TopicRanges& ranges, Producers RangeResponse::* producers) {
+    std::vector<Notice> told;
     for (const auto& [name, partitions] : ranges) {
         for (std::size_t i = 0; i < partitions.size(); ++i) {
             for (const auto& [producer, epoch] : partitions[i].*producers) {
@@ -150,14 +150,15 @@ std::vector<Told> list_told(const TopicRanges& ranges, Producers RangeAnswer::* 
     return told;
 }
 
-/// Moves the ends that a transaction holds back to the high watermarks.
+/// Where an open transaction limits a range to the last stable offset, extends it to the high
+/// watermark.
 port::Task<Result<void>> raise_ends(Cluster& cluster, const TopicSizes* topics, TopicRanges* ranges,
                                     Instant deadline) {
     DLOG_CO_TRY_ASSIGN(const TopicRanges behind,
                        co_await ask(cluster, {.topics = *topics, .ends = ranges}, deadline));
     for (const auto& [name, partitions] : behind) {
         std::vector<std::int32_t> held;
-        for (const RangeAnswer& one : partitions) {
+        for (const RangeResponse& one : partitions) {
             if (!one.unseen.empty()) held.push_back(one.partition_index);
         }
         if (held.empty()) continue;
@@ -165,7 +166,7 @@ port::Task<Result<void>> raise_ends(Cluster& cluster, const TopicSizes* topics, 
                            co_await list_offsets(cluster, name, std::move(held), kLatestOffset,
                                                  deadline, Isolation::kReadUncommitted));
         for (const ListedOffset& one : watermarks) {
-            RangeAnswer& range = ranges->at(name).at(static_cast<std::size_t>(one.partition));
+            RangeResponse& range = ranges->at(name).at(static_cast<std::size_t>(one.partition));
             range.end = std::max(range.end, one.offset.value);
             range.record_count = -1;
         }
@@ -182,7 +183,8 @@ port::Task<Result<TopicRanges>> list_untorn(Cluster& cluster, TopicSizes topics,
             DLOG_CO_TRY(co_await raise_ends(cluster, &topics, &ranges, deadline));
         }
         if (is_simple(ranges)) co_return ranges;
-        // A transaction that has ended in one partition has at least begun in its others by now.
+        // Query the partitions again: a transaction that had ended in one of them has by now at
+        // least begun in all its other partitions.
         DLOG_CO_TRY_ASSIGN(const TopicRanges unseen,
                            co_await ask(cluster, {.topics = topics, .ends = &ranges}, deadline));
         std::vector<std::int64_t> producers = unseen_producers(unseen);
@@ -203,12 +205,12 @@ port::Task<Result<TopicRanges>> list_untorn(Cluster& cluster, TopicSizes topics,
 }  // namespace
 
 std::optional<std::string> find_torn(const TopicRanges& unseen, const TopicRanges& seen) {
-    std::map<std::int64_t, std::vector<Told>> ended;
-    for (Told& one : list_told(seen, &RangeAnswer::seen)) {
+    std::map<std::int64_t, std::vector<Notice>> ended;
+    for (Notice& one : list_told(seen, &RangeResponse::seen)) {
         ended[one.producer].push_back(std::move(one));
     }
-    for (const Told& open : list_told(unseen, &RangeAnswer::unseen)) {
-        for (const Told& other : ended[open.producer]) {
+    for (const Notice& open : list_told(unseen, &RangeResponse::unseen)) {
+        for (const Notice& other : ended[open.producer]) {
             if (other.place == open.place || other.epoch < open.epoch) continue;
             return "producer " + std::to_string(open.producer) + " has ended a transaction in " +
                    other.place + " and not yet in " + open.place;
@@ -217,7 +219,7 @@ std::optional<std::string> find_torn(const TopicRanges& unseen, const TopicRange
     return std::nullopt;
 }
 
-port::Task<Result<std::vector<RangeAnswer>>> list_transactions_in(
+port::Task<Result<std::vector<RangeResponse>>> list_transactions_in(
     Cluster& cluster, std::string topic, std::vector<std::int32_t> partitions, ProducerId producer,
     Instant deadline) {
     DLOG_ASSERT(!partitions.empty());
@@ -238,9 +240,9 @@ port::Task<Result<std::vector<RangeAnswer>>> list_transactions_in(
     co_return std::move(found.at(topic));
 }
 
-port::Task<Result<std::vector<RangeAnswer>>> list_epoch_ends(Cluster& cluster, std::string topic,
-                                                             std::vector<LeaderEpoch> epochs,
-                                                             Instant deadline) {
+port::Task<Result<std::vector<RangeResponse>>> list_epoch_ends(Cluster& cluster, std::string topic,
+                                                               std::vector<LeaderEpoch> epochs,
+                                                               Instant deadline) {
     TopicRanges asked;
     for (const LeaderEpoch epoch : epochs) asked[topic].push_back({.epoch = epoch.value});
     const auto count = static_cast<std::int32_t>(epochs.size());
@@ -250,9 +252,10 @@ port::Task<Result<std::vector<RangeAnswer>>> list_epoch_ends(Cluster& cluster, s
     co_return std::move(found.at(topic));
 }
 
-port::Task<Result<std::vector<RangeAnswer>>> list_column_files(Cluster& cluster, std::string topic,
-                                                               std::int32_t partition_count,
-                                                               Instant deadline) {
+port::Task<Result<std::vector<RangeResponse>>> list_column_files(Cluster& cluster,
+                                                                 std::string topic,
+                                                                 std::int32_t partition_count,
+                                                                 Instant deadline) {
     DLOG_CO_TRY_ASSIGN(
         TopicRanges found,
         co_await ask(cluster, {.topics = {{topic, partition_count}}, .wants_columns = true},

@@ -1,4 +1,4 @@
-/// Finds what one statement reads of several topics: one moment for all of them.
+/// Finds the offset ranges that a statement reads: a consistent snapshot across several topics.
 #pragma once
 
 #include <cstdint>
@@ -16,50 +16,50 @@
 
 namespace dlog::client {
 
-/// How many partitions the topics have, by name.
+/// The partition count of each topic, by name.
 using TopicSizes = std::map<std::string, std::int32_t>;
-/// The answer of each partition's leader, by topic and partition.
-using RangeAnswer = protocol::ListRangesResponse::RangesPartitionResponse;
-using TopicRanges = std::map<std::string, std::vector<RangeAnswer>>;
+/// The response of each partition's leader, by topic and partition.
+using RangeResponse = protocol::ListRangesResponse::RangesPartitionResponse;
+using TopicRanges = std::map<std::string, std::vector<RangeResponse>>;
 
-/// Returns the committed records of each partition: `first` and the `end` behind them. A
-/// transaction is within the ranges of all partitions that it has written to, or of none: as long
-/// as its end has reached some of them only, this waits. (Producers before Kafka 4.0 keep their
-/// epoch from one transaction to the next; theirs are not told apart.)
+/// Returns the committed offset range [`first`, `end`) of each partition. A transaction is inside
+/// the ranges of all its partitions or of none: this waits while its markers have reached only some
+/// of them. (Producers before Kafka 4.0 keep their epoch across transactions, so their transactions
+/// cannot be distinguished.)
 [[nodiscard]] port::Task<Result<TopicRanges>> list_ranges(Cluster& cluster, TopicSizes topics,
                                                           Instant deadline);
 
-/// Like `list_ranges`, but asks only the leaders of the partitions with this number. The answers
-/// for the others are empty. It does not wait for transactions.
+/// Like `list_ranges`, but queries only the partitions with this number, and leaves the other
+/// entries empty. It does not wait for transactions.
 [[nodiscard]] port::Task<Result<TopicRanges>> list_ranges_of(Cluster& cluster, TopicSizes topics,
                                                              std::int32_t partition,
                                                              Instant deadline);
 
-/// Like `list_ranges`, but each `end` is the high watermark. So an open transaction keeps out no
-/// records of others, and a transaction's markers are within all ranges or none.
+/// Like `list_ranges`, but each `end` is the high watermark. An open transaction therefore hides no
+/// other records, and a transaction's markers are inside all ranges or none.
 [[nodiscard]] port::Task<Result<TopicRanges>> list_written_ranges(Cluster& cluster,
                                                                   TopicSizes topics,
                                                                   Instant deadline);
 
-/// Returns, for the partitions of one topic from 0 up to the greatest of `partitions`, how far
-/// transactions have come before the high watermark: `unseen` has those that are open, `seen` the
-/// last one of `producer` that ended.
-[[nodiscard]] port::Task<Result<std::vector<RangeAnswer>>> list_transactions_in(
+/// Returns the transaction state below the high watermark, for partitions 0 to the highest of
+/// `partitions`. `unseen` lists the open transactions, and `seen` has the last completed one of
+/// `producer`.
+[[nodiscard]] port::Task<Result<std::vector<RangeResponse>>> list_transactions_in(
     Cluster& cluster, std::string topic, std::vector<std::int32_t> partitions, ProducerId producer,
     Instant deadline);
 
-/// Returns, for the partitions of one topic from 0 on, where the records of these leader epochs end
-/// in the log: `epoch_end`.
-[[nodiscard]] port::Task<Result<std::vector<RangeAnswer>>> list_epoch_ends(
+/// Returns in `epoch_end` the end offset of each leader epoch. `epochs` is indexed by partition.
+[[nodiscard]] port::Task<Result<std::vector<RangeResponse>>> list_epoch_ends(
     Cluster& cluster, std::string topic, std::vector<LeaderEpoch> epochs, Instant deadline);
 
 /// Returns, for the partitions of one topic, the column files that their leaders have:
 /// `column_files`, `column_bytes` and `column_offsets`.
-[[nodiscard]] port::Task<Result<std::vector<RangeAnswer>>> list_column_files(
+[[nodiscard]] port::Task<Result<std::vector<RangeResponse>>> list_column_files(
     Cluster& cluster, std::string topic, std::int32_t partition_count, Instant deadline);
 
-/// Whether a transaction is within one of the ranges and not yet within another. `unseen` and
-/// `seen` are answers for their ends, the one before the other.
+/// Describes a transaction that is visible in one partition's range but not yet in another's, if
+/// there is one. `unseen` and `seen` are responses for the same range ends, requested in that
+/// order.
 [[nodiscard]] std::optional<std::string> find_torn(const TopicRanges& unseen,
                                                    const TopicRanges& seen);
 

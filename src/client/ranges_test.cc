@@ -8,7 +8,7 @@ namespace {
 using ListedProgress = protocol::ListRangesResponse::ProducerProgress;
 
 /// Two topics of one partition each.
-TopicRanges both(RangeAnswer a, RangeAnswer b) {
+TopicRanges both(RangeResponse a, RangeResponse b) {
     TopicRanges ranges;
     ranges["a"].push_back(std::move(a));
     ranges["b"].push_back(std::move(b));
@@ -24,11 +24,11 @@ TEST_CASE("a transaction that one partition shows and another not yet tears the 
     CHECK_FALSE(is_torn({}, {}));
     CHECK(is_torn({{7, 3}}, {{7, 3}}));
     CHECK(is_torn({{7, 3}}, {{7, 4}}));
-    // Open in b, and nothing of it or an earlier one in a.
+    // The transaction is open in b, and a shows only an earlier one.
     CHECK_FALSE(is_torn({{7, 3}}, {{7, 2}}));
     CHECK_FALSE(is_torn({{7, 3}}, {}));
     CHECK_FALSE(is_torn({{7, 3}}, {{8, 3}}));
-    // Some have ended in b since: nobody knows which of them a shows.
+    // Transactions have since ended in b, and it is unknown which of them a shows.
     CHECK(is_torn({{7, 0}}, {{7, 1}}));
     // A partition is not compared with itself.
     CHECK_FALSE(find_torn(both({.unseen = {{7, 0}}}, {}), both({.seen = {{7, 5}}}, {})));

@@ -1,7 +1,6 @@
 #include "client/security.h"
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
@@ -56,25 +55,22 @@ std::expected<Protocol, std::string> protocol_of(const Settings& settings) {
     const Protocol protocol{.is_encrypted = name == "ssl" || name == "sasl_ssl",
                             .signs_in = name == "sasl_plaintext" || name == "sasl_ssl"};
     if (!protocol.is_encrypted && !protocol.signs_in && name != "plaintext") {
-        return unexpected(
-            "security.protocol is one of plaintext, ssl, sasl_plaintext and sasl_ssl");
+        return unexpected("security.protocol must be plaintext, ssl, sasl_plaintext or sasl_ssl");
     }
-    // Silence would send a password that was meant for an encrypted connection in the clear.
+    // Ignoring the conflict would send a password meant for a TLS connection in plaintext.
     if (implied.is_encrypted && !protocol.is_encrypted) {
         return unexpected("security.protocol=" + name +
-                          " does not encrypt, so no setting ssl.… "
-                          "has a meaning");
+                          " does not use TLS, so ssl.… settings are not allowed");
     }
     if (implied.signs_in && !protocol.signs_in) {
         return unexpected("security.protocol=" + name +
-                          " does not sign in, so no setting sasl.… "
-                          "has a meaning");
+                          " does not use SASL, so sasl.… settings are not allowed");
     }
     return protocol;
 }
 
-std::expected<SignInPtr, std::string> sign_in_of(const Settings& settings) {
-    SignIn how;
+std::expected<AuthenticatorPtr, std::string> sign_in_of(const Settings& settings) {
+    Authenticator how;
     const std::string token_file = value_of(settings, "sasl.token.file");
     std::string mechanism = value_of(settings, "sasl.mechanism");
     if (mechanism.empty()) mechanism = value_of(settings, "sasl.mechanisms");
@@ -84,35 +80,35 @@ std::expected<SignInPtr, std::string> sign_in_of(const Settings& settings) {
         how.mechanism = *known;
     } else {
         return unexpected(
-            "sasl.mechanism is one of PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 and OAUTHBEARER");
+            "sasl.mechanism must be PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER");
     }
     if (how.mechanism == Mechanism::kOauthBearer) {
-        if (token_file.empty()) return unexpected("sasl.token.file is to name a file with a token");
+        if (token_file.empty()) return unexpected("OAUTHBEARER requires sasl.token.file");
         how.secret = secret_in_file(token_file, /*is_private=*/false);
-        return std::make_shared<SignIn>(std::move(how));
+        return std::make_shared<Authenticator>(std::move(how));
     }
     if (const std::string is_token = value_of(settings, "sasl.tokenauth"); !is_token.empty()) {
         if (is_token != "true" || how.mechanism == Mechanism::kPlain) {
-            return unexpected("sasl.tokenauth=true is for delegation tokens, which SCRAM takes");
+            return unexpected("sasl.tokenauth must be true, and requires a SCRAM mechanism");
         }
         how.extensions.emplace("tokenauth", is_token);
     }
     how.user = value_of(settings, "sasl.username");
     std::string password = value_of(settings, "sasl.password");
     const std::string file = value_of(settings, "sasl.password.file");
-    if (how.user.empty()) return unexpected("sasl.username is to name the user");
+    if (how.user.empty()) return unexpected("sasl.username is required");
     if (how.user.contains('\0') || password.contains('\0')) {
-        return unexpected("sasl.username and sasl.password have no zero bytes");
+        return unexpected("sasl.username and sasl.password must not contain zero bytes");
     }
     if (password.empty() == file.empty()) {
-        return unexpected("either sasl.password or sasl.password.file is to be set");
+        return unexpected("set exactly one of sasl.password and sasl.password.file");
     }
     if (file.empty()) {
         how.secret = [password = std::move(password)] { return password; };
     } else {
         how.secret = secret_in_file(file, /*is_private=*/true);
     }
-    return std::make_shared<SignIn>(std::move(how));
+    return std::make_shared<Authenticator>(std::move(how));
 }
 
 }  // namespace
@@ -120,7 +116,7 @@ std::expected<SignInPtr, std::string> sign_in_of(const Settings& settings) {
 std::expected<Security, std::string> parse_security(const Settings& settings) {
     for (const auto& [name, value] : settings) {
         if (std::ranges::find(kKnown, name) == std::end(kKnown)) {
-            return unexpected("there is no setting " + name);
+            return unexpected("unknown setting " + name);
         }
     }
     DLOG_TRY_ASSIGN(const Protocol protocol, protocol_of(settings));
@@ -129,7 +125,7 @@ std::expected<Security, std::string> parse_security(const Settings& settings) {
         const std::string check =
             lower_ascii(value_of(settings, "ssl.endpoint.identification.algorithm"));
         if (!check.empty() && check != "https" && check != "none") {
-            return unexpected("ssl.endpoint.identification.algorithm is https or none");
+            return unexpected("ssl.endpoint.identification.algorithm must be https or none");
         }
         security.tls = {.authority = value_of(settings, "ssl.ca.location"),
                         .certificate = value_of(settings, "ssl.certificate.location"),
@@ -158,13 +154,13 @@ Secret secret_in_file(std::string path, bool is_private) {
         if (text.ends_with('\n')) text.pop_back();
         if (text.ends_with('\r')) text.pop_back();
         if (text.empty()) return unexpected(path + " is empty");
-        if (text.contains('\0')) return unexpected(path + " has a zero byte");
+        if (text.contains('\0')) return unexpected(path + " contains a zero byte");
         return text;
     };
 }
 
 SecurePorts::SecurePorts(const port::Ports& ports, std::unique_ptr<tls::SecureNet> net,
-                         SignInPtr sign_in)
+                         AuthenticatorPtr sign_in)
     : net_(std::move(net)),
       ports_{.clock = ports.clock,
              .disk = ports.disk,
@@ -181,7 +177,7 @@ std::expected<std::unique_ptr<SecurePorts>, std::string> SecurePorts::open(
         DLOG_TRY_ASSIGN(auto identity, tls::Identity::load_client(*security.tls));
         net = std::make_unique<tls::SecureNet>(
             ports, std::make_shared<tls::Credentials>(std::move(identity)),
-            tls::SecureOptions{.complaint = "a broker is refused"});
+            tls::SecureOptions{.complaint = "TLS with a broker failed"});
     }
     return std::unique_ptr<SecurePorts>(new SecurePorts(ports, std::move(net), security.sign_in));
 }

@@ -43,15 +43,15 @@ TEST_CASE("what is set says whether a client encrypts and signs in") {
 
 TEST_CASE("settings that contradict each other are refused by name") {
     const std::pair<Settings, std::string> refused[] = {
-        {{{"sasl.jaas.config", "x"}}, "there is no setting sasl.jaas.config"},
-        {{{"security.protocol", "tls"}}, "security.protocol is one of"},
-        {{{"security.protocol", "plaintext"}, {"ssl.ca.location", "x"}}, "does not encrypt"},
-        {{{"security.protocol", "ssl"}, {"sasl.username", "x"}}, "does not sign in"},
-        {{{"sasl.mechanism", "GSSAPI"}}, "sasl.mechanism is one of"},
+        {{{"sasl.jaas.config", "x"}}, "unknown setting sasl.jaas.config"},
+        {{{"security.protocol", "tls"}}, "security.protocol must be"},
+        {{{"security.protocol", "plaintext"}, {"ssl.ca.location", "x"}}, "does not use TLS"},
+        {{{"security.protocol", "ssl"}, {"sasl.username", "x"}}, "does not use SASL"},
+        {{{"sasl.mechanism", "GSSAPI"}}, "sasl.mechanism must be"},
         {{{"sasl.password", "x"}}, "sasl.username"},
-        {{{"sasl.username", "x"}}, "either sasl.password or sasl.password.file"},
+        {{{"sasl.username", "x"}}, "one of sasl.password and sasl.password.file"},
         {{{"sasl.mechanism", "OAUTHBEARER"}}, "sasl.token.file"},
-        {{{"ssl.endpoint.identification.algorithm", "x"}}, "is https or none"},
+        {{{"ssl.endpoint.identification.algorithm", "x"}}, "must be https or none"},
     };
     for (const auto& [settings, problem] : refused) {
         const auto security = parse_security(settings);

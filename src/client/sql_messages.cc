@@ -1,6 +1,5 @@
 #include "client/sql_messages.h"
 
-#include <cstring>
 #include <utility>
 
 namespace dlog::client {
@@ -9,10 +8,10 @@ namespace {
 
 constexpr std::int32_t kVersion = 3 << 16;
 constexpr std::int32_t kCancelRequest = 80'877'102;
-/// A row is no larger.
-constexpr std::int32_t kBodyMost = 1 << 30;
+/// The maximum message size, which also limits a row.
+constexpr std::int32_t kBodyMax = 1 << 30;
 
-/// Messages one after another.
+/// Encodes consecutive messages into one buffer.
 class Writer {
   public:
     template <class Number>
@@ -26,13 +25,13 @@ class Writer {
         bytes_.insert(bytes_.end(), text.begin(), text.end());
         return *this;
     }
-    /// Ends with a zero, and so holds none.
+    /// Writes a null-terminated string, truncated at its first zero byte.
     Writer& name(std::string_view name) {
         text(name.substr(0, name.find('\0')));
         bytes_.push_back(0);
         return *this;
     }
-    /// Type 0: the first message of a connection has none.
+    /// Pass type 0 for the first message of a connection, which has no type byte.
     Writer& begin(char type) {
         if (type != 0) bytes_.push_back(static_cast<std::uint8_t>(type));
         began_ = bytes_.size();
@@ -49,7 +48,7 @@ class Writer {
     std::size_t began_ = 0;
 };
 
-/// Reads a message's body; what lies behind its end reads as nothing, which `is_whole` tells.
+/// Reads a message body. A read past the end returns an empty value and clears `is_whole`.
 class Reader {
   public:
     explicit Reader(ByteView bytes) : rest_(bytes) {}
@@ -96,9 +95,9 @@ SqlColumns read_columns(Reader& reader) {
     SqlColumns answer;
     for (auto left = reader.number<std::int16_t>(); left > 0 && reader.is_whole(); --left) {
         SqlColumn column{.name = std::string(reader.name())};
-        reader.skip(6);  // the table and the column's place in it
+        reader.skip(6);  // table OID and attribute number
         column.type = reader.number<std::int32_t>();
-        reader.skip(8);  // its size, modifier and format
+        reader.skip(8);  // type size, type modifier and format code
         answer.columns.push_back(std::move(column));
     }
     return answer;
@@ -156,7 +155,7 @@ void write_execute(Writer& writer) {
 
 std::optional<std::size_t> sql_body_size(ByteView head) {
     const auto size = load_big_endian<std::int32_t>(head.data() + 1);
-    if (size < 4 || size > kBodyMost) return std::nullopt;
+    if (size < 4 || size > kBodyMax) return std::nullopt;
     return static_cast<std::size_t>(size) - 4;
 }
 

@@ -16,7 +16,7 @@
 
 namespace dlog::client {
 
-/// A column of an answer; `type` is PostgreSQL's number for it, 20 for a BIGINT.
+/// A result column. `type` is the PostgreSQL type OID, such as 20 for BIGINT.
 struct SqlColumn {
     std::string name;
     std::int32_t type = 25;
@@ -28,11 +28,11 @@ struct SqlFailure {
     std::string message;
     std::string detail;
     std::string hint;
-    std::uint32_t position = 0;  ///< in characters from 1 on; 0: none
+    std::uint32_t position = 0;  ///< 1-based character position; 0: none
 };
 
-// The parts of a server's answer, in this order for each statement: columns and rows if it has any,
-// then its end or a failure; at last, readiness.
+// The server's messages. Each statement yields its columns and rows, if any, then SqlDone or
+// SqlFailure. SqlReady ends the response.
 
 struct SqlColumns {
     std::vector<SqlColumn> columns;
@@ -41,7 +41,7 @@ struct SqlColumns {
 struct SqlRow {
     std::vector<std::optional<std::string_view>> values;
 };
-/// A piece of the answer to COPY. The view is valid as long as the message.
+/// A chunk of COPY output. The view is valid as long as the message.
 struct SqlCopyData {
     std::string_view bytes;
 };
@@ -64,26 +64,26 @@ using SqlMessage = std::variant<SqlColumns, SqlRow, SqlCopyData, SqlCopyWanted, 
                                 SqlReady, SqlFailure, SqlCancelKey>;
 
 inline constexpr std::size_t kSqlHeadBytes = 5;
-/// The length of the body that follows this head. Nothing if the length is invalid.
+/// Returns the length of the body that follows this header, or nullopt if it is invalid.
 [[nodiscard]] std::optional<std::size_t> sql_body_size(ByteView head);
-/// Inner nullopt: a message without news for the caller. Outer nullopt: its bytes are invalid.
+/// The inner optional is empty for a message to ignore, and the outer one for an invalid message.
 [[nodiscard]] std::optional<std::optional<SqlMessage>> read_sql_message(std::uint8_t type,
                                                                         ByteView body);
 
-/// The server ends statements that take longer than `statement_timeout`; zero: none.
+/// The server cancels statements that run longer than `statement_timeout`; zero means no limit.
 [[nodiscard]] Buffer sql_startup(std::string_view user, Duration statement_timeout);
 [[nodiscard]] Buffer sql_cancel(std::string_view key);
 /// SQL text, which may contain several statements.
 [[nodiscard]] Buffer sql_query(std::string_view text);
-/// Gives a statement a name, under which it can be run again and again.
+/// Creates a named prepared statement.
 [[nodiscard]] Buffer sql_prepare(std::string_view name, std::string_view text);
-/// Its answer has rows without columns.
+/// Executes a prepared statement. The response has rows, but no column descriptions.
 [[nodiscard]] Buffer sql_run_prepared(std::string_view name,
                                       std::span<const std::optional<std::string>> values);
 /// One statement with values for $1, $2 and so on, as text.
 [[nodiscard]] Buffer sql_query(std::string_view text,
                                std::span<const std::optional<std::string>> values);
-/// The answers to `SqlCopyWanted`: any number of pieces, then the end or a failure.
+/// The replies to `SqlCopyWanted`: any number of data chunks, then done or fail.
 [[nodiscard]] Buffer sql_copy_data(std::string_view bytes);
 [[nodiscard]] Buffer sql_copy_done();
 [[nodiscard]] Buffer sql_copy_fail(std::string_view reason);

@@ -15,7 +15,7 @@ namespace dlog::client {
 namespace {
 
 constexpr std::size_t kReadBytes = 64 << 10;
-/// A broker that ends a statement by itself has this long to say so.
+/// The grace period for a broker to report that a statement has timed out.
 constexpr Duration kLastWords = seconds(1);
 
 /// Closes the connection at the deadline, unless it is destroyed before.
@@ -29,13 +29,13 @@ class Limit {
     std::optional<port::CloseAfter> close_;
 };
 
-/// A connection of its own, signed in, on which the broker answers SQL from now on.
+/// Opens a dedicated, authenticated connection, and switches it to the PostgreSQL protocol.
 port::Task<Result<port::ConnectionPtr>> start_sql(Cluster* cluster, port::Endpoint broker,
                                                   Instant deadline) {
     DLOG_CO_TRY_ASSIGN(const ConnectionPtr own,
                        co_await Connection::open(&cluster->ports(), std::move(broker),
                                                  cluster->config().connection));
-    own->leave_after_answer();
+    own->detach_after_response();
     DLOG_CO_TRY_ASSIGN(const auto answer,
                        co_await own->call(protocol::StartSqlRequest(), {.deadline = deadline}));
     if (answer->error_code != protocol::ErrorCode::kNone) {
@@ -84,8 +84,8 @@ port::Task<Result<void>> SqlSession::prepare(std::string name, std::string text)
     return send(sql_prepare(name, text));
 }
 
-port::Task<Result<void>> SqlSession::ask_prepared(std::string name,
-                                                  std::vector<std::optional<std::string>> values) {
+port::Task<Result<void>> SqlSession::execute_prepared(
+    std::string name, std::vector<std::optional<std::string>> values) {
     return send(sql_run_prepared(name, values));
 }
 
@@ -131,7 +131,7 @@ port::Task<Result<SqlMessage>> SqlSession::next() {
         const auto message = read_sql_message(whole[0], whole.subspan(kSqlHeadBytes));
         if (!message || (*message && !follow(**message))) {
             co_return unexpected(Error{.kind = ErrorKind::kBadResponse,
-                                       .detail = "SQL: a broken message from " + broker_.text()});
+                                       .detail = "SQL: malformed message from " + broker_.text()});
         }
         if (!*message) continue;
         if (const auto* const key = std::get_if<SqlCancelKey>(&**message)) {
@@ -156,7 +156,7 @@ bool SqlSession::follow(const SqlMessage& message) {
     return true;
 }
 
-/// A whole message, which lies in `input_` until the next call.
+/// Reads one whole message, which stays in `input_` until the next call.
 port::Task<Result<ByteView>> SqlSession::read_message() {
     for (;;) {
         const ByteView there = ByteView(input_).subspan(handled_, filled_ - handled_);
@@ -166,7 +166,7 @@ port::Task<Result<ByteView>> SqlSession::read_message() {
             if (!body_size) {
                 co_return unexpected(
                     Error{.kind = ErrorKind::kBadResponse,
-                          .detail = "SQL: an impossible length from " + broker_.text()});
+                          .detail = "SQL: invalid message length from " + broker_.text()});
             }
             wanted += *body_size;
             if (there.size() >= wanted) {
@@ -194,7 +194,7 @@ port::Task<Result<void>> SqlSession::cancel(Instant deadline) {
     parts.emplace_back(sql_cancel(cancel_key_));
     const auto written = co_await stream->write(std::move(parts));
     if (!written) co_return unexpected(broken(written.error()));
-    // The broker ends the connection when it has heard.
+    // The broker closes the connection once it has received the cancel request.
     std::uint8_t byte = 0;
     (void)co_await stream->read({&byte, 1});
     co_return {};

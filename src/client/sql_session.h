@@ -1,5 +1,5 @@
-/// Runs SQL over a connection to a broker. After the usual sign-in, the connection switches to
-/// PostgreSQL's protocol.
+/// Runs SQL over a broker connection, which switches to the PostgreSQL protocol after the usual
+/// Kafka authentication.
 #pragma once
 
 #include <cstddef>
@@ -19,14 +19,14 @@
 
 namespace dlog::client {
 
-/// Belongs to one core. Handles one statement, or one text of several, at a time: call `ask`, then
-/// `next` until it returns SqlReady. Meanwhile only `cancel` and `close` may be called, and the
-/// functions that answer SqlCopyWanted.
+/// Belongs to one core. Runs one query at a time, which may have several statements: call `ask`,
+/// then `next` until it returns SqlReady. Meanwhile only `cancel`, `close` and the `copy_`
+/// functions may be called.
 class SqlSession {
   public:
-    /// Opens a new connection to any broker. kUnsupported if that broker has no SQL. The broker
-    /// ends statements that take longer than `statement_timeout`, unless that is zero. If it does
-    /// not, the session ends with kTimedOut a moment later.
+    /// Opens a new connection to any broker. Fails with kUnsupported if that broker has no SQL. The
+    /// broker cancels statements after `statement_timeout`, unless that is zero. If it fails to,
+    /// the session closes with kTimedOut shortly afterwards.
     [[nodiscard]] static port::Task<Result<std::unique_ptr<SqlSession>>> open(
         Cluster* cluster, Instant deadline, Duration statement_timeout = {});
     SqlSession(Cluster& cluster, port::ConnectionPtr connection, port::Endpoint broker)
@@ -38,34 +38,35 @@ class SqlSession {
     /// One statement with values for $1, $2 and so on.
     [[nodiscard]] port::Task<Result<void>> ask(std::string text,
                                                std::vector<std::optional<std::string>> values);
-    /// Gives a statement a name for `ask_prepared`. The answer has no rows.
+    /// Creates a named prepared statement for `execute_prepared`. The response has no rows.
     [[nodiscard]] port::Task<Result<void>> prepare(std::string name, std::string text);
-    [[nodiscard]] port::Task<Result<void>> ask_prepared(
+    [[nodiscard]] port::Task<Result<void>> execute_prepared(
         std::string name, std::vector<std::optional<std::string>> values);
-    /// Returns the next part of the answer. The views of a row are valid until the next call. An
-    /// error means that the connection is lost; a statement's failure is a message.
+    /// Returns the next message of the response. A row's views are valid until the next call. An
+    /// error means that the connection is lost; a failed statement is an SqlFailure message.
     [[nodiscard]] port::Task<Result<SqlMessage>> next();
     /// Whether bytes have arrived that `next` has not returned yet.
     [[nodiscard]] bool has_input() const { return handled_ < filled_; }
-    /// These answer SqlCopyWanted: any number of pieces, then the end or a failure.
+    /// The replies to SqlCopyWanted: any number of data chunks, then done or fail.
     [[nodiscard]] port::Task<Result<void>> copy_data(std::string_view bytes);
     [[nodiscard]] port::Task<Result<void>> copy_done();
     [[nodiscard]] port::Task<Result<void>> copy_fail(std::string_view reason);
-    /// Asks the broker to end the running statement, which then fails with 57014.
+    /// Cancels the running statement, which then fails with SQLSTATE 57014.
     [[nodiscard]] port::Task<Result<void>> cancel(Instant deadline);
-    /// From now on the session ends with kTimedOut if the broker is silent for so long while an
-    /// answer is awaited. Zero is for as long as it likes.
-    void set_patience(Duration patience) { patience_ = patience; }
+    /// Sets the read timeout: the session closes with kTimedOut if the broker sends nothing for
+    /// this long during a response. Zero means no limit.
+    void set_read_timeout(Duration patience) { patience_ = patience; }
     void close() { connection_->close(); }
     [[nodiscard]] const port::Endpoint& broker() const { return broker_; }
-    /// As the last SqlReady has said.
+    /// Returns the transaction status from the last SqlReady.
     [[nodiscard]] bool is_in_transaction() const { return is_in_transaction_; }
 
   private:
     void renew_deadline();
     port::Task<Result<void>> send(Buffer bytes);
     port::Task<Result<ByteView>> read_message();
-    /// Returns false for a row that does not have one value for each column.
+    /// Updates the session's state from `message`. Returns false for a row with the wrong number of
+    /// values.
     [[nodiscard]] bool follow(const SqlMessage& message);
     [[nodiscard]] Error broken(port::NetError error) const;
 
@@ -73,10 +74,9 @@ class SqlSession {
     const port::ConnectionPtr connection_;
     const port::Endpoint broker_;
     std::string cancel_key_;
-    /// Of the rows that come, if the broker has told it.
+    /// The column count of the current result, if the broker has described it.
     std::optional<std::size_t> column_count_;
-    /// When the broker has to have answered, and how long it may take from now on: zero for as long
-    /// as it likes.
+    /// The deadline of the current read, and the timeout for later ones (zero: no limit).
     Instant deadline_ = kNever;
     Duration patience_;
     bool is_open_ = false;

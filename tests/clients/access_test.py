@@ -37,7 +37,7 @@ def node(tmp_path):
     """With its first rules: whoever tests may go on doing everything."""
     with Node(tmp_path / "node") as node:
         said = dlog(node, "acl", "add", "--allow", "ANONYMOUS", "-o", "all", "--cluster", "-t", "*", "-g", "*")
-        assert "what no rule allows is refused" in said.stderr
+        assert "operations that no ACL allows are denied" in said.stderr
         yield node
 
 
@@ -125,7 +125,7 @@ def test_the_command_adds_changes_and_deletes_users(node):
 
 def test_the_command_says_which_rule_decides(node):
     produces = ("--user", "ann", "--topic", "orders", "--produce")
-    assert "no rule says anything" in dlog(node, "acl", "test", *produces, code=1).stdout
+    assert "no ACL matches" in dlog(node, "acl", "test", *produces, code=1).stdout
     dlog(node, "acl", "add", "--allow", "ann", "--produce", "--topic", "ord*")
     assert "begin with 'ord' to User:ann" in dlog(node, "acl", "test", *produces).stdout
     dlog(node, "acl", "add", "--deny", "*", "--operation", "write", "--topic", "orders", "--host", "192.0.2.10")
@@ -135,13 +135,13 @@ def test_the_command_says_which_rule_decides(node):
     assert verdict["rule"]["permission"] == "deny"
     assert len(objects(node, "acl", "delete", "--deny", "*")) == 1
     dlog(node, "acl", "delete", "--allow", "ann")
-    assert "there is no such rule" in dlog(node, "acl", "delete", "--allow", "ann", code=1).stderr
-    assert "everybody may do everything" in dlog(node, "acl", "delete", "--allow", "ANONYMOUS").stderr
+    assert "no matching ACL" in dlog(node, "acl", "delete", "--allow", "ann", code=1).stderr
+    assert "all operations are allowed" in dlog(node, "acl", "delete", "--allow", "ANONYMOUS").stderr
 
 
 def test_everything_is_allowed_until_there_is_a_rule(new_node):
     asked = ("acl", "test", "--user", "ann", "--topic", "orders", "--produce")
-    assert "no rules yet" in dlog(new_node, *asked).stdout
+    assert "no ACLs exist" in dlog(new_node, *asked).stdout
 
 
 def test_produce_and_consume_are_two_rules(node):
@@ -177,9 +177,9 @@ def test_members_of_a_role_have_its_rules(node):
         (("add", "--allow", "ann", "--produce", "--group", "g"), "--consume"),
         (("add", "--allow", "ann", "--operation", "write", "--group", "g"), "read, describe, delete"),
         (("add", "--allow", "ann", "--operation", "fly", "--group", "g"), "dlog help acl add"),
-        (("add", "--allow", "ann", "--produce", "--topic", "t", "--host", "db.example.org"), "addresses"),
+        (("add", "--allow", "ann", "--produce", "--topic", "t", "--host", "db.example.org"), "IP address"),
         (("add", "--allow", "Group:bi", "--produce", "--topic", "t"), "dlog role grant"),
-        (("test", "--user", "ann", "--produce", "--topic", "t*"), "whole name"),
+        (("test", "--user", "ann", "--produce", "--topic", "t*"), "full name"),
         (("delete",), "dlog acl add"),
     ],
 )

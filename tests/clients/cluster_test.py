@@ -226,7 +226,7 @@ def test_one_command_runs_a_cluster_on_this_machine_and_stops_it_cleanly(tmp_pat
     lines = log.read_text()
     assert lines.count("INFO  stopped\n") == 3, lines
     # On a busy machine a node may give up a greeting that takes long, and greet anew, or miss another for a while.
-    of_slowness = re.compile("the connection broke|a node is silent")
+    of_slowness = re.compile("the connection broke|a node missed its heartbeats")
     assert [line for line in lines.split("\n") if "WARN" in line and not of_slowness.search(line)] == []
 
 
@@ -237,8 +237,8 @@ def test_a_cluster_on_this_machine_does_not_start_where_a_port_is_taken(tmp_path
             local_command(port, tmp_path / "nodes"), capture_output=True, text=True, timeout=PATIENCE_S
         )
     assert tried.returncode == 1
-    assert f"port {port + 101} is taken" in tried.stderr
-    assert re.search(r"these are free: --port \d+\n", tried.stderr)
+    assert f"port {port + 101} is in use" in tried.stderr
+    assert re.search(r"use a free port range: --port \d+\n", tried.stderr)
     assert not (tmp_path / "nodes").exists()
 
 

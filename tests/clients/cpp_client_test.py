@@ -476,7 +476,7 @@ def test_changes_of_facts_are_made_in_their_order_and_found_after_a_restart(clie
         command = [client.program.parent / "changes", node.bootstrap]
         with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as program:
             printed = [program.stdout.readline().removesuffix("\n") for _ in range(6)]
-            assert printed == ['"b" ', '"b" ', '"b" ', '"d" "e" ', '"f"@en ', "transact: the past cannot be changed"]
+            assert printed == ['"b" ', '"b" ', '"b" ', '"d" "e" ', '"f"@en ', "transact: an as_of handle is read-only"]
             # This ends the session that the client has kept.
             node.stop()
             node.start()

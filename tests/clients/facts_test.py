@@ -90,10 +90,10 @@ def test_the_request_names_the_graphs(facts):
     ({"query": {"query": "SELECT ?x { ?x foaf:name ?y }"}}, 400, "at byte 15"),
     ({"query": {"update": "CLEAR ALL"}}, 400, "POST"),
     ({"query": {"query": "CLEAR ALL"}}, 400, "an update"),
-    ({"body": {"update": NAMES}}, 400, "a query"),
+    ({"body": {"update": NAMES}}, 400, "sent as an update"),
     ({"body": {"query": NAMES, "update": "CLEAR ALL"}}, 400, "one query"),
     ({"body": {"update": "CLEAR ALL", "using-graph-uri": "http://e/g"}}, 400, "USING"),
-    ({"body": {"update": "CLEAR ALL", "at": "2020-01-01T00:00:00Z"}}, 400, "past"),
+    ({"body": {"update": "CLEAR ALL", "at": "2020-01-01T00:00:00Z"}}, 400, "only for queries"),
     ({"body": NAMES, "sent": "text/plain"}, 415, "application/sparql-query"),
     ({"query": {"query": NAMES}, "accept": "image/png"}, 406, "text/csv"),
     ({"query": {"query": NAMES}, "table": "nowhere"}, 400, "does not exist"),
@@ -111,9 +111,9 @@ def test_files_are_imported_and_a_wrong_line_is_named(facts, tmp_path):
     failed = facts.dlog("facts", "import", "numbers", str(bad))
     assert failed.returncode == 1 and "bad.ttl, line 2: expected" in failed.stderr
     wrong = facts.dlog("facts", "import", "numbers", str(good), "--graph", "<http://e/g>")
-    assert wrong.returncode == 2 and "--graph is no IRI: <http://e/g>" in wrong.stderr
+    assert wrong.returncode == 2 and "--graph is not a valid IRI: <http://e/g>" in wrong.stderr
     bad.write_bytes('<http://e/a> <http://e/n> "\u00e9" .\n'.encode("latin1"))
-    assert "line 1 or later: this is not UTF-8" in facts.dlog("facts", "import", "numbers", str(bad)).stderr
+    assert "line 1 or later: invalid UTF-8" in facts.dlog("facts", "import", "numbers", str(bad)).stderr
     count = "SELECT (COUNT(DISTINCT ?n) AS ?c) { GRAPH <http://e/numbers> { ?s ?p ?n } }"
     assert facts.dlog("sparql", "--facts", "numbers", "-c", count, "--format", "csv").stdout == "c\n50000\n"
 

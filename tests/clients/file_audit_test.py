@@ -59,16 +59,16 @@ def test_files_are_as_they_were_signed(ledger):
     # The log behind all topics is verified too.
     assert logs["__cluster_metadata"]["signed"] == logs["__cluster_metadata"]["records"] > 0
     said = done("audit", partition(ledger / "data"), "--state", ledger / "state")
-    assert "has 1020 records here. 1020 are covered by a signature" in said
+    assert "has 1020 records here. 1020 are signed and verified" in said
 
 
 def test_a_changed_record_is_named(copy, ledger):
     forge(min(partition(copy).glob("*.log")), b"pay 0007", b"pay 9007")
-    assert "the first that was changed is at offset 7" in reason(partition(copy))
+    assert "the first modified record is at offset 7" in reason(partition(copy))
     # Without the hashes beside it nobody can tell which it was.
     for file in ("leaves.tree", "edge.tree"):
         (partition(copy) / file).unlink()
-    assert "their root differs" in reason(partition(copy))
+    assert "the Merkle root differs" in reason(partition(copy))
 
 
 def test_a_history_that_was_rewritten_with_its_tree_contradicts_what_others_keep(copy, ledger):
@@ -89,16 +89,16 @@ def test_a_backup_from_before_lacks_what_was_signed_since(copy, ledger, tmp_path
         done("prove", "ledger:0@1020", "--output", tmp_path / "newer", "--bootstrap", node.bootstrap)
         node.stop()
     assert audit(partition(copy), "--receipt", tmp_path / "newer")[0] == 0
-    assert "the log has 1020 records, and had 1021" in reason(
+    assert "the log has 1020 records, but had 1021" in reason(
         partition(ledger / "data"), "--receipt", tmp_path / "newer")
 
 
 def test_files_without_any_signature_prove_nothing(copy, ledger):
     (partition(copy) / "signed.tree").unlink()
     ran = run("audit", partition(copy), "--state", copy / "none")
-    assert ran.returncode == 3 and "nothing that the log has signed" in ran.stderr
+    assert ran.returncode == 3 and "no signed checkpoint" in ran.stderr
     other = run("audit", copy / "topics" / "__cluster_metadata", "--receipt", ledger / "receipt")
-    assert other.returncode == 1 and "which is not here" in other.stderr
+    assert other.returncode == 1 and "which was not found" in other.stderr
     assert run("audit", copy.parent / "nowhere").returncode == 2
 
 
@@ -119,11 +119,11 @@ def test_a_replica_whose_records_were_changed_begins_anew(tmp_path):
         eventually(lambda: files_with(changed.data / "topics/ledger", b"pay 0999"), "the others' records are here")
         done("cluster", "status", "--wait", "--bootstrap", nodes[0].bootstrap)
         status = done("cluster", "status", "--bootstrap", nodes[0].bootstrap)
-        assert "SOMEBODY HAS CHANGED RECORDS on node 2, in ledger partition 0" in status
+        assert "RECORDS WERE TAMPERED WITH on node 2, in ledger partition 0" in status
         assert changed.metric("dlog_replicas_renewed_total") == 1
-        changed.wait_for_log("a replica's records were not those of the others, and it begins anew")
+        changed.wait_for_log("a replica diverged from the others and is being rebuilt")
         # Two replicas are enough for a receipt, so this one may have no signed checkpoint of its own.
-        assert "the first that was changed is at offset 7" in reason(aside, "--receipt", tmp_path / "receipt")
+        assert "the first modified record is at offset 7" in reason(aside, "--receipt", tmp_path / "receipt")
 
         # It has the others' records by now, and can lead with them.
         for other in (nodes[0], nodes[2]):

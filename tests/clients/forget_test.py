@@ -95,7 +95,7 @@ def test_no_file_of_any_node_leads_to_a_forgotten_value(tmp_path):
         nodes[2].kill()
         others = f"{nodes[0].bootstrap},{nodes[1].bootstrap}"
         told = run("forget", "people", "--key", "eve", "--bootstrap", others)
-        assert told.returncode == 0 and "Not yet on node 3" in told.stdout, told.stderr
+        assert told.returncode == 0 and "Pending on node 3" in told.stdout, told.stderr
         gone = seeds - seeds_in(nodes[0])
         assert gone and all(files_with(nodes[2].data, seed) for seed in gone)
         nodes[2].start()
@@ -159,8 +159,8 @@ def test_what_does_not_fit_is_refused_with_the_reason(node):
     done("topic", "create", "open", "--bootstrap", node.bootstrap)
     both = ("--config", "encryption=per-key", "--config", "replication.mode=record")
     for words, reason in (
-        (("topic", "alter", "open", "--config", "encryption=per-key"), "chosen when a topic is made"),
-        (("topic", "alter", "closed", "--config", "encryption=none"), "chosen when a topic is made"),
+        (("topic", "alter", "open", "--config", "encryption=per-key"), "only be set at topic creation"),
+        (("topic", "alter", "closed", "--config", "encryption=none"), "only be set at topic creation"),
         (("topic", "create", "odd", *both), "encryption=per-key needs replication.mode=partition"),
         (("forget", "open", "--key", "ann"), "encryption=per-key"),
         (("forget", "nowhere", "--key", "ann"), "no such topic"),

@@ -13,7 +13,7 @@ from function_inputs import Calls
 from node import Node
 from postgresql import PostgreSql
 from psycopg.types.json import Jsonb
-from sql_answers import answer
+from sql_results import answer
 from sql_clients import connect
 from sqlalchemy.dialects.postgresql import JSONB
 from waiting import PATIENCE_S, eventually
@@ -194,7 +194,7 @@ def test_sleep_can_be_cancelled(node):
 
 
 def test_the_list_of_functions_is_true(dlog):
-    there, _, refused = PAGE.read_text().partition("## Refused")
+    there, _, refused = PAGE.read_text().partition("## Unsupported functions")
     names = lambda text: set(re.findall(r"(?:^|\| |, )`(\w+)`(?=,| \||$)", text, re.MULTILINE))  # noqa: E731
     assert function_list.of_duckdb() <= names(there) | names(refused)
     assert [name for name in names(there) if function_list.refusal(dlog, name.lower()) is not None] == []

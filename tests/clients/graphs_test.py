@@ -66,7 +66,7 @@ def test_relationships_without_their_nodes_are_told_of(node, tmp_path):
         return ran.stderr
 
     told = import_files("--nodes", str(nodes), "--edges", str(edges))
-    assert "social lacks 2 nodes" in told and f"{edges}, line 3" in told
+    assert "social is missing 2 nodes" in told and f"{edges}, line 3" in told
     nodes.write_text("id,label\nearth,Planet\nmoon,Moon\n")
     assert "lacks" not in import_files("--nodes", str(nodes))
     assert "lacks" not in import_files("--edges", str(edges))
@@ -152,7 +152,7 @@ def test_files_that_are_not_utf_8_are_refused_with_the_line(node, tmp_path):
     dlog(node, "graph", "import", "social", "--nodes", str(file))
     assert ask(node, "MATCH (n:Marked) RETURN n.name AS name") == [{"name": "Ann"}]
     file.write_bytes("id,label,name\nl1,Latin,Jos\u00e9\n".encode("latin1"))
-    with pytest.raises(AssertionError, match="line 2: this is not UTF-8"):
+    with pytest.raises(AssertionError, match="line 2: invalid UTF-8"):
         dlog(node, "graph", "import", "social", "--nodes", str(file))
 
 
@@ -170,7 +170,7 @@ def test_a_wrong_query_is_refused_with_its_place(node):
     with pytest.raises(urllib.error.HTTPError) as refused:
         ask(node, "MATCH (n) RETURN m")
     assert refused.value.code == 400
-    assert "there is no variable m here, at m" in json.load(refused.value)["error"]
+    assert "variable m is not defined, at m" in json.load(refused.value)["error"]
 
 
 def seen_on_terminal(node, query, columns=100):
@@ -204,4 +204,4 @@ def test_a_terminal_shows_a_small_graph_below_its_table(node):
 def test_a_folder_is_no_query(tmp_path):
     for words in [("sql", "--file"), ("cypher", "--graph", "social", "--file"), ("schema", "check")]:
         ran = run(*words, tmp_path)
-        assert ran.returncode in (1, 2) and "is a folder" in ran.stderr, words
+        assert ran.returncode in (1, 2) and "is a directory" in ran.stderr, words

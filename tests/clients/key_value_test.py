@@ -72,7 +72,7 @@ def test_a_row_is_a_json_object_and_replaces_the_whole_row(store):
     store("kv", "put", "users", "9", '{"name":"eve"}')
     for value in ("nojson", "[1]", ""):
         refused = store.run("kv", "put", "users", "9", value)
-        assert refused.returncode == 1 and "topic users has columns, and the value is no JSON" in refused.stderr
+        assert refused.returncode == 1 and "users has columns, and the value is not" in refused.stderr
     assert json.loads(store("kv", "get", "users", "9")) == {"id": 9, "name": "eve"}
     store("kv", "put", "users", "9", "{}")
     assert json.loads(store("kv", "get", "users", "9")) == {"id": 9, "name": None}

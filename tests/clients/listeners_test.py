@@ -105,8 +105,8 @@ def brokers_port(settings: dict[str, str]) -> int:
 
 
 @pytest.mark.parametrize(("name", "days", "reason"), [
-    ("late", -1, "its certificate is refused: certificate has expired"),
-    ("stranger", 2, "its certificate is refused: unable to get local issuer certificate"),
+    ("late", -1, "its certificate is rejected: certificate has expired"),
+    ("stranger", 2, "its certificate is rejected: unable to get local issuer certificate"),
 ])
 def test_a_certificate_that_is_not_good_is_refused_with_the_reason(doors, authority, tmp_path, name, days, reason):
     signer = Authority(tmp_path, "another") if name == "stranger" else authority
@@ -118,16 +118,16 @@ def test_a_certificate_that_is_not_good_is_refused_with_the_reason(doors, author
 def test_a_client_that_expects_another_name_or_signer_says_so_and_the_log_too(doors, authority, tmp_path):
     connect = ["openssl", "s_client", "-connect", f"127.0.0.1:{doors.tls}", "-verify_return_error", "-brief"]
     run(*connect, "-CAfile", authority.certificate, "-verify_hostname", "other.example.org")
-    doors.wait_for("it does not accept this side's certificate")
+    doors.wait_for("the peer rejected our certificate")
     run(*connect, "-CAfile", Authority(tmp_path, "another").certificate)
-    doors.wait_for("it does not know who signed this side's certificate")
+    doors.wait_for("does not trust the CA of our certificate")
 
 
 def test_clients_that_mistake_the_listener_are_told_apart(doors):
     with socket.create_connection(("127.0.0.1", doors.tls)) as plain:
         plain.sendall(b"\0\0\0\x0f\0\x12\0\0\0\0\0\x01\0\x05hello")
         plain.recv(100)
-    doors.wait_for("it does not speak TLS")
+    doors.wait_for("the peer does not use TLS")
     assert "if the port speaks TLS" in run(BINARY, "whoami", "-b", f"127.0.0.1:{doors.tls}").stderr
     run("openssl", "s_client", "-connect", f"127.0.0.1:{doors.plain}", "-brief")
     doors.wait_for("looks like TLS")
@@ -147,7 +147,7 @@ def test_clients_that_stop_in_the_handshake_are_let_go_and_disturb_nobody(doors)
         with contextlib.suppress(ConnectionResetError):
             assert connection.recv(100) == b""
         connection.close()
-    doors.wait_for("did not finish the handshake in time")
+    doors.wait_for("the TLS handshake timed out")
 
 
 def test_a_renewed_certificate_is_shown_without_a_restart(doors, authority):
@@ -158,10 +158,10 @@ def test_a_renewed_certificate_is_shown_without_a_restart(doors, authority):
     before = shown()
     whole = authority.issue("next", "IP:127.0.0.1,DNS:localhost").read_bytes()
     doors.pem.write_bytes(whole[:100])
-    doors.wait_for("files that have changed cannot be used")
+    doors.wait_for("cannot reload the changed TLS files")
     assert shown() == before
     doors.pem.write_bytes(whole)
-    doors.wait_for("files have changed and are used")
+    doors.wait_for("reloaded the TLS files")
     assert shown() != before
 
 
@@ -177,7 +177,7 @@ def test_a_certificate_that_is_demanded_names_its_client(tmp_path, authority):
     doors = Doors(tmp_path, authority, **rules)
     try:
         run("openssl", "s_client", "-connect", f"127.0.0.1:{doors.tls}", "-brief")
-        doors.wait_for("it shows no certificate")
+        doors.wait_for("the peer sent no certificate")
         pem = str(authority.issue("bob", subject="/O=Org/CN=Bob"))
         admin = confluent_kafka.admin.AdminClient(
             doors.secure(**{"ssl.certificate.location": pem, "ssl.key.location": pem}))

@@ -102,7 +102,7 @@ def test_a_node_with_an_empty_disk_gets_everything_again(tmp_path):
             assert health.stderr.readline() == f"waiting for {PARTITIONS} partitions\n"
             assert health.poll() is None
             nodes.nodes[2].start()
-            has_all = "the new data folder has all that this node holds"
+            has_all = "rebuilt all replicas in the new data directory"
             eventually(lambda: has_all in nodes.nodes[2].log, has_all)
             # What it saw, not what is true a moment later: on a busy machine a replica may fall behind again.
             assert "under replicated=0  without leader=0" in health.communicate()[0]

@@ -93,7 +93,7 @@ def test_an_export_reports_what_it_leaves_out(clients, topic, columns):
     subprocess.run(clients.command("produce", topic, "-K", "|", "-q"), input=records, text=True, check=True)
     command = clients.command("topic", "export", topic, "--to", str(clients.folder))
     warnings = subprocess.run(command, capture_output=True, text=True, check=True).stderr
-    assert "values of 2 records" in warnings and "undeclared members of 2 records:" in warnings
+    assert "values of 2 records" in warnings and "undeclared fields of 2 records:" in warnings
 
 
 def test_a_topic_without_columns_exports_its_values(clients):
@@ -173,7 +173,7 @@ def test_the_files_of_an_import_are_one_transaction(clients):
     clients.sql("CREATE TABLE whole (n BIGINT)")
     clients.write("a.parquet", n=[1, 2])
     (clients.folder / "b.parquet").write_bytes((clients.folder / "a.parquet").read_bytes()[:-20])
-    assert "b.parquet: the file is damaged" in clients.sql("COPY whole FROM '.'", code=1)
+    assert "b.parquet: the file is corrupt" in clients.sql("COPY whole FROM '.'", code=1)
     clients.write("b.parquet", n=[3])
     assert "COPY 3" in clients.sql("BEGIN; COPY whole FROM '*.parquet'; ROLLBACK")
     assert "found no file" in clients.sql("COPY whole FROM 'c.parquet'", code=1)
@@ -188,7 +188,7 @@ def test_csv_files_have_a_header_unless_options_say_otherwise(clients):
     clients.sql("COPY plain FROM 'rows.csv'; COPY plain FROM 'bare.csv' (DELIMITER ';')")
     assert clients.rows("FROM plain ORDER BY a") == [(1, "x,y"), (2, "z")]
     assert "needs a file" in clients.sql("COPY plain FROM STDIN", code=1)
-    assert "does not say the format" in clients.sql("COPY plain TO 'rows.xls'", code=1)
+    assert "cannot infer the format" in clients.sql("COPY plain TO 'rows.xls'", code=1)
 
 
 def test_a_copy_that_fails_leaves_the_old_file(clients):

@@ -140,9 +140,9 @@ def test_a_file_is_notarized_and_told_from_another(node, tmp_path):
     assert "Proven" in done("verify", receipt, contract)
     contract.write_bytes(contract.read_bytes()[:-1] + b"\0")
     forged = run("verify", receipt, contract)
-    assert forged.returncode == 1 and "something else" in forged.stderr
+    assert forged.returncode == 1 and "does not match" in forged.stderr
     again = run("notarize", contract, "--bootstrap", node.bootstrap)
-    assert again.returncode == 2 and "is there already" in again.stderr
+    assert again.returncode == 2 and "already exists" in again.stderr
     before = contract.read_bytes()
     same = run("notarize", contract, "--output", tmp_path / "." / "contract.pdf", "--bootstrap", node.bootstrap)
     assert same.returncode == 2 and "would replace" in same.stderr and contract.read_bytes() == before
@@ -155,7 +155,7 @@ def test_only_verified_topics_have_proofs(node):
     with pytest.raises(urllib.error.HTTPError, match="404"):
         fetch(log_url(node, "plain") + "/checkpoint")
     later = run("topic", "alter", "plain", "--config", "verification=true", "--bootstrap", node.bootstrap)
-    assert later.returncode == 1 and "chosen when a topic is made" in later.stderr
+    assert later.returncode == 1 and "only be set at topic creation" in later.stderr
 
 
 def test_tiles_are_served_as_their_specification_has_them(node):
@@ -243,7 +243,7 @@ def test_an_auditor_finds_what_was_changed_and_what_was_taken_back(tmp_path):
         node.start()
         shutil.copytree(state, tmp_path / "one who comes back")
         code, report = audit(node, "ledger", key, tmp_path / "one who comes back")
-        assert code == 1 and report["is_proven"] and "changed after they had been read" in report["reason"]
+        assert code == 1 and report["is_proven"] and "changed since an earlier audit" in report["reason"]
         code, report = audit(node, "ledger", key, tmp_path / "another auditor")
         assert code == 1 and report["is_proven"] and "not those that were signed" in report["reason"]
         # Even if the tree is made anew of the forged records, whoever knows an earlier root sees it.
@@ -262,7 +262,7 @@ def test_an_auditor_finds_what_was_changed_and_what_was_taken_back(tmp_path):
         shutil.copytree(tmp_path / "last week", node.data)
         node.start()
         code, report = audit(node, "ledger", key, state)
-        assert code == 1 and "an earlier audit has found" in report["reason"], report
+        assert code == 1 and "an earlier audit found" in report["reason"], report
         next(state.glob("*.alarm")).unlink()
         code, report = audit(node, "ledger", key, state)
         assert code == 1 and report["is_proven"] and "shrunk" in report["reason"], report
@@ -286,7 +286,7 @@ def test_two_logs_are_not_taken_for_one_that_lies(node, tmp_path):
     urls = [log_url(node, topic) for topic in ("left", "right")]
     key = key_at(urls[0])
     refused = run("audit", *urls, "--key", key, "--state", tmp_path / "state")
-    assert refused.returncode == 2 and "audit each log by itself" in refused.stderr
+    assert refused.returncode == 2 and "audit each log separately" in refused.stderr
     assert not (tmp_path / "state").exists()
 
 

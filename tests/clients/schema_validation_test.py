@@ -168,6 +168,6 @@ def test_a_producer_is_told_the_record_and_the_reason(node):
     producer = kafka.KafkaProducer(bootstrap_servers=node.bootstrap, enable_idempotence=False)
     with pytest.raises(kafka.errors.KafkaError) as told:
         producer.send("strict", b'{"whole":"seven"}').get(30)
-    assert 'whole: "seven" is no BIGINT' in str(told.value)
+    assert 'whole: "seven" is not a valid BIGINT' in str(told.value)
     # A deletion has no value to be checked.
     assert producer.send("strict", key=b"k", value=None).get(30).offset == 0

@@ -12,7 +12,7 @@ import psycopg
 import pytest
 from node import BINARY, NodeCluster, suspend
 from sql_clients import connect
-from sql_rights_test import PASSWORD, Guarded
+from sql_privileges_test import PASSWORD, Guarded
 from waiting import PATIENCE_S, eventually
 
 

@@ -206,7 +206,7 @@ def test_a_new_node_begins_with_a_copy_of_anothers_rows(tmp_path):
         cluster.add(3)
         fresh = cluster.nodes[3]
         assert psql(fresh, total) == "150000|11249924993\n"
-        fresh.wait_for_log("a table begins with another node's copy of its rows")
+        fresh.wait_for_log("initialized a table from another node's copy")
         psql(fresh, "UPDATE many SET n = 7 WHERE id = 7")
         assert psql(first, total) == "150000|11249925000\n"
         for node in (first, fresh):

@@ -54,7 +54,7 @@ def is_in_leader_epoch(file: pathlib.Path, position: int) -> bool:
 def is_found(folder: pathlib.Path) -> bool:
     """Whether the auditor of files or the check for damage notices a change."""
     audited = run("audit", folder, "--state", folder / "none")
-    if audited.returncode != 0 or "is damaged" in audited.stdout:
+    if audited.returncode != 0 or "is corrupt" in audited.stdout:
         return True
     return run("log", "check", folder).returncode != 0
 
@@ -123,7 +123,7 @@ def test_swapped_records_are_found(stopped, tmp_path):
     struct.pack_into(">I", content, begin + 17, crc32c(bytes(content[begin + 21 : end])))
     segment.write_bytes(content)
     assert run("log", "check", data).returncode == 0  # no damage to see
-    assert "the first that was changed is at offset 3" in reason(partition(data))
+    assert "the first modified record is at offset 3" in reason(partition(data))
     # Two batches that change places are as many records, with offsets that fit.
     shutil.copytree(stopped / "data", data, dirs_exist_ok=True)
     content = bytearray(segment.read_bytes())
@@ -133,7 +133,7 @@ def test_swapped_records_are_found(stopped, tmp_path):
     offsets = bytes(content[one : one + 8]), bytes(content[middle : middle + 8])
     segment.write_bytes(
         content[:one] + offsets[0] + swapped[0][8:] + offsets[1] + swapped[1][8:] + content[end:])
-    assert "their root differs" in reason(partition(data))
+    assert "the Merkle root differs" in reason(partition(data))
 
 
 def test_two_histories_for_two_clients_are_found_once_they_compare(stopped, tmp_path):

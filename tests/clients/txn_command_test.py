@@ -70,7 +70,7 @@ def test_an_open_transaction_is_listed_described_and_aborted_by_its_name(broker,
 
 
 def test_a_transaction_is_aborted_by_its_place(broker, topic, open_producer):
-    assert dlog(broker, "txn", "find-hanging", topic, "--quiet-for-ms", "0") == "no transaction hangs\n"
+    assert dlog(broker, "txn", "find-hanging", topic, "--quiet-for-ms", "0") == "no hanging transactions\n"
     place = ["--topic", topic, "--partition", "0", "--start-offset"]
     assert "no open transaction begins at offset 7" in dlog(broker, "txn", "abort", *place, "7", code=1)
     dlog(broker, "produce", topic, "--quiet", text="behind it\n")
@@ -82,6 +82,6 @@ def test_a_transaction_is_aborted_by_its_place(broker, topic, open_producer):
 def test_mistakes_are_told_with_what_to_do(broker, topic):
     assert "no such transactional id" in dlog(broker, "txn", "describe", topic, code=1)
     assert "no such transactional id" in dlog(broker, "txn", "abort", topic, code=1)
-    assert 'no state "Open"' in dlog(broker, "txn", "list", "--state", "Open", code=1)
+    assert 'state "Open"' in dlog(broker, "txn", "list", "--state", "Open", code=1)
     assert "--partition and --start-offset" in dlog(broker, "txn", "abort", code=2)
     assert "--transactional-id" in dlog(broker, "produce", topic, "--transaction-records", "5", code=2)

@@ -25,18 +25,18 @@ inline const auto people = from<Person>("users");
 MISTAKES = {
     "people.filter([](auto u) { return u.agee > 25; })": "agee",
     "users.filter([](auto u) { return u[&User::agee] > 25; })": "agee",
-    "people.filter([](auto u) { return u.name > 25; })": "dlog: a text is compared with a number",
-    "users.filter([](auto u) { return u[&Order::amount] > 25; })": "dlog: this field is another struct's",
-    "users | where(column(&Order::amount) > 3)": "dlog: no part of the row is this field's struct",
+    "people.filter([](auto u) { return u.name > 25; })": "dlog: cannot compare a string with a number",
+    "users.filter([](auto u) { return u[&Order::amount] > 25; })": "dlog: this field belongs to another struct",
+    "users | where(column(&Order::amount) > 3)": "dlog: the row does not contain this field's struct",
     "people.filter([](auto u) { return u.age; })": "dlog: a condition was expected here",
-    "people.filter([](auto u) { return count(u.age) > 3; })": "dlog: sum, count and the like need a group_by",
-    "people.map([](auto u) { return row(u.name, sum(u.age)); })": "dlog: sum, count and the like need aggregate",
+    "people.filter([](auto u) { return count(u.age) > 3; })": "dlog: aggregate functions are not allowed",
+    "people.map([](auto u) { return row(u.name, sum(u.age)); })": "dlog: aggregate functions need aggregate",
     "people.group_by([](auto u) { return u.name; }).map([](auto name, auto u) { return row(name, u.age); })":
-        "dlog: a group has many values of this column",
+        "dlog: this column is not a grouping key",
     "people.join(orders, [](auto u) { return u.id == 1; })": "must take an argument for each part of the row",
     "people.filter([](auto u) { (void)(u.age > 3); })": "dlog: a function in this query returns nothing",
     "people.map([](auto u) { return row(u.name, u.age); }).as<Spent>()": "dlog: the fields of the struct do not fit",
-    "from<Odd>(\"users\")": "dlog: no column has values of this field's type",
+    "from<Odd>(\"users\")": "dlog: this field's type is not a supported column type",
 }
 
 

@@ -64,7 +64,7 @@ def test_old_tables_are_views_through_every_door_and_after_a_restart(node, tmp_p
     file.write_text(SCHEMA)
     done = dlog(node, "schema", "migrate", str(file))
     assert (done.stdout, done.returncode) == (
-        f"{file}:13: 1 rows break twin.twin = id of people\nusers is a view now\nv1_orders is a view now\n"
+        f"{file}:13: 1 rows violate twin.twin = id of people\nusers is a view now\nv1_orders is a view now\n"
         f"not lossless: {file}:22: fax is dropped\n", 0
     ), done.stderr
     for _ in range(2):
@@ -90,7 +90,7 @@ def test_a_view_that_fits_no_topic_changes_nothing(node, tmp_path):
     file.write_text("schema v1\n entity shops (id BIGINT)\n  home VARCHAR\n"
                     "schema v2\n entity people (id BIGINT)\n  home VARCHAR\nmapping\n entity shops -> people\n")
     done = dlog(node, "schema", "migrate", str(file))
-    assert done.returncode == 1 and 'of shops, "home" is BIGINT, not VARCHAR' in done.stderr
+    assert done.returncode == 1 and 'in shops, "home" is BIGINT, not VARCHAR' in done.stderr
     assert "shops" not in dlog(node, "topic", "list").stdout
 
 

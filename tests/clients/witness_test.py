@@ -77,7 +77,7 @@ def test_no_receipt_without_the_witnesses_that_are_required(node, tmp_path):
         one.stop()
         produce(node, "orders", ["third"])
         refused = prove(2)
-        assert refused.returncode == 1 and "only 0 of the 1 witnesses" in refused.stderr and one.url in refused.stderr
+        assert refused.returncode == 1 and "only 0 of the 1 required" in refused.stderr and one.url in refused.stderr
         one.start()
         assert prove(2).returncode == 0
 
@@ -114,10 +114,10 @@ def test_a_witness_signs_no_second_history(node, tmp_path):
         refused = run(*prove)
         assert refused.returncode == 1 and "has signed 3 records already" in refused.stderr
         produce(node, "orders", ["ann pays bob 99", "ann pays carl 10"])
-        assert "answered 409" in run(*prove).stderr
+        assert "returned status 409" in run(*prove).stderr
         produce(node, "orders", ["and more"])
-        assert "answered 422" in run(*prove).stderr
-        node.wait_for_log("another history")
+        assert "returned status 422" in run(*prove).stderr
+        node.wait_for_log("a different history")
         # The witness has kept the signed checkpoints of both histories.
         evidence = next((tmp_path / "witness").glob("*.conflict")).read_text().split("\n\n")
         assert [part.strip().splitlines()[1] for part in evidence[::2]] == ["3", "3"]

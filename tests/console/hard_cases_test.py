@@ -27,8 +27,8 @@ def test_a_cluster_of_three_is_shown_by_any_node_and_says_what_it_has_lost(visit
         dlog(first, "produce", "orders", "--key-separator", ":", given="".join(f"{n}:v\n" for n in range(60)))
         dlog(first, "group", "reset", "billing", "--topic", "orders", "--to", "beginning")
         window = visit(first, "", "ann")
-        window.shows("All 3 nodes serve.")
-        expect(window.rows("Groups, by their lag")).to_contain_text(["billing60"])
+        window.shows("3 nodes up")
+        expect(window.rows("Consumer group lag")).to_contain_text(["billing60"])
         # The node has one of these partitions, and asks others for the receipts of the rest.
         for partition in range(3):
             window.go(f"proofs/lonely:{partition}@0")
@@ -36,18 +36,18 @@ def test_a_cluster_of_three_is_shown_by_any_node_and_says_what_it_has_lost(visit
             window.shows("Proven:")
 
         window.page.goto(f"http://{second.host}:{second.http_port}/")
-        window.shows("Sign ann out")
-        window.shows("All 3 nodes serve.")
+        window.shows("Sign out (ann)")
+        window.shows("3 nodes up")
         third.kill()
-        window.shows("1 of 3 nodes cannot be heard.")
+        window.shows("1 of 3 nodes unreachable")
         window.shows("1 partition of lonely has no leader")
-        window.shows("6 partitions of orders have fewer replicas in sync")
-        expect(window.rows("Groups, by their lag")).to_contain_text(["billing60"])
+        window.shows("6 partitions of orders are under-replicated")
+        expect(window.rows("Consumer group lag")).to_contain_text(["billing60"])
         window.review("cluster")
         window.page.get_by_role("link", name="Topics").click()
         window.page.get_by_role("link", name="lonely").click()
         expect(window.rows("Records of lonely")).to_have_count(2)
-        window.shows("without 1 partition whose leader does not answer")
+        window.shows("1 partition omitted: leader not responding")
         third.start()
         expect(window.rows("Records of lonely")).to_have_count(3)
         assert [node.stop() for node in cluster.nodes.values()] == [0, 0, 0]
@@ -65,7 +65,7 @@ def test_a_changed_record_is_not_proven(visit, node):
     for answer, verdict in ((forged, "NOT proven"), (other, "receipt of another record"), (receipt, "Proven:")):
         window.page.route("**/receipt/0", lambda route, _, body=answer: route.fulfill(body=body), times=1)
         window.go("proofs")
-        window.page.get_by_label("Was this record changed?").fill("payments:0@0")
+        window.page.get_by_label("Verify a record").fill("payments:0@0")
         window.page.keyboard.press("Enter")
         window.shows(re.compile(verdict))
 
@@ -101,7 +101,7 @@ def test_an_open_page_goes_on_after_a_restart_and_loads_itself_again_after_an_up
         expect(window.rows("Records of t")).to_contain_text(["before"])
         # The stream is open, and does not keep the node from stopping.
         assert node.stop() == 0
-        window.shows("The node does not answer. You see")
+        window.shows("The node is not responding. Showing data from")
         node.program = upgraded
         node.start()
         dlog(node, "produce", "t", given="after\n")
@@ -115,8 +115,8 @@ def test_an_open_page_goes_on_after_a_restart_and_loads_itself_again_after_an_up
 
         window.page.route(re.compile(r"/$|\.js$"), plain)
         window.page.evaluate("window.isOld = true")
-        window.page.get_by_role("link", name="Who may what").click()
-        window.shows("Everybody may do everything")
+        window.page.get_by_role("link", name="Access control").click()
+        window.shows("No ACLs: all operations are allowed")
         assert window.page.evaluate("window.isOld") is None
 
 
@@ -175,7 +175,7 @@ def test_a_value_of_100_mb_is_searched_whole_and_shown_in_part(visit, tmp_path):
         expect(window.rows("Records of large")).to_contain_text(["€€€", "small"])
         window.rows("Records of large").first.click()
         window.shows("100 MB")
-        window.shows("Only its beginning is shown")
+        window.shows("The value is truncated")
 
 
 def open_stream(node: Node, user: str, address: str) -> tuple[socket.socket, int]:

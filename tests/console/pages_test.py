@@ -28,9 +28,9 @@ def test_nobody_sees_anything_before_signing_in_and_after_signing_out(visit, sho
     expect(window.rows("Topics")).to_have_text([re.compile("^orders")])
     assert page.evaluate("document.cookie") == ""
     window.go("")
-    window.shows("Only super users read the audit log")
-    expect(window.rows("Groups, by their lag")).to_have_text([re.compile("^billing")])
-    window.button("Sign bob out").click()
+    window.shows("Only super users can read the audit log")
+    expect(window.rows("Consumer group lag")).to_have_text([re.compile("^billing")])
+    window.button("Sign out (bob)").click()
     window.shows("Sign in to DLog")
     assert window.context.cookies() == []
 
@@ -55,22 +55,22 @@ def test_the_keyboard_alone_proves_a_record(ann):
         records.press(key)
     window.shows("paused")
     window.review("topic")
-    window.page.get_by_role("link", name="Check that it is as it was written").press("Enter")
-    window.shows("Proven: this record is as it was written.")
+    window.page.get_by_role("link", name="Verify this record").press("Enter")
+    window.shows("Proven: this record is unmodified.")
     window.review("proof")
 
 
 def test_a_receipt_from_a_file_is_checked_in_the_page(ann, shop):
     receipt = Visitor(shop, "ann").ask("GET", "/v1/proofs/payments/0/receipt/7").text
     window = ann("proofs")
-    expect(window.rows("Topics that prove their records")).to_have_count(2)
+    expect(window.rows("Verified topics")).to_have_count(2)
     window.review("proofs")
     lines = receipt.split("\n")
     wrong_path = "\n".join([*lines[:3], lines[4], lines[3], *lines[5:]])
     for text, verdict in [
-        (receipt, "Proven:"), (wrong_path, "NOT proven"), (receipt[:60], "This receipt is damaged."),
-        (receipt.replace("index 7", "index 6"), "NOT proven"), ("hello", "This is no receipt of DLog."),
-        (receipt.replace("\ntime 1", "\ntime 2"), "Wrong"),
+        (receipt, "Proven:"), (wrong_path, "NOT proven"), (receipt[:60], "This receipt is malformed."),
+        (receipt.replace("index 7", "index 6"), "NOT proven"), ("hello", "This is not a DLog receipt."),
+        (receipt.replace("\ntime 1", "\ntime 2"), "Invalid"),
     ]:
         file = {"name": "a.receipt", "mimeType": "text/plain", "buffer": text.encode()}
         window.page.locator("[type=file]").set_input_files(file)
@@ -113,7 +113,7 @@ def test_the_past_is_one_switch_for_all_pages(ann, shop):
     window.run("SELECT pieces FROM stock WHERE item = 'pot'")
     expect(window.rows("Rows")).to_have_text(["35"])
     window.run("DELETE FROM stock")
-    window.shows("the past cannot be changed")
+    window.shows("time travel is read-only")
     window.button("Back to now").click()
     expect(window.page.get_by_role("alert")).to_have_count(0)
     window.run("SELECT pieces FROM stock WHERE item = 'pot'")
@@ -125,11 +125,11 @@ def test_the_past_is_one_switch_for_all_pages(ann, shop):
     window.page.get_by_role("searchbox").fill("OSLO")
     window.page.keyboard.press("Enter")
     expect(window.rows("Records of orders").filter(has_not_text="Oslo")).to_have_count(0)
-    window.shows(f"the last records until {earlier[11:19]}")
+    window.shows(f"latest records as of {earlier[11:19]}")
     window.review("past")
     window.page.get_by_role("link", name="Groups").click()
     window.button("Go to the earliest time").click()
-    window.shows("There is no group that you can see")
+    window.shows("No consumer groups found")
 
 
 def test_a_topic_is_made_changed_and_deleted_each_after_its_dry_run(ann, shop):
@@ -140,34 +140,34 @@ def test_a_topic_is_made_changed_and_deleted_each_after_its_dry_run(ann, shop):
     window.button("New topic …").click()
     page.get_by_label("Name").fill("returns")
     page.get_by_label("Settings").fill("retention.mss=1")
-    window.button("Check").click()
+    window.button("Dry run").click()
     window.shows("Did you mean retention.ms?")
     page.get_by_label("Settings").fill("retention.ms=86400000")
-    window.button("Check").click()
-    window.shows("It can be created, with 3 partitions.")
+    window.button("Dry run").click()
+    window.shows("The topic will be created with 3 partitions.")
     assert "returns" not in dlog(shop, "topic", "list")
     window.review("create")
     # What was not checked cannot be made.
     page.get_by_label("Partitions").fill("2")
-    window.button("Check").click()
-    window.button("Create it").click()
+    window.button("Dry run").click()
+    window.button("Create").click()
     window.shows("No records yet")
 
     window.button("Settings").click()
     window.rows("Settings").filter(has_text=re.compile("^retention.ms1 day")).click()
     page.get_by_label("Value", exact=True).fill("3600000")
-    window.button("Check").click()
-    window.shows("It can go from 1 day to 1 h.")
-    window.button("Change it").click()
+    window.button("Dry run").click()
+    window.shows("The value will change from 1 day to 1 h.")
+    window.button("Apply").click()
     expect(window.rows("Settings").first).to_contain_text("1 h")
     window.review("settings")
 
-    window.button("Delete the topic …").click()
-    page.get_by_label("Type its name").fill("return")
+    window.button("Delete topic …").click()
+    page.get_by_label("Type the name").fill("return")
     page.keyboard.press("Enter")
     window.review("delete")
     assert "returns" in dlog(shop, "topic", "list")
-    page.get_by_label("Type its name").fill("returns")
+    page.get_by_label("Type the name").fill("returns")
     page.keyboard.press("Enter")
     expect(page.get_by_role("heading", name="Topics")).to_be_visible()
     assert "returns" not in dlog(shop, "topic", "list")
@@ -197,7 +197,7 @@ def test_sql_shows_rows_charts_and_where_a_statement_is_wrong(ann):
 def test_a_long_answer_scrolls_to_its_end_and_one_that_fails_late_says_why(ann):
     window = ann("sql")
     window.run("SELECT * FROM range(150000)")
-    window.shows("100,000 rows, and more")
+    window.shows("100,000 rows (truncated)")
     window.page.get_by_role("grid", name="Rows").press("End")
     expect(window.rows("Rows").last).to_have_text("99999")
     assert window.rows("Rows").count() < 100
@@ -216,7 +216,7 @@ def test_what_was_written_outlives_a_reload_and_a_link_and_a_link_runs_nothing(a
     expect(editor).to_have_text("SELECT 'hours of work'")
     window.go("sql?text=DROP TABLE stock")
     expect(editor).to_have_text("DROP TABLE stock")
-    window.button("Use again").first.click()
+    window.button("Reuse").first.click()
     expect(editor).to_have_text("SELECT 'hours of work'")
     assert "stock" in dlog(shop, "topic", "list")
 
@@ -229,7 +229,7 @@ def test_graphs_and_facts_are_drawn_and_a_node_brings_its_neighbours(ann):
     window.run("MATCH (n {name: 'Cy'}) RETURN n", "Query")
     window.shows("1 node, 0 edges")
     window.page.get_by_role("button", name="Cy, Person").press("Enter")
-    window.button("Add its neighbours").click()
+    window.button("Expand neighbours").click()
     window.shows("4 nodes, 3 edges")
 
     window.page.get_by_role("combobox", name="Graph").select_option("suppliers")
@@ -239,30 +239,30 @@ def test_graphs_and_facts_are_drawn_and_a_node_brings_its_neighbours(ann):
     window.review("facts")
     window.run("DESCRIBE <kiln>", "Query")
     window.shows("4 nodes, 3 edges")
-    window.page.get_by_role("button", name="leaf, without a type").click()
-    window.button("Add its neighbours").click()
+    window.page.get_by_role("button", name="leaf, untyped").click()
+    window.button("Expand neighbours").click()
     window.shows("6 nodes, 5 edges")
 
 
 def test_a_statement_that_runs_is_cancelled_by_its_button(ann):
     runner, watcher = ann("sql"), ann("running")
-    watcher.shows("Nothing runs now")
+    watcher.shows("No running statements")
     runner.run("SELECT pg_sleep(600)")
     expect(watcher.rows("Statements")).to_contain_text(["pg_sleep(600)"])
     watcher.review("running")
     watcher.button("Cancel").click()
     runner.shows("Canceling statement")
-    watcher.shows("Nothing runs now")
+    watcher.shows("No running statements")
 
 
 def test_who_did_what_is_found_by_the_words_that_it_shows(ann):
     window = ann("audit")
-    window.shows("added a rule: allow all on topics that begin with 'old-' to bob")
+    window.shows("added an ACL: allow all on topics that begin with 'old-' to bob")
     window.review("audit")
     window.page.get_by_role("searchbox").fill("deleted old-orders")
     window.page.keyboard.press("Enter")
-    expect(window.rows("Who did what")).to_contain_text(["bob deleted topic old-orders"])
-    expect(window.rows("Who did what")).to_have_count(1)
+    expect(window.rows("Audit log")).to_contain_text(["bob deleted topic old-orders"])
+    expect(window.rows("Audit log")).to_have_count(1)
 
 
 def test_who_may_what_names_the_rule_that_decides(ann):
@@ -271,18 +271,18 @@ def test_who_may_what_names_the_rule_that_decides(ann):
     window.review("access")
     window.page.get_by_role("combobox", name="topic").fill("orders")
     window.page.keyboard.press("Enter")
-    expect(window.page.get_by_role("status")).to_have_text("Nono rule allows it")
+    expect(window.page.get_by_role("status")).to_have_text("Nono ACL allows it")
 
 
 def test_the_first_screen_says_which_group_lags_and_who_deleted_a_topic(ann, shop):
     window = ann()
-    window.shows("The group billing falls behind")
+    window.shows("Consumer group billing is falling behind")
     dlog(shop, "topic", "create", "old-prices")
     Visitor(shop, "bob").ask("DELETE", "/v1/topics/payments")
     Visitor(shop, "bob").ask("DELETE", "/v1/topics/old-prices")
-    sentences = ["bob deleted topic old-prices", "bob may not delete topic payments"]
+    sentences = ["bob deleted topic old-prices", "bob was not authorized to delete topic payments"]
     expect(window.rows("Changes")).to_contain_text(sentences)
-    expect(window.rows("Groups, by their lag").filter(has_text="reports-2025")).to_contain_text("nobody reads")
+    expect(window.rows("Consumer group lag").filter(has_text="reports-2025")).to_contain_text("no consumers")
     loaded = window.page.evaluate("performance.getEntries().map((one) => [one.name, one.encodedBodySize ?? 0])")
     page_bytes = sum(size for name, size in loaded if "/v1/" not in name)
     print(f"the first screen has {page_bytes} bytes")
@@ -292,11 +292,12 @@ def test_the_first_screen_says_which_group_lags_and_who_deleted_a_topic(ann, sho
 
 def test_a_new_node_says_on_every_page_what_would_fill_it(visit, node):
     window = visit(node, "nonsense/%zz?at=never")
-    window.shows("The node serves.")
+    window.shows(re.compile("^(Healthy|Degraded)"))
     window.review("new")
     for page, text in {
         "Topics": "dlog topic create", "Groups": "--group billing", "Graphs": "CREATE GRAPH",
-        "Proofs": "verification=true", "Who did what": "dlog user add", "Who may what": "Everybody may do everything",
+        "Proofs": "verification=true", "Audit log": "dlog user add",
+        "Access control": "No ACLs: all operations are allowed",
     }.items():
         window.page.get_by_role("navigation").get_by_role("link", name=page).click()
         window.shows(text)

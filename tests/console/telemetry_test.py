@@ -74,18 +74,18 @@ def test_a_failed_trace_is_found_and_leads_to_its_logs_and_back(visit, observed)
     expect(window.rows("Spans")).to_have_count(9)
     choose(window, "Levels", "2 levels")
     expect(window.rows("Spans")).to_have_count(5)
-    window.button("What was waited for").click()
+    window.button("Critical path").click()
     expect(window.rows("Spans")).to_have_count(8)
     expect(spans).not_to_contain_text("reserve")
     window.button("Errors").click()
     expect(window.rows("Spans")).to_have_text([re.compile("bank.authorise")])
 
-    page.get_by_role("link", name="Its logs").click()
+    page.get_by_role("link", name="View logs").click()
     expect(window.rows("Log lines")).to_contain_text(["errorpaymentsorder 7 is not 100% paid", "order 7 has come"])
     counts(window, "2 lines")
     window.rows("Log lines").first.click()
     window.shows("attempt")
-    page.get_by_role("link", name="The trace that it belongs to").click()
+    page.get_by_role("link", name="View trace").click()
     detail = page.get_by_role("region", name="Span")
     for text in ("the bank does not answer", "client", "order.id9007199254740993", "bank.py:88", "till-1"):
         expect(detail).to_contain_text(text)
@@ -99,12 +99,12 @@ def test_a_failed_trace_is_found_and_leads_to_its_logs_and_back(visit, observed)
 def test_searches_keep_to_their_words_their_range_and_the_moment_in_the_past(visit, observed):
     window = visit(observed, f"traces?minutes=15&until={time_text(observed.now)}")
     counts(window, "15 traces")
-    window.page.get_by_label("A span of at least").fill("500")
+    window.page.get_by_label("Minimum span duration").fill("500")
     window.page.keyboard.press("Enter")
     expect(window.rows("Traces")).to_have_text([re.compile("1.26 s")])
     find(window, "SMTP")
-    window.shows("No such traces from")
-    window.page.get_by_label("A span of at least").fill("100")
+    window.shows("No matching traces from")
+    window.page.get_by_label("Minimum span duration").fill("100")
     window.page.keyboard.press("Enter")
     counts(window, "1 trace")
     find(window, trace_id(30).upper())
@@ -133,7 +133,7 @@ def test_searches_keep_to_their_words_their_range_and_the_moment_in_the_past(vis
 
 def test_attributes_are_searched_and_the_overview_tells_of_alerts(visit, observed):
     window = visit(observed, "")
-    window.shows("1 thing to look at")
+    window.shows("Degraded, 1 critical issue")
     window.shows("Customers wait at till 7")
     for name, words, found in [("Traces", "order.id=9007199254740993", "2 traces"), ("Logs", "attempt", "2 lines")]:
         window.page.get_by_role("link", name=name).click()
@@ -158,20 +158,20 @@ def test_traces_that_are_deep_wide_old_or_broken_are_shown(visit, observed):
     assert window.rows("Spans").count() < 100
 
     window.go(f"traces/{trace_id(101)}")
-    names = ["root", "orphan odd, parent missing", "egg odd, its own ancestor", "below the", "hen", "own parent"]
+    names = ["root", "orphan odd, parent missing", "egg odd, parent cycle", "below the", "hen", "own parent"]
     expect(window.rows("Spans")).to_contain_text(names)
     expect(window.rows("Spans")).to_have_count(6)
     window.go("traces?find=orphan&minutes=360")
     expect(window.rows("Traces")).to_have_text([re.compile("rootodd615 ms")])
     window.go(f"traces/{trace_id(102)}")
     window.shows("This trace has no spans in the last 1 day")
-    window.button("Search all that is kept").click()
+    window.button("Search all retained data").click()
     window.shows("0 µs, 1 span")
 
     send(observed, "logs", {"chatty": [log_line(start - n, 5, f"line {n}") for n in range(1200)]})
     window.go("logs?service=chatty&minutes=360")
-    counts(window, "the newest 1,000 lines")
-    window.button("Older ones").click()
+    counts(window, "latest 1,000 lines")
+    window.button("Show older").click()
     counts(window, "201 lines")
 
 
@@ -188,7 +188,7 @@ def test_hostile_text_is_neither_markup_nor_sql(visit, observed):
     window.shows("more characters")
     assert window.page.evaluate("[window.isBroken, document.querySelector('img')]") == [None, None]
     window.go(path("logs", trace="' OR true --\0", severity="'", minutes="1 OR", until="'"))
-    window.shows("No such lines in the last 1 h")
+    window.shows("No matching lines in the last 1 h")
     window.go("traces/" + urllib.parse.quote("' OR true --"))
     window.shows("This trace has no spans")
 
@@ -228,7 +228,7 @@ def test_metrics_are_listed_completed_and_drawn_and_alerts_lead_to_their_queries
     expect(window.rows("Series").filter(has_text="NaNNaNNaN")).to_have_count(1)
     expect(alerts).to_have_count(0)
     window.go(path("metrics", query="many", at=at))
-    window.shows(re.compile('300 series. All are many{job="odd".* The chart has the highest 100.'))
+    window.shows(re.compile('300 series. Common labels: many{job="odd".* The chart shows the top 100.'))
     assert window.rows("Series").count() < 100
     window.rows("Series").nth(4).click()
     expect(page.locator(".chart .state")).to_have_text([re.compile('^{n="295"}')])
@@ -262,7 +262,7 @@ def test_the_pages_can_be_read_in_the_dark_and_on_a_phone(visit, observed):
     window.review("logs")
     window.go("metrics?query=shop_waiting")
     window.shows("8 series.")
-    window.shows("1 alert fires")
+    window.shows("1 alert firing")
     window.page.get_by_role("combobox", name="PromQL").fill("shop")
     window.shows("shop_orders_total")
     window.review("metrics")

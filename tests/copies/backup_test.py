@@ -150,7 +150,7 @@ def test_tables_and_views_go_on_working(node, tmp_path):
     assert "sales" not in dlog(node, "topic", "list")
     command = [BINARY, "backup", "restore", tmp_path / "saved", "--bootstrap", owner(node).bootstrap]
     notes = subprocess.run(command, capture_output=True, text=True, check=True, timeout=PATIENCE_S).stderr
-    assert re.search("spent: its query .* with the rights of User:ANONYMOUS", notes)
+    assert re.search("spent: its query .* with the privileges of User:ANONYMOUS", notes)
     run(node, "INSERT INTO sales (buyer, amount) VALUES ('ann', 100)")
     assert rows(node, "SELECT amount FROM large ORDER BY id").split() == ["amount", "10", "100"]
     eventually(lambda: has_total(node, 111), "the view counts each sale once")
@@ -211,7 +211,7 @@ def test_excluded_topics_are_left_out(tmp_path):
         # A restore of everything says that the backup lacks topics.
         command = [BINARY, "backup", "restore", saved, "--skip-existing", "--bootstrap", owner(own).bootstrap]
         notes = subprocess.run(command, capture_output=True, text=True, check=True, timeout=PATIENCE_S).stderr
-        assert "is of the cluster without ba." in notes
+        assert "covers the cluster without ba." in notes
 
 
 def test_a_log_with_very_high_offsets_is_restored(node, tmp_path):
@@ -233,7 +233,7 @@ def test_a_log_with_very_high_offsets_is_restored(node, tmp_path):
         path.write_bytes(with_checksum(json.dumps(manifest)[1:].encode()))
 
     move_to(1 << 60)
-    assert "reaches only" in dlog(node, "backup", "restore", tmp_path, "high", "--as", "higher", code=1)
+    assert "offsets only up to" in dlog(node, "backup", "restore", tmp_path, "high", "--as", "higher", code=1)
     move_to(300 << 30)
     backup(node, "restore", tmp_path, "high", "--as", "higher")
     assert dlog(node, "consume", "higher", "--format", r"%o %v") == f"{300 << 30} old"
@@ -403,12 +403,12 @@ def test_damage_is_named_and_nothing_is_restored(node, tmp_path):
         return with_checksum(data.split(b"\n", 2)[2].replace(b'"dlog_backup": 1', b'"dlog_backup": 2'))
 
     cases = [
-        (segment, flip(5000), "is damaged: at byte 0"),
+        (segment, flip(5000), "is corrupt: at byte 0"),
         (segment, flip(13), "its hash"),  # No CRC covers the leader epoch.
-        (segment, flip(8), "is damaged: at byte 0"),
-        (segment, lambda data: data[: len(data) // 2], "fewer than its"),
-        (segment, lambda data: data + b"x", "more than its"),
-        (manifest, flip(200), "checksum is wrong"),
+        (segment, flip(8), "is corrupt: at byte 0"),
+        (segment, lambda data: data[: len(data) // 2], "fewer than the expected"),
+        (segment, lambda data: data + b"x", "more than the expected"),
+        (manifest, flip(200), "checksum mismatch"),
         (manifest, newer, "has format 2"),
         (segment, None, "is missing"),
     ]

@@ -16,7 +16,7 @@ from waiting import eventually
 
 NAME = re.compile(r"`([a-z0-9.*]+)`")
 PAGE = (ROOT / "docs" / "move-from-kafka.md").read_text()
-SAME, _, TABLE = PAGE.partition("### With the same name")[2].partition("| Kafka's | DLog's |")
+SAME, _, TABLE = PAGE.partition("### Settings with the same name")[2].partition("| Kafka setting | DLog equivalent |")
 SAME_NAMES = [name for name in NAME.findall(SAME) if name != "*"]
 ROWS = [[NAME.findall(cell) for cell in line.split("|")[1:3]] for line in TABLE.strip().splitlines()[1:]]
 OTHER_NAMES = [name for kafkas, _ in ROWS for name in kafkas]
@@ -99,7 +99,7 @@ def test_topics_and_groups_move_from_kafka(tmp_path):
         mirror("", kafka, node, "--once", "--users")
         assert json.loads(mirror("status", kafka, node, "--json").stdout)["lag"] == 2
         assert "retention.ms = -1" in dlog("config", "get", "--topic", "trimmed", "-b", node.bootstrap).stdout
-        assert "transactions are open" in mirror("takeover", kafka, node, "--quiet-ms", 0, code=1).stderr
+        assert "transactions are open" in mirror("failover", kafka, node, "--quiet-ms", 0, code=1).stderr
         atomic.commit_transaction()
 
         is_over = threading.Event()
@@ -111,14 +111,14 @@ def test_topics_and_groups_move_from_kafka(tmp_path):
         writer = threading.Thread(target=write_on)
         writer.start()
         try:
-            assert "stop the producers" in mirror("takeover", kafka, node, code=1).stderr
+            assert "stop the producers" in mirror("failover", kafka, node, code=1).stderr
         finally:
             is_over.set()
             writer.join()
         dlog("produce", "trimmed", "--bootstrap", node.bootstrap, lines="refused\n", code=1)
 
         for _ in range(2):
-            assert "took over atomic" in mirror("takeover", kafka, node, "--quiet-ms", 100).stdout
+            assert "failed over atomic" in mirror("failover", kafka, node, "--quiet-ms", 100).stdout
         for topic in ("trimmed", "atomic"):
             assert records(node, topic) == records(kafka, topic)
         assert records(node, "trimmed")[0]["offset"] == 42

@@ -65,7 +65,7 @@ def test_a_grown_cluster_serves_everything_without_the_original_node(tmp_path):
         assert "altered __consumer_offsets" in dlog(first, "topic", "alter", "--all", "--replicas", 3)
         grown = status(first)
         assert (grown["cluster"], grown["single_replica"]) == (cluster_id, 0)
-        assert "records cannot be proven" not in second.log + third.log
+        assert "cannot hash new records" not in second.log + third.log
         spanning.list_topics(timeout=PATIENCE_S)
 
         first.kill()

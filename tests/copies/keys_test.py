@@ -94,7 +94,7 @@ def test_rules_quotas_and_settings_come_from_apache_kafka(tmp_path):
         rules = sorted(dlog(there, "acl", "list").splitlines())
         assert "credentials of its users (ann)" in dlog(there, "backup", "create", tmp_path / "saved")
     with site(tmp_path / "new") as (_, owner, _):
-        assert "num.io.threads of nodes is left out" in dlog(owner, "backup", "restore", tmp_path / "saved")
+        assert "setting num.io.threads is left out" in dlog(owner, "backup", "restore", tmp_path / "saved")
         assert sorted(dlog(owner, "acl", "list").splitlines()) == rules and len(rules) == 3
         assert "user ann, default client-id: producer_byte_rate=10000000" in dlog(owner, "quota", "list")
         assert "86400001" in dlog(owner, "config", "get", "--topic", "orders")

@@ -86,11 +86,11 @@ def test_nothing_is_lost_or_doubled_when_sites_mirror_and_takeover_are_killed(tm
         load.wait_for_more()
         commit(east, "billing", "t", 7)
         for _ in range(kills):
-            command = [BINARY, "mirror", "takeover", "--from", east.bootstrap, "--to", west.bootstrap]
+            command = [BINARY, "mirror", "failover", "--from", east.bootstrap, "--to", west.bootstrap]
             with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as takeover:
                 time.sleep(rng.uniform(0.01, 0.1))
                 takeover.kill()
-        mirror("takeover", east, west)
+        mirror("failover", east, west)
         load.is_wanted = False
         load.join()
         running.process.terminate()
@@ -103,7 +103,7 @@ def test_nothing_is_lost_or_doubled_when_sites_mirror_and_takeover_are_killed(tm
     assert committed(west, "billing", "t") == 7
     assert "POLICY_VIOLATION" in produce(east, "t", "refused\n", code=1).stderr
     produce(west, "t", "at west\n")
-    mirror("return", west, east, "--once")
+    mirror("failback", west, east, "--once")
     assert records(east, "t") == records(west, "t")
 
 
@@ -122,8 +122,8 @@ def test_metrics_show_the_lag_and_a_source_that_is_away(tmp_path, east, west):
         east.kill()
         eventually(lambda: metrics()["dlog_mirror_problems"] > 0, "the source is missed")
         eventually(lambda: "at the source" in running.log, "the mirror says so")
-    assert "--force" in mirror("takeover", east, west, code=3).stderr
-    asked = mirror("takeover", east, west, "--force", code=1)
+    assert "--force" in mirror("failover", east, west, code=3).stderr
+    asked = mirror("failover", east, west, "--force", code=1)
     assert "will be missing" in asked.stderr and "nothing was changed" in asked.stderr
     produce(west, "t", "refused\n", code=1)
 
@@ -164,12 +164,12 @@ def test_a_table_an_encrypted_and_a_verified_topic_work_after_a_takeover(tmp_pat
         mirror("", east, west, "--once")
         assert values(west, "secret") == ["one", "two"]
         dlog("forget", "secret", "--key", "ann", *at_east)
-        mirror("takeover", east, west, "--users")
+        mirror("failover", east, west, "--users")
         assert "one" not in values(west, "secret") and "two" in values(west, "secret")
         dlog("prove", "proven:0@2", *at_west)
         assert "unique" in dlog("sql", "-c", "INSERT INTO users VALUES (2, 'a')", *at_west, code=1).stderr.lower()
         dlog("sql", "-c", "INSERT INTO users VALUES (2, 'b')", *at_west)
-        mirror("return", west, east, "--once")
+        mirror("failback", west, east, "--once")
         assert dlog("sql", "--format", "csv", "-c", "SELECT count(*) AS n FROM users", *at_east).stdout == "n\n2\n"
 
 
@@ -179,12 +179,12 @@ def test_a_takeover_that_is_mistyped_or_lacks_rights_says_so_and_changes_nothing
     as_owner = f"unix:{west.data}/dlog.sock"
     dlog("mirror", "--from", east.bootstrap, "--to", as_owner, "--once")
     assert "swap --from and --to" in mirror("", west, east, "--once").stderr
-    assert "give that one as --to" in mirror("takeover", west, east).stderr
-    assert "give that one as --to" in mirror("takeover", west, east, "--force", "--yes").stderr
-    assert "has no such topic" in mirror("takeover", east, west, "--topics", "x*", code=1).stderr
-    assert "only a super user" in mirror("takeover", east, west, "--force", "--yes", code=1).stderr
-    assert "write to the site that leads" in produce(west, "t", "{}\n", code=1).stderr
-    assert dlog("mirror", "takeover", "--to", as_owner, "--force", "--yes").stdout == "took over t\ntook over v\n"
+    assert "give that one as --to" in mirror("failover", west, east).stderr
+    assert "give that one as --to" in mirror("failover", west, east, "--force", "--yes").stderr
+    assert "has no such topic" in mirror("failover", east, west, "--topics", "x*", code=1).stderr
+    assert "only a super user" in mirror("failover", east, west, "--force", "--yes", code=1).stderr
+    assert "write to the active cluster" in produce(west, "t", "{}\n", code=1).stderr
+    assert dlog("mirror", "failover", "--to", as_owner, "--force", "--yes").stdout == "failed over t\nfailed over v\n"
 
 
 @pytest.mark.full
@@ -199,7 +199,7 @@ def test_a_live_view_and_a_sequence_go_on_after_each_takeover(tmp_path):
         for count, (leader, other) in enumerate([(east, west), (west, east), (east, west)], start=1):
             sql(leader, "INSERT INTO sales (shop, amount) VALUES ('a', 1)")
             eventually(lambda: sql(leader, "FROM sums") == [f"a,{count}"], "the view has the new row")
-            mirror("takeover", leader, other)
+            mirror("failover", leader, other)
         assert sql(west, "SELECT count(DISTINCT id) FROM sales") == ["3"]
 
 
@@ -211,14 +211,14 @@ def test_sites_that_compact_by_themselves_still_agree(tmp_path):
         dlog("topic", "create", "t", *(f"--config={config}" for config in configs), "--bootstrap", east.bootstrap)
         produce(east, "t", "a:1\nb:1\nc:1\n", "--key-separator", ":")
         mirror("", east, west, "--once")
-        dlog("mirror", "takeover", "--to", west.bootstrap, "--force", "--yes")
+        dlog("mirror", "failover", "--to", west.bootstrap, "--force", "--yes")
 
         def is_compacted() -> bool:
             produce(west, "t", "a:2\n", "--key-separator", ":")
             return records(west, "t")[0]["offset"] > 0
 
         eventually(is_compacted, "the new site has rewritten the batch that both had")
-        assert "t follows the source now" in mirror("return", west, east, "--once").stderr
+        assert "t now mirrors the source" in mirror("failback", west, east, "--once").stderr
         assert records(east, "t")[-1] == records(west, "t")[-1]
 
 
@@ -235,7 +235,7 @@ def test_a_mirror_goes_on_when_the_full_disk_of_its_target_has_room(tmp_path, ea
             with RunningMirror(tmp_path, east, west) as running:
                 eventually(lambda: "disk is full" in running.log, "the mirror says that the disk is full")
                 (data / "ballast").unlink()
-                eventually(lambda: "the problems are over" in running.log, "the mirror goes on")
+                eventually(lambda: "all problems are resolved" in running.log, "the mirror goes on")
                 eventually(lambda: json.loads(mirror("status", east, west, "--json").stdout)["lag"], "no lag", equals=0)
             assert records(west, "t") == records(east, "t")
     finally:

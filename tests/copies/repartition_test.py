@@ -134,9 +134,9 @@ def test_a_copy_that_is_killed_catches_up_with_a_writer_and_takes_over(node):
     words = ("topic", "repartition", "old", "new", "--partitions", "5")
     kill_in_mid_copy(node, words, 40_000)
     assert not refused.is_set()
-    assert "still takes writes" in dlog(*words, "--no-takeover", at=node)
+    assert "still accepts writes" in dlog(*words, "--no-takeover", at=node)
     assert not refused.is_set()
-    assert "new has taken over" in dlog(*words, at=node)
+    assert "new is now active" in dlog(*words, at=node)
     eventually(refused.is_set, "the writer is refused")
     writer.join()
     assert "copied 0 records" in dlog(*words, at=node)
@@ -149,9 +149,9 @@ def test_a_copy_that_is_killed_catches_up_with_a_writer_and_takes_over(node):
         line for line in settings(node, "old") if line[0] != "mirror.source"
     ]
     dlog("kv", "put", "new", "1", "{}", at=node)
-    assert "taken over from it" in dlog("topic", "repartition", "old", "third", "-p", 2, at=node, code=1)
+    assert "replaced by another" in dlog("topic", "repartition", "old", "third", "-p", 2, at=node, code=1)
     dlog("topic", "delete", "old", at=node)
-    assert "old has taken over" in dlog("topic", "repartition", "new", "old", "-p", 5, at=node)
+    assert "old is now active" in dlog("topic", "repartition", "new", "old", "-p", 5, at=node)
 
 
 def test_a_deletion_in_the_wrong_partition_deletes_no_row_of_the_copy(node):
@@ -159,7 +159,7 @@ def test_a_deletion_in_the_wrong_partition_deletes_no_row_of_the_copy(node):
     right = partition_of(b"7", 2)
     assert send(node, "stray", b"7", "{}", partition=right) is None
     assert send(node, "stray", b"7", None, partition=1 - right) is None
-    assert "left out 1 record" in dlog("topic", "repartition", "stray", "one", "-p", 1, "--no-takeover", at=node)
+    assert "skipped 1 record" in dlog("topic", "repartition", "stray", "one", "-p", 1, "--no-takeover", at=node)
     dlog("topic", "repartition", "stray", "four", "-p", 4, at=node)
     records = read(node, "four", 4)[b"7"]
     assert {value: partition == partition_of(b"7", 4) for partition, value, *_ in records} == {b"{}": True, None: False}
@@ -211,11 +211,11 @@ def test_a_topic_that_is_no_copy_is_left_alone(node):
         create(node, topic)
     assert send(node, "mine", b"7", "{}") is None
     copy = ("topic", "repartition", "mine")
-    assert "is no copy of mine" in dlog(*copy, "yours", "-p", 1, at=node, code=1)
+    assert "is not a copy of mine" in dlog(*copy, "yours", "-p", 1, at=node, code=1)
     dlog(*copy, "begun", "-p", 2, "--no-takeover", at=node)
     assert "--partitions 2" in dlog(*copy, "begun", "-p", 3, at=node, code=1)
     dlog("group", "delete", "dlog-repartition-begun", at=node)
-    assert "no offsets" in dlog(*copy, "begun", "-p", 2, at=node, code=1)
+    assert "no committed offsets" in dlog(*copy, "begun", "-p", 2, at=node, code=1)
     dlog("topic", "delete", "begun", at=node)
     assert "copied 1 record " in dlog(*copy, "begun", "-p", 3, at=node)
 
@@ -252,7 +252,7 @@ def test_the_copy_stops_if_a_topic_with_retention_is_erased_in_part(node):
     dlog(*words, "--no-takeover", at=node)
     dlog("topic", "erase", "aging", "--partition", 0, "--before", 1, at=node)
     assert "--assume-retention" in dlog(*words, at=node, code=1)
-    assert "has taken over" in dlog(*words, "--assume-retention", at=node)
+    assert "is now active" in dlog(*words, "--assume-retention", at=node)
 
 
 def test_a_late_copy_stops_at_an_offset_that_may_have_been_a_tombstone(node):

@@ -175,7 +175,7 @@ def test_a_write_to_a_planned_key_fails_the_whole_rewind_and_other_writes_stay(n
     with at_its_question(node, "busy", "--to", then) as (process, answer):
         write(node, "busy", "c:3")
         said = answer("yes")
-    assert process.returncode == 1 and 'the key "c" meanwhile' in said and "nothing was changed" in said
+    assert process.returncode == 1 and 'the key "c" concurrently' in said and "nothing was changed" in said
     assert state(node, "busy") == {"a": "2", "b": "2", "c": "3", "d": "2", "e": "1"}
     with at_its_question(node, "busy", "--to", then) as (_, answer):
         write(node, "busy", "e:3")
@@ -239,7 +239,8 @@ def test_other_kinds_of_topics_and_wrong_points_are_refused(node):
     create(node, "copy", "-c", "mirror.source=elsewhere")
     create(node, "wide", partitions=2)
     sql(node, "CREATE SEQUENCE numbers")
-    for topic, reason in {"events": "not compacted", "copy": "is a copy", "numbers": "sequence", "no": "no"}.items():
+    reasons = {"events": "not compacted", "copy": "is a mirror topic", "numbers": "sequence", "no": "no"}
+    for topic, reason in reasons.items():
         assert reason in rewind(node, topic, "--to", "-1m", "--yes", code=1)
     assert "--partition" in rewind(node, "wide", "--to-offset", 0, code=1)
     assert "no partition 2" in rewind(node, "wide", "--to-offset", 0, "-p", 2, code=1)

@@ -99,7 +99,7 @@ def test_consumers_sql_conditional_records_and_table_files_agree_across_a_kill(n
         with connect(node) as sql:
             sql.execute(f"UPDATE {topic} SET n = -1")
             assert sql.execute(f"SELECT DISTINCT n FROM {topic}").fetchall() == [(-1,)]
-    assert "stays" in dlog("topic", "alter", "by_first", "--config", "compaction.strategy=offset", at=node, code=1)
+    assert "creation" in dlog("topic", "alter", "by_first", "--config", "compaction.strategy=offset", at=node, code=1)
 
 
 def test_a_late_record_loses_against_ranks_that_a_view_has_merged_before_a_restart(node):
@@ -167,7 +167,7 @@ def test_a_migration_does_not_take_the_ranks_from_rows(node):
         sql.execute("CREATE TABLE seen (id INT PRIMARY KEY, n INT) WITH (\"compaction.strategy\" = 'timestamp')")
         sql.execute("INSERT INTO seen VALUES (1, 1)")
         sql.execute("ALTER TABLE seen ADD COLUMN more INT")
-        with pytest.raises(psycopg.errors.FeatureNotSupported, match="ranks"):
+        with pytest.raises(psycopg.errors.FeatureNotSupported, match="cannot be rewritten"):
             sql.execute("ALTER TABLE seen RENAME COLUMN n TO m")
 
 

@@ -170,7 +170,7 @@ def test_random_changes_equal_a_model_while_followers_are_killed(node, file, par
             assert values(file, keys) == present(model)
             checksums.add(info(file)["checksum"])
             change_at_random(node, topic, model, keys, chance)
-        assert "is sound" in dlog("table", "verify", file)
+        assert "is valid" in dlog("table", "verify", file)
     assert len(checksums) > 1
 
 
@@ -238,12 +238,12 @@ def test_a_file_is_built_again_if_compaction_may_have_dropped_its_deletions(node
     create(node, "brief", "delete.retention.ms=0")
     dlog("table", "build", "brief", file, at=node)
     with Follower(node, "brief", file) as follower:
-        follower.says("was last read longer ago")
+        follower.says("has not been read within")
         follower.says("following")
         suspend(follower.process.pid)
         time.sleep(2.1)  # The stall is the fault under test, and has to exceed two seconds.
         follower.process.send_signal(signal.SIGCONT)
-        follower.says("is further behind")
+        follower.says("lags by more than")
 
 
 def test_a_file_is_built_again_if_the_log_has_lost_its_records(tmp_path, file):
@@ -341,9 +341,9 @@ def test_a_damaged_file_answers_nothing_wrong_and_a_follower_replaces_it(node, f
     dlog("table", "build", "hurt", file, at=node)
     whole = file.read_bytes()
     for broken, message in (
-        (whole.replace(b"to find", b"to bind"), "is damaged"),
-        (whole[:-1], "is cut short"),
-        (whole[:9], "is cut short"),
+        (whole.replace(b"to find", b"to bind"), "is corrupt"),
+        (whole[:-1], "is truncated"),
+        (whole[:9], "is truncated"),
     ):
         file.write_bytes(broken)
         assert message in dlog("table", "get", file, "key", code=1)
@@ -384,7 +384,7 @@ def test_topics_that_do_not_fit_are_refused(node, file, verb):
     assert not file.exists()
     create(node, f"fits-{verb}")
     dlog("table", "build", f"fits-{verb}", file, at=node)
-    assert f"is the table of topic fits-{verb}" in dlog("table", verb, f"plain-{verb}", file, at=node, code=1)
+    assert f"of another topic, fits-{verb}" in dlog("table", verb, f"plain-{verb}", file, at=node, code=1)
 
 
 def test_an_encrypted_topic_is_rejected_for_a_client_that_may_only_read(tmp_path, file):

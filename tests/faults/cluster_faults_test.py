@@ -166,7 +166,7 @@ def test_nothing_acknowledged_is_lost_where_records_are_spread(tmp_path):
 def test_nothing_acknowledged_is_lost_when_leaders_are_cut_off(tmp_path, size):
     with SeparateCluster(tmp_path, size) as cluster:
         hurt_leaders(cluster, [cut, mute, deafen], random.Random(f"networks-{size}"))
-        lost = sum(node.log.count("a node is silent") for node in cluster.nodes.values())
+        lost = sum(node.log.count("a node missed its heartbeats") for node in cluster.nodes.values())
         assert lost >= FAULTS, "the faults were none"
 
 

@@ -21,7 +21,7 @@ def test_a_secret_is_renewed_while_the_cluster_runs_and_strangers_are_refused(tm
         for step, secrets in enumerate([old + new, new + old, new], 1):
             file.write_text(secrets)
             for node in cluster.nodes.values():
-                wait_for_log(node, "files have changed and are used", step)
+                wait_for_log(node, "reloaded the TLS files", step)
             produce(cluster.bootstrap, "t", 1000)
         # A node that comes back has only the new one to show.
         cluster.nodes[2].stop()
@@ -33,7 +33,7 @@ def test_a_secret_is_renewed_while_the_cluster_runs_and_strangers_are_refused(tm
         for number, settings in enumerate([foreign, foreign | {"cluster-secret-file": ""}]):
             node = Node(tmp_path / f"stranger{number}", settings, waits=False)
             try:
-                wait_for_log(cluster.nodes[1], "its other side is not known", number + 1)
+                wait_for_log(cluster.nodes[1], "the peer is not authenticated", number + 1)
                 assert 4 not in admin.list_topics(timeout=PATIENCE_S).brokers
             finally:
                 node.close()

@@ -45,7 +45,7 @@ def test_a_cluster_speaks_tls_and_refuses_strangers(tmp_path):
         }
         node = Node(tmp_path / "stranger", foreign, waits=False)
         try:
-            eventually(lambda: "its other side is not known" in node.log, "the stranger hears that it is refused")
+            eventually(lambda: "the peer is not authenticated" in node.log, "the stranger hears that it is refused")
             assert 4 not in admin.list_topics(timeout=PATIENCE_S).brokers
         finally:
             node.close()

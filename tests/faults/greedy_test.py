@@ -63,14 +63,14 @@ def test_a_statement_that_nothing_stops_ends_with_its_engine(node):
     with connect(node) as other, connect(node, "eve") as greedy:
         assert other.execute("SELECT 1").fetchone() == (1,)
         (first,) = node.engines
-        with pytest.raises(psycopg.OperationalError, match="SQL engine has ended"):
+        with pytest.raises(psycopg.OperationalError, match="SQL engine exited"):
             # On a busy machine a short limit ends the statement before it comes to the call that nothing stops.
             for limit_ms in (200, 1000, 5000, 25_000):
                 with contextlib.suppress(psycopg.errors.QueryCanceled):
                     greedy.execute(f"SET statement_timeout = {limit_ms}")
                     greedy.execute("SELECT len(regexp_extract_all(repeat('x', 4000000), 'x*y|x'))")
         # A session that has only rested hears of it too.
-        with pytest.raises(psycopg.OperationalError, match="SQL engine has ended"):
+        with pytest.raises(psycopg.OperationalError, match="SQL engine exited"):
             other.execute("SELECT 1")
     with connect(node) as other:
         assert other.execute("SELECT 1").fetchone() == (1,)

@@ -110,7 +110,7 @@ def test_thousands_of_bad_connections_are_counted_in_the_log(tmp_path):
                 assert connection.is_closed_by_broker()
         spans = (time.monotonic() - began) // 5 + 2
         crowded.stop()
-        lines = [line for line in crowded.log.splitlines() if "impossible length" in line]
+        lines = [line for line in crowded.log.splitlines() if "invalid request length" in line]
     repeated = [int(match[1]) for line in lines if (match := re.search(r"repeated=(\d+)$", line))]
     assert len(lines) - len(repeated) + sum(repeated) == 3000
     assert len(lines) <= 11 * spans, "ten in five seconds, and their count"

@@ -31,7 +31,7 @@ cluster balance
 cluster drain 3 --no-wait
 cluster loss
 cluster remove 3
-cluster rescue --yes
+cluster recover --yes
 cluster resume 3
 cluster rotate-key
 cluster status
@@ -52,9 +52,9 @@ kv get lost a
 kv put lost a b
 kv scan lost
 mirror --from SITE --to SITE --once
-mirror return --from SITE --to SITE --once
+mirror failback --from SITE --to SITE --once
 mirror status --from SITE --to SITE
-mirror takeover --from SITE --to SITE
+mirror failover --from SITE --to SITE
 notarize facts.ttl
 produce lost facts.ttl
 prove lost:0@0
@@ -137,7 +137,7 @@ def run_all(tmp_path):
 
 
 def test_no_command_is_missing_here():
-    listed = dlog("help").stdout.partition("Commands:\n")[2].partition("\n\n")[0]
+    listed = dlog("help", "all").stdout.partition("Commands:\n")[2].partition("\n\n")[0]
     names = [line.strip().partition("  ")[0] for line in listed.split("\n")]
     timed = {name for name in names if "--timeout-ms" in dlog("help", *name.split()).stdout}
     tried = {name for name in names for line in COMMANDS.split("\n") if line.startswith(f"{name} ") or line == name}

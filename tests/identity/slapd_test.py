@@ -170,4 +170,4 @@ def test_a_server_that_nobody_has_signed_is_told_no_password(slapd, tmp_path):
     asking = Asking(tmp_path / "node", settings)
     with asking.node:
         assert asking.dlog("ann", "sesame", "whoami").returncode != 0
-        asking.node.wait_for_log("a directory is not believed")
+        asking.node.wait_for_log("TLS handshake with an LDAP server failed")

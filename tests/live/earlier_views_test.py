@@ -17,7 +17,7 @@ def test_a_view_keeps_its_floating_point_columns_unless_they_are_keys_of_windows
     declare_view(sql, "fare_means", "a DOUBLE, b REAL", "fares", f"SELECT avg(price) AS a, max(r * 2) AS b {windows}")
     eventually(lambda: sql.execute("FROM fare_means").fetchall(), equals=[(5.0, 3.0)])
     declare_view(sql, "fare_bands", "band DOUBLE", "fares", f"SELECT floor(price / 2) AS band {windows}, band")
-    eventually(lambda: "other columns" in error_of(sql, "FROM fare_bands"), "it stops")
+    eventually(lambda: "columns have changed" in error_of(sql, "FROM fare_bands"), "it stops")
 
 
 def test_compaction_keeps_the_progress_tombstone_of_a_view_that_closes_windows(node, sql):

@@ -121,7 +121,7 @@ def test_no_topic_becomes_a_view_in_front_of_another(node):
     assert dlog(node, "topic", "create", "ledger", "LEDGER").returncode == 0
     for words in (["create", "Ledger"], ["alter", "LEDGER"]):
         refused = dlog(node, "topic", *words, "--config", "view=SELECT 1")
-        assert refused.returncode == 1 and "differs only in capitals" in refused.stderr
+        assert refused.returncode == 1 and "differs only in case" in refused.stderr
 
 
 def test_a_view_is_a_topic_of_its_changes_that_only_the_node_writes(node, sql):
@@ -149,7 +149,7 @@ def test_a_view_is_a_topic_of_its_changes_that_only_the_node_writes(node, sql):
     ]:
         assert error_of(sql, statement).startswith("42809"), statement
     assert "only the node writes" in dlog(node, "produce", "shelves", "--key-separator", ":", input="a:{}\n").stderr
-    assert "stays" in dlog(node, "topic", "alter", "shelves", "--config", "live.query=SELECT 1").stderr
+    assert "creation" in dlog(node, "topic", "alter", "shelves", "--config", "live.query=SELECT 1").stderr
     assert dlog(node, "topic", "alter", "shelves", "--partitions", "2").returncode == 1
     assert dlog(node, "topic", "alter", "shelves", "--config", "live.error=made up").returncode == 0
     eventually(lambda: described(node, "shelves")["state"], equals="live")
@@ -311,8 +311,8 @@ def test_what_cannot_be_kept_is_refused_and_leaves_no_topic(node, sql):
         f"{view} * FROM refused": "42P17",
         f"{query} INTO a AS SELECT m AS n FROM b": "42P17",
         f"{view} count(*) FROM a GROUP BY TUMBLE(t, INTERVAL '1' YEAR)": "cannot be 1 year long",
-        f"{view} count(*) FROM a GROUP BY TUMBLE(t, INTERVAL '365' DAY)": "at most 31 days",
-        f"{view} count(*) FROM a GROUP BY TUMBLE(t, INTERVAL '0' DAY)": "longer than 0",
+        f"{view} count(*) FROM a GROUP BY TUMBLE(t, INTERVAL '365' DAY)": "cannot exceed 31 days",
+        f"{view} count(*) FROM a GROUP BY TUMBLE(t, INTERVAL '0' DAY)": "greater than 0",
         f"{view} count(*) FROM a GROUP BY HOP(t, INTERVAL '1' SECOND, INTERVAL '1' DAY)": "1000 windows",
         f"{view} count(*) FROM a GROUP BY TUMBLE(n::TEXT, INTERVAL '1' DAY)": "42804",
         f"{view} * FROM a, b": "cross join",
@@ -326,7 +326,7 @@ def test_what_cannot_be_kept_is_refused_and_leaves_no_topic(node, sql):
         f"{query} INTO c AS SELECT count(*) FROM a": "can only add rows",
         f"{query} AS SELECT n FROM a": "needs INTO",
         f"{query} INTO b AS SELECT t FROM a": "42703",
-        f"{view} count(*) FROM a GROUP BY HOP(t, INTERVAL '5' MINUTE, INTERVAL '1' MINUTE)": "leave records out",
+        f"{view} count(*) FROM a GROUP BY HOP(t, INTERVAL '5' MINUTE, INTERVAL '1' MINUTE)": "exceed its size",
     }.items():
         assert words in error_of(sql, statement), statement
     assert "refused" not in dlog(node, "topic", "list").stdout
@@ -344,7 +344,7 @@ def test_what_cannot_be_kept_is_refused_and_leaves_no_topic(node, sql):
         (
             "retyped",
             ["topic", "alter", "{}", "--config", "schema=n VARCHAR"],
-            "other columns",
+            "columns have changed",
             ["topic", "alter", "{}", "--config", "schema=n INTEGER"],
         ),
         (

@@ -135,12 +135,12 @@ def test_several_topics_are_read_by_name_or_by_a_pattern(node, tmp_path):
     assert sorted(dlog(node, "consume", "--pattern", "fruit-.*").splitlines()) == both
     assert sorted(dlog(node, "consume", "--pattern", "fruit-.*", "--group", "eaters").splitlines()) == both
     for words, message in {
-        (): "say what to read: either topics, or --pattern REGEX",
-        ("fruit-a", "--pattern", "fruit-b"): "either topics, or --pattern",
-        ("--pattern", "fruit-("): "--pattern cannot be used",
-        ("--pattern", "fruit"): 'the pattern "fruit" matches no whole name',
+        (): "specify either topics or --pattern REGEX",
+        ("fruit-a", "--pattern", "fruit-b"): "either topics or --pattern",
+        ("--pattern", "fruit-("): "invalid --pattern",
+        ("--pattern", "fruit"): 'the pattern "fruit" does not fully match',
         ("fruit-a", "fruit-b", "--partition", "0"): "--partition needs exactly one topic",
-        ("fruit-a", "--group", "eaters", "--partition", "0"): "--partition and --group exclude each other",
+        ("fruit-a", "--group", "eaters", "--partition", "0"): "--partition and --group are mutually exclusive",
         ("nothing", "--group", "eaters"): "`dlog topic list` shows the topics",
         ("fruit-a", "--partition", "7", "--timeout-ms", "600000"): "topic fruit-a has no partition 7",
     }.items():

@@ -78,15 +78,15 @@ def test_a_program_of_another_commit_is_not_used(clone):
 @pytest.mark.parametrize("file", ["src/main.cc", "src/new.cc"])
 def test_changed_sources_are_built(clone, file):
     (clone.root / file).write_text("two")
-    assert "changes that are not committed" in clone.why_it_builds(clone.prebuilt("-dirty"))
+    assert "uncommitted changes" in clone.why_it_builds(clone.prebuilt("-dirty"))
 
 
 def test_a_program_that_cannot_show_its_commit_is_not_used(clone):
-    assert "not built from a commit as it is" in clone.why_it_builds(clone.prebuilt("-dirty"))
-    assert "no program that runs here" in clone.why_it_builds(clone.folder / "nothing")
+    assert "not built from a clean commit" in clone.why_it_builds(clone.prebuilt("-dirty"))
+    assert "cannot be run on this machine" in clone.why_it_builds(clone.folder / "nothing")
     program = clone.prebuilt()
     shutil.rmtree(clone.root / ".git")
-    assert "git does not tell the commit" in clone.why_it_builds(program)
+    assert "git cannot determine the commit" in clone.why_it_builds(program)
 
 
 def test_the_file_with_the_commit_is_written_only_when_the_commit_changes(clone):

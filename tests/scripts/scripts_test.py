@@ -112,7 +112,7 @@ def test_a_start_takes_less_than_100_ms_to_the_first_acknowledged_record(tmp_pat
 def test_dev_explains_itself_and_refuses_what_it_does_not_know():
     assert "./dev sim 42" in call("dev", "help").stdout
     ran = call("dev", "frobnicate")
-    assert ran.returncode == 2 and "no command 'frobnicate'" in ran.stderr
+    assert ran.returncode == 2 and "unknown command 'frobnicate'" in ran.stderr
 
 
 @pytest.mark.full

@@ -223,9 +223,9 @@ def test_keys_sort_pause_and_explain(node):
         top.press("\x1b[D\x1b[D")  # two columns to the left: the names
         top.until(lambda top: top.row_of("alpha") < top.row_of("beta") < top.row_of("gamma"))
         top.press("?")
-        top.sees("A column's letter sorts by it")
+        top.sees("Press a column's letter to sort by it")
         top.press("\x1b")
-        top.sees_no("A column's letter sorts by it")
+        top.sees_no("Press a column's letter to sort by it")
         top.press("p")
         top.sees("PAUSED")
         top.press("p")

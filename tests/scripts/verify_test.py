@@ -43,7 +43,7 @@ def test_another_file_or_key_is_refused_with_the_reason(tmp_path):
     assert verify(RECEIPT, other) == (3, "the receipt is for another file: the hashes differ\n")
     code, answer = verify(RECEIPT, FILE, OTHER_KEY)
     assert code == 2
-    assert "no trusted key is that of the log" in answer
+    assert "no trusted key matches the log" in answer
     code, answer = verify(FILE, FILE)
     assert code == 1
     assert answer.startswith("a receipt begins with the line")

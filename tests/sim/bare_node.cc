@@ -20,7 +20,7 @@ port::Ports ports_with(sim::Host& host, port::Disk& disk) {
             .log = ports.log};
 }
 
-Task<bool> make_folder(port::Disk* disk, std::string data_dir) {
+Task<bool> make_dir(port::Disk* disk, std::string data_dir) {
     const std::string topics = data_dir + "/topics";
     const auto made = co_await disk->make_directories(topics);
     if (!made) co_return false;

@@ -21,7 +21,7 @@ namespace dlog::simtest {
 [[nodiscard]] port::Ports ports_with(sim::Host& host, port::Disk& disk);
 
 /// Makes the data folder, as a node's start does. Returns false if the disk refuses.
-port::Task<bool> make_folder(port::Disk* disk, std::string data_dir);
+port::Task<bool> make_dir(port::Disk* disk, std::string data_dir);
 
 /// The bytes of one read; empty after an error, which is returned.
 port::Task<partition::Result<std::vector<std::uint8_t>>> read_bytes(

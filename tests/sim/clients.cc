@@ -404,7 +404,7 @@ Task<void> fetch_once(Clients& clients, Wire& wire, Target target, Cursor& curso
         cursor.offset = next;
         cursor.is_well = true;
     } else if (data.error_code == ErrorCode::kCorruptMessage) {
-        clients.history.refused_as_corrupt(target.log, cursor.offset);
+        clients.history.rejected_as_corrupt(target.log, cursor.offset);
         ++cursor.offset;
         cursor.is_well = true;
     } else if (data.error_code == ErrorCode::kOffsetOutOfRange) {

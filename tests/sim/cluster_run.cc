@@ -48,7 +48,7 @@ struct RaftGroupPlan {
     partition::PartitionKey key;
     storage::LogConfig config;
     consensus::Configuration voters;
-    std::string folder;
+    std::string dir;
 };
 
 class ClusterNode;
@@ -183,7 +183,7 @@ class ClusterNode final : public NodeProgram,
     static CoreId only_core(const raft::GroupId& /*group*/) { return CoreId{0}; }
 
     static Task<void> start(ClusterNode& self) {
-        while (!co_await make_folder(&self.ports_.disk, self.plan_.shard.data_dir))
+        while (!co_await make_dir(&self.ports_.disk, self.plan_.shard.data_dir))
             co_await retry_pause(self);
         while (self.journal_ == nullptr) {
             auto parts = co_await replicas::open_group_journals(
@@ -436,7 +436,7 @@ void make_cluster_plan(ClusterPlan& plan, Random& random, int nodes) {
         // A quorum of writes other than the majority now and then.
         const std::size_t quorum = random.chance(2, 3) ? 0 : 1 + random.below(voters.size());
         group.voters = consensus::make_configuration(voters, quorum);
-        group.folder = partition::partition_folder(plan.shard.data_dir, group.key);
+        group.dir = partition::partition_dir(plan.shard.data_dir, group.key);
         const bool drops_old = random.chance(1, 2);
         if (drops_old) group.config.retention_bytes = random.between(30, 200) * 1024;
         group.log = plan.history.add_log(group.key.topic,
@@ -471,7 +471,7 @@ void add_marked_group(ClusterPlan& plan, Random random) {
     std::vector<NodeId> voters;
     for (const auto& [node, endpoint] : plan.nodes) voters.push_back(node);
     group.voters = consensus::make_configuration(voters, 0);
-    group.folder = partition::partition_folder(plan.shard.data_dir, group.key);
+    group.dir = partition::partition_dir(plan.shard.data_dir, group.key);
     group.log = plan.history.add_log(group.key.topic, {.has_replicas = true});
     plan.groups.push_back(std::move(group));
     const std::uint64_t producers = 1 + random.below(3);
@@ -486,8 +486,8 @@ void add_marked_group(ClusterPlan& plan, Random random) {
 class ClusterLevel final : public Level {
   public:
     explicit ClusterLevel(const RunOptions& options) : Level(options.seed ^ 0xc105733ULL) {
-        quiet_most = milliseconds(1500);
-        off_most = milliseconds(1200);
+        quiet_max = milliseconds(1500);
+        off_max = milliseconds(1200);
         plan_.canary = options.canary;
         make_cluster_plan(plan_, random, static_cast<int>(3 + 2 * random.below(2)));
         if (options.seed % 3 == 0) add_marked_group(plan_, Random(options.seed));

@@ -48,20 +48,20 @@ BatchAt on_page_of(std::uint64_t position, const std::vector<BatchAt>& batches) 
 
 }  // namespace
 
-BatchAt rot_in_sealed_segment(sim::Host& host, Random& random, std::string_view folder, Rot rot) {
+BatchAt rot_in_sealed_segment(sim::Host& host, Random& random, std::string_view dir, Rot rot) {
     const std::string checkpoint =
-        std::string(folder) + "/" + std::string(storage::kCheckpointFileName);
+        std::string(dir) + "/" + std::string(storage::kCheckpointFileName);
     const auto image = storage::decode_checkpoint(host.disk().contents(checkpoint));
     if (!image || image->segments.size() < 2) return {};
     const Offset segment = image->segments[random.below(image->segments.size() - 1)].base_offset;
     const std::string path =
-        std::string(folder) + "/" + storage::segment_file_name(segment, storage::FileKind::kLog);
+        std::string(dir) + "/" + storage::segment_file_name(segment, storage::FileKind::kLog);
     const std::vector<BatchAt> batches = batches_of(host.disk().contents(path));
     if (batches.empty() || batches.front().first_offset != segment.value) return {};
     const BatchAt& batch = batches[random.below(batches.size())];
     const std::uint64_t position = batch.position + random.below(batch.size_bytes);
     if (rot == Rot::kBadPage) {
-        const bool was_spoiled = host.disk().spoil_page(path, position);
+        const bool was_spoiled = host.disk().corrupt_page(path, position);
         DLOG_ASSERT(was_spoiled, path, position);
         return on_page_of(position, batches);
     }
@@ -71,14 +71,14 @@ BatchAt rot_in_sealed_segment(sim::Host& host, Random& random, std::string_view 
     return batch;
 }
 
-bool cut_out_batch(sim::Host& host, Random& random, std::string_view folder) {
+bool cut_out_batch(sim::Host& host, Random& random, std::string_view dir) {
     const std::string checkpoint =
-        std::string(folder) + "/" + std::string(storage::kCheckpointFileName);
+        std::string(dir) + "/" + std::string(storage::kCheckpointFileName);
     const auto image = storage::decode_checkpoint(host.disk().contents(checkpoint));
     if (!image) return false;
     const storage::LogPosition from = image->recovery_point();
-    const std::string path = std::string(folder) + "/" +
-                             storage::segment_file_name(from.segment, storage::FileKind::kLog);
+    const std::string path =
+        std::string(dir) + "/" + storage::segment_file_name(from.segment, storage::FileKind::kLog);
     std::vector<std::uint8_t> bytes = host.disk().contents(path);
     std::vector<BatchAt> batches = batches_of(bytes);
     std::erase_if(batches, [&](const BatchAt& batch) { return batch.position < from.position; });

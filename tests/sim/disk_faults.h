@@ -27,17 +27,17 @@ enum class Rot : std::uint8_t {
     kFlippedBit,
     kBadPage,  ///< The device cannot read it.
 };
-/// Damages a batch of a sealed segment of the partition in `folder`, below the recovery point of
+/// Damages a batch of a sealed segment of the partition in `dir`, below the recovery point of
 /// its checkpoint, and says what is hurt: with a page all that touches it; size 0 when there is
 /// none. Behind that point a damaged batch looks like one that a power loss tore before it was
 /// acknowledged.
-[[nodiscard]] BatchAt rot_in_sealed_segment(sim::Host& host, Random& random,
-                                            std::string_view folder, Rot rot);
+[[nodiscard]] BatchAt rot_in_sealed_segment(sim::Host& host, Random& random, std::string_view dir,
+                                            Rot rot);
 
 /// A canary: takes a batch behind the recovery point out of the partition's newest segment, and
 /// moves what follows it to its place and offsets, so that the log looks whole. False when there
 /// are too few batches.
-bool cut_out_batch(sim::Host& host, Random& random, std::string_view folder);
+bool cut_out_batch(sim::Host& host, Random& random, std::string_view dir);
 
 /// Turns on one random fault of the disk: stalled, full, failing writes, failing syncs, slow,
 /// and says which. `sim::World::heal` ends it.

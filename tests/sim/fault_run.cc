@@ -38,7 +38,7 @@ RunResult FaultRun::run() {
     const std::uint64_t rounds = 3 + level_.random.below(6);
     for (std::uint64_t round = 0; round < rounds && level_.history.failures().empty(); ++round) {
         world_.run_for(
-            milliseconds(level_.random.between(level_.quiet_least.ms(), level_.quiet_most.ms())));
+            milliseconds(level_.random.between(level_.quiet_min.ms(), level_.quiet_max.ms())));
         disturb();
     }
     converge();
@@ -49,7 +49,7 @@ RunResult FaultRun::run() {
     if (!result.failures.empty()) result.last_lines = world_.last_lines(20);
     result.acknowledged_records = level_.history.acknowledged_records();
     result.seen_records = level_.history.seen_records();
-    result.corrupt_refusals = level_.history.corrupt_refusals();
+    result.corrupt_rejections = level_.history.corrupt_rejections();
     result.crashes = crashes_;
     return result;
 }
@@ -127,7 +127,7 @@ void FaultRun::turn_off(sim::Host& node, Death death) {
     // At rest: what was read before would still be right in the system's cache.
     if (is_power_loss && level_.random.chance(1, 3)) rot(node);
     if (is_power_loss && canary_ == Canary::kLosesMiddle) lose_middle(node);
-    world_.run_for(milliseconds(level_.random.between(0, level_.off_most.ms())));
+    world_.run_for(milliseconds(level_.random.between(0, level_.off_max.ms())));
 }
 
 void FaultRun::restart_after(sim::Host& node, Death death) {
@@ -148,24 +148,23 @@ void FaultRun::lose_unsynced() {
 }
 
 void FaultRun::rot(sim::Host& node) {
-    const auto [folder, log] = level_.any_partition(node);
-    if (folder.empty()) return;
+    const auto [dir, log] = level_.any_partition(node);
+    if (dir.empty()) return;
     // A node by itself serves nothing of a page that it cannot read, until it can.
     const bool is_page = stage_.nodes.size() > 1 && level_.random.chance(1, 2);
-    const BatchAt batch = rot_in_sealed_segment(node, level_.random, folder,
-                                                is_page ? Rot::kBadPage : Rot::kFlippedBit);
+    const BatchAt batch =
+        rot_in_sealed_segment(node, level_.random, dir, is_page ? Rot::kBadPage : Rot::kFlippedBit);
     if (batch.size_bytes == 0) return;
-    node.log().info(is_page ? "FAULT: a page cannot be read" : "FAULT: a bit flips",
-                    {{"folder", folder},
-                     {"from_offset", batch.first_offset},
-                     {"to_offset", batch.last_offset}});
-    level_.history.damaged(log, batch.first_offset, batch.last_offset);
+    node.log().info(
+        is_page ? "FAULT: a page cannot be read" : "FAULT: a bit flips",
+        {{"folder", dir}, {"from_offset", batch.first_offset}, {"to_offset", batch.last_offset}});
+    level_.history.corrupt(log, batch.first_offset, batch.last_offset);
 }
 
 void FaultRun::lose_middle(sim::Host& node) {
-    const auto [folder, log] = level_.any_partition(node);
-    if (folder.empty() || !level_.history.is_cached(log)) return;
-    if (cut_out_batch(node, level_.random, folder)) tell(node, "CANARY: a batch is cut out");
+    const auto [dir, log] = level_.any_partition(node);
+    if (dir.empty() || !level_.history.is_cached(log)) return;
+    if (cut_out_batch(node, level_.random, dir)) tell(node, "CANARY: a batch is cut out");
 }
 
 void FaultRun::stop_cleanly(sim::Host& node) {
@@ -284,7 +283,7 @@ void FaultRun::converge() {
         return;
     }
     // From here on flush.ms keeps its promise: the last loss of power takes nothing.
-    world_.run_for(level_.flush_most);
+    world_.run_for(level_.flush_max);
     level_.history.set_unsynced_at_risk(false);
     read_all_whole();
     for (sim::Host* node : stage_.nodes) turn_off(*node, Death::kPowerLoss);

@@ -44,11 +44,11 @@ class Level {
     History history;
 
     /// How long it is quiet between two faults, and how long a node is off.
-    Duration quiet_least = milliseconds(5);
-    Duration quiet_most = milliseconds(600);
-    Duration off_most = milliseconds(50);
+    Duration quiet_min = milliseconds(5);
+    Duration quiet_max = milliseconds(600);
+    Duration off_max = milliseconds(50);
     /// How long records that were acknowledged from memory take to the disk without faults.
-    Duration flush_most;
+    Duration flush_max;
 
     /// Adds the hosts and boots the nodes.
     virtual Stage set_up(sim::World& world, const RunOptions& options) = 0;

@@ -15,9 +15,9 @@ constexpr std::size_t kFailuresMax = 40;
 
 }  // namespace
 
-bool History::LogState::is_damaged(std::int64_t offset) const {
-    auto after = damaged.upper_bound(offset);
-    if (after == damaged.begin()) return false;
+bool History::LogState::is_corrupt(std::int64_t offset) const {
+    auto after = corrupt.upper_bound(offset);
+    if (after == corrupt.begin()) return false;
     --after;
     return offset <= after->second;
 }
@@ -125,15 +125,15 @@ void History::seen(LogId log, std::int64_t offset, std::optional<RecordName> nam
     }
 }
 
-void History::damaged(LogId log, std::int64_t first_offset, std::int64_t last_offset) {
-    std::int64_t& last = logs_[log].damaged[first_offset];
+void History::corrupt(LogId log, std::int64_t first_offset, std::int64_t last_offset) {
+    std::int64_t& last = logs_[log].corrupt[first_offset];
     last = std::max(last, last_offset);
 }
 
-void History::refused_as_corrupt(LogId log, std::int64_t offset) {
+void History::rejected_as_corrupt(LogId log, std::int64_t offset) {
     LogState& state = logs_[log];
-    ++corrupt_refusals_;
-    if (!state.is_damaged(offset)) complain(state, offset, "refused as damaged, which it is not");
+    ++corrupt_rejections_;
+    if (!state.is_corrupt(offset)) complain(state, offset, "refused as damaged, which it is not");
 }
 
 void History::asked_to_delete(LogId log, std::int64_t offset) {
@@ -230,7 +230,7 @@ void History::check_bounds(LogState& state, const Reading& reading) {
 
 void History::check_dense(const LogState& state, const Reading& reading) {
     for (std::int64_t offset = reading.log_start_offset; offset < reading.end_offset; ++offset) {
-        if (!reading.records.contains(offset) && !state.is_damaged(offset)) {
+        if (!reading.records.contains(offset) && !state.is_corrupt(offset)) {
             complain(state, offset, "missing, with records before and after");
         }
     }
@@ -239,7 +239,7 @@ void History::check_dense(const LogState& state, const Reading& reading) {
         for (const auto& [offset, name] : *known) {
             if (offset < reading.log_start_offset || offset >= reading.end_offset) continue;
             const auto found = reading.records.find(offset);
-            if (state.is_damaged(offset) || found == reading.records.end()) continue;
+            if (state.is_corrupt(offset) || found == reading.records.end()) continue;
             if (found->second != name) {
                 complain(state, offset, text_of(name) + what + ", now " + text_of(found->second));
             }
@@ -256,7 +256,7 @@ void History::check_only_suffix_lost(const LogState& state, const Reading& readi
     for (const auto& before : state.before_losses) {
         std::int64_t first_lost = -1;
         for (const auto& [offset, name] : before) {
-            if (offset < reading.log_start_offset || state.is_damaged(offset)) continue;
+            if (offset < reading.log_start_offset || state.is_corrupt(offset)) continue;
             const auto place = places.find(name);
             if (place == places.end()) {
                 if (first_lost < 0) first_lost = offset;
@@ -272,10 +272,10 @@ void History::check_only_suffix_lost(const LogState& state, const Reading& readi
 
 /// The later record that made another one obsolete may be damaged. Adds the known records at
 /// damaged offsets to `latest`. Returns the last damaged offset whose record is unknown.
-std::int64_t History::note_damaged(const LogState& state,
+std::int64_t History::note_corrupt(const LogState& state,
                                    std::map<std::uint32_t, std::int64_t>& latest) {
     std::int64_t unknown_to = -1;
-    for (const auto& [first, last] : state.damaged) {
+    for (const auto& [first, last] : state.corrupt) {
         for (std::int64_t offset = first; offset <= last; ++offset) {
             const auto acknowledged = state.acknowledged.find(offset);
             const auto seen = state.seen.find(offset);
@@ -306,9 +306,9 @@ History::Unplaced History::unplaced_keys(const LogState& state) {
 }
 
 bool History::is_readable(const LogState& state, const Reading& reading, std::int64_t offset,
-                          std::int64_t damaged_to) {
-    return offset >= std::max(reading.log_start_offset, damaged_to) &&
-           offset < reading.end_offset && !state.is_damaged(offset);
+                          std::int64_t corrupt_to) {
+    return offset >= std::max(reading.log_start_offset, corrupt_to) &&
+           offset < reading.end_offset && !state.is_corrupt(offset);
 }
 
 /// Every record that is known and not there any more is out of date.
@@ -328,10 +328,10 @@ void History::check_compacted(LogState& state, const Reading& reading) {
             end = std::max(end, offset);
         }
     }
-    const std::int64_t damaged_to = note_damaged(state, latest);
+    const std::int64_t corrupt_to = note_corrupt(state, latest);
     for (const auto* known : {&state.acknowledged, &state.seen}) {
         for (const auto& [offset, name] : *known) {
-            if (!is_readable(state, reading, offset, damaged_to)) continue;
+            if (!is_readable(state, reading, offset, corrupt_to)) continue;
             const auto found = reading.records.find(offset);
             if (found != reading.records.end()) {
                 if (found->second == name) continue;
@@ -347,12 +347,12 @@ void History::check_compacted(LogState& state, const Reading& reading) {
             complain(state, offset, text_of(name) + " is lost, the latest of its key");
         }
     }
-    check_deleted(state, reading, damaged_to);
+    check_deleted(state, reading, corrupt_to);
 }
 
 /// A reading takes time, in which a deleted value and then what deleted it may go. So only what an
 /// earlier reading did not find any more tells of values that are back.
-void History::check_deleted(LogState& state, const Reading& reading, std::int64_t damaged_to) {
+void History::check_deleted(LogState& state, const Reading& reading, std::int64_t corrupt_to) {
     const std::uint32_t key_count = state.rules.key_count;
     for (const auto& [offset, name] : reading.records) {
         // Another replica compacts in its own time, perhaps while it is read.
@@ -367,7 +367,7 @@ void History::check_deleted(LogState& state, const Reading& reading, std::int64_
     for (const auto* known : {&state.acknowledged, &state.seen}) {
         for (const auto& [offset, name] : *known) {
             if (!is_tombstone(name, key_count) || reading.records.contains(offset)) continue;
-            if (!is_readable(state, reading, offset, damaged_to)) continue;
+            if (!is_readable(state, reading, offset, corrupt_to)) continue;
             std::int64_t& last =
                 state.dropped_tombstones.try_emplace(key_of(name, key_count), -1).first->second;
             last = std::max(last, offset);

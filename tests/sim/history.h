@@ -61,9 +61,9 @@ class History {
     /// A reader got this record; nullopt when the bytes are nobody's.
     void seen(LogId log, std::int64_t offset, std::optional<RecordName> name);
     /// The test flipped bits in the batch of these offsets: they may be unreadable from now on.
-    void damaged(LogId log, std::int64_t first_offset, std::int64_t last_offset);
+    void corrupt(LogId log, std::int64_t first_offset, std::int64_t last_offset);
     /// A reader got an error that says that the data at `offset` is damaged.
-    void refused_as_corrupt(LogId log, std::int64_t offset);
+    void rejected_as_corrupt(LogId log, std::int64_t offset);
     /// A client asks to delete all records before `offset`. `deleted` notes the answer: the log
     /// starts at `offset` or behind it.
     void asked_to_delete(LogId log, std::int64_t offset);
@@ -101,7 +101,7 @@ class History {
     [[nodiscard]] const std::vector<std::string>& failures() const { return failures_; }
     [[nodiscard]] std::uint64_t acknowledged_records() const { return acknowledged_records_; }
     [[nodiscard]] std::uint64_t seen_records() const { return seen_records_; }
-    [[nodiscard]] std::uint64_t corrupt_refusals() const { return corrupt_refusals_; }
+    [[nodiscard]] std::uint64_t corrupt_rejections() const { return corrupt_rejections_; }
 
   private:
     struct Producing {
@@ -116,7 +116,7 @@ class History {
         std::map<std::int64_t, RecordName> acknowledged;
         std::map<std::int64_t, RecordName> seen;
         std::map<RecordName, std::int64_t> seen_at;    // of idempotent producers
-        std::map<std::int64_t, std::int64_t> damaged;  // first offset to last
+        std::map<std::int64_t, std::int64_t> corrupt;  // first offset to last
         // The known records before each time that some may have been lost.
         std::vector<std::map<std::int64_t, RecordName>> before_losses;
         std::map<std::uint32_t, std::int64_t> dropped_tombstones;  // by key
@@ -124,7 +124,7 @@ class History {
         std::int64_t known_start = 0;
         std::int64_t asked_start = 0;    // the log may start here
         std::int64_t deleted_start = 0;  // and starts here at the least
-        [[nodiscard]] bool is_damaged(std::int64_t offset) const;
+        [[nodiscard]] bool is_corrupt(std::int64_t offset) const;
     };
     [[nodiscard]] bool may_lose(const LogState& log) const {
         return log.rules.is_cached && is_unsynced_at_risk_;
@@ -145,10 +145,10 @@ class History {
     [[nodiscard]] static Unplaced unplaced_keys(const LogState& state);
     /// Whether the reading went over this offset, and no damage excuses what it missed there.
     [[nodiscard]] static bool is_readable(const LogState& state, const Reading& reading,
-                                          std::int64_t offset, std::int64_t damaged_to);
+                                          std::int64_t offset, std::int64_t corrupt_to);
     void check_compacted(LogState& state, const Reading& reading);
-    void check_deleted(LogState& state, const Reading& reading, std::int64_t damaged_to);
-    [[nodiscard]] static std::int64_t note_damaged(const LogState& state,
+    void check_deleted(LogState& state, const Reading& reading, std::int64_t corrupt_to);
+    [[nodiscard]] static std::int64_t note_corrupt(const LogState& state,
                                                    std::map<std::uint32_t, std::int64_t>& latest);
     void check_order(const LogState& state, const Reading& reading);
     void complain(const LogState& log, std::int64_t offset, const std::string& what);
@@ -162,7 +162,7 @@ class History {
     std::uint64_t deaths_ = 0;
     std::uint64_t acknowledged_records_ = 0;
     std::uint64_t seen_records_ = 0;
-    std::uint64_t corrupt_refusals_ = 0;
+    std::uint64_t corrupt_rejections_ = 0;
 };
 
 }  // namespace dlog::simtest

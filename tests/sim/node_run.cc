@@ -28,13 +28,13 @@ namespace {
 
 using port::Task;
 
-constexpr std::int64_t kFlushMsMost = 2000;
+constexpr std::int64_t kFlushMsMax = 2000;
 constexpr Duration kUpgradeLook = milliseconds(50);
-constexpr std::int64_t kSkewMsMost = 3000;
+constexpr std::int64_t kSkewMsMax = 3000;
 /// In parts in a thousand, many times that of real clocks.
-constexpr std::int64_t kDriftMost = 10;
+constexpr std::int64_t kDriftMax = 10;
 /// More than any flush.ms, with what a slow disk adds.
-constexpr Duration kFlushed = milliseconds(5 * kFlushMsMost);
+constexpr Duration kFlushed = milliseconds(5 * kFlushMsMax);
 
 /// The node on all cores of its host. A start that fails is tried again, as a supervisor would.
 class BrokerProgram final : public NodeProgram {
@@ -170,7 +170,7 @@ PlannedTopic random_topic(Random& random, std::uint64_t number, std::int32_t nod
     if (!is_spread && random.chance(1, 4)) {
         planned.rules.is_cached = true;
         topic.configs.emplace_back("write.caching", "true");
-        set("flush.ms", random.between(1, kFlushMsMost));
+        set("flush.ms", random.between(1, kFlushMsMax));
         if (random.chance(1, 3)) set("flush.messages", random.between(1, 200));
         if (random.chance(1, 3)) set("flush.bytes", random.between(1, 20'000));
     }
@@ -182,9 +182,9 @@ class NodeLevel final : public Level {
   public:
     NodeLevel(const RunOptions& options, std::int32_t node_count)
         : Level(options.seed ^ 0x40de5eedULL), node_count_(node_count) {
-        quiet_least = milliseconds(20);
-        quiet_most = milliseconds(900);
-        off_most = milliseconds(is_cluster() ? 1500 : 300);
+        quiet_min = milliseconds(20);
+        quiet_max = milliseconds(900);
+        off_max = milliseconds(is_cluster() ? 1500 : 300);
         // Runs without transactions are what they were before there were any.
         if (is_cluster() && options.seed % 4 == 1) {
             Random chooser(options.seed);
@@ -206,7 +206,7 @@ class NodeLevel final : public Level {
                          .clients = static_cast<std::uint64_t>(chooser.between(1, 3)),
                          .seed = chooser.next()};
         }
-        flush_most = kFlushed;
+        flush_max = kFlushed;
     }
 
     Stage set_up(sim::World& world, const RunOptions& options) override {
@@ -234,9 +234,9 @@ class NodeLevel final : public Level {
         }
         for (std::size_t at = 0; at < nodes_.size(); ++at) {
             if (is_cluster()) {
-                skews_[nodes_[at]] = milliseconds(random.between(-kSkewMsMost, kSkewMsMost));
+                skews_[nodes_[at]] = milliseconds(random.between(-kSkewMsMax, kSkewMsMax));
                 nodes_[at]->set_wall_skew(skews_[nodes_[at]]);
-                nodes_[at]->set_clock_drift(random.between(-kDriftMost, kDriftMost));
+                nodes_[at]->set_clock_drift(random.between(-kDriftMax, kDriftMax));
             }
             config.node_id = NodeId(static_cast<std::int32_t>(at) + 1);
             config.listeners.front().advertised.host = nodes_[at]->name();
@@ -322,10 +322,10 @@ class NodeLevel final : public Level {
         if (is_cluster() && history.is_cached(target.log)) return {};
         // Two copies are enough to survive damage on one node.
         if (spread_topics_.contains(target.topic)) {
-            if (damaged_spread_ == nullptr) damaged_spread_ = &node;
-            if (damaged_spread_ != &node) return {};
+            if (corrupt_spread_ == nullptr) corrupt_spread_ = &node;
+            if (corrupt_spread_ != &node) return {};
         }
-        has_damage_ = true;
+        has_corruption_ = true;
         const std::string prefix =
             "data/topics/" + target.topic + "/" + std::to_string(target.partition) + "-";
         for (const std::string& path : node.disk().image.files_under("data/topics")) {
@@ -336,7 +336,7 @@ class NodeLevel final : public Level {
 
     /// One disk at a time: what was acknowledged is on two nodes at least.
     std::optional<Duration> replace_disk(sim::Host& node) override {
-        if (!is_cluster() || has_damage_ || !random.chance(1, 3)) return std::nullopt;
+        if (!is_cluster() || has_corruption_ || !random.chance(1, 3)) return std::nullopt;
         for (sim::Host* host : nodes_) {
             const auto meta = node::decode_node_meta(host->disk().contents("data/meta"));
             if (!meta || meta->members.empty() || meta->is_refilling) return std::nullopt;
@@ -453,11 +453,11 @@ class NodeLevel final : public Level {
     std::optional<CountersPlan> counters_;
     ReceiptHistory receipt_history_{history};
     std::optional<ReceiptsPlan> receipts_;
-    bool has_damage_ = false;
+    bool has_corruption_ = false;
     bool has_new_disks_ = false;
     /// Topics with replication.mode=record, and the only node on which their files are damaged.
     std::set<std::string> spread_topics_;
-    sim::Host* damaged_spread_ = nullptr;
+    sim::Host* corrupt_spread_ = nullptr;
     std::vector<sim::Host*> nodes_;
     std::map<sim::Host*, Duration> skews_;  ///< of their clocks from the clients'
     sim::Host* client_host_ = nullptr;

@@ -31,7 +31,7 @@ struct PartitionState {
     LogId log = 0;
     partition::PartitionKey key;
     storage::LogConfig config;
-    std::string folder;
+    std::string dir;
     std::uint32_t key_count = 0;  ///< above 0: compacted
 };
 
@@ -78,7 +78,7 @@ class PartitionNode final : public NodeProgram {
 
   private:
     static Task<void> open_all(PartitionNode& self) {
-        while (!co_await make_folder(&self.host_.ports().disk, self.plan_.shard.data_dir)) {
+        while (!co_await make_dir(&self.host_.ports().disk, self.plan_.shard.data_dir)) {
             co_await port::sleep_for(self.ports_.clock, milliseconds(50));
         }
         for (std::size_t at = 0; at < self.opened_.size(); ++at) {
@@ -142,7 +142,7 @@ class PartitionNode final : public NodeProgram {
                         random.below(static_cast<std::uint64_t>(offset) + 1));
                 }
             } else if (bytes.error() == partition::Error::kCorrupt) {
-                self.plan_.history.refused_as_corrupt(log, offset);
+                self.plan_.history.rejected_as_corrupt(log, offset);
                 ++offset;
             } else if (bytes.error() == partition::Error::kOffsetOutOfRange) {
                 offset = self.opened_[at]->log_start_offset().value;
@@ -197,7 +197,7 @@ class PartitionNode final : public NodeProgram {
                 }
                 offset = next;
             } else if (bytes.error() == partition::Error::kCorrupt) {
-                self.plan_.history.refused_as_corrupt(log, offset);
+                self.plan_.history.rejected_as_corrupt(log, offset);
                 ++offset;
             } else if (bytes.error() == partition::Error::kOffsetOutOfRange) {
                 // Retention came by.
@@ -269,7 +269,7 @@ void make_partition_plan(Plan& plan, Random& random) {
         state.config = random_config(random);
         state.has_deletions = random.chance(1, 3);
         if (random.chance(1, 2)) make_log_compacted(state, random);
-        state.folder = partition::partition_folder(plan.shard.data_dir, state.key);
+        state.dir = partition::partition_dir(plan.shard.data_dir, state.key);
         const bool drops_old = state.config.deletes_old && (state.config.retention_bytes >= 0 ||
                                                             state.config.retention_ms < 3600'000);
         state.log = plan.history.add_log(
@@ -323,7 +323,7 @@ class PartitionLevel final : public Level {
     }
     std::pair<std::string, LogId> any_partition(sim::Host& /*node*/) override {
         const PartitionState& state = plan_.partitions[random.below(plan_.partitions.size())];
-        return {state.folder, state.log};
+        return {state.dir, state.log};
     }
 
     [[nodiscard]] std::uint64_t compacted_records() const { return compacted_records_; }

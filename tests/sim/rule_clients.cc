@@ -21,7 +21,7 @@ using protocol::ErrorCode;
 
 namespace {
 
-constexpr std::size_t kRulesMost = 20;
+constexpr std::size_t kRulesMax = 20;
 constexpr const char* kEverybody = "User:*";
 
 /// The state that the administrator and the watchers share.
@@ -82,13 +82,13 @@ Task<std::optional<std::size_t>> count_rules(Clients& clients, Wire& wire) {
     protocol::MetadataRequest request;
     request.allow_auto_topic_creation = false;
     auto& topics = request.topics.emplace();
-    for (std::size_t rule = 0; rule < kRulesMost; ++rule) {
+    for (std::size_t rule = 0; rule < kRulesMax; ++rule) {
         topics.emplace_back().name = topic_of(rule);
     }
     const auto reply = co_await Wire::call(wire, 12, std::move(request));
-    if (!reply || reply->message.topics.size() != kRulesMost) co_return std::nullopt;
+    if (!reply || reply->message.topics.size() != kRulesMax) co_return std::nullopt;
     std::size_t count = 0;
-    for (std::size_t rule = 0; rule < kRulesMost; ++rule) {
+    for (std::size_t rule = 0; rule < kRulesMax; ++rule) {
         const auto& topic = reply->message.topics[rule];
         if (topic.error_code != ErrorCode::kTopicAuthorizationFailed) continue;
         if (rule != count) clients.history.fail("a node goes by a rule and not by one before it");
@@ -141,7 +141,7 @@ Task<void> change_rules(Clients& clients, std::uint64_t seed) {
         ++book.watchers;
         clients.ports.spawn.spawn(watch_node_rules(clients, book, node, random.next()));
     }
-    while (clients.is_producing && book.added < kRulesMost) {
+    while (clients.is_producing && book.added < kRulesMax) {
         co_await port::sleep_for(clients.ports.clock, milliseconds(random.between(1, 1500)));
         protocol::CreateAclsRequest request;
         add(request, access::ResourceType::kTopic, topic_of(book.added), access::Permission::kDeny);

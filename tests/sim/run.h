@@ -36,7 +36,7 @@ struct RunResult {
     std::uint64_t acknowledged_records = 0;
     std::uint64_t seen_records = 0;
     std::uint64_t crashes = 0;
-    std::uint64_t corrupt_refusals = 0;
+    std::uint64_t corrupt_rejections = 0;
     std::uint64_t compacted_records = 0;  ///< removed by compaction
     std::uint64_t commits = 0;            ///< of groups
     std::uint64_t migrations = 0;         ///< of groups, from one protocol to the other

@@ -61,7 +61,7 @@ struct Totals {
     std::uint64_t acknowledged = 0;
     std::uint64_t seen = 0;
     std::uint64_t crashes = 0;
-    std::uint64_t refusals = 0;
+    std::uint64_t rejections = 0;
     std::uint64_t compacted = 0;
     std::uint64_t commits = 0;
     std::uint64_t migrations = 0;
@@ -101,7 +101,7 @@ void run_seed(const Arguments& arguments, std::uint64_t seed, Totals& totals) {
     totals.acknowledged += result.acknowledged_records;
     totals.seen += result.seen_records;
     totals.crashes += result.crashes;
-    totals.refusals += result.corrupt_refusals;
+    totals.rejections += result.corrupt_rejections;
     totals.compacted += result.compacted_records;
     totals.commits += result.commits;
     totals.migrations += result.migrations;
@@ -141,7 +141,7 @@ bool collect(int pipe_end, int status, Totals& sum) {
         sum.acknowledged += totals.acknowledged;
         sum.seen += totals.seen;
         sum.crashes += totals.crashes;
-        sum.refusals += totals.refusals;
+        sum.rejections += totals.rejections;
         sum.compacted += totals.compacted;
         sum.commits += totals.commits;
         sum.migrations += totals.migrations;
@@ -192,7 +192,7 @@ int run_all(const Arguments& arguments) {
         static_cast<unsigned long long>(sum.failed_seeds),
         static_cast<unsigned long long>(sum.acknowledged),
         static_cast<unsigned long long>(sum.seen), static_cast<unsigned long long>(sum.crashes),
-        static_cast<unsigned long long>(sum.refusals),
+        static_cast<unsigned long long>(sum.rejections),
         static_cast<unsigned long long>(sum.compacted),
         static_cast<unsigned long long>(sum.commits),
         static_cast<unsigned long long>(sum.migrations),

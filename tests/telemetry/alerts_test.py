@@ -70,7 +70,7 @@ def test_an_alert_fires_and_is_resolved_while_another_receiver_hangs(tmp_path):
             assert node.metric("dlog_alerts_messages_waiting") == 2
             assert node.metric("dlog_alerts_send_failures_total") >= 1
             assert node.stop() == 0
-            assert "it answered 503" in node.log and "secret" not in node.log
+            assert "HTTP status 503" in node.log and "secret" not in node.log
 
 
 def test_alerts_outlive_a_restart(tmp_path):

@@ -195,7 +195,7 @@ def test_senders_have_the_rights_and_quotas_of_their_users(tmp_path):
         dlog(node, "quota", "set", "--user", "app", "producer_byte_rate=1000")
         noise = spans(*[{"name": os.urandom(1000).hex()} for _ in range(100)])
         eventually(
-            lambda: send("app", noise), "held", equals=("UNAVAILABLE", "The quota producer_byte_rate is used up.")
+            lambda: send("app", noise), "held", equals=("UNAVAILABLE", "The producer_byte_rate quota is exceeded.")
         )
 
 

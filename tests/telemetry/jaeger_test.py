@@ -163,7 +163,7 @@ def test_version_3_answers_in_otlp(jaeger):
     ("/api/traces", {"service": "a", "tags": '{"a": 1}'}, 400, "malformed 'tags'"),
     ("/api/traces", {"service": "a", "start": "today"}, 400, "unable to parse param 'start'"),
     ("/api/traces", {"service": "a", "minDuration": "2s", "maxDuration": "1s"}, 400, "should be greater"),
-    ("/api/archive/ee", {}, 404, "no such path"),
+    ("/api/archive/ee", {}, 404, "unknown path"),
 ])
 def test_an_error_has_the_shape_of_jaegers(jaeger, path, parameters, status, words):
     answer = jaeger.ask(path, parameters)

@@ -143,7 +143,7 @@ def test_no_text_of_a_query_becomes_sql(loki):
     ({"start": ns(-365 * 86400)}, "the query time range exceeds the limit"),
     ({"query": '{service_name="a"} |~ "((a{999}){999}){999}"'}, "error parsing regexp"),
     ({"query": "{"}, "parse error at line 1, col 2"),
-    ({"query": '{service_name="a"} | unpack'}, "the lines are in the table dlog_logs"),
+    ({"query": '{service_name="a"} | unpack'}, "Query the table dlog_logs"),
 ])
 def test_an_error_is_plain_text_in_the_words_of_loki(loki, parameters, words):
     answer = loki.ask(f"{API}/query_range", {"query": '{service_name="shop"}', **RANGE, **parameters})

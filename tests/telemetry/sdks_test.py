@@ -63,7 +63,9 @@ def run_as(user: str, password: str, guarded, language: str, protocol: str):
 @pytest.mark.parametrize("compression", ["gzip", pytest.param("none", marks=pytest.mark.full)])
 @pytest.mark.parametrize(("language", "protocol"), SENDERS)
 def test_every_span_sample_and_log_line_is_a_row(open_node, language, protocol, compression):
-    sent = run_shop(language, f"http://{address(open_node, protocol)}", protocol, compression=compression)
+    # No compression is the default, and Python's gRPC exporter rejects the value "none".
+    options = {} if compression == "none" else {"compression": compression}
+    sent = run_shop(language, f"http://{address(open_node, protocol)}", protocol, **options)
     assert sent.complaints == ""
     with connect(open_node) as sql:
         check_checkout(sql, sent)

@@ -1,7 +1,7 @@
-"""The checks on the source itself: `./dev check`, and the group "checks" of ./test.
+"""Static checks of the source tree: `./dev check`, and the group "checks" of ./test.
 
-Each check is a module beside this file with `def check(root: Path) -> list[str]`, one line a problem. A check looks
-only at files that git tracks or would track. check_test.py plants a breach for each one.
+Each check is a module in this directory whose `def check(root: Path) -> list[str]` returns one line per problem.
+Checks examine only files that git tracks or would track. check_test.py plants a violation for each check.
 
     check.py [--all | --since COMMIT] [--shard K N] [--root DIR] [NAME...]
 

@@ -1,4 +1,4 @@
-"""Each check finds a planted breach, and finds nothing in a tree without one."""
+"""Each check detects a planted violation, and reports nothing for a clean tree."""
 
 import os
 import pathlib
@@ -38,9 +38,9 @@ CLEAN = "/// A word.\n#pragma once\n\nint word();\n"
 
 @pytest.fixture
 def tree(tmp_path, monkeypatch):
-    """A small house: two modules, their READMEs, a map."""
+    """A minimal source tree: two modules, their READMEs and docs/architecture.md."""
     (tmp_path / "layers.txt").write_text(LAYERS)
-    write(tmp_path, "docs/architecture.md", "| floor | module | what |\n| 0 | `base/` | words |\n| 1 | `log/` | logs |\n")
+    write(tmp_path, "docs/architecture.md", "| layer | module | use |\n| 0 | `base/` | text |\n| 1 | `log/` | logs |\n")
     for module in ("base", "upper/log"):
         write(tmp_path, f"src/{module}/README.md", f"# {module}\n")
         write(tmp_path, f"src/{module}/word.h", CLEAN)
@@ -99,7 +99,7 @@ def test_a_banned_header_in_another_module_is_allowed(tree):
 @pytest.mark.parametrize("header", ["zlib.h", "boost/asio.hpp"])
 def test_a_third_party_header_outside_its_module_is_found(tree, header):
     write(tree, "src/upper/log/foreign.h", f"#include <{header}>\n")
-    only(layers.check(tree), "foreign.h:1", "belongs to base alone")
+    only(layers.check(tree), "foreign.h:1", "only base may include")
 
 
 def test_a_third_party_header_without_an_owner_is_found(tree):
@@ -114,7 +114,7 @@ def test_a_test_may_include_doctest(tree):
 
 def test_an_include_by_the_directory_is_found(tree):
     write(tree, "src/upper/log/directory.h", '#include "upper/log/word.h"\n')
-    only(layers.check(tree), "by its directory", 'it is "log/word.h"')
+    only(layers.check(tree), "with its parent directory", 'write "log/word.h"')
 
 
 def test_a_module_in_another_directory_than_layers_says_is_found(tree):
@@ -137,7 +137,7 @@ def test_a_module_without_a_line_is_found(tree):
 
 def test_layers_that_point_upward_are_found(tree):
     write(tree, "layers.txt", LAYERS.replace("base:", "base: log"))
-    assert any("does not stand below" in problem for problem in layers.check(tree))
+    assert any("not in a lower layer" in problem for problem in layers.check(tree))
 
 
 @pytest.mark.parametrize(
@@ -146,7 +146,7 @@ def test_layers_that_point_upward_are_found(tree):
         ("src/upper/log/long.cc", "\n" * 1201, "the limit is 1200"),
         ("src/upper/log/long.h", "\n" * 301, "the limit is 300"),
         ("src/upper/log/wide.cc", "/" * 101 + "\n", "the limit is 100"),
-        ("src/upper/log/blank.cc", "int x; \n", "ends in a blank"),
+        ("src/upper/log/blank.cc", "int x; \n", "trailing whitespace"),
     ],
 )
 def test_a_breach_of_a_ratchet_is_found(tree, name, text, words):

@@ -1,4 +1,4 @@
-"""clang-format has nothing to say."""
+"""Checks that all C and C++ files are formatted with clang-format."""
 
 import pathlib
 import subprocess

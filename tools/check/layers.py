@@ -1,4 +1,4 @@
-"""Includes go down: what each module may include, what a pure module may not, who owns which third-party header.
+"""Checks the layering: allowed module dependencies, headers banned in pure modules, and third-party header owners.
 
 All three tables are in layers.txt.
 """
@@ -14,7 +14,7 @@ DIRECTORY_LINES = 8000
 
 
 class Layers:
-    """layers.txt, read."""
+    """The parsed contents of layers.txt."""
 
     def __init__(self, text: str):
         self.may: dict[str, set[str]] = {}
@@ -52,7 +52,7 @@ class Layers:
         return module if module.split("/")[0] == directory else f"{directory}/{module}"
 
     def module_of(self, path: str) -> str:
-        """The module of a header as it is included: a directory in a module is one of its own if it has a line."""
+        """Returns the module of an include path. A subdirectory is a separate module if layers.txt lists it."""
         directories = path.split("/")[:-1]
         for count in range(len(directories), 1, -1):
             if (module := "/".join(directories[:count])) in self.may:
@@ -60,7 +60,7 @@ class Layers:
         return directories[0] if directories else ""
 
     def owners_of(self, header: str) -> set[str] | None:
-        """The modules that may include a third-party header; None for a header of the system."""
+        """The modules that may include a third-party header; None for a system header."""
         for pattern, modules in self.owners.items():
             if header == pattern or (pattern.endswith("/") and header.startswith(pattern)):
                 return modules
@@ -74,9 +74,9 @@ def problems_of(layers: Layers, module: str, header: str, quoted: bool, is_test:
     if quoted:
         target = layers.module_of(header)
         if target in layers.directory_of.values() and target not in layers.may:
-            return [f'includes "{header}" by its directory: it is "{header.partition("/")[2]}"']
+            return [f'includes "{header}" with its parent directory: write "{header.partition("/")[2]}"']
         if target not in layers.may:
-            return []  # a generated header beside its user, or the compiler's own complaint
+            return []  # a generated header, or an error that the compiler will report
         if is_test and target in layers.in_tests:
             return []
         if target != module and target not in layers.may[module]:
@@ -84,11 +84,11 @@ def problems_of(layers: Layers, module: str, header: str, quoted: bool, is_test:
         return []
     found = []
     if module in layers.pure and not is_test and layers.is_banned(header):
-        found.append(f"includes <{header}>, which a pure module may not")
+        found.append(f"includes <{header}>, which is banned in a pure module")
     owners = layers.owners_of(header)
     is_owner = owners is not None and not owners.isdisjoint((module, layers.directory_of[module]))
     if owners is not None and not is_owner and not (is_test and header in layers.in_tests):
-        found.append(f"includes <{header}>, which belongs to {' '.join(sorted(owners))} alone")
+        found.append(f"includes <{header}>, which only {' '.join(sorted(owners))} may include")
     if owners is None and re.search(r"/|\.h(pp)?$", header) and not system_header(header):
         found.append(f"includes <{header}>, a third-party header that has no owner in layers.txt")
     return found
@@ -104,11 +104,11 @@ C_HEADERS = {
 
 
 def public_problem(header: str) -> str | None:
-    """What is wrong with an include where only the public headers and the standard library's headers may stand: those
-    of C++, and the two that a C interface needs."""
+    """Checks an include in a public header or an example. Only public headers, the C++ standard library, stddef.h and
+    stdint.h are allowed. Returns the problem, or None."""
     if header.startswith("dlog/") or re.fullmatch(r"[a-z_]+|std(def|int)\.h", header):
         return None
-    return f"includes {header}, but public headers and examples see only dlog/ and the standard library"
+    return f"includes {header}, but public headers and examples may use only dlog/ and the standard library"
 
 
 def system_header(header: str) -> bool:
@@ -122,9 +122,9 @@ def check(root: pathlib.Path) -> list[str]:
         order = list(layers.may)
         for lower in below:
             if lower not in layers.may:
-                problems.append(f"layers.txt: {upper} names {lower}, which has no line")
+                problems.append(f"layers.txt: {upper} depends on {lower}, which is not listed")
             elif order.index(lower) >= order.index(upper):
-                problems.append(f"layers.txt: {upper} may include {lower}, which does not stand below it")
+                problems.append(f"layers.txt: {upper} may include {lower}, which is not in a lower layer")
     sizes = collections.Counter()
     for file in tree.files(root, ".cc", ".h", ".inc", under="src"):
         directory, _, path = str(file).removeprefix("src/").partition("/")

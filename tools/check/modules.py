@@ -1,4 +1,4 @@
-"""Each module of layers.txt has a short README and a line in docs/architecture.md, which lists no other."""
+"""Checks that each module in layers.txt has a short README, and that docs/architecture.md lists exactly those."""
 
 import pathlib
 import re

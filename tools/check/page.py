@@ -1,4 +1,4 @@
-"""The console's sources: their types (TypeScript), their format and rules (Biome), and the length of their files."""
+"""Checks the console's sources: types (TypeScript), formatting and lint rules (Biome), and file length."""
 
 import pathlib
 import subprocess

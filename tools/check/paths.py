@@ -1,4 +1,4 @@
-"""Nothing committed names a place on one machine: a home directory, an absolute path into somebody's tree."""
+"""Checks that no file contains a machine-specific path, such as a home directory or the path of a checkout."""
 
 import pathlib
 import re
@@ -21,5 +21,5 @@ def check(root: pathlib.Path) -> list[str]:
             continue
         for number, line in enumerate(text.decode(errors="replace").split("\n"), 1):
             if match := MACHINE_PATH.search(line):
-                problems.append(f"{file}:{number}: names the machine path {match[0]}")
+                problems.append(f"{file}:{number}: contains the machine-specific path {match[0]}")
     return problems

@@ -1,4 +1,4 @@
-"""Sizes: a file, a header, a line, a module's README. The sizes of functions are clang-tidy's (see .clang-tidy)."""
+"""Checks the limits on file, header and line length. clang-tidy checks function size (see .clang-tidy)."""
 
 import pathlib
 import re
@@ -41,5 +41,5 @@ def check(root: pathlib.Path) -> list[str]:
             if len(line) > columns:
                 problems.append(f"{file}:{number}: {len(line)} columns, the limit is {columns}")
             if line.endswith((" ", "\t")):
-                problems.append(f"{file}:{number}: ends in a blank")
+                problems.append(f"{file}:{number}: trailing whitespace")
     return problems

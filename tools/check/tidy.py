@@ -1,4 +1,4 @@
-"""clang-tidy, with the short list of .clang-tidy, every finding an error.
+"""Runs clang-tidy with the checks in .clang-tidy, and treats every finding as an error.
 
 Most of its time goes into headers. If several files of one unit (cmake/units.cmake) are to be checked, it therefore
 runs once on the unit. Each file is also parsed alone and without precompiled headers, which finds missing includes.
@@ -20,10 +20,10 @@ import tree
 
 INCLUDE = re.compile(r'^#include ["<]([\w./]+)[">]', re.MULTILINE)
 FINDING = re.compile(r"^(\S+:\d+:\d+: (?:fatal error|error|warning): .*)$", re.MULTILINE)
-# A coroutine may take a service of longer life as `Disk& disk`: such a reference binds no temporary. `const T&` does.
+# A coroutine may take a longer-lived service as `Disk& disk`: unlike `const T&`, that cannot bind a temporary.
 BORROWED = re.compile(r"^(?!const\b)[\w:]+(<[^&]*>)?& (\w+|/\*\w+\*/)")
 PRECOMPILED = re.compile(r"-Xclang -include-pch -Xclang \S+ ")
-# Holds the whole of doctest and nothing of ours.
+# Contains only doctest's implementation.
 THIRD_PARTY = "src/base/doctest_main.cc"
 
 

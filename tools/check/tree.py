@@ -1,4 +1,4 @@
-"""What the checks share: the files of the tree."""
+"""Shared helpers for listing and reading the files of the source tree."""
 
 import pathlib
 import subprocess

@@ -1,4 +1,4 @@
-"""The files of a package, and archives of them that are the same bytes at every run."""
+"""The files of a package, and reproducible archives of them."""
 
 import dataclasses
 import gzip
@@ -19,7 +19,7 @@ class Entry:
 
 
 class Files:
-    """Entries by their paths, which have no slash in front. The folders above an entry are added with it."""
+    """Entries by relative path. Parent directories are added automatically."""
 
     def __init__(self):
         self.entries: dict[str, Entry] = {}
@@ -47,7 +47,7 @@ class Files:
         return {path: one.content for path, one in sorted(self.entries.items()) if one.kind == tarfile.REGTYPE}
 
     def tar(self, time: int, top: str = "") -> bytes:
-        """All entries get `time`, and lie in the folder `top` if there is one."""
+        """All entries get `time`, and are placed under the directory `top` if it is given."""
         named = {f"{top}/{path}" if top else path: entry for path, entry in self.entries.items()}
         if top:
             named[top] = Entry(tarfile.DIRTYPE, 0o755)

@@ -15,7 +15,7 @@ MEDIA = "application/vnd.oci.image"
 
 
 def trusted_certificates() -> bytes:
-    """Mozilla's. The file in /etc/ssl may also have the private authorities of the machine that builds."""
+    """Returns Mozilla's CA certificates. The bundle in /etc/ssl may include the build machine's private CAs."""
     files = sorted(pathlib.Path("/usr/share/ca-certificates/mozilla").glob("*.crt"))
     assert files, "ca-certificates is not installed"
     return b"".join(file.read_bytes().rstrip() + b"\n" for file in files)

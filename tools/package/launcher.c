@@ -2,7 +2,7 @@
 //
 // A program names its loader by an absolute path, and the tarball may be unpacked anywhere. This
 // launcher is linked statically, so it needs no loader itself. Its own name says which program it
-// starts. tarball.py shows where the files lie.
+// starts. tarball.py shows the file layout.
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
@@ -16,7 +16,7 @@ enum { kCannotRun = 127 };
 
 static _Noreturn void fail(const char* path) {
     fprintf(stderr, "dlog: cannot run %s: %s\n", path, strerror(errno));
-    fputs("  keep the unpacked folder whole, and link to its bin/dlog instead of copying that\n",
+    fputs("  keep the unpacked directory intact, and link to its bin/dlog instead of copying it\n",
           stderr);
     exit(kCannotRun);
 }
@@ -38,7 +38,8 @@ int main(int count, char** arguments) {
     *slash = '\0';
     char* const name = slash + 1;
 
-    // The loader expands $ORIGIN to the program's folder, which may then have a colon in its name.
+    // The loader expands $ORIGIN to the program's directory, which may then have a colon in its
+    // name.
     char* const first[] = {name, "--inhibit-cache", "--library-path", "$ORIGIN",
                            path_of(folder, "bundled", name)};
     const size_t first_count = sizeof(first) / sizeof(first[0]);

@@ -1,4 +1,4 @@
-"""The copyright file of a package: DLog's licences, and those of all that others wrote and the package holds."""
+"""The copyright file of a package: DLog's licences, and those of the third-party software that it contains."""
 
 import json
 import pathlib
@@ -14,7 +14,7 @@ Copyright (c) 2026 The DLog authors
 You may use DLog under the MIT License, which follows, or under the Apache License 2.0
 (/usr/share/common-licenses/Apache-2.0), at your option.
 
-The other sections have the licences of the work of others in this package. Parts from
+The other sections list the licences of third-party software in this package. Parts from
 Debian 12 are unchanged, and `apt-get source NAME=VERSION` fetches their source there.
 """
 
@@ -53,7 +53,7 @@ def of_console() -> dict[str, str]:
 
 
 def copyright_text(release: Release, bundled: Iterable[DebianPackage] = ()) -> str:
-    """`bundled` have files in the package. Then it is for machines without Debian's folder of common licences."""
+    """`bundled` are Debian packages with files in this one. If there are any, the common licences are included."""
     sections = {"DLog, MIT License": (ROOT / "LICENSE-MIT").read_text()}
     sections |= of_duckdb() | of_console() | of_debian([*compiled_in(release), *bundled])
     if bundled:

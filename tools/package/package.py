@@ -1,6 +1,6 @@
-"""Makes the packages of a finished build, and SHA256SUMS for them. Called by ./dev package.
+"""Creates packages from a finished build, and SHA256SUMS for them. Called by ./dev package.
 
-The same programs, tree and Debian packages give the same bytes. No daemon and no root is needed.
+The output is reproducible from the same programs, tree and Debian packages. It needs neither a daemon nor root.
 """
 
 import argparse
@@ -20,27 +20,27 @@ BUILD = pathlib.Path(os.environ.get("DLOG_BUILD", ROOT / "build"))
 
 
 def parse_arguments() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="./dev package", description="Makes packages. docs/install.md says more.")
+    parser = argparse.ArgumentParser(prog="./dev package", description="Builds packages. See docs/install.md.")
     parser.add_argument("kinds", nargs="*", metavar="KIND", help="only these: " + " ".join(KINDS))
     parser.add_argument(
-        "--from", dest="build", type=pathlib.Path, default=BUILD / "release", metavar="FOLDER",
-        help="takes the programs from this folder, and builds nothing",
+        "--from", dest="build", type=pathlib.Path, default=BUILD / "release", metavar="DIR",
+        help="use the programs in this directory instead of building them",
     )
     parser.add_argument(
-        "--to", type=pathlib.Path, default=BUILD / "packages", metavar="FOLDER",
-        help="puts the packages there (default: build/packages)",
+        "--to", type=pathlib.Path, default=BUILD / "packages", metavar="DIR",
+        help="output directory (default: build/packages)",
     )
-    parser.add_argument("--fast", action="store_true", help="compresses less")
+    parser.add_argument("--fast", action="store_true", help="use faster, weaker compression")
     options = parser.parse_args()
     if unknown := [kind for kind in options.kinds if kind not in KINDS]:
-        parser.error(f"there is no kind {unknown[0]}; the kinds are: {' '.join(KINDS)}")
+        parser.error(f"unknown kind {unknown[0]}; expected one of: {' '.join(KINDS)}")
     if not os.environ.get("SOURCE_DATE_EPOCH", "").isdecimal() and os.environ.get("SOURCE_DATE_EPOCH"):
         parser.error("SOURCE_DATE_EPOCH is not a number of seconds")
     return options
 
 
 def write(file: pathlib.Path, content: bytes) -> None:
-    """A full disk leaves no half of a package under a package's name."""
+    """Writes atomically, so that a full disk leaves no partial package."""
     unfinished = file.with_name(f".{file.name}.new")
     try:
         unfinished.write_bytes(content)

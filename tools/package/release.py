@@ -23,7 +23,7 @@ COMPLETIONS = {
 
 
 class PackageError(Exception):
-    """Its text is for the person who runs ./dev package."""
+    """An error with a message for the user of ./dev package."""
 
 
 def output_of(*command, folder: pathlib.Path = ROOT) -> str:
@@ -35,7 +35,7 @@ def output_of(*command, folder: pathlib.Path = ROOT) -> str:
     except OSError as error:
         raise PackageError(f"cannot run {words[0]}: {error.strerror}; `./dev setup package` installs it") from None
     if ran.returncode != 0:
-        raise PackageError(f"`{' '.join(words)}` has failed:\n{ran.stderr.strip()}")
+        raise PackageError(f"`{' '.join(words)}` failed:\n{ran.stderr.strip()}")
     return ran.stdout
 
 
@@ -61,20 +61,20 @@ def owner_of(file: pathlib.Path) -> DebianPackage:
 
 
 class Release:
-    """The programs of the folder `build`, stripped into the folder `scratch`."""
+    """The programs in the directory `build`, stripped into the directory `scratch`."""
 
     def __init__(self, build: pathlib.Path, scratch: pathlib.Path, is_fast: bool):
         self.scratch, self.is_fast = scratch, is_fast
         for name in ("dlog", "dlog-engine", DUCKDB):
             if not (build / name).exists():
-                raise PackageError(f"{build} has no {name}: name a finished release build, such as build/release")
+                raise PackageError(f"{build} has no {name}: specify a finished release build, such as build/release")
             output_of("strip", "--strip-unneeded", "--remove-section=.comment", "-o", scratch / name, build / name)
         self.dlog, self.engine, self.duckdb = scratch / "dlog", scratch / "dlog-engine", scratch / DUCKDB
 
         said = output_of(self.dlog, "--version").strip()
         match = re.fullmatch(r"dlog (\S+) \(commit ([0-9a-f]{40,})(-dirty)?\)", said)
         if not match:
-            raise PackageError(f'the program says "{said}", which names no commit: build it in a clone')
+            raise PackageError(f'the version "{said}" has no commit: build the program in a git clone')
         self.commit = match[2]
         committed, self.committer = output_of("git", "log", "-1", "--format=%ct%n%cn <%ce>", self.commit).splitlines()
         # https://reproducible-builds.org/specs/source-date-epoch/
@@ -92,7 +92,7 @@ class Release:
         """This machine's libraries that the programs load, by the names that they ask for. The loader is among them."""
         listed = output_of("ldd", self.dlog, self.engine)
         if missing := re.findall(r"(\S+) => not found", listed):
-            raise PackageError(f"this machine lacks {missing[0]}: make the packages where the program was built")
+            raise PackageError(f"this machine lacks {missing[0]}: build the packages where the program was built")
         paths = map(pathlib.Path, re.findall(r"^\t(?:\S+ => )?(/.*) \(0x", listed, re.MULTILINE))
         found = {path.name: path for path in sorted(paths) if path.name != DUCKDB}
         assert LOADER in found and "libc.so.6" in found, listed
@@ -108,7 +108,7 @@ class Release:
         files.add(f"usr/lib/dlog/{DUCKDB}", self.duckdb)
 
     def add_help(self, files: Files, share: str) -> None:
-        """The manual page, the documentation and the shells' completions, below the folder `share`."""
+        """The manual page, the documentation and the shells' completions, below the directory `share`."""
         files.add(f"{share}/man/man1/dlog.1.gz", gzipped(self.manual_page().encode()))
         for shell, path in COMPLETIONS.items():
             files.add(f"{share}/{path}", output_of(self.dlog, "completion", shell))
@@ -118,7 +118,7 @@ class Release:
     def manual_page(self) -> str:
         lines = [f'.TH DLOG 1 {self.date:%Y-%m-%d} "dlog {self.version}"', ".SH NAME", rf"dlog \- {SUMMARY}"]
         lines += [".SH SYNOPSIS", ".B dlog", r"[\fIcommand\fR] [\fIoptions\fR]", ".SH COMMANDS"]
-        commands = re.findall(r"^  (\S+(?: \S+)?) +(\S.*)$", output_of(self.dlog, "help"), re.MULTILINE)
+        commands = re.findall(r"^  (\S+(?: \S+)?) +(\S.*)$", output_of(self.dlog, "help", "all"), re.MULTILINE)
         assert commands
         for name, purpose in commands:
             lines += [".TP", ".B " + name.replace("-", r"\-"), purpose]

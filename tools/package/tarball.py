@@ -1,4 +1,4 @@
-"""The tarball for any Linux on x86-64. It takes no library from the machine, and runs wherever it is unpacked.
+"""The tarball for any Linux on x86-64. It uses no system library, and runs wherever it is unpacked.
 
     bin/dlog                          a link to the launcher
     lib/dlog/dlog, dlog-engine        launchers (launcher.c)

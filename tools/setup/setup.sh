@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# setup.sh build|package|test|sanitize|full|bench: installs what that use of the tree needs on Debian 12.
+# setup.sh build|package|test|sanitize|full|bench: installs the dependencies of that level on Debian 12.
 #
 # What each level installs is listed beside this file: apt.txt (packages), duckdb.txt (into .cache/duckdb),
 # *requirements.txt (wheels, into .venv), *.pom.xml (jars, into .cache/jars), npm.txt (into .cache/npm),
@@ -15,7 +15,7 @@ level=${1:?usage: setup.sh build|package|test|sanitize|full|bench}
 stamps=$root/.cache/setup
 source "$root/tools/progress.sh"
 
-die() { printf 'set-up: %s\n' "$*" >&2; exit 1; }
+die() { printf 'setup: %s\n' "$*" >&2; exit 1; }
 
 stamp_of() {
     local machine=(/etc/machine-id /etc/hostname)
@@ -42,19 +42,19 @@ install_apt() { # LEVEL...
     local missing as_root=()
     mapfile -t missing < <(missing_packages "$@")
     ((${#missing[@]})) || return 0
-    command -v apt-get >/dev/null || die "this is not Debian: please install by hand: ${missing[*]}"
+    command -v apt-get >/dev/null || die "this is not Debian; install these packages manually: ${missing[*]}"
     if ((EUID != 0)); then
         command -v sudo >/dev/null ||
             die "packages are missing and only root can install them. Run as root: apt-get install ${missing[*]}"
         as_root=(sudo)
-        sudo true # asks for the password now, and not while the step's line is written anew
+        sudo true # asks for the password now, before the progress line starts updating
     fi
     step "installing ${#missing[@]} packages" install_packages "${missing[@]}" ||
         die "apt-get could not install: ${missing[*]}"
 }
 
-install_packages() { # NAME...; a package list that is old or absent finds none
-    apt_get update || echo "apt-get update failed; trying with the lists at hand"
+install_packages() { # NAME...; the package lists may be stale or missing, so they are updated first
+    apt_get update || echo "apt-get update failed; using the existing package lists"
     # These two commands complete an interrupted installation. Each can fail until the other has run.
     privileged dpkg --configure --pending || true
     apt_get -f --no-remove install || true
@@ -128,7 +128,7 @@ stamp=$(stamp_of)
 [ "$(cat "$stamps/$level" 2>/dev/null)" = "$stamp" ] && exit 0
 mkdir -p "$stamps"
 exec 8>"$stamps/lock"
-flock -n 8 || step "waiting for another set-up" flock 8
+flock -n 8 || step "waiting for another setup" flock 8
 case $level in
 build) install_apt build ;;
 package | test) install_apt build "$level" ;;

@@ -40,7 +40,7 @@ END_TO_END = {
     "telemetry": "traces, metrics and logs: OTLP and remote write in, the APIs of Prometheus, Jaeger and Loki out",
     "copies": "backups, mirrors, rewinds and table files, with kills",
     "differential": "random statements on topics and on DuckDB's own tables",
-    "docs": "the commands in README.md and docs/",
+    "docs": "the commands and links in README.md and docs/, and the MkDocs site",
 }
 # For each level of the simulator: how many seeds ./test runs, and how many CI runs in total.
 SEEDS = {"node": (40, 400), "partitions": (45, 450), "brokers": (12, 125), "cluster": (3, 25)}
@@ -133,8 +133,8 @@ GROUPS = {
     "tsan_node": unit_slice("a node of two cores and the command line under TSan", 6, "tsan", "cli"),
     "tsan_quotas": unit_slice("the quotas that cores share, under TSan", 1, "tsan", "broker", files="*quota_meters*"),
     "new_seeds": Group("1,000 seeds of the simulator that no earlier commit has run", 8, new_seeds),
-    "rescue": unit_slice("unclean recovery with 300 new seeds", 10, "release", "broker", files="*unclean_recovery_test*",
-                         DLOG_SEED=str(NEW_SEED), DLOG_RESCUE_SEEDS="300"),
+    "rescue": unit_slice("unclean recovery with 300 new seeds", 10, "release", "broker",
+                         files="*unclean_recovery_test*", DLOG_SEED=str(NEW_SEED), DLOG_RESCUE_SEEDS="300"),
     "column_files": unit_slice("new random records and queries, with and without column files", 10, "release", "engine",
                                files="*column_files_test*", DLOG_COLUMN_SEED=str(NEW_SEED), DLOG_COLUMN_SEEDS="60"),
     "long_mirror": unit_slice("a mirror's failover and failback, killed at every step", 5, "release", "mirror",

@@ -1,4 +1,4 @@
-/// Users, roles and rules, and the question that they are there for: may somebody do something, and why?
+/// Lists users, roles and ACLs, and tests whether a user may perform an operation.
 import { nameOf, ruleWords } from '../deeds';
 import type { PageProps } from '../frame';
 import { get, useAnswer } from '../node';
@@ -11,7 +11,7 @@ import { word } from '../text';
 interface Access {
   users: { name: string; signs_in_by: string; is_super: boolean; roles: string[] }[];
   rules: Rule[];
-  /// There is no rule, and so everybody may do everything.
+  /// No ACL exists, so all operations are allowed.
   is_open: boolean;
 }
 
@@ -22,10 +22,10 @@ interface Verdict {
 }
 
 const reasons = {
-  'no rule': 'no rule allows it',
-  'super user': 'a super user may do everything',
-  'no rules at all': 'there are no rules yet, so everybody may do everything',
-  'own topic': 'the nodes keep this topic: super users read it, and nobody changes it',
+  'no rule': 'no ACL allows it',
+  'super user': 'super users have all privileges',
+  'no rules at all': 'no ACLs exist, so all operations are allowed',
+  'own topic': 'this internal topic is read-only, and only super users can read it',
 };
 const operations = ['read', 'write', 'create', 'delete', 'alter', 'describe', 'describe-configs', 'alter-configs'];
 const suggestionsMax = 200;
@@ -63,7 +63,7 @@ function Question({ users, topics }: { users: string[]; topics: string[] }) {
   return (
     <div class="stack">
       <div class="line">
-        May {name('user', users)}
+        Can {name('user', users)}
         <select
           aria-label="operation"
           value={asked.operation}
@@ -100,18 +100,18 @@ function Question({ users, topics }: { users: string[]; topics: string[] }) {
 const Rules = ({ rules }: { rules: Rule[] }) => (
   <>
     <Table
-      label="Rules"
+      label="ACLs"
       isLong={rules.length > 20}
       rows={rules.toSorted((a, b) => a.principal.localeCompare(b.principal))}
       columns={[
         {
-          name: 'For',
+          name: 'Principal',
           width: 'minmax(70px, 22%)',
           order: (rule) => rule.principal,
           cell: (rule) => <strong>{nameOf(rule.principal)}</strong>,
         },
         {
-          name: 'Rule',
+          name: 'ACL',
           width: 'minmax(0, 1fr)',
           order: ruleWords,
           cell: (rule) => <State is={rule.permission === 'allow' ? 'ok' : 'bad'}>{ruleWords(rule)}</State>,
@@ -124,25 +124,25 @@ const Rules = ({ rules }: { rules: Rule[] }) => (
 
 export default function AccessPage({ cluster }: PageProps) {
   const { value: access, error } = useAnswer((signal) => get<Access>('v1/access', signal), [], 30_000);
-  if (!access) return <Waiting title="Who may what" error={error} />;
+  if (!access) return <Waiting title="Access control" error={error} />;
   return (
     <main>
-      <h1>Who may what</h1>
+      <h1>Access control</h1>
       {!access.is_open && (
         <Question users={access.users.map(({ name }) => name)} topics={cluster?.topics.map(({ name }) => name) ?? []} />
       )}
       <div class="sides">
         {access.is_open ? (
           <Empty
-            title="Everybody may do everything"
+            title="No ACLs: all operations are allowed"
             command="dlog acl add --allow ann --operation all --cluster --topic '*' --group '*' -b unix:data/dlog.sock"
           >
-            From the first rule on, everything else is refused, also to clients that are running now and to your
-            terminal. The owner of the node’s data folder can always connect by its socket, as this command does.
+            Once an ACL exists, everything not allowed is denied, including for running clients and the CLI. The owner
+            of the node’s data directory can always connect through its Unix socket, as this command does.
           </Empty>
         ) : (
           <div class="stack">
-            <h2>Rules</h2>
+            <h2>ACLs</h2>
             <Rules rules={access.rules} />
           </div>
         )}
@@ -169,7 +169,7 @@ export default function AccessPage({ cluster }: PageProps) {
                 name: 'Password',
                 width: '70px',
                 isMinor: true,
-                cell: (user) => (user.signs_in_by === 'password' ? 'yes' : <span class="soft">not here</span>),
+                cell: (user) => (user.signs_in_by === 'password' ? 'yes' : <span class="soft">not set</span>),
               },
             ]}
           />

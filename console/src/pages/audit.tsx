@@ -15,7 +15,9 @@ const deedsMax = 2000;
 
 /// Each word has to occur. People search for the words that they see, so "deleted" finds DeleteTopics.
 function conditionOf(word: string): string {
-  const actions = Object.keys(verbs).filter((action) => verbs[action]!.join(' ').split(/[ :]/).includes(word));
+  const actions = Object.keys(verbs).filter((action) =>
+    verbs[action]!.join(' ').toLowerCase().split(/[ :]/).includes(word),
+  );
   const parts = [word, ...actions.map((action) => `"action":"${action.toLowerCase()}"`)];
   return `(${parts.map((part) => `contains(lower(_value), ${quoted(part)})`).join(' OR ')})`;
 }
@@ -39,42 +41,42 @@ function Deeds() {
   );
   return (
     <>
-      <SearchBox hint="A user, topic or action: deleted orders">
-        <Tabs name="show" now={show} all={{ '': 'Changes', all: 'Sign-ins and refusals too' }} />
-        {rows?.length === deedsMax && <span class="soft small">the last {count(deedsMax)}</span>}
+      <SearchBox hint="User, topic or action, such as: deleted orders">
+        <Tabs name="show" now={show} all={{ '': 'Changes', all: 'All events' }} />
+        {rows?.length === deedsMax && <span class="soft small">latest {count(deedsMax)}</span>}
       </SearchBox>
       {error && <Trouble error={error} />}
-      {rows?.length === 0 && <Empty title={sought ? `Nothing has “${sought}”` : 'Nothing was written down by then'} />}
+      {rows?.length === 0 && <Empty title={sought ? `No events match “${sought}”` : 'No events recorded'} />}
       {!!rows?.length && (
         <div class={`split fill ${open ? 'open' : ''}`}>
           <Table
-            label="Who did what"
+            label="Audit log"
             isLong
             rows={rows}
             open={setOpen}
             isOpen={({ json }) => json === open?.json}
             columns={[
               {
-                name: 'When, UTC',
+                name: 'Time, UTC',
                 width: '116px',
                 isData: true,
                 order: ({ deed }) => deed.time,
                 cell: ({ deed: { time } }) => `${day(new Date(time)).slice(5)} ${clock(new Date(time))}`,
               },
               {
-                name: 'What',
+                name: 'Event',
                 width: 'minmax(0, 1fr)',
                 order: ({ deed }) => subject(deed),
                 cell: ({ deed }) => <Sentence deed={deed} />,
               },
-              { name: 'From', width: '110px', isData: true, isMinor: true, cell: ({ deed }) => deed.host },
+              { name: 'Client', width: '110px', isData: true, isMinor: true, cell: ({ deed }) => deed.host },
               {
                 name: 'Outcome',
                 width: '80px',
                 isMinor: true,
                 order: ({ deed }) => deed.outcome,
                 cell: ({ deed }) =>
-                  deed.outcome === 'done' ? <State is="ok">done</State> : <State is="bad">refused</State>,
+                  deed.outcome === 'done' ? <State is="ok">success</State> : <State is="bad">failure</State>,
               },
             ]}
           />
@@ -100,7 +102,7 @@ function Deeds() {
 export default function Audit({ session }: PageProps) {
   return (
     <main class="fixed">
-      <h1>Who did what</h1>
+      <h1>Audit log</h1>
       {session.has_audit && session.reads_audit ? <Deeds /> : <NoAudit session={session} />}
     </main>
   );

@@ -1,4 +1,4 @@
-/// Graphs and facts: what a query finds, drawn. A click on a node brings its neighbours.
+/// Draws the results of property graph and RDF queries. A selected node can be expanded.
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { PageProps } from '../frame';
@@ -14,10 +14,10 @@ import { type Rows, textOf } from '../statements';
 import { plural } from '../text';
 
 function Found({ answer: { columns, rows }, language }: { answer: Rows; language: Language }) {
-  if (rows.length === 0) return <Empty title="Nothing to draw">The query has returned no rows.</Empty>;
+  if (rows.length === 0) return <Empty title="Nothing to draw">The query returned no rows.</Empty>;
   return (
     <>
-      <p class="soft">These rows have nothing to draw. {language.advice}</p>
+      <p class="soft">These rows contain no graph elements. {language.advice}</p>
       <Table<unknown[]>
         label="Rows"
         isLong
@@ -77,9 +77,7 @@ function OneGraph({ graph, language, children }: { graph: string; language: Lang
       <div class="line">
         <RunButton isRunning={isRunning} run={() => run(query)} stop={() => running.current!.abort()} />
         {picture?.isCut && (
-          <State is="warn">
-            There is more than is drawn: at most {nodesMax} nodes are. A narrower query shows the rest.
-          </State>
+          <State is="warn">The drawing is limited to {nodesMax} nodes. Narrow the query to see the rest.</State>
         )}
       </div>
       {error && <Trouble error={error} />}
@@ -97,7 +95,7 @@ function OneGraph({ graph, language, children }: { graph: string; language: Lang
               {language.neighbours(chosen) && (
                 <div>
                   <button type="button" onClick={() => find(language.neighbours(chosen), picture)}>
-                    Add its neighbours
+                    Expand neighbours
                   </button>
                 </div>
               )}
@@ -120,9 +118,9 @@ export default function Graph(props: PageProps) {
     return (
       <main>
         <h1>Graphs</h1>
-        <Empty title="There is no graph yet" command='dlog sql -c "CREATE GRAPH social"'>
-          A graph is a topic whose records are its nodes and relationships. Facts, made by CREATE FACTS, are drawn here
-          too.
+        <Empty title="No graphs yet" command='dlog sql -c "CREATE GRAPH social"'>
+          A graph is a topic whose records are its nodes and relationships. RDF stores (CREATE FACTS) are also shown
+          here.
         </Empty>
       </main>
     );

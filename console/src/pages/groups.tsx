@@ -1,4 +1,4 @@
-/// Consumer groups: which one is behind, and whether it catches up.
+/// Lists consumer groups with their lag and its trend.
 import { useMemo } from 'preact/hooks';
 import type { PageProps } from '../frame';
 import { get, useAnswer } from '../node';
@@ -19,7 +19,7 @@ function Partitions({ detail: { partitions, members } }: { detail: GroupDetail }
     return member ? (
       <span title={member.id}>{`${member.client_id} ${member.host.replace('/', '')}`}</span>
     ) : (
-      <State is="idle">nobody</State>
+      <State is="idle">unassigned</State>
     );
   };
   const columns: Column<Row>[] = [
@@ -48,7 +48,7 @@ function Partitions({ detail: { partitions, members } }: { detail: GroupDetail }
     },
   ];
   // The node's history has no members.
-  if (!momentSeen()) columns.push({ name: 'Read by', width: 'minmax(0, 1fr)', cell: reader });
+  if (!momentSeen()) columns.push({ name: 'Consumer', width: 'minmax(0, 1fr)', cell: reader });
   return <Table label="Partitions" isLong={partitions.length > 20} rows={partitions} columns={columns} />;
 }
 
@@ -103,7 +103,7 @@ export default function Groups({ item, cluster, trouble }: PageProps) {
       cell: (row) => row.members,
     },
     {
-      name: 'Reads, a second',
+      name: 'Records/s',
       width: '110px',
       isNumber: true,
       isMinor: true,
@@ -119,10 +119,10 @@ export default function Groups({ item, cluster, trouble }: PageProps) {
           {plural(groups.length, 'group')}, {behind || 'none'} falling behind
         </span>
       </div>
-      {groups.length > 0 && <SearchBox hint="Part of a group’s name" isInstant />}
+      {groups.length > 0 && <SearchBox hint="Filter by group name" isInstant />}
       {groups.length === 0 && !item ? (
-        <Empty title="There is no group that you can see" command="dlog consume orders --group billing">
-          A group shares the partitions of its topics, and remembers how far it is.
+        <Empty title="No consumer groups found" command="dlog consume orders --group billing">
+          A consumer group divides partitions among its members and stores their committed offsets.
         </Empty>
       ) : (
         <div class={`split fill ${item ? 'open' : ''}`}>

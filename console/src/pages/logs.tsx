@@ -70,7 +70,7 @@ const columnsFor = (range: Range): Column<Entry>[] => [
     cell: ({ severity }) => severity && <State is={levelOf(severity)}>{severity}</State>,
   },
   { name: 'Service', width: '110px', isMinor: true, order: (row) => row.service, cell: (row) => row.service },
-  { name: 'Line', width: 'minmax(0, 1fr)', isData: true, cell: (row) => row.beginning },
+  { name: 'Message', width: 'minmax(0, 1fr)', isData: true, cell: (row) => row.beginning },
 ];
 
 function LineDetail({ entry }: { entry: Entry }) {
@@ -87,9 +87,9 @@ WHERE _partition = ${entry._partition} AND _offset = ${entry._offset}`,
     Trace: detail?.trace_id,
   };
   return (
-    <section class="detail" aria-label="Line" aria-busy={isBusy} tabIndex={0}>
+    <section class="detail" aria-label="Log line" aria-busy={isBusy} tabIndex={0}>
       <div class="line">
-        <h2>Line</h2>
+        <h2>Log line</h2>
         <CloseButton close={() => change({ line: '' }, true)} />
       </div>
       <Json text={cut(detail?.message ?? entry.beginning)} />
@@ -100,7 +100,7 @@ WHERE _partition = ${entry._partition} AND _offset = ${entry._offset}`,
         <a
           href={to('traces', detail.trace_id, { span: detail.span_id ?? '', ...around(entry.time_us, entry.time_us) })}
         >
-          The trace that it belongs to
+          View trace
         </a>
       )}
       {error && <Trouble error={error} />}
@@ -144,16 +144,16 @@ export default function Logs({ session }: PageProps) {
           Open in SQL
         </a>
       </div>
-      <SearchBox hint="Words of a line, a service, or a trace id">
+      <SearchBox hint="Search by text, service or trace ID">
         <ServiceChoice table="dlog_logs" range={range} hasRows={!found.isMissing} />
         <select
           aria-label="Severity"
           value={rankOf(severity) > 0 ? severity : ''}
           onChange={(event) => change({ severity: event.currentTarget.value })}
         >
-          <option value="">Every severity</option>
+          <option value="">All severities</option>
           {severities.slice(1).map((name) => (
-            <option value={name}>{name === 'fatal' ? name : `${name} and worse`}</option>
+            <option value={name}>{name === 'fatal' ? name : `${name} and above`}</option>
           ))}
         </select>
         <RangeChoice range={range} />
@@ -161,8 +161,8 @@ export default function Logs({ session }: PageProps) {
       {(trace || span) && (
         <div class="line">
           <p class="wraps">
-            Only the lines of {span && `the span ${span} of `}
-            <a href={to('traces', trace, { span, ...times })}>the trace {trace}</a>
+            Filtered by {span && `span ${span} of `}
+            <a href={to('traces', trace, { span, ...times })}>trace {trace}</a>
           </p>
           <button type="button" onClick={() => change({ trace: '', span: '' })}>
             Show all lines
@@ -172,8 +172,8 @@ export default function Logs({ session }: PageProps) {
       {found.error && <Refused error={found.error} topic="dlog_logs" session={session} />}
       {found.isMissing && <HowToSend title="No logs yet" />}
       {found.rows?.length === 0 && !found.isBusy && (
-        <Empty title={`No ${fits === 'true' ? '' : 'such '}lines ${inWords(range)}`}>
-          A longer time range may have some.
+        <Empty title={`No ${fits === 'true' ? '' : 'matching '}lines ${inWords(range)}`}>
+          Try a longer time range.
         </Empty>
       )}
       {rows.length > 0 && (

@@ -1,4 +1,4 @@
-/// Metrics over time, asked in PromQL. Without a query the page lists the metrics.
+/// Charts PromQL queries. Without a query, the page lists the available metrics.
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import type { PageProps } from '../frame';
 import { useAnswer } from '../node';
@@ -41,15 +41,20 @@ const seriesColumns: Column<Series>[] = [
     order: (row) => row.name,
     cell: (row) => <span title={row.id}>{row.name}</span>,
   },
-  figure('Least', (row) => row.least, true),
-  figure('Most', (row) => row.most, true),
+  figure('Min', (row) => row.least, true),
+  figure('Max', (row) => row.most, true),
   figure('Last', (row) => row.last),
 ];
 
 const metricColumns: Column<Metric>[] = [
   { name: 'Metric', width: 'minmax(0, 1fr)', isData: true, order: (row) => row.name, cell: (row) => row.name },
   { name: 'Type', width: '80px', order: (row) => row.type, cell: (row) => row.type },
-  { name: 'Meaning', width: 'minmax(0, 1fr)', isMinor: true, cell: (row) => <span title={row.help}>{row.help}</span> },
+  {
+    name: 'Description',
+    width: 'minmax(0, 1fr)',
+    isMinor: true,
+    cell: (row) => <span title={row.help}>{row.help}</span>,
+  },
 ];
 
 /// The highest series have colours and names, and the others are thin lines. A series that is chosen stands alone.
@@ -66,15 +71,15 @@ function Lines({ query, curves: { times, series, shared, hasMore } }: { query: s
       {named.length > 0 ? (
         <Chart label={query} places={times} series={named} others={others} hasGaps height={260} />
       ) : (
-        <p class="soft">There is no finite value to draw.</p>
+        <p class="soft">No finite values to plot.</p>
       )}
       <p class="soft small wraps">
         {hasMore
-          ? `Only the first ${count(series.length)} series are here: use sum by (…) or topk(10, …).`
+          ? `Only the first ${count(series.length)} series are shown: use sum by (…) or topk(10, …).`
           : `${plural(series.length, 'series', 'series')}.`}
-        {shared && ` All are ${shared}.`}
-        {!chosen && series.length > linesMax && ` The chart has the highest ${linesMax}.`}
-        {series.length > 1 && (chosen ? ' Choose this one again to see all.' : ' Choose one to see it alone.')}
+        {shared && ` Common labels: ${shared}.`}
+        {!chosen && series.length > linesMax && ` The chart shows the top ${linesMax}.`}
+        {series.length > 1 && (chosen ? ' Select it again to show all.' : ' Select one to isolate it.')}
       </p>
       <Table
         label="Series"
@@ -124,10 +129,10 @@ export default function Metrics({ session }: PageProps) {
         <h1>Metrics</h1>
         <span class="soft" role="status">
           {isBusy
-            ? 'Asking …'
+            ? 'Loading …'
             : !query &&
               names.length > 0 &&
-              `${names.length === namesMax ? 'the first ' : ''}${plural(names.length, 'metric')}`}
+              `${names.length === namesMax ? 'first ' : ''}${plural(names.length, 'metric')}`}
         </span>
         {query && (
           <button type="button" class="plain right" onClick={() => change({ query: '', series: '' })}>
@@ -148,14 +153,14 @@ export default function Metrics({ session }: PageProps) {
         shown?.curves.warnings.slice(0, 5).map((warning) => <State is="warn">{warning}</State>)}
       {shown && shown.curves.series.length > 0 && <Lines query={shown.query} curves={shown.curves} />}
       {shown?.curves.series.length === 0 && !isBusy && (
-        <Empty title={`This query finds no series ${inWords(range)}`}>
-          Check its names and labels. A rate needs two samples within its brackets.
+        <Empty title={`No matching series ${inWords(range)}`}>
+          Check the metric names and labels. A rate needs at least two samples in its range.
         </Empty>
       )}
       {!query && metrics.value?.length === 0 && (
         <HowToSend title={`No metrics ${inWords(range)}`}>
           <p class="soft wraps">
-            Prometheus sends its samples by <code>remote_write</code> to{' '}
+            Prometheus can send samples with <code>remote_write</code> to{' '}
             <code>{new URL('api/v1/write', location.href).href}</code>.
           </p>
         </HowToSend>

@@ -1,4 +1,4 @@
-/// Is all well, who lags, what changed: answered without a click.
+/// The overview: cluster health, throughput, consumer lag and recent changes.
 import { changeMark, type Deed, Sentence } from '../deeds';
 import type { PageProps } from '../frame';
 import { Alerts, useFiring } from '../parts/Alerts';
@@ -14,13 +14,19 @@ import { bytes, moment, plural, rough, span } from '../text';
 
 const rowsMax = 6;
 
-/// The state of everything in one sentence.
-function verdict({ nodes, problems }: Cluster, alertCount: number): string {
-  const count = problems.length + alertCount;
+/// Summarizes the cluster's health in one line, such as "Healthy, 1 warning".
+function verdict({ nodes, problems }: Cluster, alerts: { isCritical: boolean }[]): string {
+  const critical =
+    problems.filter(({ level }) => level === 'bad').length + alerts.filter((one) => one.isCritical).length;
+  const warnings = problems.length + alerts.length - critical;
   const lost = nodes.filter((node) => !node.is_heard).length;
-  const all = nodes.length === 1 ? 'The node serves.' : `All ${nodes.length} nodes serve.`;
-  const serving = lost ? `${lost} of ${plural(nodes.length, 'node')} cannot be heard.` : all;
-  return `${serving} ${count ? `${plural(count, 'thing')} to look at.` : 'Nothing needs you.'}`;
+  const parts = [
+    lost || critical ? 'Degraded' : 'Healthy',
+    lost ? `${lost} of ${plural(nodes.length, 'node')} unreachable` : nodes.length > 1 && `${nodes.length} nodes up`,
+    critical && plural(critical, 'critical issue'),
+    warnings && plural(warnings, 'warning'),
+  ];
+  return parts.filter(Boolean).join(', ');
 }
 
 function Figures({
@@ -28,20 +34,20 @@ function Figures({
 }: {
   cluster: Cluster;
 }) {
-  /// The sum over the nodes, or nothing if none has told.
+  /// The sum over the nodes, or nothing if none has reported a value.
   const all = (value: (node: ClusterNode) => number | null, after = '') =>
     nodes.some((node) => value(node) !== null) &&
     bytes(nodes.reduce((sum, node) => sum + (value(node) ?? 0), 0)) + after;
   const { p50_ms, p99_ms } = requests.find(({ api }) => api === 'Produce') ?? {};
   const figures = [
-    ['Records written, a second', rough(records_in_per_second), all((node) => node.bytes_in_per_second, '/s')],
+    ['Records produced/s', rough(records_in_per_second), all((node) => node.bytes_in_per_second, '/s')],
     [
-      'Read by groups, a second',
+      'Records consumed/s',
       rough(records_out_per_second),
-      all((node) => node.bytes_out_per_second, '/s to all readers'),
+      all((node) => node.bytes_out_per_second, '/s to all consumers'),
     ],
-    ['Time of a write, p99', p99_ms && span(p99_ms * 1000), p50_ms && `median ${span(p50_ms * 1000)}`],
-    ['Disk', all((node) => node.size_bytes), all((node) => node.free_bytes, ' free')],
+    ['Write latency, p99', p99_ms && span(p99_ms * 1000), p50_ms && `median ${span(p50_ms * 1000)}`],
+    ['Disk usage', all((node) => node.size_bytes), all((node) => node.free_bytes, ' free')],
   ];
   return (
     <dl class="figures">
@@ -71,7 +77,7 @@ function Changes({ now_ms }: { now_ms: number }) {
       rows={whole.map(({ _value }) => JSON.parse(shown(_value!)))}
       columns={[
         {
-          name: 'When',
+          name: 'Time',
           width: '76px',
           cell: (deed) => (
             <time class="soft" title={moment(new Date(deed.time))}>
@@ -79,7 +85,7 @@ function Changes({ now_ms }: { now_ms: number }) {
             </time>
           ),
         },
-        { name: 'What', width: 'minmax(0, 1fr)', cell: (deed) => <Sentence deed={deed} /> },
+        { name: 'Event', width: 'minmax(0, 1fr)', cell: (deed) => <Sentence deed={deed} /> },
       ]}
     />
   );
@@ -95,11 +101,11 @@ const Nodes = ({ nodes }: { nodes: ClusterNode[] }) => (
         width: 'minmax(0, 1fr)',
         cell: (node) => (
           <State is={node.is_heard ? 'ok' : 'bad'}>
-            {node.id} {node.is_heard ? <span class="soft">{node.address}</span> : 'is not heard'}
+            {node.id} {node.is_heard ? <span class="soft">{node.address}</span> : 'unreachable'}
           </State>
         ),
       },
-      { name: 'Leads', width: '48px', isNumber: true, cell: (node) => rough(node.partitions_led) },
+      { name: 'Leaders', width: '60px', isNumber: true, cell: (node) => rough(node.partitions_led) },
       {
         name: 'CPU',
         width: '48px',
@@ -123,12 +129,12 @@ export default function Overview({ cluster, trouble, session }: PageProps) {
   const { groups, problems, topics } = cluster;
   return (
     <main>
-      <h1>{trouble ? 'This is not up to date.' : verdict(cluster, alerts.length)}</h1>
+      <h1>{trouble ? 'Data is out of date' : verdict(cluster, alerts)}</h1>
       {problems.length > 0 && (
         <ul class="problems">
           {problems.map(({ level, text, command }) => (
             <li>
-              <State is={level}>{level === 'bad' ? 'Fault' : 'Warning'}</State>
+              <State is={level}>{level === 'bad' ? 'Critical' : 'Warning'}</State>
               <span>{text}</span>
               <Command text={command} />
             </li>
@@ -139,7 +145,7 @@ export default function Overview({ cluster, trouble, session }: PageProps) {
       {topics.length === 0 && !momentSeen() && (
         <div class="line">
           <p>
-            There is no topic that you can see. <a href={to('topics')}>Create one</a>, or write to it:
+            No topics found. <a href={to('topics')}>Create one</a>, or produce a record:
           </p>
           <Command text="echo hello | dlog produce greetings" />
         </div>
@@ -147,22 +153,22 @@ export default function Overview({ cluster, trouble, session }: PageProps) {
       <Figures cluster={cluster} />
       <div class="sides">
         <div class="stack">
-          <h2>Records a second</h2>
+          <h2>Records per second</h2>
           <PastChart
-            label="Records a second"
+            label="Records per second"
             past={past}
             height={190}
             series={[
-              { name: 'written', values: past?.records_in ?? [] },
-              { name: 'read by groups', values: past?.records_out ?? [] },
+              { name: 'produced', values: past?.records_in ?? [] },
+              { name: 'consumed by groups', values: past?.records_out ?? [] },
             ]}
           />
         </div>
         <div class="stack">
           <div class="line">
-            <h2>Who did what</h2>
+            <h2>Audit log</h2>
             <a class="right small" href={to('audit')}>
-              All of it
+              All events
             </a>
           </div>
           {session.has_audit && session.reads_audit ? (
@@ -173,16 +179,16 @@ export default function Overview({ cluster, trouble, session }: PageProps) {
         </div>
         <div class="stack">
           <div class="line">
-            <h2>Groups, by their lag</h2>
+            <h2>Consumer group lag</h2>
             <a class="right small" href={to('groups')}>
               All groups
             </a>
           </div>
           {groups.length === 0 ? (
-            <p class="soft">There is no group that you can see.</p>
+            <p class="soft">No consumer groups found.</p>
           ) : (
             <Table
-              label="Groups, by their lag"
+              label="Consumer group lag"
               columns={groupColumns(past)}
               rows={byLag(groups).slice(0, rowsMax)}
               open={({ id }) => (location.hash = to('groups', id))}

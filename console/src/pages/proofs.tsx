@@ -1,4 +1,4 @@
-/// Proofs that this page checks itself: it hashes the record, climbs the tree and checks each signature.
+/// Verifies inclusion proofs in the browser: hashes the record, recomputes the Merkle root and checks each signature.
 import { useState } from 'preact/hooks';
 import type { PageProps } from '../frame';
 import { call, Refusal, useAnswer } from '../node';
@@ -20,7 +20,7 @@ async function fetchReceipt(topic: string, partition: string, offset: string, si
     const [, ofTopic, ofPartition] = checked.log.split('/');
     if (ofTopic === topic && ofPartition === partition && checked.offset === Number(offset))
       return { receipt, checked };
-    return { receipt, unchecked: 'NOT proven: the node has sent the receipt of another record.' };
+    return { receipt, unchecked: 'NOT proven: the node sent the receipt of another record.' };
   } catch (error) {
     return { receipt, unchecked: (error as Error).message };
   }
@@ -31,8 +31,8 @@ const placeForm = /^(.+):(0|[1-9]\d*)@(\d+)$/;
 /// `orders:3@1042`, as `dlog prove` takes it.
 function OneProof({ place }: { place: string }) {
   const [, topic = '', partition = '', offset = ''] = placeForm.exec(place) ?? [];
-  const wrong = new Refusal('That is no record.', {
-    hint: 'Write its topic, partition and offset, as in orders:3@1042.',
+  const wrong = new Refusal('Invalid record reference.', {
+    hint: 'Enter topic:partition@offset, as in orders:3@1042.',
     status: 400,
   });
   const { value, error } = useAnswer(
@@ -40,7 +40,7 @@ function OneProof({ place }: { place: string }) {
     [],
   );
   const file = `${topic}-${partition}-${offset}.receipt`;
-  const isChanged = error?.message.includes('somebody has changed it');
+  const isChanged = error?.message.includes('modified on this node');
   return (
     <main>
       <div class="line">
@@ -59,18 +59,18 @@ function OneProof({ place }: { place: string }) {
       {error && <Trouble error={error} />}
       {!value && !error && (
         <span class="soft" role="status">
-          Fetches the receipt and checks it …
+          Fetching and verifying the receipt …
         </span>
       )}
       {value?.checked && <Checked receipt={value.checked} />}
       {value?.unchecked && <State is="warn">{value.unchecked}</State>}
       {value && (
         <p class="soft">
-          This page came from the node. If you do not trust the node,{' '}
+          The node serves this page. If you do not trust the node,{' '}
           <a download={file} href={`data:text/plain,${encodeURIComponent(value.receipt)}`}>
-            keep the receipt
+            download the receipt
           </a>{' '}
-          and check it elsewhere, today or in ten years:
+          and verify it elsewhere at any time:
         </p>
       )}
       {topic && <Command text={value ? `dlog verify ${lastWord(file)}` : `dlog prove ${lastWord(place)}`} />}
@@ -113,7 +113,7 @@ function AllProofs(props: PageProps) {
         }}
       >
         <label class="line">
-          Was this record changed?
+          Verify a record
           <input
             class="data wide"
             required
@@ -122,37 +122,34 @@ function AllProofs(props: PageProps) {
             onInput={(event) => setPlace(event.currentTarget.value)}
           />
         </label>
-        <button type="submit">Check it</button>
-        <span class="soft small">Or open a topic below, and choose a record.</span>
+        <button type="submit">Verify</button>
+        <span class="soft small">Or open a topic below and select a record.</span>
       </form>
       <label class="line">
-        Check a receipt, also of another cluster. It does not leave this page.
+        Verify a receipt file from any cluster. It is not uploaded.
         <input type="file" onChange={(event) => take(event.currentTarget.files?.[0])} />
       </label>
       {refused && <State is="bad">{refused}</State>}
       {given && <Checked receipt={given} />}
       {verified?.length === 0 && (
-        <Empty
-          title="No topic can prove its records yet"
-          command="dlog topic create payments --config verification=true"
-        >
-          Proofs are turned on when a topic is created.
+        <Empty title="No verified topics yet" command="dlog topic create payments --config verification=true">
+          Verification is enabled when a topic is created.
         </Empty>
       )}
       {!!verified?.length && (
         <Table<Topic>
-          label="Topics that prove their records"
+          label="Verified topics"
           isLong={verified.length > 20}
           rows={verified}
           open={({ name }) => (location.hash = to('topics', name))}
           columns={[
             {
-              name: 'Topic that proves its records',
+              name: 'Verified topic',
               width: 'minmax(0, 1fr)',
               cell: (row) => <a href={to('topics', row.name)}>{row.name}</a>,
             },
             {
-              name: isOpen ? 'An auditor can watch it' : 'This gives a record’s receipt',
+              name: isOpen ? 'Audit command' : 'Receipt command',
               width: 'minmax(0, 3fr)',
               isData: true,
               isMinor: true,

@@ -1,4 +1,4 @@
-/// The statements that run on this node, and a way to end one.
+/// Lists the statements running on this node, and lets the user cancel them.
 import { useState } from 'preact/hooks';
 import type { PageProps } from '../frame';
 import { type Refusal, useAnswer } from '../node';
@@ -37,14 +37,19 @@ function Sessions({ node }: { node?: number }) {
   };
   const columns: Column<Activity>[] = [
     {
-      name: 'Time',
+      name: 'Elapsed',
       width: '60px',
       isNumber: true,
       order: (row) => row.took_ms,
       cell: (row) => span(row.took_ms * 1000),
     },
     { name: 'User', width: '110px', isMinor: true, order: (row) => row.usename, cell: (row) => row.usename },
-    { name: 'From', width: '140px', isMinor: true, cell: (row) => `${row.application_name} ${row.client_addr ?? ''}` },
+    {
+      name: 'Client',
+      width: '140px',
+      isMinor: true,
+      cell: (row) => `${row.application_name} ${row.client_addr ?? ''}`,
+    },
     {
       name: 'Statement',
       width: 'minmax(0, 1fr)',
@@ -72,11 +77,11 @@ function Sessions({ node }: { node?: number }) {
   return (
     <>
       <p class="soft">
-        {rows && `${plural(rows.length, 'statement')} on node ${node ?? ''}. `}You see those of your own user, or all if
-        you may alter the cluster.
+        {rows && `${plural(rows.length, 'statement')} on node ${node ?? ''}. `}Other users’ statements are shown only
+        with the alter privilege on the cluster.
       </p>
       {(refused ?? error) && <Trouble error={(refused ?? error)!} />}
-      {rows?.length === 0 && <Empty title="Nothing runs now" />}
+      {rows?.length === 0 && <Empty title="No running statements" />}
       {!!rows?.length && (
         <div class={`split fill ${chosen ? 'open' : ''}`}>
           <Table
@@ -103,9 +108,9 @@ function Sessions({ node }: { node?: number }) {
 export default function Running({ cluster }: PageProps) {
   return (
     <main class="fixed">
-      <h1>Running</h1>
+      <h1>Activity</h1>
       {momentSeen() ? (
-        <Empty title="Only the present is known">The node keeps no record of the statements that have run.</Empty>
+        <Empty title="Not available with time travel">The node keeps no history of statements.</Empty>
       ) : (
         <Sessions node={cluster?.node} />
       )}

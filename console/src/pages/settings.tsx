@@ -1,4 +1,4 @@
-/// A topic's settings and partitions, and its end.
+/// Shows a topic's settings and partitions, and lets the user alter or delete it.
 import { useState } from 'preact/hooks';
 import { get, send, useAnswer } from '../node';
 import { Change } from '../parts/Change';
@@ -33,7 +33,7 @@ function Alter({
   const [value, setValue] = useState(before ?? '');
   const [isReset, setReset] = useState(false);
   const body = isReset ? { delete_config: [name] } : { config: [`${name}=${value}`] };
-  const said = (text: string | null) => meaning(name, text) || text || 'nothing';
+  const said = (text: string | null) => meaning(name, text) || text || 'empty';
   const mayDelete = /^(retention\.|cleanup\.policy|min\.compaction)/.test(name);
   return (
     <Change
@@ -43,13 +43,13 @@ function Alter({
       tell={() => (
         <div class="stack">
           <State is="ok">
-            It can go from {said(before)} to {isReset ? 'the default' : said(value)}.
+            The value will change from {said(before)} to {isReset ? 'the default' : said(value)}.
           </State>
-          {mayDelete && <State is="warn">Records that the new value does not keep are deleted for good.</State>}
+          {mayDelete && <State is="warn">Records that the new value does not retain are deleted permanently.</State>}
         </div>
       )}
       make={() => send('PATCH', pathOf(topic), body)}
-      verb="Change it"
+      verb="Apply"
       close={close}
     >
       <Field label="Value" value={value} set={setValue} disabled={isReset} autofocus class="data" />
@@ -57,7 +57,7 @@ function Alter({
       {source === 'topic' && (
         <label class="line">
           <input type="checkbox" checked={isReset} onChange={(event) => setReset(event.currentTarget.checked)} />
-          Go back to the default
+          Reset to default
         </label>
       )}
     </Change>
@@ -72,16 +72,16 @@ function Delete({ topic, records, close }: { topic: string; records: number; clo
       check={() => send('DELETE', `${pathOf(topic)}?dry_run=true`)}
       tell={({ groups }) => (
         <div class="stack">
-          <State is="warn">It has {plural(records, 'record')}. Nothing of it can be brought back.</State>
+          <State is="warn">The topic has {plural(records, 'record')}. Deletion cannot be undone.</State>
           {groups.length > 0 && (
             <State is="warn">
-              It is read by {plural(groups.length, 'group')}: {groups.slice(0, 5).join(', ').slice(0, 300)}
+              It is consumed by {plural(groups.length, 'group')}: {groups.slice(0, 5).join(', ').slice(0, 300)}
             </State>
           )}
         </div>
       )}
       make={({ id }) => send('DELETE', `${pathOf(topic)}?id=${id}`).then(() => (location.hash = to('topics')))}
-      verb="Delete it"
+      verb="Delete"
       confirmation={topic}
       close={close}
     />
@@ -93,7 +93,7 @@ function Partitions({ partitions }: Pick<TopicDetail, 'partitions'>) {
     const behind = replicas.filter((node) => !in_sync.includes(node));
     if (leader < 0) return <State is="bad">no leader</State>;
     const nodes = [leader, ...in_sync.filter((node) => node !== leader)].join(', ');
-    return behind.length ? <State is="warn">{`${nodes}; ${behind.join(', ')} behind`}</State> : nodes;
+    return behind.length ? <State is="warn">{`${nodes}; ${behind.join(', ')} out of sync`}</State> : nodes;
   };
   return (
     <Table
@@ -123,13 +123,13 @@ export function Settings({ name }: { name: string }) {
   const records = detail.partitions.reduce((sum, row) => sum + row.next_offset - row.first_offset, 0);
   const close = () => setOpen(undefined);
   const advice = !detail.settings
-    ? 'To see them you need the right describe-configs.'
+    ? 'Viewing settings requires the describe-configs privilege.'
     : isPast
-      ? 'Of the past, only the topic’s own settings are known.'
-      : 'Choose a setting to change it.';
+      ? 'Time travel shows only topic-level settings.'
+      : 'Select a setting to change it.';
   return (
     <>
-      <SearchBox hint="Part of a setting’s name" isInstant>
+      <SearchBox hint="Filter by setting name" isInstant>
         <span class="soft small">{advice}</span>
       </SearchBox>
       <div class="split fill open">
@@ -156,7 +156,7 @@ export function Settings({ name }: { name: string }) {
               ),
             },
             {
-              name: 'Set by',
+              name: 'Source',
               width: '80px',
               isMinor: true,
               cell: (row) => (isOwn(row) ? <strong>topic</strong> : <span class="soft">{row.source}</span>),
@@ -170,7 +170,7 @@ export function Settings({ name }: { name: string }) {
           {!isPast && (
             <div>
               <button type="button" class="danger" onClick={() => setOpen('delete')}>
-                Delete the topic …
+                Delete topic …
               </button>
             </div>
           )}

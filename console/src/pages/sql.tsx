@@ -1,4 +1,4 @@
-/// SQL: write, run, see rows or a chart. What was run is kept in this browser, and so is what was only written.
+/// The SQL editor, with results as rows or a chart. History and drafts are stored in the browser.
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { PageProps } from '../frame';
 import { keep, kept } from '../kept';
@@ -113,7 +113,7 @@ const OneRow = ({ answer, row, close }: { answer: Rows; row: unknown[]; close: (
       <div>
         <strong>{name}</strong> <span class="soft small">{type.toLowerCase()}</span>
         {row[i] === null ? <p class="soft">NULL</p> : <Json text={textOf(row[i]).slice(0, lettersShown)} />}
-        {textOf(row[i]).length > lettersShown && <State is="warn">Only its beginning is shown.</State>}
+        {textOf(row[i]).length > lettersShown && <State is="warn">The value is truncated.</State>}
       </div>
     ))}
   </aside>
@@ -122,7 +122,7 @@ const OneRow = ({ answer, row, close }: { answer: Rows; row: unknown[]; close: (
 const History = ({ history, use }: { history: Run[]; use: (text: string) => void }) => (
   <aside class="detail" aria-label="History">
     <h2>History</h2>
-    {history.length === 0 && <p class="soft">What you run is kept here, in this browser only.</p>}
+    {history.length === 0 && <p class="soft">Statement history is stored only in this browser.</p>}
     {history.map((run) => (
       <div key={run.text}>
         <div class="line small soft">
@@ -130,7 +130,7 @@ const History = ({ history, use }: { history: Run[]; use: (text: string) => void
           <span>{clock(new Date(run.time_ms))}</span>
           <span class="right">
             <button type="button" class="plain" onClick={() => use(run.text)}>
-              Use again
+              Reuse
             </button>
             <Copy text={run.text} />
           </span>
@@ -146,7 +146,7 @@ async function download(text: string, type: string, name: string) {
   const response = await call(asOf('v1/sql'), { method: 'POST', body: text, headers: { Accept: type } });
   const file = await response
     .blob()
-    .catch(() => Promise.reject(new Refusal('The statement failed before the file was whole.')));
+    .catch(() => Promise.reject(new Refusal('The statement failed before the download completed.')));
   const link = document.createElement('a');
   link.href = URL.createObjectURL(file);
   link.download = name;
@@ -159,7 +159,7 @@ function outcomeOf({ columns, rows, end, error }: Rows): string {
     return /^(INSERT|UPDATE|DELETE|MERGE)/.test(end.command)
       ? `${end.command}, ${plural(end.rows, 'row')}`
       : end.command;
-  return plural(rows.length, 'row') + (end ? '' : error ? ', then it failed' : ', and more');
+  return plural(rows.length, 'row') + (end ? '' : error ? ', then failed' : ' (truncated)');
 }
 
 export default function Sql({ session }: PageProps) {
@@ -231,14 +231,14 @@ export default function Sql({ session }: PageProps) {
             <RunButton isRunning={isRunning} run={() => run(text)} stop={() => running.current!.abort()} />
             <span class="soft" role="status">
               {isRunning &&
-                `${result.rowsSoFar ? plural(result.rowsSoFar, 'row') : 'runs'} … It stops if you leave this page.`}
+                `${result.rowsSoFar ? plural(result.rowsSoFar, 'row') : 'Running'} … Leaving this page cancels it.`}
               {result.isStopped && 'stopped'}
               {answer && `${outcomeOf(answer)} in ${span(result.took_ms! * 1000)}`}
             </span>
             <span class="line right">
               {chart && (
                 <button type="button" onClick={() => setChart(!isChart)}>
-                  {isChart ? 'Hide the chart' : 'Show a chart'}
+                  {isChart ? 'Hide chart' : 'Show chart'}
                 </button>
               )}
               {hasFiles && (
@@ -261,15 +261,15 @@ export default function Sql({ session }: PageProps) {
           {isCut && (
             <State is="warn">
               {answer.rows.length
-                ? `The first ${count(answer.rows.length)} rows are here. The files have all.`
-                : 'The first row is too large for a page. Take a part of it, as left(_value, 1000) does.'}
+                ? `Showing the first ${count(answer.rows.length)} rows. Downloads contain all rows.`
+                : 'The first row is too large to display. Select part of it, such as left(_value, 1000).'}
             </State>
           )}
           {isChart && chart}
           {!!answer?.columns.length && <RowTable key={answer} answer={answer} chosen={chosen} choose={setChosen} />}
           {!result.text && (
             <Empty title="Every topic is a table" command='dlog sql -c "SELECT * FROM orders LIMIT 10"'>
-              Write one statement, or use one of the history again. Any PostgreSQL client can ask the same.
+              Enter a statement, or reuse one from the history. Any PostgreSQL client can run the same queries.
             </Empty>
           )}
         </div>

@@ -1,4 +1,4 @@
-/// The records of a topic: as they come, as they were, and those that contain something.
+/// Shows a topic's records: live, at an earlier time, or filtered by a search.
 import { useEffect, useState } from 'preact/hooks';
 import { get, useAnswer } from '../node';
 import { SearchBox, useSought } from '../parts/SearchBox';
@@ -63,7 +63,7 @@ function TimeBars({ topic }: { topic: string }) {
       <div class="ends">
         <span>{moment(new Date(from_ms))}</span>
         <span>
-          a bar is {step_ms / 60_000} min, the highest {rough(Math.max(...records))}
+          {step_ms / 60_000} min per bar, peak {rough(Math.max(...records))}
         </span>
         <span>{at ? clock(at) : 'now'}</span>
       </div>
@@ -94,7 +94,7 @@ function OneRecord({
         <CloseButton close={close} />
       </div>
       <dl class="facts">
-        <dt>Written</dt>
+        <dt>Timestamp</dt>
         <dd>{`${day(written)} ${clock(written, 12)} UTC`}</dd>
         <dt>Key</dt>
         <dd class="data">{record._key === null ? 'none' : shown(record._key)}</dd>
@@ -103,9 +103,9 @@ function OneRecord({
         <dt>Proof</dt>
         <dd>
           {isVerified === false ? (
-            'none: the topic was made without verification=true'
+            'none: the topic was created without verification=true'
           ) : (
-            <a href={to('proofs', place)}>Check that it is as it was written</a>
+            <a href={to('proofs', place)}>Verify this record</a>
           )}
         </dd>
       </dl>
@@ -114,13 +114,9 @@ function OneRecord({
         <span class="soft small">{bytes(record.value_bytes)}</span>
         {record._value !== null && !record.is_cut && <Copy text={shown(record._value)} />}
       </div>
-      {record.is_cut && <State is="warn">Only its beginning is shown. The command prints all of it.</State>}
+      {record.is_cut && <State is="warn">The value is truncated. This command prints it in full.</State>}
       <Command text={`dlog consume -p ${record._partition} --from ${record._offset} -n 1 ${lastWord(topic)}`} />
-      {record._value === null ? (
-        <State is="idle">none: it deletes its key</State>
-      ) : (
-        <Json text={shown(record._value)} />
-      )}
+      {record._value === null ? <State is="idle">null (tombstone)</State> : <Json text={shown(record._value)} />}
     </section>
   );
 }
@@ -134,7 +130,7 @@ function timeOf({ _timestamp }: LogRecord) {
 }
 
 const columns: Column<LogRecord>[] = [
-  { name: 'Written, UTC', width: '116px', isData: true, cell: timeOf },
+  { name: 'Time, UTC', width: '116px', isData: true, cell: timeOf },
   {
     name: 'Part.',
     width: '32px',
@@ -175,17 +171,17 @@ function Progress({
 }) {
   const at = momentSeen();
   if (error || !records) return null;
-  const state = at ? `the last records until ${clock(at)}` : isPaused ? 'paused' : 'live';
+  const state = at ? `latest records as of ${clock(at)}` : isPaused ? 'paused' : 'live';
   return (
     <>
       {unsearched > 0 ? (
-        <State is="warn">{`${isPaused ? 'paused' : 'searches'}, ${rough(unsearched)} older records to go`}</State>
+        <State is="warn">{`${isPaused ? 'paused' : 'searching'}, ${rough(unsearched)} older records left`}</State>
       ) : (
         <State is={state === 'live' ? 'ok' : 'idle'}>{state}</State>
       )}
-      {passedOver > 0 && <span class="soft small">{count(passedOver)} more came than were looked at</span>}
+      {passedOver > 0 && <span class="soft small">{count(passedOver)} records skipped</span>}
       {silentPartitions > 0 && (
-        <State is="bad">without {plural(silentPartitions, 'partition')} whose leader does not answer</State>
+        <State is="bad">{plural(silentPartitions, 'partition')} omitted: leader not responding</State>
       )}
     </>
   );
@@ -208,17 +204,17 @@ function Records({ name, topic }: { name: string; topic?: Topic }) {
   return (
     <>
       <TimeBars topic={name} />
-      <SearchBox hint="Part of a key or value, or key:c-17">
+      <SearchBox hint="Search keys and values, or key:c-17">
         {!at && (
           <button type="button" onClick={() => setPaused(!isPaused)}>
-            {isPaused ? 'Go on' : 'Pause'}
+            {isPaused ? 'Resume' : 'Pause'}
           </button>
         )}
         <Progress found={found} isPaused={isPaused} />
       </SearchBox>
       {error && <Trouble error={error} />}
       {records?.length === 0 && !unsearched && sought && (
-        <Empty title={`No record has “${sought}”`}>All of the topic was searched{at && ' up to that time'}.</Empty>
+        <Empty title={`No records match “${sought}”`}>The whole topic was searched{at && ' up to that time'}.</Empty>
       )}
       {records?.length === 0 && !unsearched && !sought && (
         <Empty title="No records yet" command={`echo hello | dlog produce ${lastWord(name)}`} />
@@ -264,16 +260,16 @@ export function TopicPage({ name, topic, isKnown }: { name: string; topic?: Topi
           </span>
         )}
         <span class="right line small">
-          {(topic?.model === 'graph' || topic?.model === 'facts') && <a href={to('graph', name)}>Draw it</a>}
-          {topic?.model.startsWith('live') && <a href={to('groups', `dlog-view-${name}`)}>Its lag</a>}
+          {(topic?.model === 'graph' || topic?.model === 'facts') && <a href={to('graph', name)}>View graph</a>}
+          {topic?.model.startsWith('live') && <a href={to('groups', `dlog-view-${name}`)}>View lag</a>}
           <a href={inSql}>Open in SQL</a>
         </span>
       </div>
       {tab === 'settings' ? (
         <Settings name={name} />
       ) : topic?.model === 'view' ? (
-        <Empty title="A view has no records of its own">
-          Its rows are those of its query, which is among its settings. <a href={inSql}>SQL shows them.</a>
+        <Empty title="A view stores no records">
+          Its rows come from the query shown in its settings. <a href={inSql}>Query it in SQL.</a>
         </Empty>
       ) : (
         <Records name={name} topic={topic} />

@@ -1,4 +1,4 @@
-/// All topics, and a new one. One of them is `topic.tsx`.
+/// Lists and creates topics. `topic.tsx` shows a single topic.
 import { useMemo, useState } from 'preact/hooks';
 import type { PageProps } from '../frame';
 import { send } from '../node';
@@ -44,7 +44,7 @@ const columns: Column<Topic>[] = [
   },
   figure('Partitions', '84px', (row) => row.partitions),
   figure('Records', '76px', (row) => row.records, rough, false),
-  figure('In, a second', '96px', (row) => row.records_in_per_second, rough, false),
+  figure('Records/s', '96px', (row) => row.records_in_per_second, rough, false),
   figure('Size', '80px', (row) => row.size_bytes, bytes),
 ];
 
@@ -82,25 +82,32 @@ function NewTopic({ first, close }: { first: string; close: () => void }) {
   ];
   return (
     <Change
-      title="A new topic"
+      title="Create topic"
       command={`dlog topic create ${options.join(' ')} ${lastWord(name || 'NAME')}`}
       check={() => send('POST', 'v1/topics?dry_run=true', body)}
-      tell={() => <State is="ok">It can be created, with {plural(body.partitions, 'partition')}.</State>}
+      tell={() => <State is="ok">The topic will be created with {plural(body.partitions, 'partition')}.</State>}
       make={() => send('POST', 'v1/topics', body).then(() => (location.hash = to('topics', name)))}
-      verb="Create it"
+      verb="Create"
       close={close}
     >
       <Field label="Name" value={name} set={setName} required autofocus autocomplete="off" class="data" />
       <div class="pair">
         <Field label="Partitions" value={partitions} set={setPartitions} type="number" min="1" required />
-        <Field label="Replicas" value={replicas} set={setReplicas} type="number" min="1" placeholder="the default" />
+        <Field
+          label="Replication factor"
+          value={replicas}
+          set={setReplicas}
+          type="number"
+          min="1"
+          placeholder="default"
+        />
       </div>
       <label class="line">
         <input type="checkbox" checked={isVerified} onChange={(event) => setVerified(event.currentTarget.checked)} />
-        Its records can be proven
+        Enable verification (inclusion proofs)
       </label>
       <label class="stack">
-        Settings, one on each line
+        Settings, one per line
         <textarea
           class="data"
           rows={2}
@@ -134,12 +141,14 @@ function AllTopics({ topics, groups }: { topics: Topic[]; groups?: Group[] }) {
           </button>
         )}
       </div>
-      <SearchBox hint="Part of a topic’s name" isInstant>
-        {!groups && <span class="soft small">These are the topics of today. Each shows its records of that time.</span>}
+      <SearchBox hint="Filter by topic name" isInstant>
+        {!groups && (
+          <span class="soft small">These are the current topics. Each shows its records as of the selected time.</span>
+        )}
       </SearchBox>
       {found.length === 0 ? (
         <Empty
-          title={sought ? 'There is no such topic' : 'There is no topic that you can see'}
+          title={sought ? 'No matching topics' : 'No topics found'}
           command={`dlog topic create -p 3 ${lastWord(sought || 'orders')}`}
         />
       ) : (

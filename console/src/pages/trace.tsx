@@ -1,4 +1,4 @@
-/// One trace as a waterfall: its spans below their parents, each with a bar on the trace's time.
+/// Shows one trace as a waterfall: a tree of spans, each with a bar on the timeline.
 import { useMemo, useState } from 'preact/hooks';
 import { SearchBox, useSought } from '../parts/SearchBox';
 import { SpanDetail } from '../parts/SpanDetail';
@@ -20,7 +20,7 @@ const usualMinutes = 1440;
 
 const WidenButton = () => (
   <button type="button" onClick={() => change(allTimes)}>
-    Search all that is kept
+    Search all retained data
   </button>
 );
 
@@ -42,7 +42,7 @@ function Branch({ line, folding }: { line: Line; folding?: Folding }) {
           type="button"
           class="plain twig"
           tabIndex={-1}
-          aria-label="Its children"
+          aria-label="Child spans"
           aria-expanded={!isFolded}
           onClick={toggle}
         >
@@ -56,7 +56,7 @@ function Branch({ line, folding }: { line: Line; folding?: Folding }) {
       {line.is_failed && <State is="bad">error </State>}
       {line.name} <span class="soft">{line.service}</span>
       {line.depth > indentsMax && <span class="soft">, level {count(line.depth + 1)}</span>}
-      {line.flaw && <span class="soft">, {line.flaw === 'cycle' ? 'its own ancestor' : 'parent missing'}</span>}
+      {line.flaw && <span class="soft">, {line.flaw === 'cycle' ? 'parent cycle' : 'parent missing'}</span>}
     </span>
   );
 }
@@ -65,15 +65,15 @@ function columnsFor(start: number, length: number, folding?: Folding): Column<Li
   const share = (us: number) => `${(us * 100) / (length || 1)}%`;
   return [
     { name: 'Span', width: 'minmax(180px, 1fr)', cell: (line) => <Branch line={line} folding={folding} /> },
-    { name: 'Took', width: '56px', isNumber: true, cell: (line) => span(line.duration_us) },
+    { name: 'Duration', width: '64px', isNumber: true, cell: (line) => span(line.duration_us) },
     {
-      name: `0 to ${span(length)}; thick is what was waited for`,
+      name: `0 to ${span(length)}; critical path in bold`,
       width: 'minmax(0, 1fr)',
       cell: (line) => (
         <div
           class="way"
           role="img"
-          aria-label={`from ${span(line.start_us - start)} on${line.decides ? ', waited for' : ''}`}
+          aria-label={`starts at ${span(line.start_us - start)}${line.decides ? ', on the critical path' : ''}`}
         >
           <i
             class={`${line.decides ? 'decides' : ''} ${line.is_failed ? 'bad' : ''}`}
@@ -124,11 +124,11 @@ function Waterfall({ id, spans, isWidest }: { id: string; spans: Span[]; isWides
         </span>
         {errors > 0 && <State is="bad">{plural(errors, 'error')}</State>}
         <span class="right soft small">{exactly(start)}</span>
-        <Copy text={id}>Copy its id</Copy>
-        <a href={to('logs', '', logs)}>Its logs</a>
+        <Copy text={id}>Copy trace ID</Copy>
+        <a href={to('logs', '', logs)}>View logs</a>
       </div>
-      <SearchBox hint="Part of a span's name or service" isInstant>
-        <Tabs name="show" now={show} all={{ '': 'All', waited: 'What was waited for', errors: 'Errors' }} />
+      <SearchBox hint="Filter by span name or service" isInstant>
+        <Tabs name="show" now={show} all={{ '': 'All', waited: 'Critical path', errors: 'Errors' }} />
         <select
           class="right"
           aria-label="Levels"
@@ -136,22 +136,22 @@ function Waterfall({ id, spans, isWidest }: { id: string; spans: Span[]; isWides
           value={levels || ''}
           onChange={(event) => chooseLevels(event.currentTarget.value)}
         >
-          <option value="">Every level</option>
+          <option value="">All levels</option>
           {[1, 2, 3, 4, 5].map((depth) => (
             <option value={depth}>{plural(depth, 'level')}</option>
           ))}
         </select>
       </SearchBox>
-      {spans.length > spansMax && <State is="warn">Only its first {count(spansMax)} spans are shown.</State>}
+      {spans.length > spansMax && <State is="warn">Only the first {count(spansMax)} spans are shown.</State>}
       {orphans > 0 && (
         <div class="line">
           <State is="warn">
-            The parent of {plural(orphans, 'span')} is missing. It may still run, or was not sent.
+            The parent of {plural(orphans, 'span')} is missing. It may still be running, or was not exported.
           </State>
           {!isWidest && <WidenButton />}
         </div>
       )}
-      {shown.length === 0 && <p class="soft">The trace has no such span.</p>}
+      {shown.length === 0 && <p class="soft">No matching spans.</p>}
       <div class={`split fill ${open ? 'open' : ''}`}>
         <Table
           label="Spans"
@@ -192,7 +192,7 @@ ORDER BY start_us LIMIT ${spansMax + 1}`,
       {isMissing && <HowToSend title="No traces yet" />}
       {rows && !isBusy && (
         <Empty title={`This trace has no spans ${inWords(range)}`} command="dlog topic describe dlog_traces">
-          It may not have been sampled, or its topic does not keep it any more.
+          It may not have been sampled, or its retention period has passed.
         </Empty>
       )}
       {rows && !isBusy && !hasAllTimes(range) && (

@@ -50,7 +50,7 @@ const addressOf = ({ id, start_us, duration_us }: Summary) =>
 
 function columnsFor(range: Range, longest: number): Column<Summary>[] {
   return [
-    { ...timeColumn('Began, UTC', range, (row: Summary) => row.start_us), isMinor: true },
+    { ...timeColumn('Start, UTC', range, (row: Summary) => row.start_us), isMinor: true },
     {
       name: 'Request',
       width: 'minmax(0, 2fr)',
@@ -73,14 +73,14 @@ function columnsFor(range: Range, longest: number): Column<Summary>[] {
       cell: (row) => count(row.spans),
     },
     {
-      name: 'Took',
-      width: '64px',
+      name: 'Duration',
+      width: '76px',
       isNumber: true,
       order: (row) => row.duration_us,
       cell: (row) => span(row.duration_us),
     },
     {
-      name: 'Beside the longest',
+      name: 'Relative duration',
       width: 'minmax(0, 1fr)',
       isMinor: true,
       cell: (row) => (
@@ -134,15 +134,15 @@ function Search({ session }: PageProps) {
           Open in SQL
         </a>
       </div>
-      <SearchBox hint="Part of a span's name, attribute=value, or a trace id">
+      <SearchBox hint="Span name, attribute=value or trace ID">
         <ServiceChoice table="dlog_traces" range={range} hasRows={!found.isMissing} />
         <input
           class="short"
           type="number"
           min="0"
           step="any"
-          aria-label="A span of at least so many milliseconds"
-          placeholder="At least … ms"
+          aria-label="Minimum span duration in milliseconds"
+          placeholder="Min. ms"
           value={typedMs}
           onInput={(event) => setTypedMs(event.currentTarget.value)}
           onChange={(event) => change({ ms: event.currentTarget.value })}
@@ -161,8 +161,8 @@ function Search({ session }: PageProps) {
         </HowToSend>
       )}
       {found.rows?.length === 0 && !found.isBusy && (
-        <Empty title={`No ${fits !== 'true' || isFailed ? 'such ' : ''}traces ${inWords(range)}`}>
-          A longer time range may have some.
+        <Empty title={`No ${fits !== 'true' || isFailed ? 'matching ' : ''}traces ${inWords(range)}`}>
+          Try a longer time range.
         </Empty>
       )}
       {rows.length > 0 && (

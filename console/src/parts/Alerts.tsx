@@ -1,4 +1,4 @@
-/// The alerts that fire now. It shows nothing if the node has no rules, or the user may not see them.
+/// Shows the firing alerts. Renders nothing if there are no alerting rules or the user may not see them.
 import { useState } from 'preact/hooks';
 import { useAnswer } from '../node';
 import { askApi, type Labels, nameOf } from '../prometheus';
@@ -59,7 +59,7 @@ export function Alerts({ alerts }: { alerts: Firing }) {
   return (
     <section class="stack" aria-label="Alerts">
       <div class="line">
-        <h2>{plural(alerts.length, 'alert fires', 'alerts fire')}</h2>
+        <h2>{plural(alerts.length, 'alert firing', 'alerts firing')}</h2>
         {alerts.length > alertsAtFirst && (
           <button type="button" class="plain" onClick={() => setLimit(limit === alertsMax ? alertsAtFirst : alertsMax)}>
             {limit === alertsMax ? 'Show fewer' : alerts.length > alertsMax ? `Show ${alertsMax}` : 'Show all'}
@@ -69,7 +69,7 @@ export function Alerts({ alerts }: { alerts: Firing }) {
       <ul class="problems">
         {alerts.slice(0, limit).map(({ name, isCritical, text, labels, since, query }) => (
           <li>
-            <State is={isCritical ? 'bad' : 'warn'}>{isCritical ? 'critical' : 'fires'}</State>
+            <State is={isCritical ? 'bad' : 'warn'}>{isCritical ? 'critical' : 'firing'}</State>
             <p class="wraps" title={labels}>
               {query ? <a href={to('metrics', '', { query })}>{name}</a> : <strong>{name}</strong>} {text}
             </p>

@@ -1,4 +1,4 @@
-/// A change in two steps: the node first checks it without making it, and only what it has checked can be made.
+/// A dialog that applies a change in two steps: a dry run on the node, then exactly the validated change.
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Refusal } from '../node';
@@ -69,7 +69,7 @@ export function Change<Checked>({
         <div role="status">{checked && tell(checked)}</div>
         {checked && confirmation !== undefined && (
           <label class="stack">
-            Type its name to go on
+            Type the name to confirm
             <input
               class="data"
               autocomplete="off"
@@ -84,12 +84,12 @@ export function Change<Checked>({
             class={checked && confirmation ? 'main danger' : 'main'}
             aria-disabled={isBusy || !isConfirmed}
           >
-            {checked ? verb : 'Check'}
+            {checked ? verb : 'Dry run'}
           </button>
           <button type="button" class="plain" onClick={close}>
             Cancel
           </button>
-          {!checked && <span class="soft small">A check changes nothing.</span>}
+          {!checked && <span class="soft small">A dry run changes nothing.</span>}
         </div>
         <Command text={checked ? command : command.replace(/^(\S+ ){3}/, '$&--dry-run ')} />
       </form>

@@ -1,4 +1,4 @@
-/// Lines over time or over a number, in the colours of the page.
+/// A line chart over a time or numeric axis, in the theme's colours.
 import { useEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
 import type { Curve } from '../shapes';
@@ -146,7 +146,7 @@ export function Chart({ label, places, isPlain, series, height = 190, hasGaps, o
         ))}
         {place !== undefined && <span class="soft right">{isPlain ? place : moment(new Date(place * 1000))}</span>}
       </div>
-      <div ref={box} role="img" aria-label={`${label}. At the end: ${last}.`} />
+      <div ref={box} role="img" aria-label={`${label}. Latest values: ${last}.`} />
     </div>
   );
 }

@@ -1,4 +1,4 @@
-/// Draws a graph. The forces only find the places, so each node is an element that the Tab key reaches.
+/// Draws a graph. The force simulation only computes positions, so each node is a focusable SVG element.
 import { forceCollide, forceLink, forceManyBody, forceSimulation, forceX, forceY } from 'd3-force';
 import { useMemo, useRef, useState } from 'preact/hooks';
 import type { Edge, Picture, Vertex } from '../pictures';

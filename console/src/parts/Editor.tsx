@@ -1,4 +1,4 @@
-/// Where statements are written, with completion. It is loaded with the first page that needs it.
+/// The statement editor, with completion. It is loaded lazily by the first page that needs it.
 import { autocompletion, closeBrackets, closeCompletion, completionKeymap } from '@codemirror/autocomplete';
 import { defaultKeymap, history, historyKeymap } from '@codemirror/commands';
 import { PostgreSQL, SQLDialect, type SQLNamespace, sql } from '@codemirror/lang-sql';
@@ -87,7 +87,7 @@ export function Editor({ label, text, change, run, language = '', tables, positi
         autocompletion({ icons: false }),
         EditorView.lineWrapping,
         look,
-        placeholder('Ctrl Enter runs it'),
+        placeholder('Press Ctrl Enter to run'),
         rules.current.of([]),
         EditorView.contentAttributes.of({ 'aria-label': label }),
         EditorView.updateListener.of(

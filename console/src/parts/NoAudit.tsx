@@ -1,4 +1,4 @@
-/// Says why the user sees nothing of the audit log, and what changes that.
+/// Explains why the audit log is unavailable, and how to enable it.
 import type { Session } from '../shapes';
 import { word } from '../text';
 import { Command } from './small';
@@ -7,8 +7,8 @@ export const NoAudit = ({ session: { has_audit, user } }: { session: Session }) 
   <div class="stack soft narrow">
     <p>
       {has_audit
-        ? 'Only super users read the audit log. Name one when you start the node, and sign in as that user:'
-        : 'The audit log begins with the first user. Start the node with a super user, add that user, and sign in:'}
+        ? 'Only super users can read the audit log. Configure one at startup, and sign in as that user:'
+        : 'Auditing starts once a user exists. Start the node with a super user, add that user, and sign in:'}
     </p>
     <Command text={`dlog serve --super-users ${word(`User:${user ?? 'ann'}`)}`} />
     {!has_audit && <Command text="dlog user add ann" />}

@@ -1,4 +1,4 @@
-/// Ctrl K: goes to any page, topic, group or trace, and does what needs no page.
+/// The Ctrl K command palette: opens any page, topic, group or trace, and runs global actions.
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { to } from '../route';
 import { traceIdIn } from '../text';
@@ -70,7 +70,7 @@ export function Palette({ choices, close }: { choices: Choice[]; close: () => vo
         aria-controls="choices"
         aria-activedescendant={`choice-${active}`}
         aria-label="Go to"
-        placeholder="A page, topic, group or trace id"
+        placeholder="Page, topic, group or trace ID"
         value={typed}
         onKeyDown={press}
         onInput={(event) => {
@@ -78,7 +78,7 @@ export function Palette({ choices, close }: { choices: Choice[]; close: () => vo
           setActive(0);
         }}
       />
-      <div id="choices" role="listbox" aria-label="Found">
+      <div id="choices" role="listbox" aria-label="Results">
         {found.map((choice, i) => (
           <div role="option" id={`choice-${i}`} aria-selected={i === active} onClick={() => run(choice)}>
             {choice.name}

@@ -1,4 +1,4 @@
-/// Curves of the node's history. A node that has just started has less of it than was asked for.
+/// Charts of the node's recent history. A node that has just started returns less history than requested.
 import { get, useAnswer } from '../node';
 import type { Curve, Past } from '../shapes';
 import { Chart } from './Chart';
@@ -32,7 +32,7 @@ export function PastChart({ label, past, series, height }: Props) {
   if (!past || values.filter((value) => value !== null).length < 2) {
     return (
       <p class="soft no-chart" style={{ height: `${height + 20}px` }}>
-        {past && `The node notes a point every ${past.step_ms / 1000} s. A curve needs two.`}
+        {past && `Collecting data: one sample every ${past.step_ms / 1000} s.`}
       </p>
     );
   }

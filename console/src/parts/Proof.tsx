@@ -1,4 +1,4 @@
-/// A receipt that the page has checked, step by step.
+/// Shows the verification steps of a receipt.
 import type { Receipt } from '../receipt';
 import { count, moment, plural } from '../text';
 import { Copy, Json, State } from './small';
@@ -57,9 +57,7 @@ export function Checked({ receipt }: { receipt: Receipt }) {
       <div>
         <h2>
           <State is={isProven ? 'ok' : 'bad'}>
-            {isProven
-              ? 'Proven: this record is as it was written.'
-              : 'NOT proven: the record or its receipt was changed.'}
+            {isProven ? 'Proven: this record is unmodified.' : 'NOT proven: the record or its receipt was changed.'}
           </State>
         </h2>
         <p class="soft wraps">
@@ -81,7 +79,7 @@ export function Checked({ receipt }: { receipt: Receipt }) {
                   </>
                 )}
               </span>
-              <Json text={value?.slice(0, 4000) ?? 'no value: it deletes the key'} />
+              <Json text={value?.slice(0, 4000) ?? 'null (tombstone)'} />
               <span class="soft">
                 Its hash is <code>{brief(leaf)}</code>
               </span>
@@ -91,32 +89,31 @@ export function Checked({ receipt }: { receipt: Receipt }) {
             <State is={isInTree ? 'ok' : 'bad'} />
             <strong>
               {isInTree
-                ? `It is in the log’s tree of ${plural(size, 'record')}`
-                : 'It is NOT in the tree that was signed'}
+                ? `Included in the log’s Merkle tree of ${plural(size, 'record')}`
+                : 'NOT included in the signed Merkle tree'}
             </strong>
             <span />
-            <span class="soft">The way to the root has {plural(path.length, 'hash', 'hashes')}.</span>
+            <span class="soft">The path to the root has {plural(path.length, 'hash', 'hashes')}.</span>
           </li>
           <li>
             <State is={signers.every(({ isGood }) => isGood) ? 'ok' : 'bad'} />
             <strong>
               The root has {plural(signers.length, 'signature')}
-              {signedAt && `, of ${moment(signedAt)}`}
+              {signedAt && `, dated ${moment(signedAt)}`}
             </strong>
             <span />
             <div class="stack">
               {signers.map((signer) => (
                 <div class="line" key={signer.key}>
-                  <State is={signer.isGood ? 'ok' : 'bad'}>{signer.isGood ? 'Valid' : 'Wrong'}</State>
+                  <State is={signer.isGood ? 'ok' : 'bad'}>{signer.isGood ? 'Valid' : 'Invalid'}</State>
                   <span>
-                    {signer.isWitness ? 'by the witness' : 'by the log'} <span class="soft">{signer.name}</span>
+                    {signer.isWitness ? 'witness signature' : 'log signature'} <span class="soft">{signer.name}</span>
                   </span>
-                  <Copy text={signer.key}>Copy the key</Copy>
+                  <Copy text={signer.key}>Copy key</Copy>
                 </div>
               ))}
               <span class="soft">
-                Compare the keys with those that you have from somebody you trust: a receipt alone does not say whose
-                they are.
+                Compare these keys with keys from a trusted source. A receipt alone does not prove who owns them.
               </span>
             </div>
           </li>

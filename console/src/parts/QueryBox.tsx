@@ -1,4 +1,4 @@
-/// A box for PromQL, which offers the names of metrics for the word at the caret.
+/// A PromQL input that completes metric names.
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { selectorOf } from '../prometheus';
 
@@ -59,7 +59,7 @@ export function QueryBox({ text, setText, names }: { text: string; setText: (tex
         aria-expanded={offers.length > 0}
         aria-controls={id}
         aria-activedescendant={offers[active] && `${id}-${active}`}
-        placeholder="A metric, or a query in PromQL"
+        placeholder="Metric name or PromQL query"
         autocomplete="off"
         autocapitalize="off"
         spellcheck={false}

@@ -1,5 +1,5 @@
-/// The rows of a statement as a chart. The first column that can be an axis decides which: lines over a time or a
-/// number, or a bar for each name.
+/// Charts a query result. The first column that can be an axis selects the type: lines over time or a number, or one
+/// bar per name.
 import type { Curve } from '../shapes';
 import { isNumber, isTime, type Rows, textOf } from '../statements';
 import { count, instant, rough } from '../text';
@@ -66,7 +66,7 @@ function Lines({ answer: { columns, rows }, plan: { kind, axis, amounts, split }
         isPlain={kind === 'number'}
         series={[...lines].map(([name, values]) => ({ name, values }))}
       />
-      {leftOut.size > 0 && <span class="soft small">{count(leftOut.size)} more lines are not drawn.</span>}
+      {leftOut.size > 0 && <span class="soft small">{count(leftOut.size)} more series are not shown.</span>}
     </>
   );
 }
@@ -77,7 +77,7 @@ function Bars({ answer: { columns, rows }, plan: { axis, amounts } }: { answer: 
   const most = amounts.map((amount) => Math.max(...drawn.map((row) => Math.abs(amountOf(row[amount]) ?? 0))) || 1);
   return (
     <div class="bars" role="img" aria-label="The rows below, as bars" style={{ '--amounts': amounts.length }}>
-      <span class="soft">{rows.length > barsMax && `the first ${barsMax}`}</span>
+      <span class="soft">{rows.length > barsMax && `first ${barsMax}`}</span>
       {amounts.map((amount) => (
         <span class="soft">{columns[amount]!.name}</span>
       ))}

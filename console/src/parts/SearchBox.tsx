@@ -1,4 +1,4 @@
-/// A search box. It keeps its text in the address, so that a link repeats the search.
+/// A search box. It keeps its text in the URL, so that a link repeats the search.
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
 import { change, usePlace } from '../route';
@@ -27,7 +27,7 @@ export function SearchBox({
       <input
         type="search"
         class="wide"
-        aria-label="Find"
+        aria-label="Search"
         placeholder={hint}
         value={find}
         onInput={({ currentTarget: { value } }) => {
@@ -36,7 +36,7 @@ export function SearchBox({
           if (isInstant || !value) change({ find: value }, isInstant);
         }}
       />
-      {!isInstant && <button type="submit">Find</button>}
+      {!isInstant && <button type="submit">Search</button>}
       {children}
     </form>
   );

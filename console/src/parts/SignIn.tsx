@@ -1,4 +1,4 @@
-/// Asks for a name and a password, or a token. The node answers with a cookie that no script can read.
+/// The sign-in form, for a user name and password or a token. The node responds with an HttpOnly cookie.
 import { useState } from 'preact/hooks';
 import { type Refusal, send } from '../node';
 import { Command, Logo, Trouble } from './small';
@@ -42,7 +42,7 @@ export function SignIn({ ways, done, cancel }: { ways: string[]; done: () => voi
           </button>
           {ways.length > 1 && (
             <button type="button" class="plain" onClick={() => setToken(!hasToken)}>
-              {hasToken ? 'With a password' : 'With a token'}
+              {hasToken ? 'Use a password' : 'Use a token'}
             </button>
           )}
           {cancel && (
@@ -53,7 +53,7 @@ export function SignIn({ ways, done, cancel }: { ways: string[]; done: () => voi
         </div>
       </form>
       <div class="stack small soft">
-        The users are those of Kafka’s clients. On the node’s machine, its owner adds one:
+        The console has the same users as Kafka clients. To add one, run this on the node’s host as its owner:
         <Command text="dlog user add ann -b unix:data/dlog.sock" />
       </div>
     </main>

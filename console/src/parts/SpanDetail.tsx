@@ -1,4 +1,4 @@
-/// All that a span says: its attributes, events and links, and where it comes from.
+/// The details of a span: attributes, events, links, resource and scope.
 import type { ComponentChildren } from 'preact';
 import { around, within } from '../range';
 import { change, to } from '../route';
@@ -63,8 +63,8 @@ WHERE ${within({ fixed: { from: startMs, until: startMs + 1 }, minutes: 0, isSpe
   const facts = {
     Service: line.service,
     Kind: detail?.kind,
-    Began: `${exactly(line.start_us)}, ${span(line.start_us - traceStart)} into the trace`,
-    Took: span(line.duration_us),
+    Start: `${exactly(line.start_us)}, ${span(line.start_us - traceStart)} into the trace`,
+    Duration: span(line.duration_us),
     Span: line.id,
     Parent: line.parent_id,
     'Trace state': detail?.trace_state,
@@ -79,7 +79,7 @@ WHERE ${within({ fixed: { from: startMs, until: startMs + 1 }, minutes: 0, isSpe
       <dl class="facts">
         {Object.entries(facts).map(([name, value]) => value && [<dt>{name}</dt>, <dd>{cut(value)}</dd>])}
       </dl>
-      <a href={to('logs', '', { ...logs, span: line.id })}>The logs of this span</a>
+      <a href={to('logs', '', { ...logs, span: line.id })}>Logs for this span</a>
       {error && <Trouble error={error} />}
       <Attributes title="Attributes" of={detail?.attributes} />
       <Items

@@ -1,4 +1,4 @@
-/// A table of any length: only the rows in view are in the page.
+/// A virtualized table: only the visible rows are in the DOM.
 import type { ComponentChildren } from 'preact';
 import { useEffect, useId, useMemo, useRef, useState } from 'preact/hooks';
 

@@ -1,4 +1,4 @@
-/// Every page can show the past: the log still has it.
+/// The time travel picker. Every page can show an earlier state from the log.
 import { useState } from 'preact/hooks';
 import { change, momentSeen } from '../route';
 
@@ -20,7 +20,7 @@ export function Times({ close }: { close: () => void }) {
       }}
     >
       <label class="stack">
-        Show everything as it was at (UTC)
+        Time travel to (UTC)
         <input
           name="time"
           type="datetime-local"
@@ -40,7 +40,7 @@ export function Times({ close }: { close: () => void }) {
       </div>
       <div class="line">
         <button type="submit" class="main">
-          Go there
+          Go
         </button>
         <button type="button" class="plain" onClick={close}>
           Cancel

@@ -1,4 +1,4 @@
-/// The small parts that every page is made of.
+/// Small components shared by all pages.
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Refusal } from '../node';

@@ -1,4 +1,4 @@
-/// Components that the pages of traces, logs and metrics share.
+/// Components shared by the trace, log and metric pages.
 import type { ComponentChildren } from 'preact';
 import type { Refusal } from '../node';
 import { inWords, lengthText, type Range, within } from '../range';
@@ -44,7 +44,7 @@ export function ServiceChoice({ table, range, hasRows }: { table: string; range:
       onChange={(event) => change({ service: event.currentTarget.value })}
     >
       {[...new Set(['', ...rows.map(({ service }) => service), chosen])].map((name) => (
-        <option value={name}>{name || 'Every service'}</option>
+        <option value={name}>{name || 'All services'}</option>
       ))}
     </select>
   );
@@ -55,11 +55,11 @@ export function Tally({ found, text, oldestUs }: { found: Found<unknown>; text: 
   return (
     <>
       <span class="soft" role="status">
-        {found.isBusy ? 'Searching …' : found.rows?.length ? `${oldestUs ? 'the newest ' : ''}${text}` : ''}
+        {found.isBusy ? 'Searching …' : found.rows?.length ? `${oldestUs ? 'latest ' : ''}${text}` : ''}
       </span>
       {!!oldestUs && (
         <button type="button" class="plain" onClick={() => change({ until: new Date(oldestUs / 1000).toISOString() })}>
-          Older ones
+          Show older
         </button>
       )}
       <button type="button" class="plain" onClick={found.askAgain}>
@@ -74,8 +74,8 @@ export function Refused({ error, topic, session }: { error: Refusal; topic: stri
   if (error.status !== 403) return <Trouble error={error} />;
   const command = `dlog acl add --allow ${word(session.user ?? 'ANONYMOUS')} --operation read --topic ${topic}`;
   return (
-    <Empty title={`You may not read ${topic}`} command={command}>
-      {session.user ? 'Somebody' : 'Sign in. Or somebody'} who may change the rules can allow it:
+    <Empty title={`Not authorized to read ${topic}`} command={command}>
+      {session.user ? 'Ask' : 'Sign in, or ask'} an administrator to add an ACL:
     </Empty>
   );
 }
@@ -84,7 +84,7 @@ export function Refused({ error, topic, session }: { error: Refusal; topic: stri
 export const HowToSend = ({ title, children }: { title: string; children?: ComponentChildren }) => (
   <div class="empty">
     <h2>{title}</h2>
-    <p class="soft">Start the node with OpenTelemetry's ports, and point your programs at them:</p>
+    <p class="soft">Enable the OTLP listeners, and point your applications at them:</p>
     <Command text="dlog serve --otlp" />
     <Command text="OTEL_EXPORTER_OTLP_ENDPOINT=http://127.0.0.1:4318 your-program" />
     {children}

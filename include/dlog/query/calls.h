@@ -1,5 +1,4 @@
-/// Calls the functions that a query's steps are given, and checks what they return. For
-/// <dlog/query.h>.
+/// Calls the functions passed to query steps, and checks their results. Internal to <dlog/query.h>.
 #pragma once
 
 #include <concepts>
@@ -18,13 +17,13 @@
 
 namespace dlog::sdk {
 
-// A function whose body does not compile ends here too. The compiler reports calls of these two
-// only if it has found no other error, so that the mistake itself is shown.
+// These are also reached if a function's body does not compile. The compiler reports calls to them
+// only if there is no other error, so the user sees the original mistake.
 [[gnu::error("dlog: a function in this query returns nothing")]] void refuse_nothing();
 [[gnu::error("dlog: a function in this query must take an argument for each part of the row")]]
 void refuse_arguments();
 
-/// Calls a function, a field or an expression with the parts of a row.
+/// Evaluates a step's argument (a function, a field pointer or an expression) on a row.
 template <class Function, class... Parts>
 [[nodiscard]] auto call_with(const Function& function, const std::tuple<Parts...>& parts) {
     return [&]<std::size_t... each>(std::index_sequence<each...>) {
@@ -51,11 +50,12 @@ template <class Row, class Function>
 [[nodiscard]] inline std::string condition_of(Nothing /*made*/) {
     return "";
 }
-/// The SQL of a condition; anything else does not compile.
+/// Returns the SQL of a boolean expression. Any other type does not compile.
 template <class T>
 [[nodiscard]] std::string condition_of(const T& condition) {
-    static_assert(!is_total<T>,
-                  "dlog: sum, count and the like need a group_by before, and a filter behind it");
+    static_assert(
+        !is_total<T>,
+        "dlog: aggregate functions are not allowed in a condition; filter after group_by and map");
     constexpr bool kIsCondition = is_column<T> || is_total<T>;
     static_assert(kIsCondition, "dlog: a condition was expected here, such as u.age > 25");
     if constexpr (kIsCondition) {

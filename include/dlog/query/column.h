@@ -1,5 +1,4 @@
-/// Columns of a query as values of C++: pieces of SQL whose types the compiler knows. For
-/// <dlog/query.h>.
+/// Typed column expressions: SQL fragments whose types the compiler knows. Part of <dlog/query.h>.
 #pragma once
 
 #include <concepts>
@@ -18,36 +17,38 @@
 
 namespace dlog::query {
 
-/// A DECIMAL as its digits, so that none are lost.
+/// A DECIMAL value as a string of digits, so that no precision is lost.
 struct Decimal {
     std::string text;
 
+    /// Converts to `double`, which may lose precision.
     [[nodiscard]] double value() const;
     friend bool operator==(const Decimal&, const Decimal&) = default;
 };
 
-/// A column that has a value in each row.
+/// An expression with one value per row.
 template <class T>
 struct Column {
     using Value = T;
     std::string sql;
 };
 
-/// A column that has one value for a group of rows: a key, or what `sum` and the like return.
+/// An expression with one value per group: a grouping key or an aggregate such as `sum`.
 template <class T>
 struct Total {
     using Value = T;
     std::string sql;
 };
 
-/// A value that the program gives.
+/// A literal value supplied by the program.
 template <class T>
 struct Constant {
     using Value = T;
     std::string sql;
 };
 
-/// An expression without a row: `column(&User::age) > 25`. `find` is called with the row's parts.
+/// An expression not yet bound to a row: `column(&User::age) > 25`. `find` binds it to the row's
+/// parts.
 template <class Find>
 struct Later {
     Find find;
@@ -69,13 +70,13 @@ template <class T>
 struct Present<std::optional<T>> {
     using Type = T;
 };
-/// The type without `std::optional`.
+/// `T` with `std::optional` removed.
 template <class T>
 using PresentType = typename Present<T>::Type;
 template <class T>
 using OptionalType = std::optional<PresentType<T>>;
 
-/// Values of one family can be compared with each other.
+/// Groups column types into families. Only values of the same family can be compared.
 enum class Family : std::uint8_t { kOther, kBool, kNumber, kText, kTime, kList };
 
 template <class T>
@@ -90,7 +91,7 @@ inline constexpr Family family<std::optional<T>> = family<T>;
 template <class T>
 inline constexpr Family family<std::vector<T>> = Family::kList;
 
-/// Whether the type is `Of` of something.
+/// Whether `T` is a specialization of the template `Of`.
 template <class T, template <class> class Of>
 inline constexpr bool is_made_of = false;
 template <class T, template <class> class Of>
@@ -105,7 +106,7 @@ inline constexpr bool is_constant = is_made_of<T, query::Constant>;
 template <class T>
 inline constexpr bool is_later = is_made_of<T, query::Later>;
 
-/// Operators with such an operand make SQL.
+/// Whether `T` is a column expression, so that operators on it generate SQL.
 template <class T>
 concept Term = is_column<T> || is_total<T> || is_constant<T> || is_later<T>;
 /// The arguments that functions such as `sum` take: terms, and pointers to the fields of a plain
@@ -113,7 +114,7 @@ concept Term = is_column<T> || is_total<T> || is_constant<T> || is_later<T>;
 template <class T>
 concept Given = Term<T> || std::is_member_object_pointer_v<T>;
 
-// Constants as SQL writes them, whatever is in them.
+// Returns the value as a safely quoted SQL literal.
 [[nodiscard]] std::string literal(bool value);
 [[nodiscard]] std::string literal(std::int64_t value);
 [[nodiscard]] std::string literal(std::uint64_t value);
@@ -127,7 +128,7 @@ template <class T>
     using Value = std::decay_t<T>;
     static_assert(
         family<Value> != Family::kOther && family<Value> != Family::kList && !is_optional<Value>,
-        "dlog: a constant must be a number, a bool, a text or a time");
+        "dlog: a constant must be a number, a bool, a string or a time");
     if constexpr (std::same_as<Value, bool> || std::same_as<Value, query::Decimal>) {
         return query::Constant<Value>{literal(value)};
     } else if constexpr (std::signed_integral<Value>) {
@@ -145,17 +146,17 @@ template <class T>
     }
 }
 
-/// The columns of a plain struct: `u[&User::age]`. With `may_miss`, some rows of a join have no
-/// such struct.
+/// The columns of a plain struct: `u[&User::age]`. `may_miss` marks the nullable side of an outer
+/// join.
 template <class Struct, bool may_miss = false>
 struct Columns {
     std::vector<std::string> sql;
-    /// An expression that is NULL in rows without the struct.
+    /// An SQL expression that is NULL in rows where an outer join found no match for this struct.
     std::string presence = {};
 
     template <class Field, class Owner>
     [[nodiscard]] auto operator[](Field Owner::* member) const {
-        static_assert(std::same_as<Owner, Struct>, "dlog: this field is another struct's");
+        static_assert(std::same_as<Owner, Struct>, "dlog: this field belongs to another struct");
         using Value = std::conditional_t<may_miss, OptionalType<Field>, Field>;
         if constexpr (std::same_as<Owner, Struct>) {
             return query::Column<Value>{sql[field_index<Struct>(member)]};
@@ -170,7 +171,7 @@ inline constexpr bool is_row_of =
     std::same_as<Part, Struct> || std::same_as<Part, Columns<Struct, false>> ||
     std::same_as<Part, Columns<Struct, true>>;
 
-/// Finds the column of a field among a row's parts.
+/// Finds a field's column in a row, which has one part for each joined struct.
 template <class Field, class Struct, class Part, class... Parts>
 [[nodiscard]] auto find_column(Field Struct::* member, const Part& part, const Parts&... others) {
     if constexpr (std::same_as<Part, Struct>) {
@@ -180,12 +181,13 @@ template <class Field, class Struct, class Part, class... Parts>
     } else if constexpr (sizeof...(Parts) > 0) {
         return find_column(member, others...);
     } else {
-        static_assert(is_row_of<Part, Struct>, "dlog: no part of the row is this field's struct");
+        static_assert(is_row_of<Part, Struct>,
+                      "dlog: the row does not contain this field's struct");
         return query::Column<Field>();
     }
 }
 
-/// Gives a term its row.
+/// Resolves an expression against a row, which has one part for each joined struct.
 template <class T, class... Parts>
 [[nodiscard]] auto resolve(const T& term, const Parts&... parts) {
     if constexpr (is_later<T>) {
@@ -197,10 +199,10 @@ template <class T, class... Parts>
     }
 }
 
-/// Replaces the result of a function that was refused, so that no more errors follow.
+/// A placeholder for the result of an invalid function. It suppresses follow-up compiler errors.
 struct Nothing {};
 
-/// A struct's columns, which `row` takes as they are.
+/// Whether `T` holds a struct's columns, which `row` accepts unchanged.
 template <class T>
 inline constexpr bool is_part = false;
 template <class Struct, bool may_miss>
@@ -217,7 +219,7 @@ template <class T>
     }
 }
 
-/// Calls `make` with the terms. If one of them needs the row, that happens once the row is known.
+/// Calls `make` with the terms. If a term is not yet bound to a row, the call is deferred.
 template <class Make, class... Terms>
 [[nodiscard]] auto combine(Make make, const Terms&... terms) {
     if constexpr ((is_later<Terms> || ...) || (std::is_member_object_pointer_v<Terms> || ...)) {
@@ -237,8 +239,8 @@ using Carried = std::conditional_t<(is_optional<typename Terms::Value> || ...), 
 template <class T, class... Terms>
 [[nodiscard]] auto result(std::string sql) {
     static_assert(!((is_total<Terms> || ...) && (is_column<Terms> || ...)),
-                  "dlog: a column of single rows meets one of a whole group: "
-                  "put it into sum, min, max, avg or count");
+                  "dlog: a per-row column is mixed with an aggregate: wrap it in sum, min, max, "
+                  "avg or count");
     if constexpr ((is_total<Terms> || ...)) {
         return query::Total<T>{std::move(sql)};
     } else {

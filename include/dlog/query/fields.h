@@ -1,4 +1,4 @@
-/// Finds the fields of a plain struct and their names, so that no user has to list them. For
+/// Reflection over the fields of a plain struct, so that users need not list them. Internal to
 /// <dlog/query.h>.
 #pragma once
 
@@ -11,7 +11,7 @@
 
 namespace dlog::sdk {
 
-/// Stands for a value of any type when fields are counted.
+/// Converts to any type. Used to count the fields of an aggregate.
 struct AnyValue {
     template <class T>
     operator T() const;  // NOLINT(google-explicit-constructor): made to convert
@@ -40,7 +40,7 @@ constexpr auto tie_fields(Struct& object) {
     constexpr std::size_t kCount = count_fields<std::remove_const_t<Struct>>();
     static_assert(kCount > 0 && kCount <= kFieldsMax,
                   "dlog: a row is a struct of 1 to 26 fields, without constructors and bases");
-// The language has no shorter way to name them before C++26.
+// Structured bindings cannot be variadic before C++26.
 // clang-format off
 #define DLOG_TIE(count, ...)             \
     if constexpr (kCount == (count)) {   \
@@ -78,7 +78,7 @@ constexpr auto tie_fields(Struct& object) {
     // clang-format on
 }
 
-/// Room for an object that is never made: only the addresses of its fields are used.
+/// Storage for an object that is never constructed. Only the addresses of its fields are used.
 template <class Struct>
 union Unmade {
     char none;
@@ -89,8 +89,8 @@ union Unmade {
 template <class Struct>
 inline Unmade<Struct> unmade;
 
-/// The name of the field that a pointer into `unmade` points to. The compiler writes it at the end
-/// of this function's own name: `... value.age]` (Clang), `...::User::age); ...]` (GCC).
+/// Returns the name of the field that a pointer into `unmade` points to. The compiler puts it at
+/// the end of this function's signature: `... value.age]` (Clang), `...::User::age); ...]` (GCC).
 template <auto field>
 constexpr std::string_view field_name() {
     std::string_view name = __PRETTY_FUNCTION__;
@@ -112,7 +112,7 @@ template <class Struct>
 inline constexpr auto kFieldNames =
     field_names_of<Struct>(std::make_index_sequence<count_fields<Struct>()>{});
 
-/// The place of a field among those of its struct.
+/// Returns the index of a field in its struct.
 template <class Struct, class Field>
 std::size_t field_index(Field Struct::* member) {
     const void* const wanted = &(unmade<Struct>.object.*member);

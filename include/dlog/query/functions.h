@@ -1,4 +1,4 @@
-/// Functions for the columns of a query. For <dlog/query.h>.
+/// SQL functions on column expressions. Part of <dlog/query.h>.
 #pragma once
 
 #include <concepts>
@@ -15,7 +15,7 @@
 
 namespace dlog::sdk {
 
-/// A function of SQL whose value is NULL only if an argument is.
+/// An SQL function that returns NULL only if an argument is NULL.
 template <class Value>
 struct Call {
     std::string_view name;
@@ -29,7 +29,7 @@ struct Call {
     }
 };
 
-/// A function of the texts in its arguments.
+/// An SQL function whose arguments must all be strings.
 template <class Value>
 struct TextCall {
     std::string_view name;
@@ -37,7 +37,7 @@ struct TextCall {
     template <class... Terms>
     [[nodiscard]] auto operator()(const Terms&... terms) const {
         static_assert(((family<typename Terms::Value> == Family::kText) && ...),
-                      "dlog: this function takes texts");
+                      "dlog: this function takes string arguments");
         return Call<Value>{name}(terms...);
     }
 };
@@ -50,9 +50,9 @@ struct Gather {
     [[nodiscard]] auto operator()(const T& term) const {
         using Value = PresentType<typename T::Value>;
         constexpr bool kIsNumber = family<Value> == Family::kNumber;
-        static_assert(!is_total<T>, "dlog: this is one value for the whole group already");
+        static_assert(!is_total<T>, "dlog: an aggregate or a grouping key cannot be aggregated");
         static_assert(kIsNumber || (kind != Aggregate::kSum && kind != Aggregate::kMean),
-                      "dlog: only numbers have a sum and a mean");
+                      "dlog: sum and avg take a numeric argument");
         if constexpr (kind == Aggregate::kCount) {
             return query::Total<std::int64_t>{"count(" + term.sql + ")"};
         } else if constexpr (kind == Aggregate::kCountDistinct) {
@@ -106,7 +106,7 @@ struct IsIn {
     template <class T>
     [[nodiscard]] auto operator()(const T& term) const {
         check_comparable<T, query::Constant<Value>>();
-        // A list without values is no SQL.
+        // An empty IN list is not valid SQL.
         return result<Carried<bool, T>, T>(values.empty()
                                                ? "(" + term.sql + " IS NULL AND FALSE)"
                                                : "(" + term.sql + " IN (" + values + "))");
@@ -133,70 +133,75 @@ struct MakeDescending {
     }
 };
 
-/// The name of a function, or nothing that SQL would run.
+/// Returns the function name, quoted unless it is a plain identifier, to prevent SQL injection.
 [[nodiscard]] std::string function_name(std::string_view name);
 
 }  // namespace dlog::sdk
 
 namespace dlog::query {
 
-/// Several columns as one row: `map([](auto u) { return row(u.name, u.age + 1); })`.
+/// Combines several columns into a tuple: `map([](auto u) { return row(u.name, u.age + 1); })`.
 template <class... Terms>
 [[nodiscard]] auto row(const Terms&... terms) {
     return sdk::combine(sdk::MakeRow(), terms...);
 }
 
-/// For `order_by`: the greatest value first.
+/// Wraps a key of `order_by` to sort in descending order.
 template <sdk::Given T>
 [[nodiscard]] auto descending(const T& term) {
     return sdk::combine(sdk::MakeDescending(), term);
 }
 
-// These compute one value for a whole group, and pass over NULL.
+// Returns the sum, or 0 if there are no values. Integers sum to `std::int64_t`. All aggregate
+// functions ignore NULL, and are valid only in `Query::aggregate` and `Groups::map`.
 
 template <sdk::Given T>
 [[nodiscard]] auto sum(const T& term) {
     return sdk::combine(sdk::Gather<sdk::Aggregate::kSum>(), term);
 }
-/// Returns nothing if there is no value, like `max` and `avg`.
+/// Returns the minimum as a `std::optional`, which is empty if there are no values.
 template <sdk::Given T>
 [[nodiscard]] auto min(const T& term) {
     return sdk::combine(sdk::Gather<sdk::Aggregate::kLeast>(), term);
 }
+/// Returns the maximum as a `std::optional`, which is empty if there are no values.
 template <sdk::Given T>
 [[nodiscard]] auto max(const T& term) {
     return sdk::combine(sdk::Gather<sdk::Aggregate::kGreatest>(), term);
 }
+/// Returns the mean as a `std::optional<double>`, which is empty if there are no values.
 template <sdk::Given T>
 [[nodiscard]] auto avg(const T& term) {
     return sdk::combine(sdk::Gather<sdk::Aggregate::kMean>(), term);
 }
-/// How many rows there are.
+/// Counts the rows: count(*).
 [[nodiscard]] inline Total<std::int64_t> count() {
     return {"count(*)"};
 }
-/// How many rows have a value.
+/// Counts the rows in which `term` is not NULL.
 template <sdk::Given T>
 [[nodiscard]] auto count(const T& term) {
     return sdk::combine(sdk::Gather<sdk::Aggregate::kCount>(), term);
 }
+/// Counts the distinct values other than NULL.
 template <sdk::Given T>
 [[nodiscard]] auto count_distinct(const T& term) {
     return sdk::combine(sdk::Gather<sdk::Aggregate::kCountDistinct>(), term);
 }
 
-// These take values that may be NULL.
+// SQL's IS NULL. The result is never NULL.
 
 template <sdk::Given T>
 [[nodiscard]] auto is_null(const T& term) {
     return sdk::combine(sdk::IsNull(), term);
 }
+/// SQL's coalesce: returns `other` where `term` is NULL.
 template <sdk::Given T, class Other>
 [[nodiscard]] auto value_or(const T& term, const Other& other) {
     return sdk::combine(sdk::ValueOr(), term, other);
 }
 
-/// `is_in(u.name, {"ann", "bob"})`
+/// SQL's IN with a list of constants: `is_in(u.name, {"ann", "bob"})`.
 template <sdk::Given T, class Value>
 [[nodiscard]] auto is_in(const T& term, std::initializer_list<Value> values) {
     std::string list;
@@ -204,12 +209,13 @@ template <sdk::Given T, class Value>
     return sdk::combine(sdk::IsIn<Value>{list}, term);
 }
 
-// These take texts.
+// Converts to lowercase. All string functions return NULL if an argument is NULL.
 
 template <sdk::Given T>
 [[nodiscard]] auto lower(const T& text) {
     return sdk::combine(sdk::TextCall<std::string>{"lower"}, text);
 }
+/// Converts to uppercase.
 template <sdk::Given T>
 [[nodiscard]] auto upper(const T& text) {
     return sdk::combine(sdk::TextCall<std::string>{"upper"}, text);
@@ -219,20 +225,24 @@ template <sdk::Given T>
 [[nodiscard]] auto length(const T& text) {
     return sdk::combine(sdk::TextCall<std::int64_t>{"length"}, text);
 }
+/// Tests for a prefix. The match is case-sensitive and has no wildcards.
 template <sdk::Given T, class Part>
 [[nodiscard]] auto starts_with(const T& text, const Part& part) {
     return sdk::combine(sdk::TextCall<bool>{"starts_with"}, text, part);
 }
+/// Tests for a suffix, like `starts_with`.
 template <sdk::Given T, class Part>
 [[nodiscard]] auto ends_with(const T& text, const Part& part) {
     return sdk::combine(sdk::TextCall<bool>{"ends_with"}, text, part);
 }
+/// Tests for a substring, like `starts_with`.
 template <sdk::Given T, class Part>
 [[nodiscard]] auto contains(const T& text, const Part& part) {
     return sdk::combine(sdk::TextCall<bool>{"contains"}, text, part);
 }
 
-/// Any other function of SQL, whose result you know: `call<std::string>("reverse", u.name)`.
+/// Calls any other SQL function: `call<std::string>("reverse", u.name)`. `Value` is the result
+/// type, which the compiler cannot check.
 template <class Value, class... Terms>
 [[nodiscard]] auto call(std::string_view function, const Terms&... terms) {
     return sdk::combine(sdk::NamedCall<Value>{sdk::function_name(function)}, terms...);

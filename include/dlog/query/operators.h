@@ -1,4 +1,6 @@
-/// Operators for the columns of a query. For <dlog/query.h>.
+/// Operators on column expressions. They generate SQL, and follow its rules for NULL: the result is
+/// a `std::optional` if an operand is. Operands of incompatible types do not compile. `+` also
+/// concatenates strings. Part of <dlog/query.h>.
 #pragma once
 
 #include <concepts>
@@ -17,9 +19,10 @@ constexpr void check_comparable() {
     constexpr Family kB = family<typename B::Value>;
     constexpr bool kHasText = kA == Family::kText || kB == Family::kText;
     constexpr bool kHasNumber = kA == Family::kNumber || kB == Family::kNumber;
-    static_assert(kA == kB || !kHasText || !kHasNumber, "dlog: a text is compared with a number");
+    static_assert(kA == kB || !kHasText || !kHasNumber,
+                  "dlog: cannot compare a string with a number");
     static_assert(kA == kB || (kHasText && kHasNumber),
-                  "dlog: values of different types are compared");
+                  "dlog: cannot compare values of different types");
 }
 
 struct Compare {
@@ -39,7 +42,7 @@ struct Logic {
     [[nodiscard]] auto operator()(const A& a, const B& b) const {
         static_assert(family<typename A::Value> == Family::kBool &&
                           family<typename B::Value> == Family::kBool,
-                      "dlog: && and || join conditions, such as u.age > 25");
+                      "dlog: && and || take conditions, such as u.age > 25");
         return result<Carried<bool, A, B>, A, B>("(" + a.sql + std::string(word) + b.sql + ")");
     }
 };
@@ -75,7 +78,7 @@ struct Calculate {
     [[nodiscard]] auto operator()(const A& a, const B& b) const {
         static_assert(family<typename A::Value> == Family::kNumber &&
                           family<typename B::Value> == Family::kNumber,
-                      "dlog: only numbers can be calculated with");
+                      "dlog: arithmetic operators take numbers");
         using Value = SumType<typename A::Value, typename B::Value>;
         return result<Carried<Value, A, B>, A, B>("(" + a.sql + " " + sign + " " + b.sql + ")");
     }
@@ -93,7 +96,7 @@ struct Add {
     }
 };
 
-/// Divides whole numbers as C++ does. A division by zero gives NULL.
+/// Integer division truncates, as in C++. Division by zero returns NULL.
 struct Divide {
     bool wants_rest;
 
@@ -104,7 +107,7 @@ struct Divide {
         using Safe = std::conditional_t<is_constant<B>, Quotient, std::optional<Quotient>>;
         static_assert(family<typename A::Value> == Family::kNumber &&
                           family<typename B::Value> == Family::kNumber,
-                      "dlog: only numbers can be calculated with");
+                      "dlog: arithmetic operators take numbers");
         const std::string sign = wants_rest ? " % " : std::integral<Value> ? " // " : " / ";
         return result<Carried<Safe, A, B>, A, B>("(" + a.sql + sign + b.sql + ")");
     }
@@ -114,7 +117,7 @@ struct Divide {
 
 namespace dlog::query {
 
-/// A field of a plain struct, for queries that name no argument: `column(&User::age) > 25`.
+/// Refers to a field of a plain struct without a lambda: `column(&User::age) > 25`.
 template <class Field, class Struct>
 [[nodiscard]] auto column(Field Struct::* member) {
     return Later{[member](const auto&... parts) { return sdk::find_column(member, parts...); }};
@@ -182,6 +185,8 @@ template <class A, class B>
 [[nodiscard]] auto operator*(const A& a, const B& b) {
     return sdk::combine(sdk::Calculate{'*'}, a, b);
 }
+/// Integer division truncates, as in C++. Division by zero returns NULL, so the results of `/` and
+/// `%` are `std::optional` unless the divisor is a constant.
 template <class A, class B>
     requires WithTerm<A, B>
 [[nodiscard]] auto operator/(const A& a, const B& b) {

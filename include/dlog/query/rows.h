@@ -1,5 +1,5 @@
-/// The rows of a query, as columns and as values. A row is a column, the columns of a struct, or
-/// several of these. For <dlog/query.h>.
+/// Converts rows between column expressions and values. A row is a column, the columns of a struct,
+/// or a tuple of these. Part of <dlog/query.h>.
 #pragma once
 
 #include <concepts>
@@ -19,10 +19,10 @@
 
 namespace dlog::query {
 
-/// Makes values of a struct whose fields can be columns too: `User<Plain>`.
+/// Instantiates a struct template with plain values instead of columns: `User<Plain>`.
 template <class T>
 using Plain = T;
-/// Like `Plain`, of a side that `left_join` has not found for every row.
+/// Like `Plain`, with every field optional. Used for the right side of `left_join`.
 template <class T>
 using Maybe = sdk::OptionalType<T>;
 template <class T>
@@ -32,7 +32,7 @@ using MaybeColumn = Column<sdk::OptionalType<T>>;
 
 namespace dlog::sdk {
 
-/// The type of a field as its column must fit it.
+/// Describes a field's type, for the check against its column.
 template <class T>
 constexpr Field field_of(std::string_view name) {
     using Value = PresentType<T>;
@@ -44,7 +44,7 @@ constexpr Field field_of(std::string_view name) {
     } else {
         static_assert(kFamily != Family::kOther && !std::is_pointer_v<Value> &&
                           !std::same_as<Value, std::string_view>,
-                      "dlog: no column has values of this field's type");
+                      "dlog: this field's type is not a supported column type");
         const FieldKind kind = kFamily == Family::kBool              ? FieldKind::kBool
                                : kFamily == Family::kText            ? FieldKind::kText
                                : kFamily == Family::kTime            ? FieldKind::kTime
@@ -61,7 +61,7 @@ using FieldTypes = decltype(tie_fields(std::declval<Struct&>()));
 template <class Struct, std::size_t index>
 using FieldType = std::remove_reference_t<std::tuple_element_t<index, FieldTypes<Struct>>>;
 
-/// Calls `make` with a constant for each field of the struct.
+/// Calls `make` with the index of each field of the struct, as compile-time constants.
 template <class Struct, class Make>
 constexpr decltype(auto) for_fields(Make make) {
     return [&]<std::size_t... each>(std::index_sequence<each...>) -> decltype(auto) {
@@ -69,8 +69,8 @@ constexpr decltype(auto) for_fields(Make make) {
     }(std::make_index_sequence<std::tuple_size_v<FieldTypes<Struct>>>());
 }
 
-/// Converts a part of a row: `make` takes its columns and moves `column` behind them, `add` appends
-/// them to others, and `read` reads their values. `Types` are the types of the columns.
+/// Converts one part of a row. `make` consumes its columns and advances `column`, `add` appends
+/// them to a list, and `read` reads their values. `Types` is the tuple of column types.
 template <class Part>
 struct Shape;
 
@@ -108,7 +108,7 @@ struct Shape<Columns<Struct, false>> {
     }
 };
 
-/// Its first column says whether there is such a struct.
+/// The nullable side of an outer join. An extra first column is NULL if the struct is absent.
 template <class Struct>
 struct Shape<Columns<Struct, true>> {
     using Present = Shape<Columns<Struct, false>>;
@@ -178,7 +178,7 @@ template <class Row>
     Shape<Row>::add(row, columns);
     return columns;
 }
-/// The opposite of `columns_of`.
+/// The inverse of `columns_of`.
 template <class Row>
 [[nodiscard]] Row row_of(const std::vector<std::string>& columns) {
     const std::string* column = columns.data();
@@ -193,7 +193,7 @@ template <class Row>
     }(std::type_identity<typename Shape<Row>::Types>());
 }
 
-/// Prepares each struct for a join that may miss it. Its `presence` is TRUE until then.
+/// Prepares each struct for the nullable side of an outer join, with `presence` set to TRUE.
 template <class Part>
 [[nodiscard]] auto present(const Part& part) {
     return part;
@@ -220,7 +220,7 @@ template <class Left, class Right>
 using Joined =
     decltype(std::tuple_cat(parts_of(std::declval<Left>()), parts_of(std::declval<Right>())));
 
-/// Makes a row of the result of a function. Constants and totals become columns.
+/// Converts a function's result to a row. Constants and aggregates become columns.
 template <class T>
 [[nodiscard]] auto as_row(const T& made) {
     if constexpr (is_total<T> || is_constant<T>) {
@@ -244,7 +244,7 @@ template <class... Parts>
         [](const auto&... parts) { return std::tuple_cat(parts_of(as_row(parts))...); }, made);
 }
 
-/// The fields of a plain struct, by their names.
+/// Returns the names and types of the fields of a plain struct.
 template <class Struct>
 [[nodiscard]] std::vector<Field> topic_fields() {
     return for_fields<Struct>([](auto... each) {
@@ -252,13 +252,13 @@ template <class Struct>
     });
 }
 
-/// The columns of a query's rows once a join may miss them.
+/// Returns the row's columns with the presence columns that an outer join needs.
 template <class Row>
 [[nodiscard]] std::vector<std::string> with_presence(const std::vector<std::string>& columns) {
     return columns_of(present(row_of<Row>(columns)));
 }
 
-/// Whether the result of a function has columns of single rows, or totals of a whole group.
+/// Whether a function's result contains per-row columns (`has_columns`) or aggregates.
 template <class T>
 inline constexpr bool has_columns = is_column<T> || is_part<T>;
 template <template <template <class> class> class Struct>

@@ -1,5 +1,5 @@
-/// A SELECT statement that grows with each step of a query, and the rows that it returns. For
-/// <dlog/query.h>, which knows their types.
+/// Builds a SELECT statement step by step, and reads its rows. Internal to <dlog/query.h>, which
+/// adds the types.
 #pragma once
 
 #include <concepts>
@@ -21,11 +21,11 @@ namespace dlog::sdk {
 
 enum class FieldKind : std::uint8_t { kBool, kSigned, kUnsigned, kFloat, kDecimal, kText, kTime };
 
-/// A field of a struct, which a column of the topic must fit.
+/// A struct field, which must be able to hold the values of its column.
 struct Field {
     std::string_view name = {};
     FieldKind kind = FieldKind::kText;
-    std::uint8_t bytes = 0;  ///< of a number
+    std::uint8_t bytes = 0;  ///< The size of a numeric type.
     bool is_list = false;
 };
 
@@ -34,20 +34,21 @@ struct OrderKey {
     bool is_descending = false;
 };
 
-/// The columns are expressions over the tables behind FROM. Until `text` names these tables they
-/// have marks, so that the statement of one query can stand within that of another.
+/// The columns are expressions over the tables in the FROM clause. Tables have placeholder aliases
+/// ("marks") until `text` names them, so that one statement can be nested in another.
 class Select {
   public:
     Select(std::string_view topic, std::vector<Field> fields);
 
     [[nodiscard]] const std::vector<std::string>& columns() const { return columns_; }
 
-    /// Call it before columns are used in expressions or replaced.
+    /// Wraps the statement in a subquery if necessary. Call it before columns are used in
+    /// expressions or replaced.
     void open_columns();
     void set_columns(std::vector<std::string> columns) { columns_ = std::move(columns); }
-    /// Call it before rows are left out, joined or grouped. Does what `open_columns` does too.
+    /// Like `open_columns`. Call it before rows are filtered, joined or grouped.
     void open_rows();
-    /// Call it before `order`.
+    /// Wraps the statement in a subquery if necessary. Call it before `order`.
     void open_order();
     void where(std::string_view condition);
     void order(std::vector<OrderKey> keys);
@@ -56,42 +57,43 @@ class Select {
     void limit(std::uint64_t count);
     void skip(std::uint64_t count);
     void make_distinct();
-    /// Reads all topics as they were then, but for those that have a time of their own.
+    /// Reads all topics as of `time`, except those that already have a time.
     void set_time(TimePoint time);
 
-    // These add the columns of another query behind the own ones.
+    // The joins append the columns of `right` to those of this query.
 
-    /// Pairs each row with each of `right`.
+    /// A cross join.
     void join(Select right);
-    /// Keeps a row without a partner, beside NULLs. `condition` is over the columns of both.
+    /// A left outer join. Call `on` next, with a condition over the columns of both sides.
     void join_left(Select right);
     void on(std::string_view condition);
-    /// Pairs the first rows, the second ones and so on.
+    /// Pairs the rows of both queries by position.
     void zip(Select right);
-    /// Pairs each row with those of `inner`, which may use the columns of this query. The columns
-    /// of `inner` replace them.
+    /// A lateral join: `inner` may refer to the columns of this query. The result has only the
+    /// columns of `inner`.
     void expand(Select inner);
-    /// Adds the rows of another query.
+    /// UNION ALL.
     void append(Select other);
 
-    /// Gives all tables new marks: no other query has them, even if it was copied from this one.
+    /// Gives all tables new placeholder aliases, so that they differ from those of any copy of this
+    /// query.
     void renew();
-    /// `output` has the types of the columns: times come as numbers.
+    /// Returns the SQL. `output` has the column types; timestamps are selected as milliseconds.
     [[nodiscard]] std::string text(const std::vector<Field>& output) const;
 
     struct Topic {
         std::string name;
         std::vector<Field> fields;
     };
-    /// The topics that the statement reads. Each must fit the fields of its struct.
+    /// The topics that the statement reads, each with the struct fields that it must provide.
     [[nodiscard]] const std::vector<Topic>& topics() const { return topics_; }
 
   private:
     [[nodiscard]] std::string body(const std::vector<std::string>& columns) const;
-    /// Makes the statement a table of a new one.
+    /// Turns the statement into a subquery of a new statement.
     void nest();
     void nest_as(const std::string& table, std::size_t column_count);
-    /// Adds a last column that counts the rows.
+    /// Appends a row_number() column.
     void number_rows();
     void adopt(const Select& other);
     [[nodiscard]] std::string add_mark();
@@ -109,12 +111,12 @@ class Select {
     std::vector<std::string> columns_;
 };
 
-/// Checks the structs of a query against their topics unless this client has done it before, and
-/// runs it. `output` has the types of the columns.
+/// Checks the query's structs against their topics, once per client, and runs the query. `output`
+/// has the column types.
 [[nodiscard]] Result<QueryRows> run_select(Client& client, const Select& select,
                                            const std::vector<Field>& output);
 
-// Each reads a value as PostgreSQL writes it, and returns false if it does not fit.
+// Each parses a value in PostgreSQL's text format, and returns false if it does not fit the type.
 [[nodiscard]] bool read_value(std::string_view text, bool& value);
 [[nodiscard]] bool read_value(std::string_view text, std::int64_t& value);
 [[nodiscard]] bool read_value(std::string_view text, std::uint64_t& value);
@@ -122,26 +124,26 @@ class Select {
 [[nodiscard]] bool read_value(std::string_view text, std::string& value);
 [[nodiscard]] bool read_value(std::string_view text, TimePoint& value);
 [[nodiscard]] bool read_value(std::string_view text, query::Decimal& value);
-/// Returns the elements of a list. An element that is NULL has no value.
+/// Splits an array in PostgreSQL's text format into its elements. NULL becomes nullopt.
 [[nodiscard]] std::vector<std::optional<std::string>> list_items(std::string_view text);
 
-/// Reads the values of one row after the other.
+/// Reads typed values from a result, column by column and row by row.
 class RowReader {
   public:
     explicit RowReader(QueryRows rows) : rows_(std::move(rows)) {}
 
     [[nodiscard]] bool next();
-    /// The next value of the row.
+    /// Reads the next column of the current row.
     template <class T>
     [[nodiscard]] T read() {
         const std::optional<std::string_view> text = rows_.text(column_++);
         T value{};
         if constexpr (is_optional<T>) {
-            if (text && !convert(*text, value.emplace())) refuse(kMisfit);
+            if (text && !convert(*text, value.emplace())) reject(kMisfit);
         } else if (!text) {
-            refuse("is NULL: its field must be a std::optional, or the query use value_or");
+            reject("is NULL: make its field a std::optional, or use value_or in the query");
         } else if (!convert(*text, value)) {
-            refuse(kMisfit);
+            reject(kMisfit);
         }
         return value;
     }
@@ -153,7 +155,7 @@ class RowReader {
     template <class T>
     [[nodiscard]] static bool convert(std::string_view text, T& value);
     static constexpr std::string_view kMisfit = "has a value that its field cannot hold";
-    void refuse(std::string_view why);
+    void reject(std::string_view why);
 
     QueryRows rows_;
     std::size_t column_ = 0;

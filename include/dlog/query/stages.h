@@ -1,5 +1,5 @@
-/// Steps of queries without a query, to be put together: `where(...) | select(...)`. For
-/// <dlog/query.h>, which includes this header.
+/// Query steps as reusable values, composed with a pipe: `where(...) | select(...)`. Part of
+/// <dlog/query.h>.
 #pragma once
 
 #include <cstdint>
@@ -34,15 +34,16 @@ template <class Key, class Row, class Apply>
     return stage(groups);
 }
 
-/// For `select` behind `group_by`: the group's key, or the first of several.
+/// The grouping key, or the first of several. Use it in a `select` that follows `group_by`.
 inline constexpr Later group_key{
     [](const auto& first, const auto&... /*others*/) { return first; }};
 
+/// The stage for `Query::filter`.
 template <class Condition>
 [[nodiscard]] auto where(Condition condition) {
     return Stage{[condition](const auto& query) { return query.filter(condition); }};
 }
-/// Columns, fields or functions; several make a `row`.
+/// The stage for `Query::map`. Takes columns, fields or functions; several form a `row`.
 template <class... Terms>
 [[nodiscard]] auto select(Terms... terms) {
     if constexpr (sizeof...(Terms) == 1) {
@@ -51,16 +52,19 @@ template <class... Terms>
         return Stage{[made = row(terms...)](const auto& query) { return query.map(made); }};
     }
 }
+/// The stage for `Query::flat_map`.
 template <class Make>
 [[nodiscard]] auto expand(Make make) {
     return Stage{[make](const auto& query) { return query.flat_map(make); }};
 }
+/// The stage for `Query::join`.
 template <class Other, class Condition>
 [[nodiscard]] auto join(Query<Other> other, Condition condition) {
     return Stage{[other = std::move(other), condition](const auto& query) {
         return query.join(other, condition);
     }};
 }
+/// The stage for `Query::group_by`. It must be followed by `select`.
 template <class... Keys>
 [[nodiscard]] auto group_by(Keys... keys) {
     if constexpr (sizeof...(Keys) == 1) {
@@ -69,13 +73,16 @@ template <class... Keys>
         return Stage{[made = row(keys...)](const auto& query) { return query.group_by(made); }};
     }
 }
+/// The stage for `Query::order_by`.
 template <class... Keys>
 [[nodiscard]] auto order_by(Keys... keys) {
     return Stage{[keys...](const auto& query) { return query.order_by(keys...); }};
 }
+/// The stage for `Query::limit`.
 [[nodiscard]] inline auto limit(std::uint64_t count) {
     return Stage{[count](const auto& query) { return query.limit(count); }};
 }
+/// The stage for `Query::distinct`.
 [[nodiscard]] inline auto distinct() {
     return Stage{[](const auto& query) { return query.distinct(); }};
 }

@@ -1,4 +1,4 @@
-/// The steps of a query, defined. For <dlog/query.h>, which includes this header.
+/// Defines the members of `Query` and `Groups`. Part of <dlog/query.h>.
 #pragma once
 
 #include <concepts>
@@ -20,9 +20,9 @@ auto Groups<Key, Row>::map(Make make) const {
     const auto keys = sdk::as_totals(sdk::row_of<Key>(keys_));
     const auto made = sdk::call_with(
         make, std::tuple_cat(keys, sdk::parts_of(sdk::row_of<Row>(select_.columns()))));
-    static_assert(!sdk::has_columns<std::remove_const_t<decltype(made)>>,
-                  "dlog: a group has many values of this column: "
-                  "put it into sum, min, max, avg or count");
+    static_assert(
+        !sdk::has_columns<std::remove_const_t<decltype(made)>>,
+        "dlog: this column is not a grouping key: wrap it in sum, min, max, avg or count");
     const auto row = sdk::as_row(made);
     sdk::Select select = select_;
     select.group(keys_, sdk::columns_of(row));
@@ -45,7 +45,7 @@ auto Query<Row>::map(Make make) const {
     select.open_columns();
     const auto made = sdk::call_on<Row>(make, select);
     static_assert(!sdk::has_totals<std::remove_const_t<decltype(made)>>,
-                  "dlog: sum, count and the like need aggregate or group_by");
+                  "dlog: aggregate functions need aggregate or group_by");
     const auto row = sdk::as_row(made);
     select.set_columns(sdk::columns_of(row));
     return Query<std::remove_const_t<decltype(row)>>(std::move(select));
@@ -56,7 +56,7 @@ template <class Make>
 auto Query<Row>::flat_map(Make make) const {
     sdk::Select select = select_;
     select.open_rows();
-    // The function may use the same query again.
+    // `make` may refer to this same query, so its tables need new aliases.
     select.renew();
     const auto inner = sdk::call_on<Row>(make, select);
     if constexpr (requires { inner.select(); }) {

@@ -25,18 +25,17 @@
 
 namespace dlog::client {
 
-using protocol::ErrorCode;
 using sasl::ScramMechanism;
 
 namespace {
 
 constexpr ScramMechanism kMechanisms[] = {ScramMechanism::kSha256, ScramMechanism::kSha512};
-/// The node's own types of ConfigResource (metadata/alter_configs.h). A role has one setting.
+/// DLog's own ConfigResource types (metadata/alter_configs.h). A role's only setting is "members".
 constexpr std::int8_t kRoleResource = 100;
 constexpr std::int8_t kCallerResource = 101;
 constexpr std::string_view kMembers = "members";
 
-/// Takes the message of a success; the same one may stand at several.
+/// Collects the message of a successful result. Several results may carry the same message.
 void add_remark(std::vector<std::string>& remarks, const std::optional<std::string>& message) {
     if (message.value_or("").empty()) return;
     if (std::ranges::find(remarks, *message) == remarks.end()) remarks.push_back(*message);
@@ -75,7 +74,7 @@ port::Task<Result<void>> send_alteration(Cluster& cluster,
 
 }  // namespace
 
-// ---- rules ----
+// ---- ACLs ----
 
 port::Task<Result<std::vector<access::Rule>>> describe_rules(Cluster& cluster,
                                                              access::RuleFilter filter,
@@ -156,7 +155,7 @@ port::Task<Result<DeletedRules>> delete_rules(Cluster& cluster,
                                                            .pattern_type = acl.pattern_type,
                                                            .operation = acl.operation,
                                                            .permission = acl.permission_type}));
-            // Several filters may have found it.
+            // Several filters may match the same ACL.
             if (std::ranges::find(rules, rule) == rules.end()) rules.push_back(std::move(rule));
         }
     }
@@ -188,7 +187,7 @@ port::Task<Result<void>> set_password(Cluster& cluster, std::string user, std::s
                                       Instant deadline) {
     protocol::AlterUserScramCredentialsRequest request;
     const std::string prepared = sasl::saslprep(password);
-    // Owns the bytes that the request views.
+    // Owns the bytes that the request refers to.
     std::vector<digest::Bytes> kept;
     kept.reserve(2 * std::size(kMechanisms));
     for (const ScramMechanism mechanism : kMechanisms) {
@@ -235,8 +234,8 @@ port::Task<Result<std::vector<Role>>> describe_roles(Cluster& cluster, Instant d
     if (request.resources.empty()) co_return roles;
     DLOG_CO_TRY_ASSIGN(const auto answer, co_await cluster.call_any(std::move(request), deadline));
     for (const auto& result : answer->results) {
-        // It may be gone since.
-        if (result.error_code == ErrorCode::kResourceNotFound) continue;
+        // The role may have been deleted since it was listed.
+        if (result.error_code == protocol::ErrorCode::kResourceNotFound) continue;
         DLOG_CO_TRY(outcome(result.error_code, result.error_message));
         Role& role = roles.emplace_back(Role{.name = result.resource_name, .members = {}});
         for (const auto& setting : result.configs) {
@@ -248,17 +247,18 @@ port::Task<Result<std::vector<Role>>> describe_roles(Cluster& cluster, Instant d
 
 namespace {
 
-access::Reason rights_in(std::string_view text) {
-    if (text == access::kRightsOfOwner) return access::Reason::kOwner;
-    if (text == access::kRightsOfSuperUser) return access::Reason::kSuperUser;
-    return text == access::kRightsOfAll ? access::Reason::kNoRulesAtAll : access::Reason::kNoRule;
+access::Reason privileges_in(std::string_view text) {
+    if (text == access::kPrivilegesOfOwner) return access::Reason::kOwner;
+    if (text == access::kPrivilegesOfSuperUser) return access::Reason::kSuperUser;
+    return text == access::kPrivilegesOfAll ? access::Reason::kNoRulesAtAll
+                                            : access::Reason::kNoRule;
 }
 
 void read_setting(CallerReport& report, std::string_view name, const std::string& value) {
     access::Caller& caller = report.caller;
     if (name == access::kCallerPrincipal) {
         caller.principal = access::parse_principal(value).value_or(access::Principal());
-    } else if (name == access::kCallerProof) {
+    } else if (name == access::kCallerMechanism) {
         report.proof = value;
     } else if (name == access::kCallerHost) {
         caller.host = value;
@@ -266,9 +266,9 @@ void read_setting(CallerReport& report, std::string_view name, const std::string
         caller.groups = lines_in(value);
     } else if (name == access::kCallerRoles) {
         report.roles = lines_in(value);
-    } else if (name == access::kCallerRights) {
-        report.rights = rights_in(value);
-        caller.is_owner = report.rights == access::Reason::kOwner;
+    } else if (name == access::kCallerPrivileges) {
+        report.privileges = privileges_in(value);
+        caller.is_owner = report.privileges == access::Reason::kOwner;
     }
 }
 
@@ -305,8 +305,9 @@ port::Task<Result<bool>> is_allowed(Cluster& cluster, access::Operation operatio
             if (setting.name == access::kCallerMay) co_return setting.value == "true";
         }
     }
-    co_return unexpected(Error{.kind = ErrorKind::kBadResponse,
-                               .detail = "the node does not say whether it is allowed"});
+    co_return unexpected(
+        Error{.kind = ErrorKind::kBadResponse,
+              .detail = "the node did not report whether the operation is allowed"});
 }
 
 port::Task<Result<void>> alter_role(Cluster& cluster, RoleChange change, std::string role,

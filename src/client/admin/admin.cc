@@ -1,16 +1,16 @@
 #include "client/admin/admin.h"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <set>
 
+#include "base/parse_number.h"
 #include "base/result.h"
 #include "client/admin/access.h"
+#include "client/admin/topic_check.h"
 #include "client/offset_requests.h"
 #include "client/outcome.h"
 #include "client/partition_text.h"
-#include "client/admin/topic_check.h"
 #include "port/clock.h"
 #include "protocol/messages/create_partitions.h"
 #include "protocol/messages/create_topics.h"
@@ -43,7 +43,7 @@ port::Task<Result<std::vector<TopicOutcome>>> ask_for_topics(Cluster& cluster,
             wanted.configs.push_back({.name = std::move(name), .value = std::move(value)});
         }
     }
-    // Sent once: a second try after a lost answer would say that the topic exists.
+    // Not retried: after a lost response, a retry would report that the topic already exists.
     DLOG_CO_TRY_ASSIGN(const auto connection, co_await cluster.any_connection());
     DLOG_CO_TRY_ASSIGN(const auto answer,
                        co_await connection->call(std::move(request), {.deadline = deadline}));
@@ -72,7 +72,7 @@ port::Task<Result<void>> check_new_topic(Cluster& cluster, NewTopic topic, Insta
     co_return unexpected(Error{.kind = ErrorKind::kBadResponse, .detail = "CreateTopics"});
 }
 
-/// Kafka's request to delete has no dry run.
+/// Kafka's DeleteTopics request has no dry-run option.
 port::Task<Result<void>> check_topic_deletion(Cluster& cluster, std::string name,
                                               Instant deadline) {
     using access::ResourceType;
@@ -119,7 +119,7 @@ port::Task<Result<void>> create_partitions(Cluster& cluster, std::string topic, 
     protocol::CreatePartitionsRequest request;
     request.timeout_ms = timeout_ms(cluster, deadline);
     request.topics.push_back({.name = topic, .count = count, .assignments = std::nullopt});
-    // Sent once: a second try after a lost answer would say that there are as many already.
+    // Not retried: after a lost response, a retry would report that the partitions already exist.
     DLOG_CO_TRY_ASSIGN(const auto connection, co_await cluster.any_connection());
     DLOG_CO_TRY_ASSIGN(const auto answer,
                        co_await connection->call(std::move(request), {.deadline = deadline}));
@@ -137,15 +137,13 @@ std::string ConfigTarget::text() const {
 
 namespace {
 
-using DescribedConfigs = Result<Answer<protocol::DescribeConfigsResponse>>;
+using DescribedConfigs = Result<RawResponse<protocol::DescribeConfigsResponse>>;
 
-/// A node's own settings are known only to that node; any node can answer for other targets.
+/// Only a node knows its own settings. Any node can describe the other targets.
 std::optional<NodeId> node_of(const ConfigTarget& target) {
     std::int32_t node = -1;
-    const std::string& name = target.name;
-    const auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), node);
-    const bool is_node = target.kind == ConfigTarget::Kind::kBroker && error == std::errc() &&
-                         end == name.data() + name.size();
+    const bool is_node =
+        target.kind == ConfigTarget::Kind::kBroker && parse_into(target.name, node);
     return is_node ? std::optional(NodeId(node)) : std::nullopt;
 }
 
@@ -209,7 +207,7 @@ port::Task<Result<void>> alter_settings(Cluster& cluster, ConfigTarget target,
 
 namespace {
 
-/// Makes one request for each leader, with its partitions that are still open.
+/// Builds one request per leader, for its unresolved partitions.
 Result<OffsetRequests> requests_by_leader(const TopicInfo& topic,
                                           const std::vector<std::int32_t>& open, Timestamp time,
                                           std::int32_t wait_ms) {
@@ -220,21 +218,22 @@ Result<OffsetRequests> requests_by_leader(const TopicInfo& topic,
                 ErrorCode::kUnknownTopicOrPartition,
                 "topic " + topic.name + " has no partition " + std::to_string(partition)));
         }
-        ask_for_offset(requests, topic, partition, time);  // without a leader it stays open
+        add_offset_request(requests, topic, partition,
+                           time);  // Without a leader, it stays unresolved.
     }
     for (auto& [leader, request] : requests) request.timeout_ms = wait_ms;
     return requests;
 }
 
-using OffsetAnswer = protocol::ListOffsetsResponse::ListOffsetsPartitionResponse;
+using OffsetResponse = protocol::ListOffsetsResponse::ListOffsetsPartitionResponse;
 
-/// Partitions that a round has still to answer, and those that it has answered.
+/// The unresolved partitions of an offset lookup, and the offsets found so far.
 struct OffsetRound {
     Isolation isolation;
     std::vector<std::int32_t> open;
     std::vector<ListedOffset> found;
 
-    Result<void> take(const std::string& topic, const OffsetAnswer& answer) {
+    Result<void> take(const std::string& topic, const OffsetResponse& answer) {
         if (answer.error_code != ErrorCode::kNone) {
             return unexpected(
                 broker_error(answer.error_code, partition_text(topic, answer.partition_index)));
@@ -249,7 +248,7 @@ struct OffsetRound {
         Result<void> taken;
         std::set<std::int32_t> done;
         for (const auto& answered : response.topics) {
-            for (const OffsetAnswer& one : answered.partitions) {
+            for (const OffsetResponse& one : answered.partitions) {
                 if (taken) taken = take(topic, one);
                 if (taken) done.insert(one.partition_index);
             }
@@ -259,7 +258,7 @@ struct OffsetRound {
     }
 };
 
-/// Asks every leader once. The error is the first one met.
+/// Sends one request to each leader. Returns the first error.
 port::Task<Result<void>> ask_leaders(Cluster& cluster, OffsetRound& round, TopicInfoPtr topic,
                                      Timestamp time, Instant deadline) {
     DLOG_CO_TRY_ASSIGN(auto requests,

@@ -39,7 +39,7 @@ struct TopicOutcome {
 [[nodiscard]] port::Task<Result<void>> create_partitions(Cluster& cluster, std::string topic,
                                                          std::int32_t count, Instant deadline);
 
-/// The values of DescribeConfigs' config_source field that may occur.
+/// The possible values of the config_source field of DescribeConfigs.
 enum class ConfigOrigin : std::int8_t {
     kTopic = 1,
     kDynamicBroker = 2,
@@ -60,7 +60,7 @@ struct ConfigTarget {
     /// The numbers are Kafka's resource types.
     enum class Kind : std::int8_t { kTopic = 2, kBroker = 4 };
     Kind kind = Kind::kTopic;
-    /// A topic's name, a broker's number, or empty for all brokers.
+    /// A topic name, a broker id, or empty for all brokers.
     std::string name;
 
     [[nodiscard]] std::string text() const;
@@ -88,14 +88,14 @@ inline constexpr Timestamp kEarliestOffset{-2};
 
 struct ListedOffset {
     std::int32_t partition = 0;
-    /// kNoOffset if no record has the requested time or a later one.
+    /// kNoOffset if no record has a timestamp at or after the requested time.
     Offset offset = kNoOffset;
     Timestamp timestamp = kNoTimestamp;
 };
 
 /// Returns, for each of `partitions`, the offset of the first record at or after `time`, or the
-/// first or last offset. Asks the leaders, and retries while they move. Under kReadCommitted a
-/// partition ends at its last stable offset.
+/// earliest or latest offset. Queries the leaders, and retries during leader changes. With
+/// kReadCommitted, the latest offset is the last stable offset.
 [[nodiscard]] port::Task<Result<std::vector<ListedOffset>>> list_offsets(
     Cluster& cluster, std::string topic, std::vector<std::int32_t> partitions, Timestamp time,
     Instant deadline, Isolation isolation = Isolation::kReadUncommitted);

@@ -80,10 +80,7 @@ port::Task<Result<TopicDescription>> describe_topic(Cluster& cluster, std::strin
                                                     Instant deadline) {
     TopicDescription described;
     DLOG_CO_TRY_ASSIGN(described.topic, co_await cluster.topic(name, false, deadline));
-    std::vector<std::int32_t> partitions;
-    for (std::size_t i = 0; i < described.topic->partitions.size(); ++i) {
-        partitions.push_back(static_cast<std::int32_t>(i));
-    }
+    const std::vector<std::int32_t> partitions = described.topic->partition_numbers();
     DLOG_CO_TRY_ASSIGN(described.first,
                        co_await list_offsets(cluster, name, partitions, kEarliestOffset, deadline));
     DLOG_CO_TRY_ASSIGN(described.last,
@@ -102,7 +99,7 @@ port::Task<Result<TopicDescription>> describe_topic(Cluster& cluster, std::strin
         cluster, name, static_cast<std::int32_t>(partitions.size()), deadline);
     if (!files) co_return described;
     ColumnFiles& columns = described.columns.emplace();
-    for (const RangeAnswer& partition : *files) {
+    for (const RangeResponse& partition : *files) {
         columns.count += partition.column_files;
         columns.bytes += partition.column_bytes;
         columns.covered_offsets += partition.column_offsets;

@@ -1,5 +1,5 @@
-/// All that is to be known of one topic or one group, and its JSON: `dlog topic describe`,
-/// `dlog group describe` and the console show the same.
+/// Describes one topic or consumer group, also as JSON. Shared by `dlog topic describe`, `dlog
+/// group describe` and the console.
 #pragma once
 
 #include <algorithm>
@@ -14,10 +14,10 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "client/admin/admin.h"
-#include "client/cluster.h"
-#include "client/error.h"
 #include "client/admin/groups.h"
 #include "client/admin/overview.h"
+#include "client/cluster.h"
+#include "client/error.h"
 #include "port/task.h"
 
 namespace dlog::client {
@@ -35,9 +35,9 @@ struct TopicDescription {
     /// Both have one offset for each partition.
     std::vector<ListedOffset> first;
     std::vector<ListedOffset> last;
-    /// Not known to a user who may not describe the topic's settings.
+    /// Not set if the user lacks the privilege to describe the topic's settings.
     std::optional<std::vector<Setting>> settings;
-    /// Not known to a user who may not read the topic, nor from another kind of broker.
+    /// Not set if the user lacks the privilege to read the topic, or the broker is not DLog.
     std::optional<ColumnFiles> columns;
 };
 
@@ -48,11 +48,11 @@ struct TopicDescription {
 
 /// A topic id as Kafka's tools print it: base64 with '-' and '_', without padding (RFC 4648 §5).
 [[nodiscard]] std::string topic_id_text(TopicId id);
-/// Where a setting's value comes from: "topic", "node", "every node", "start", "default".
+/// Names the source of a setting's value: "topic", "node", "every node", "start" or "default".
 [[nodiscard]] std::string_view origin_name(ConfigOrigin origin);
 [[nodiscard]] std::string setting_json(const Setting& setting);
 
-/// How far a group has read a partition, and who reads it.
+/// A group's committed offset in one partition, and the member that the partition is assigned to.
 struct Progress {
     PartitionName place;
     std::int64_t committed = -1;  ///< -1: nothing was committed
@@ -66,7 +66,7 @@ struct Progress {
 [[nodiscard]] port::Task<Result<std::map<PartitionName, std::int64_t>>> offsets_at(
     Cluster& cluster, std::set<PartitionName> places, Timestamp time, Instant deadline);
 
-/// The partitions that the group has committed or assigned, in order. They point into `group`.
+/// Returns the group's committed or assigned partitions, sorted. The entries point into `group`.
 [[nodiscard]] port::Task<Result<std::vector<Progress>>> progress_of(Cluster& cluster,
                                                                     const GroupDescription* group,
                                                                     Instant deadline);

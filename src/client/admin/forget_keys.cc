@@ -14,9 +14,9 @@ using protocol::ErrorCode;
 std::size_t keys_in_one_request(std::span<const std::string> keys) {
     std::size_t bytes = 0;
     std::size_t count = 0;
-    while (count < std::min(keys.size(), protocol::kForgetKeysMost)) {
+    while (count < std::min(keys.size(), protocol::kForgetKeysMax)) {
         bytes += keys[count].size();
-        if (count > 0 && bytes > protocol::kForgetBytesMost) break;
+        if (count > 0 && bytes > protocol::kForgetBytesMax) break;
         ++count;
     }
     return count;
@@ -29,7 +29,7 @@ port::Task<Result<std::vector<NodeId>>> forget_keys(Cluster& cluster, std::strin
     request.topic = topic;
     for (const std::string& key : keys) request.keys.push_back({.key = as_bytes(key)});
     request.timeout_ms = wire_ms(deadline - cluster.ports().clock.now());
-    // Sent once: a second try would forget what was written in between.
+    // Not retried: a retry would also destroy values written since the first attempt.
     DLOG_CO_TRY_ASSIGN(const auto connection, co_await cluster.any_connection());
     DLOG_CO_TRY_ASSIGN(const auto answer,
                        co_await connection->call(std::move(request), {.deadline = deadline}));

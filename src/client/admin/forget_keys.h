@@ -1,4 +1,4 @@
-/// Destroying the keys by which the values of a topic with `encryption=per-key` are encrypted.
+/// Destroys the encryption keys of a topic with `encryption=per-key` (crypto-shredding).
 #pragma once
 
 #include <cstddef>
@@ -14,11 +14,11 @@
 
 namespace dlog::client {
 
-/// How many of these keys, from the first on, one call of `forget_keys` can name; at least one.
+/// Returns how many of the leading keys fit into one `forget_keys` call; at least one.
 [[nodiscard]] std::size_t keys_in_one_request(std::span<const std::string> keys);
 
-/// Makes the present values of these record keys unreadable. Returns the nodes that did not answer:
-/// they forget the keys before they serve the topic again.
+/// Makes the current values of these record keys unreadable. Returns the nodes that did not
+/// respond; they destroy the keys before they serve the topic again.
 [[nodiscard]] port::Task<Result<std::vector<NodeId>>> forget_keys(Cluster& cluster,
                                                                   std::string topic,
                                                                   std::span<const std::string> keys,

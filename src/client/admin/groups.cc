@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "base/result.h"
-#include "client/coordinator.h"
 #include "client/consumer/group_codec.h"
 #include "client/consumer/offset_commit.h"
+#include "client/coordinator.h"
 #include "client/outcome.h"
 #include "client/partition_text.h"
 #include "protocol/messages/consumer_group_describe.h"
@@ -22,7 +22,8 @@ using protocol::ErrorCode;
 
 namespace {
 
-// From these versions on a request names several groups, or topics by their ids.
+// OffsetFetch accepts several groups from version 8 and `require_stable` from version 7. After
+// version 9, topics are identified by id instead of by name.
 constexpr std::int16_t kFirstFetchOfGroups = 8;
 constexpr std::int16_t kFirstFetchOfStable = 7;
 constexpr std::int16_t kLastVersionWithNames = 9;
@@ -32,7 +33,7 @@ constexpr std::int16_t kLastVersionWithNames = 9;
 port::Task<Result<std::vector<GroupSummary>>> list_groups(Cluster& cluster,
                                                           std::vector<std::string> states,
                                                           Instant deadline) {
-    // This tells which brokers there are.
+    // The metadata response refreshes the list of brokers.
     DLOG_CO_TRY(co_await cluster.all_topics(deadline));
     std::vector<GroupSummary> groups;
     for (const NodeId node : cluster.known_brokers()) {
@@ -60,8 +61,8 @@ port::Task<Result<GroupDescription>> describe_classic(Cluster& cluster, std::str
                                                       Instant deadline) {
     protocol::DescribeGroupsRequest request;
     request.groups = {group};
-    DLOG_CO_TRY_ASSIGN(const auto answer,
-                       co_await ask_about_key(cluster, group, std::move(request),
+    DLOG_CO_TRY_ASSIGN(const auto answer, co_await call_key_coordinator(
+                                              cluster, group, std::move(request),
                                               &protocol::DescribeGroupsResponse::groups, deadline));
     const auto& found = answer->groups.front();
     DLOG_CO_TRY(outcome(found.error_code, found.error_message, "group " + group));
@@ -89,8 +90,8 @@ port::Task<Result<GroupDescription>> describe_consumer(Cluster& cluster, std::st
     request.group_ids = {group};
     DLOG_CO_TRY_ASSIGN(
         const auto answer,
-        co_await ask_about_key(cluster, group, std::move(request),
-                               &protocol::ConsumerGroupDescribeResponse::groups, deadline));
+        co_await call_key_coordinator(cluster, group, std::move(request),
+                                      &protocol::ConsumerGroupDescribeResponse::groups, deadline));
     const auto& found = answer->groups.front();
     DLOG_CO_TRY(outcome(found.error_code, found.error_message, "group " + group));
     GroupDescription description{.id = group,
@@ -126,7 +127,7 @@ port::Task<Result<GroupDescription>> describe_group(Cluster& cluster, std::strin
 
 namespace {
 
-/// The error: a partition's offset cannot be told, at least not now.
+/// Fails if the response has an error for any partition. The error may be temporary.
 template <class Topics>
 Result<void> collect_offsets(const Topics& topics, std::vector<CommittedOffset>& offsets) {
     for (const auto& topic : topics) {
@@ -165,7 +166,7 @@ port::Task<Result<std::vector<CommittedOffset>>> committed_offsets(Cluster& clus
             request.group_id = group;
             request.topics.reset();
         }
-        // Before version 7 there is no such wish.
+        // OffsetFetch has no require_stable field before version 7.
         request.require_stable = is_stable && version >= kFirstFetchOfStable;
         DLOG_CO_TRY_ASSIGN(const auto answer,
                            co_await connection->call(
@@ -196,7 +197,7 @@ port::Task<Result<std::vector<CommittedOffset>>> committed_offsets(Cluster& clus
 
 namespace {
 
-/// The first partition that was refused, and why.
+/// Returns the error of the first rejected partition.
 Result<void> commit_outcome(const protocol::OffsetCommitResponse& response) {
     for (const auto& topic : response.topics) {
         for (const auto& partition : topic.partitions) {
@@ -227,8 +228,8 @@ port::Task<Result<void>> commit_offsets(Cluster& cluster, std::string group, Com
 port::Task<Result<void>> delete_group(Cluster& cluster, std::string group, Instant deadline) {
     protocol::DeleteGroupsRequest request;
     request.groups_names = {group};
-    DLOG_CO_TRY_ASSIGN(const auto answer,
-                       co_await ask_about_key(cluster, group, std::move(request),
+    DLOG_CO_TRY_ASSIGN(const auto answer, co_await call_key_coordinator(
+                                              cluster, group, std::move(request),
                                               &protocol::DeleteGroupsResponse::results, deadline));
     const auto& result = answer->results.front();
     co_return outcome(result.error_code, result.error_message, "group " + group);

@@ -1,4 +1,4 @@
-/// Functions that describe and change consumer groups from outside, by calls to their coordinators.
+/// Admin operations on consumer groups, sent to the group coordinators.
 #pragma once
 
 #include <cstdint>
@@ -8,8 +8,8 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "client/consumer/assignors.h"
 #include "client/cluster.h"
+#include "client/consumer/assignors.h"
 #include "client/error.h"
 #include "port/task.h"
 
@@ -18,11 +18,11 @@ namespace dlog::client {
 struct GroupSummary {
     std::string id;
     std::string protocol_type;
-    std::string state;  ///< "Stable", "Empty", …; empty when the broker is too old to tell
-    std::string type;   ///< "classic" or "consumer"; empty when the broker is too old to tell
+    std::string state;  ///< "Stable", "Empty", …; empty if the broker is too old to report it
+    std::string type;   ///< "classic" or "consumer"; empty if the broker is too old to report it
 };
 
-/// The groups of all brokers, by id.
+/// Returns the groups of all brokers, sorted by id.
 [[nodiscard]] port::Task<Result<std::vector<GroupSummary>>> list_groups(
     Cluster& cluster, std::vector<std::string> states, Instant deadline);
 
@@ -43,7 +43,7 @@ struct GroupDescription {
     std::vector<MemberDescription> members;
 };
 
-/// kGroupIdNotFound if there is no such group.
+/// Fails with kGroupIdNotFound if the group does not exist.
 [[nodiscard]] port::Task<Result<GroupDescription>> describe_group(Cluster& cluster,
                                                                   std::string group,
                                                                   Instant deadline);
@@ -60,21 +60,21 @@ struct CommittedOffset {
 [[nodiscard]] port::Task<Result<std::vector<CommittedOffset>>> committed_offsets(
     Cluster& cluster, std::string group, Instant deadline, bool is_stable = false);
 
-/// The identity with which a member commits. By default nobody: only for groups without members.
+/// The member identity sent with an offset commit. The default is valid only for an empty group.
 struct Committer {
     std::string member_id;
     std::optional<std::string> instance_id;
-    /// The generation, or in the new protocol the member's epoch.
+    /// The generation, or the member epoch with KIP-848.
     std::int32_t generation = -1;
 };
 
-/// Retries while the coordinator moves or cannot be reached; the first refusal is the error.
+/// Retries while the coordinator is moving or unreachable. Returns the first partition error.
 [[nodiscard]] port::Task<Result<void>> commit_offsets(Cluster& cluster, std::string group,
                                                       Committer committer,
                                                       std::vector<CommittedOffset> offsets,
                                                       Instant deadline);
 
-/// Deletes a group without members and everything that it has committed.
+/// Deletes an empty group and its committed offsets.
 [[nodiscard]] port::Task<Result<void>> delete_group(Cluster& cluster, std::string group,
                                                     Instant deadline);
 

@@ -14,30 +14,29 @@ using protocol::ErrorCode;
 namespace {
 
 void add_sizes(StoredLogs& logs,
-               const protocol::DescribeLogDirsResponse::DescribeLogDirsResult& folder) {
-    for (const auto& topic : folder.topics) {
+               const protocol::DescribeLogDirsResponse::DescribeLogDirsResult& dir) {
+    for (const auto& topic : dir.topics) {
         for (const auto& partition : topic.partitions) {
-            // A log that moves between folders is in both. Do not count the growing copy.
+            // A log that is moving between directories appears in both. Skip the future replica.
             if (partition.is_future_key) continue;
             logs.sizes[{topic.name, partition.partition_index}] = partition.partition_size;
         }
     }
-    if (folder.total_bytes < 0 || folder.usable_bytes < 0) return;
-    logs.total_bytes = std::max<std::int64_t>(logs.total_bytes, 0) + folder.total_bytes;
-    logs.free_bytes = std::max<std::int64_t>(logs.free_bytes, 0) + folder.usable_bytes;
+    if (dir.total_bytes < 0 || dir.usable_bytes < 0) return;
+    logs.total_bytes = std::max<std::int64_t>(logs.total_bytes, 0) + dir.total_bytes;
+    logs.free_bytes = std::max<std::int64_t>(logs.free_bytes, 0) + dir.usable_bytes;
 }
 
 }  // namespace
 
-port::Task<std::map<PartitionName, Offset>> offsets_everywhere(Cluster& cluster,
-                                                               std::span<const TopicInfoPtr> topics,
-                                                               Timestamp time, Instant deadline,
-                                                               Isolation isolation) {
+port::Task<std::map<PartitionName, Offset>> list_cluster_offsets(
+    Cluster& cluster, std::span<const TopicInfoPtr> topics, Timestamp time, Instant deadline,
+    Isolation isolation) {
     std::map<PartitionName, Offset> offsets;
     OffsetRequests requests;
     for (const TopicInfoPtr& topic : topics) {
         const auto count = static_cast<std::int32_t>(topic->partitions.size());
-        for (std::int32_t i = 0; i < count; ++i) ask_for_offset(requests, *topic, i, time);
+        for (std::int32_t i = 0; i < count; ++i) add_offset_request(requests, *topic, i, time);
     }
     for (auto& [leader, request] : requests) {
         const auto connection = co_await cluster.connection_to(leader);
@@ -67,16 +66,16 @@ port::Task<Result<StoredLogs>> stored_logs(Cluster& cluster, NodeId node, Instan
         co_return unexpected(broker_error(answer->error_code, whose));
     }
     StoredLogs logs;
-    for (const auto& folder : answer->results) {
-        if (folder.error_code == ErrorCode::kNone) add_sizes(logs, folder);
-        // Kafka's brokers name no topics of a folder that is offline.
-        if (folder.error_code != ErrorCode::kKafkaStorageError) continue;
-        for (const auto& topic : folder.topics) {
+    for (const auto& dir : answer->results) {
+        if (dir.error_code == ErrorCode::kNone) add_sizes(logs, dir);
+        // Apache Kafka lists no topics for an offline log directory.
+        if (dir.error_code != ErrorCode::kKafkaStorageError) continue;
+        for (const auto& topic : dir.topics) {
             for (const auto& partition : topic.partitions) {
                 logs.set_aside.emplace_back(topic.name, partition.partition_index);
             }
         }
-        if (!folder.topics.empty()) logs.set_aside_in = folder.log_dir;
+        if (!dir.topics.empty()) logs.set_aside_in = dir.log_dir;
     }
     co_return logs;
 }

@@ -1,5 +1,5 @@
-/// Reads where every log of the cluster begins and ends, and how large it is. Leaves out parts that
-/// cannot be asked at the moment.
+/// Reads the start offset, end offset and size of every log in the cluster. Omits partitions that
+/// are currently unavailable.
 #pragma once
 
 #include <cstdint>
@@ -18,12 +18,13 @@
 
 namespace dlog::client {
 
-/// A topic's name and a partition's number.
+/// A topic name and a partition number.
 using PartitionName = std::pair<std::string, std::int32_t>;
 
-/// Returns the first offset at or after `time`, or at one of ListOffsets' special timestamps, for
-/// every partition of `topics` whose leader answers. Sends one request to each leader, once.
-[[nodiscard]] port::Task<std::map<PartitionName, Offset>> offsets_everywhere(
+/// Returns the first offset at or after `time`, which may be a special ListOffsets timestamp, for
+/// every partition of `topics` whose leader responds. Sends one request per leader, without
+/// retries.
+[[nodiscard]] port::Task<std::map<PartitionName, Offset>> list_cluster_offsets(
     Cluster& cluster, std::span<const TopicInfoPtr> topics, Timestamp time, Instant deadline,
     Isolation isolation = Isolation::kReadUncommitted);
 
@@ -33,9 +34,9 @@ struct StoredLogs {
     /// Size and free space of the disks; -1 if the broker is too old to report them (KIP-827).
     std::int64_t total_bytes = -1;
     std::int64_t free_bytes = -1;
-    /// Replicas whose files DLog has set aside because somebody had changed records in them.
+    /// Replicas whose files DLog has quarantined because their records were tampered with.
     std::vector<PartitionName> set_aside = {};
-    std::string set_aside_in = {};  ///< the folder
+    std::string set_aside_in = {};  ///< the quarantine directory
 };
 
 [[nodiscard]] port::Task<Result<StoredLogs>> stored_logs(Cluster& cluster, NodeId node,

@@ -46,7 +46,7 @@ port::Task<Result<void>> alter_quota(Cluster& cluster, QuotaChange change, Insta
     for (auto& [key, value] : change.values) {
         entry.ops.push_back({.key = std::move(key), .value = value.value_or(0), .remove = !value});
     }
-    // Setting twice what is set already changes nothing: it may be sent again.
+    // The request is idempotent, so it is safe to retry.
     DLOG_CO_TRY_ASSIGN(const auto answer, co_await cluster.call_any(std::move(request), deadline));
     for (const auto& changed : answer->entries) {
         DLOG_CO_TRY(outcome(changed.error_code, changed.error_message));

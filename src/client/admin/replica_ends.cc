@@ -48,7 +48,7 @@ port::Task<Result<std::map<PartitionName, Offset>>> replica_ends(
     std::map<PartitionName, Offset> ends;
     for (const auto& topic : answer->topics) {
         for (const auto& partition : topic.partitions) {
-            // An older version takes the question for one to the leader.
+            // An older broker treats this as a request that only the leader can serve.
             if (partition.error_code == ErrorCode::kNotLeaderOrFollower) continue;
             const bool is_there = partition.error_code == ErrorCode::kNone;
             ends[{topic.name, partition.partition_index}] =

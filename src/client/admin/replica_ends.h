@@ -1,4 +1,4 @@
-/// How far each replica of a partition has come.
+/// Reads the log end offset of each replica of a partition.
 #pragma once
 
 #include <map>
@@ -6,15 +6,15 @@
 
 #include "base/ids.h"
 #include "base/time.h"
+#include "client/admin/overview.h"
 #include "client/cluster.h"
 #include "client/error.h"
-#include "client/admin/overview.h"
 #include "port/task.h"
 
 namespace dlog::client {
 
-/// Returns where the log of each replica on `node` ends, whoever leads it: kNoOffset if the node
-/// has no such replica. Leaves out replicas of which a broker of an older version tells nothing.
+/// Returns the log end offset of each replica on `node`, leader or follower, or kNoOffset if the
+/// node lacks the replica. Omits replicas that an older broker does not report.
 [[nodiscard]] port::Task<Result<std::map<PartitionName, Offset>>> replica_ends(
     Cluster& cluster, NodeId node, std::span<const TopicInfoPtr> topics, Instant deadline);
 

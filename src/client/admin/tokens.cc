@@ -1,6 +1,5 @@
 #include "client/admin/tokens.h"
 
-#include <optional>
 #include <utility>
 
 #include "access/principal.h"
@@ -22,9 +21,9 @@ namespace {
 std::string reason_of(ErrorCode code) {
     switch (code) {
         case ErrorCode::kDelegationTokenRequestNotAllowed:
-            return "only who has signed in, and not with a token, may ask for tokens";
+            return "token requests require a user that is authenticated, and not with a token";
         case ErrorCode::kDelegationTokenAuthorizationFailed:
-            return "to make tokens of another user takes the right create-tokens on that user";
+            return "creating a token for another user requires create-tokens on that user";
         default:
             return {};
     }
@@ -34,16 +33,16 @@ std::string text_of(const std::string& type, const std::string& name) {
     return access::Principal{.type = type, .name = name}.text();
 }
 
-/// `password` is what a user typed.
+/// `password` is unvalidated user input.
 Result<digest::Bytes> bytes_of(const std::string& password) {
     auto bytes = digest::from_base64(password);
     if (bytes) return *std::move(bytes);
-    return unexpected(Error{.kind = ErrorKind::kBadRequest, .detail = "it is no token's password"});
+    return unexpected(Error{.kind = ErrorKind::kBadRequest, .detail = "invalid token password"});
 }
 
 }  // namespace
 
-port::Task<Result<DelegationToken>> create_token(Cluster& cluster, TokenWish wish,
+port::Task<Result<DelegationToken>> create_token(Cluster& cluster, TokenOptions wish,
                                                  Instant deadline) {
     protocol::CreateDelegationTokenRequest request;
     request.max_lifetime_ms = wish.lifetime_ms;

@@ -1,4 +1,4 @@
-/// Asks whether a topic could be created or deleted.
+/// Dry runs of topic creation and deletion.
 #pragma once
 
 #include <string>
@@ -11,7 +11,7 @@
 
 namespace dlog::client {
 
-/// Creates nothing, and returns the error that `create_topics` would have for the topic.
+/// Returns the error that `create_topics` would return for the topic, without creating it.
 [[nodiscard]] port::Task<Result<void>> check_new_topic(Cluster& cluster, NewTopic topic,
                                                        Instant deadline);
 

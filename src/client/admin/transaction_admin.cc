@@ -22,7 +22,7 @@ using protocol::ErrorCode;
 port::Task<Result<std::vector<TransactionSummary>>> list_transactions(Cluster& cluster,
                                                                       TransactionFilter filter,
                                                                       Instant deadline) {
-    // This tells which brokers there are.
+    // The metadata response refreshes the list of brokers.
     DLOG_CO_TRY(co_await cluster.all_topics(deadline));
     std::vector<TransactionSummary> transactions;
     for (const NodeId node : cluster.known_brokers()) {
@@ -38,11 +38,11 @@ port::Task<Result<std::vector<TransactionSummary>>> list_transactions(Cluster& c
                 answer->error_code, "transactions of node " + std::to_string(node.value)));
         }
         if (!answer->unknown_state_filters.empty()) {
-            co_return unexpected(
-                Error{.kind = ErrorKind::kBadRequest,
-                      .detail = "there is no state \"" + answer->unknown_state_filters.front() +
-                                "\"; those that last are Empty, Ongoing, PrepareCommit, "
-                                "PrepareAbort, CompleteCommit and CompleteAbort"});
+            co_return unexpected(Error{.kind = ErrorKind::kBadRequest,
+                                       .detail = "unknown transaction state \"" +
+                                                 answer->unknown_state_filters.front() +
+                                                 "\"; use Empty, Ongoing, PrepareCommit, "
+                                                 "PrepareAbort, CompleteCommit or CompleteAbort"});
         }
         for (const auto& one : answer->transaction_states) {
             transactions.push_back(
@@ -59,14 +59,14 @@ port::Task<Result<TransactionDescription>> describe_transaction(Cluster& cluster
     request.transactional_ids = {id};
     DLOG_CO_TRY_ASSIGN(
         const auto answer,
-        co_await ask_about_key(cluster, id, std::move(request),
-                               &protocol::DescribeTransactionsResponse::transaction_states,
-                               deadline, CoordinatorKind::kTransaction));
+        co_await call_key_coordinator(cluster, id, std::move(request),
+                                      &protocol::DescribeTransactionsResponse::transaction_states,
+                                      deadline, CoordinatorKind::kTransaction));
     const auto& found = answer->transaction_states.front();
     if (found.error_code != ErrorCode::kNone) {
         co_return unexpected(broker_error(found.error_code, "transactional id " + id));
     }
-    // Brokers report the start time even for a transaction that is over.
+    // Brokers report a start time even for a completed transaction.
     const bool is_open =
         found.transaction_state == "Ongoing" || found.transaction_state.starts_with("Prepare");
     const std::int64_t started_at_ms = is_open ? found.transaction_start_time_ms : kNoTimestamp.ms;
@@ -83,13 +83,13 @@ port::Task<Result<TransactionDescription>> describe_transaction(Cluster& cluster
     co_return description;
 }
 
-// Open transactions, as the partitions know them.
+// Open transactions, as reported by the partition leaders.
 
 namespace {
 
 using Places = std::map<NodeId, std::map<std::string, std::vector<std::int32_t>>>;
 
-/// All partitions that have a leader, by that.
+/// Returns all partitions that have a leader, grouped by leader.
 port::Task<Result<Places>> places_to_ask(Cluster* cluster, std::optional<std::string> topic,
                                          Instant deadline) {
     std::vector<TopicInfoPtr> topics;
@@ -181,7 +181,7 @@ port::Task<Result<std::vector<OpenTransaction>>> hanging_transactions(
         const auto known,
         co_await list_transactions(cluster, {.producer_ids = {producers.begin(), producers.end()}},
                                    deadline));
-    // The coordinator will end what it lists as a partition of the transaction.
+    // A transaction is not hanging in a partition that its coordinator lists for it.
     std::map<std::int64_t, TopicPartitions> expected;
     for (const TransactionSummary& one : known) {
         const auto description = co_await describe_transaction(cluster, one.id, deadline);
@@ -266,7 +266,7 @@ port::Task<Result<void>> terminate_transaction(Cluster& cluster, std::string id,
                                                      error_of, CoordinatorKind::kTransaction));
         if (answer->error_code == ErrorCode::kNone) co_return Result<void>();
         Error error = broker_error(answer->error_code, "transactional id " + id);
-        // The answer is kConcurrentTransactions until the open transaction is aborted.
+        // The coordinator returns kConcurrentTransactions until the open transaction is aborted.
         const bool goes_on =
             error.is_retriable() && co_await cluster.wait(backoff.next(), deadline);
         if (!goes_on) co_return unexpected(std::move(error));

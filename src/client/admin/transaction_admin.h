@@ -1,4 +1,4 @@
-/// Functions that describe and end transactions from outside (KIP-664), like Kafka's
+/// Admin operations that describe and abort transactions (KIP-664), like Kafka's
 /// kafka-transactions.sh.
 #pragma once
 
@@ -9,8 +9,8 @@
 
 #include "base/ids.h"
 #include "base/time.h"
-#include "client/consumer/assignors.h"
 #include "client/cluster.h"
+#include "client/consumer/assignors.h"
 #include "client/error.h"
 #include "port/task.h"
 
@@ -40,12 +40,12 @@ struct TransactionDescription {
     std::int64_t producer_id = -1;
     std::int16_t producer_epoch = -1;
     Duration timeout;
-    Timestamp started_at = kNoTimestamp;  ///< kNoTimestamp: none is open
-    /// The partitions that still wait for the outcome.
+    Timestamp started_at = kNoTimestamp;  ///< kNoTimestamp: no transaction is open
+    /// The partitions that have not received the transaction marker yet.
     TopicPartitions partitions;
 };
 
-/// kTransactionalIdNotFound if there is no such id.
+/// Fails with kTransactionalIdNotFound if the id does not exist.
 [[nodiscard]] port::Task<Result<TransactionDescription>> describe_transaction(Cluster& cluster,
                                                                               std::string id,
                                                                               Instant deadline);
@@ -66,16 +66,16 @@ struct OpenTransaction {
 [[nodiscard]] port::Task<Result<std::vector<OpenTransaction>>> open_transactions(
     Cluster& cluster, std::optional<std::string> topic, Instant deadline);
 
-/// The open transactions that have written nothing for `quiet_for` and that no coordinator will
-/// end. Readers of committed records cannot pass them until somebody calls `abort_transaction`.
+/// Returns the open transactions that have been idle for `quiet_for` and that no coordinator will
+/// end. They block read_committed consumers until `abort_transaction` is called.
 [[nodiscard]] port::Task<Result<std::vector<OpenTransaction>>> hanging_transactions(
     Cluster& cluster, std::optional<std::string> topic, Duration quiet_for, Instant deadline);
 
-/// Ends the transaction in its partition, without telling its coordinator.
+/// Writes an abort marker to the transaction's partition, bypassing the coordinator.
 [[nodiscard]] port::Task<Result<void>> abort_transaction(Cluster& cluster, OpenTransaction open,
                                                          Instant deadline);
 
-/// Aborts the open transaction of the transactional id. Its producer can write no more.
+/// Aborts the open transaction of the transactional id, and fences its producer.
 [[nodiscard]] port::Task<Result<void>> terminate_transaction(Cluster& cluster, std::string id,
                                                              Instant deadline);
 

@@ -20,8 +20,8 @@ bool is_subscribed(const Subscription& member, std::string_view topic) {
     return std::ranges::find(member.topics, topic) != member.topics.end();
 }
 
-/// Members with instance ids come first, so that a static member keeps its run when it comes back
-/// under another member id.
+/// Static members sort first, by instance id, so that they keep their ranges when they rejoin with
+/// a new member id.
 bool comes_before(const Subscription& a, const Subscription& b) {
     if (a.instance_id && b.instance_id) return *a.instance_id < *b.instance_id;
     if (a.instance_id.has_value() != b.instance_id.has_value()) return a.instance_id.has_value();
@@ -50,7 +50,7 @@ class StickyRound {
     }
 
   private:
-    /// If several members claim a partition, the latest generation wins; if equal, nobody does.
+    /// If several members claim a partition, the latest generation wins. In a tie, all claims lose.
     void keep_what_is_owned() {
         struct Claim {
             std::size_t member = 0;
@@ -101,8 +101,8 @@ class StickyRound {
         }
     }
 
-    /// Moves partitions from those who hold two more than another who could have them. Each move
-    /// brings the loads nearer to each other, so it ends.
+    /// Moves a partition if its owner has at least two more than another subscriber. Each move
+    /// reduces the imbalance, so the loop terminates.
     void level() {
         bool has_moved = true;
         while (has_moved) {

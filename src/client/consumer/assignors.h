@@ -1,5 +1,5 @@
-/// Assigns partitions to the consumers of a group, on the member that leads it. The names and rules
-/// are those of Kafka's Java client and librdkafka, so that groups may mix clients.
+/// Partition assignors, which run on the group leader. The names and rules are those of Kafka's
+/// Java client and librdkafka, so that a group can mix clients.
 #pragma once
 
 #include <cstdint>
@@ -13,17 +13,17 @@ namespace dlog::client {
 
 using TopicPartitions = std::map<std::string, std::vector<std::int32_t>>;
 
-/// A consumer's report when it joins (ConsumerProtocolSubscription).
+/// The subscription that a consumer sends when it joins (ConsumerProtocolSubscription).
 struct Subscription {
     std::string member_id;
     std::optional<std::string> instance_id;
     std::vector<std::string> topics;
-    /// The partitions it holds, and the generation that assigned them; -1 if it did not say.
+    /// The partitions that the member owns, and the generation that assigned them (-1 if unknown).
     TopicPartitions owned;
     std::int32_t generation = -1;
 };
 
-/// Partitions by topic. Topics that do not exist are missing.
+/// The partition count of each topic. Topics that do not exist are omitted.
 using PartitionCounts = std::map<std::string, std::int32_t>;
 /// By member id. Every member is included.
 using Assignments = std::map<std::string, TopicPartitions>;
@@ -36,9 +36,9 @@ inline constexpr std::string_view kCooperativeStickyName = "cooperative-sticky";
 [[nodiscard]] Assignments assign_range(std::vector<Subscription> members,
                                        const PartitionCounts& counts);
 
-/// Assigns as evenly as the subscriptions allow, and moves as few partitions as possible. If
-/// another member still holds a partition, nobody gets it yet: that member gives it up and joins
-/// again, and the next round assigns it (KIP-429).
+/// Balances as evenly as the subscriptions allow, and moves as few partitions as possible. A
+/// partition that another member still owns stays unassigned: that member revokes it and rejoins,
+/// and the next round assigns it (KIP-429).
 [[nodiscard]] Assignments assign_cooperative_sticky(const std::vector<Subscription>& members,
                                                     const PartitionCounts& counts);
 

@@ -17,7 +17,7 @@ std::size_t count(const TopicPartitions& partitions) {
     return total;
 }
 
-/// The members' partitions once they have followed the assignment.
+/// Updates the members' owned partitions to match the assignment.
 void obey(std::vector<Subscription>& members, const Assignments& assigned,
           std::int32_t generation) {
     for (Subscription& member : members) {
@@ -26,7 +26,7 @@ void obey(std::vector<Subscription>& members, const Assignments& assigned,
     }
 }
 
-/// Joins until nobody has anything to give up; how often that took.
+/// Rebalances until no member has to revoke a partition. Returns the number of rounds.
 int settle(std::vector<Subscription>& members, const PartitionCounts& counts, int generation) {
     for (int rounds = 1;; ++rounds) {
         REQUIRE(rounds < 10);
@@ -91,7 +91,7 @@ TEST_CASE("of two claims the later generation's counts, and of equal ones neithe
     std::vector<Subscription> members = {
         {.member_id = "m1", .topics = {"a"}, .owned = both, .generation = 3},
         {.member_id = "m2", .topics = {"a"}, .owned = {{"a", {1}}}, .generation = 4}};
-    // m1 still has to give 1 up before m2 may read it.
+    // m1 must revoke partition 1 before m2 may read it.
     const Assignments assigned = assign_cooperative_sticky(members, counts);
     CHECK(assigned.at("m1") == TopicPartitions{{"a", {0}}});
     CHECK(assigned.at("m2").empty());
@@ -141,7 +141,7 @@ TEST_CASE("members that come and go: always a partition's only reader, even load
         }
         CHECK(seen.size() == 20);
         CHECK(most <= least + 1);
-        // Only a newcomer's share moves, and nothing of those who stay when one leaves.
+        // Only a new member's share moves. When a member leaves, the others keep their partitions.
         for (const Subscription& member : members) {
             const auto earlier =
                 std::ranges::find(before, member.member_id, &Subscription::member_id);

@@ -18,8 +18,7 @@ using protocol::ErrorCode;
 
 namespace {
 
-/// Topic names disappear from the request with this version; names are what this client knows for
-/// certain.
+/// Later Fetch versions identify topics by id, and this client reliably knows only their names.
 constexpr std::int16_t kLastFetchWithNames = 12;
 
 }  // namespace
@@ -60,7 +59,7 @@ bool Fetcher::has_work() const {
 port::Task<Result<std::vector<Fetched>>> Fetcher::poll(Instant deadline) {
     Backoff backoff(cluster_.config(), cluster_.random());
     for (;;) {
-        Result<void> asked = co_await ask_idle_leaders(deadline);
+        Result<void> asked = co_await fetch_from_idle_leaders(deadline);
         while (asked && !has_answer_ && !is_interrupted_ && !asked_.empty()) {
             static_cast<void>(co_await answered_.wait());
         }
@@ -85,12 +84,12 @@ port::Task<void> Fetcher::close() {
     while (gate_.held() > 0) static_cast<void>(co_await gate_.left().wait());
 }
 
-port::Task<Result<void>> Fetcher::ask_idle_leaders(Instant deadline) {
+port::Task<Result<void>> Fetcher::fetch_from_idle_leaders(Instant deadline) {
     std::vector<Wanted> open;
     for (const auto& [key, place] : places_) {
         if (!place.rests && !place.is_paused) open.push_back({key, place.position, place.served});
     }
-    // A broker fills its answer in the order of the request: the last ones served go last (KIP-74).
+    // A broker fills its response in request order, so recently served partitions go last (KIP-74).
     std::ranges::sort(open, {}, [](const Wanted& one) { return std::tie(one.served, one.key); });
     std::map<NodeId, std::vector<Wanted>> by_leader;
     std::optional<Key> without_leader;
@@ -114,7 +113,7 @@ port::Task<Result<void>> Fetcher::ask_idle_leaders(Instant deadline) {
         asked_.insert(leader);
         cluster_.ports().spawn.spawn(ask(this, gate_.enter(), leader, std::move(wanted)));
     }
-    // Partitions that have a leader are read meanwhile.
+    // A leaderless partition is an error only if no fetch for another partition is in flight.
     if (without_leader && asked_.empty()) {
         co_return unexpected(
             broker_error(ErrorCode::kLeaderNotAvailable,
@@ -169,7 +168,7 @@ port::Task<Result<void>> Fetcher::ask_leader(NodeId leader, std::vector<Wanted> 
             const Key key{topic.topic, data.partition_index};
             const auto from = asked.find(key);
             const auto place = places_.find(key);
-            // Sought elsewhere, or unassigned, meanwhile: this is not what is wanted now.
+            // Drop the data if the partition was unassigned or repositioned during the fetch.
             if (from == asked.end() || place == places_.end()) continue;
             if (place->second.position != from->second || place->second.rests) continue;
             auto fetched = take_answer(key, answer.frame, data);
@@ -184,7 +183,7 @@ port::Task<Result<void>> Fetcher::ask_leader(NodeId leader, std::vector<Wanted> 
     co_return Result<void>();
 }
 
-/// The error: one that may pass, after which the same is asked again.
+/// Returns only retriable errors. Other errors are stored in `Fetched::error`.
 template <class Data>
 Result<Fetched> Fetcher::take_answer(const Key& key, const Buffer& frame, const Data& data) {
     Error error = broker_error(data.error_code, partition_text(key.topic, key.partition));
@@ -208,7 +207,7 @@ Result<Fetched> Fetcher::take_answer(const Key& key, const Buffer& frame, const 
     return fetched;
 }
 
-/// Whether a whole batch is not to be handed over.
+/// Verifies the batch's CRC, and returns whether to hide the batch from the caller.
 record::Result<bool> Fetcher::must_skip(const record::BatchSplitter::Item& batch,
                                         AbortedTransactions& aborted) const {
     DLOG_TRY(record::verify_crc(batch.bytes));
@@ -216,8 +215,8 @@ record::Result<bool> Fetcher::must_skip(const record::BatchSplitter::Item& batch
     return aborted.must_skip(batch.header, batch.bytes);
 }
 
-/// Checks the batches and moves the partition's position behind them. Half a batch at the end is
-/// normal: the broker cuts at a number of bytes.
+/// Validates the batches and advances the partition's position past them. A partial last batch is
+/// normal, because the broker truncates the response at a byte limit.
 Fetched Fetcher::take(const Key& key, const Buffer& frame, ByteView records,
                       AbortedTransactions aborted) {
     Place& place = places_[key];

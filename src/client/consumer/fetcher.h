@@ -1,11 +1,8 @@
-/// Reads partitions from given offsets on: sends fetches to their leaders, checks the answers, and
-/// returns them batch by batch.
+/// Fetches partitions from their leaders, starting at given offsets, and returns validated batches.
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <map>
-#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -24,14 +21,14 @@
 namespace dlog::client {
 
 struct FetcherConfig {
-    /// How long the broker may hold a request while there is nothing new.
+    /// How long the broker may delay a fetch response while it waits for records.
     Duration wait_max = milliseconds(500);
     std::int32_t bytes_min = 1;
     std::int32_t bytes_max = 50 << 20;
     std::int32_t partition_bytes_max = 1 << 20;
     Isolation isolation = Isolation::kReadUncommitted;
-    /// For copies of a log: under kReadCommitted it still reads up to the last stable offset only,
-    /// but returns markers and aborted batches too.
+    /// For mirroring: with kReadCommitted, still reads only up to the last stable offset, but also
+    /// returns transaction markers and aborted batches.
     bool keeps_all_batches = false;
 };
 
@@ -48,43 +45,42 @@ struct Fetched {
     Offset replicated_end = kNoOffset;
     Offset log_start_offset = kNoOffset;
     Buffer frame;
-    /// Whole batches whose CRC has been checked; they view the frame. Under kReadCommitted only
-    /// those with committed records.
+    /// Whole batches with verified CRCs, which point into `frame`. With kReadCommitted, only
+    /// committed batches.
     std::vector<ByteView> batches;
-    /// For example OFFSET_OUT_OF_RANGE or an unreadable batch. The partition rests until `seek`.
+    /// For example OFFSET_OUT_OF_RANGE or a corrupt batch. Fetching is suspended until `seek`.
     std::optional<Error> error;
 };
 
-/// Belongs to one core. Only one `poll` may run at a time. Each broker has at most one request
-/// under way, so brokers without new records delay nobody else. Requests may be under way between
-/// two polls: `co_await close()` before it is destroyed.
+/// Belongs to one core. Only one `poll` may run at a time. Each broker has its own in-flight
+/// request, at most one, so an idle broker does not delay the others. Requests stay in flight
+/// between polls: `co_await close()` before destroying the fetcher.
 class Fetcher {
   public:
     Fetcher(Cluster& cluster, FetcherConfig config) : cluster_(cluster), config_(config) {}
     Fetcher(const Fetcher&) = delete;
     Fetcher& operator=(const Fetcher&) = delete;
 
-    /// Reads this partition too, from `from` on.
+    /// Adds the partition, starting at offset `from`.
     void assign(std::string topic, std::int32_t partition, Offset from);
     void unassign(const std::string& topic, std::int32_t partition);
-    /// Continues at `from`; also wakes a partition that rests after an error.
+    /// Continues at `from`, and resumes a partition that an error has suspended.
     void seek(const std::string& topic, std::int32_t partition, Offset from);
     /// A paused partition keeps its position and is not fetched.
     void set_paused(const std::string& topic, std::int32_t partition, bool is_paused);
-    /// True if there is a partition that neither rests nor is paused.
+    /// True if any partition is neither suspended nor paused.
     [[nodiscard]] bool has_work() const;
-    /// The offset that the next fetch of the partition asks for.
+    /// Returns the partition's next fetch offset.
     [[nodiscard]] Offset position(const std::string& topic, std::int32_t partition) const;
 
-    /// Sends a fetch to every leader that has none under way, and returns the first answer, which
-    /// may be empty. If there is nothing to fetch, returns nothing at once. After a failure that
-    /// may pass (a leader that moved, a lost connection) it waits and retries until the deadline;
-    /// the error is the last failure.
+    /// Sends a fetch to every leader that has none in flight, and returns the first response, which
+    /// may be empty. Returns at once if there is nothing to fetch. Retries retriable failures, such
+    /// as a leader change or a lost connection, until the deadline, then returns the last one.
     [[nodiscard]] port::Task<Result<std::vector<Fetched>>> poll(Instant deadline);
     /// Makes a waiting `poll` return what has arrived so far.
     void interrupt();
-    /// Waits until no request is under way. Brokers answer within their `wait_max`, unless the
-    /// cluster was closed already.
+    /// Waits until no request is in flight. That takes up to `wait_max`, unless the cluster is
+    /// already closed.
     [[nodiscard]] port::Task<void> close();
 
   private:
@@ -97,7 +93,7 @@ class Fetcher {
         Offset position;
         bool rests = false;
         bool is_paused = false;
-        /// Grows with each answer that has records of the partition.
+        /// Orders the partitions by when a fetch response last had records for them.
         std::uint64_t served = 0;
     };
     /// One partition in a request.
@@ -107,7 +103,7 @@ class Fetcher {
         std::uint64_t served = 0;
     };
 
-    port::Task<Result<void>> ask_idle_leaders(Instant deadline);
+    port::Task<Result<void>> fetch_from_idle_leaders(Instant deadline);
     static port::Task<void> ask(Fetcher* self, port::Gate::Hold hold, NodeId leader,
                                 std::vector<Wanted> wanted);
     port::Task<Result<void>> ask_leader(NodeId leader, std::vector<Wanted> wanted);
@@ -125,7 +121,7 @@ class Fetcher {
     std::map<Key, Place> places_;
     std::uint64_t last_served_ = 0;
     port::Gate gate_;
-    std::set<NodeId> asked_;  ///< leaders whose answer is under way
+    std::set<NodeId> asked_;  ///< leaders with a fetch in flight
     std::vector<Fetched> fetched_;
     std::optional<Error> failure_;
     bool has_answer_ = false;

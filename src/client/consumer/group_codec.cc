@@ -27,7 +27,7 @@ Result<Message> decode(ByteView bytes) {
     protocol::Reader reader(bytes);
     std::int16_t version = 0;
     reader.read(version);
-    // A later version only adds to the end.
+    // Later versions only append fields.
     version = std::min(version, Message::kHighestVersion);
     if (reader.ok() && version >= 0) {
         auto decoded = Message::decode(reader, version);

@@ -2,8 +2,6 @@
 /// (ConsumerProtocolSubscription and ConsumerProtocolAssignment).
 #pragma once
 
-#include <vector>
-
 #include "base/buffer.h"
 #include "base/bytes.h"
 #include "client/consumer/assignors.h"
@@ -16,7 +14,7 @@ namespace dlog::client {
 [[nodiscard]] Result<Subscription> decode_subscription(ByteView bytes);
 
 [[nodiscard]] Buffer encode_assignment(const TopicPartitions& assigned);
-/// No bytes mean that nothing is assigned.
+/// Empty input is an empty assignment.
 [[nodiscard]] Result<TopicPartitions> decode_assignment(ByteView bytes);
 
 }  // namespace dlog::client

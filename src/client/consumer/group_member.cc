@@ -20,10 +20,10 @@ using protocol::ErrorCode;
 
 namespace {
 
-/// From this version on LeaveGroup names its members in a list.
+/// From this version, LeaveGroup takes a list of members.
 constexpr std::int16_t kFirstLeaveOfMany = 3;
 
-// Epochs by which a member of the new protocol leaves (KIP-848), for good or to come back.
+// The member epochs that signal a permanent and a temporary leave (KIP-848).
 constexpr std::int32_t kLeaveEpoch = -1;
 constexpr std::int32_t kStaticLeaveEpoch = -2;
 
@@ -50,20 +50,20 @@ void GroupMember::subscribe(std::vector<std::string> topics) {
     const std::set<std::string> once(topics.begin(), topics.end());
     topics_.assign(once.begin(), once.end());
     if (pattern_) pattern_->clear();
-    subscribe_anew();
+    resubscribe();
 }
 
 void GroupMember::subscribe_pattern(std::string pattern) {
     DLOG_ASSERT(pattern::check_pattern(pattern).has_value() && !pattern.empty(), pattern);
     topics_.clear();
     pattern_ = std::move(pattern);
-    subscribe_anew();
+    resubscribe();
 }
 
-void GroupMember::subscribe_anew() {
+void GroupMember::resubscribe() {
     must_join_ = true;
     must_beat_ = true;
-    is_all_said_ = false;
+    is_subscription_sent_ = false;
     is_fenced_ = false;
     changed_.notify_all();
 }
@@ -73,12 +73,12 @@ bool GroupMember::is_late() const {
     return now - listener_.last_poll() > config_.poll_interval_max;
 }
 
-/// Joins, or takes what the broker wants it to have, one thing after the other.
+/// The main loop: joins the group or reconciles with the broker's assignment, one step at a time.
 port::Task<void> GroupMember::run(GroupMember* self, [[maybe_unused]] port::Gate::Hold hold) {
     port::Clock& clock = self->cluster_.ports().clock;
     while (!self->is_ending_) {
         if (self->is_lost_) {
-            co_await self->tell_of_loss();
+            co_await self->report_loss();
             continue;
         }
         const bool may_join = self->is_subscribed() && !self->is_fenced_ && !self->is_late();
@@ -92,8 +92,8 @@ port::Task<void> GroupMember::run(GroupMember* self, [[maybe_unused]] port::Gate
             continue;
         }
         if (self->is_classic()) {
-            co_await self->look_for_new_partitions();
-            co_await self->look_for_new_topics();
+            co_await self->check_partition_counts();
+            co_await self->check_topic_pattern();
         }
         const bool has_work = self->is_lost_ || (self->must_join_ && may_join);
         if (self->is_ending_ || (self->is_classic() && has_work)) continue;
@@ -113,9 +113,9 @@ port::Task<void> GroupMember::beat(GroupMember* self, [[maybe_unused]] port::Gat
         next = clock.now() + self->heartbeat_interval_;
         const bool is_in_group = self->generation_ >= 0;
         if (is_in_group && !self->is_lost_ && self->is_late()) {
-            // A static member is missed when its session ends.
+            // A static member does not leave; the coordinator removes it when its session expires.
             if (!self->comes_back()) {
-                static_cast<void>(co_await self->say_goodbye(self->cluster_.default_deadline()));
+                static_cast<void>(co_await self->send_leave(self->cluster_.default_deadline()));
                 if (self->is_classic()) self->member_id_.clear();
             }
             self->lose();
@@ -143,7 +143,7 @@ port::Task<void> GroupMember::beat(GroupMember* self, [[maybe_unused]] port::Gat
 /// Also updates the member's id, its coordinator and its next step, as the error requires.
 GroupMember::Verdict GroupMember::judge(const Error& error) {
     switch (error.code) {
-        case ErrorCode::kNone:  // no broker said so
+        case ErrorCode::kNone:  // The error did not come from a broker.
             break;
         case ErrorCode::kRebalanceInProgress:
             must_join_ = true;
@@ -171,7 +171,7 @@ GroupMember::Verdict GroupMember::judge(const Error& error) {
 port::Task<Result<ConnectionPtr>> GroupMember::connect() {
     if (coordinator_ != nullptr && coordinator_->is_open()) co_return coordinator_;
     DLOG_CO_TRY_ASSIGN(
-        const CoordinatorPlace place,
+        const CoordinatorAddress place,
         co_await locate_coordinator(cluster_, config_.group, cluster_.default_deadline()));
     auto opened =
         co_await Connection::open(&cluster_.ports(), place.endpoint, cluster_.config().connection);
@@ -185,13 +185,13 @@ void GroupMember::lose() {
     changed_.notify_all();
 }
 
-/// Reports that other members have all its partitions by now, and begins anew.
-port::Task<void> GroupMember::tell_of_loss() {
+/// Reports all owned partitions as lost, and resets the member so that it rejoins.
+port::Task<void> GroupMember::report_loss() {
     generation_ = -1;
     target_.clear();
     counts_.reset();
     must_join_ = true;
-    is_all_said_ = false;
+    is_subscription_sent_ = false;
     TopicPartitions gone = std::exchange(owned_, {});
     if (!gone.empty()) co_await listener_.lost(std::move(gone));
     is_lost_ = false;
@@ -199,8 +199,8 @@ port::Task<void> GroupMember::tell_of_loss() {
     changed_.notify_all();
 }
 
-/// From what it owns to `assigned`. Another member may be waiting for what is given up, so the
-/// group is told of that before anything else.
+/// Changes the owned partitions to `assigned`. Another member may be waiting for the revoked ones,
+/// so the coordinator is notified before the listener receives the new ones.
 port::Task<void> GroupMember::take(TopicPartitions assigned) {
     TopicPartitions revoked = without(owned_, assigned);
     TopicPartitions added = without(assigned, owned_);
@@ -225,7 +225,7 @@ port::Task<Result<void>> GroupMember::commit(std::vector<CommittedOffset> offset
     const bool is_stranger = !outcome && (outcome.error().code == ErrorCode::kUnknownMemberId ||
                                           outcome.error().code == ErrorCode::kIllegalGeneration ||
                                           outcome.error().code == ErrorCode::kFencedInstanceId);
-    // During a join the generation may just have passed; the join's own outcome tells the truth.
+    // During a join the generation may be stale, so the join's result decides on the membership.
     if (is_stranger && generation == generation_ && !is_joining_) {
         static_cast<void>(judge(outcome.error()));
         lose();
@@ -233,7 +233,7 @@ port::Task<Result<void>> GroupMember::commit(std::vector<CommittedOffset> offset
     co_return outcome;
 }
 
-port::Task<Result<void>> GroupMember::say_goodbye(Instant deadline) {
+port::Task<Result<void>> GroupMember::send_leave(Instant deadline) {
     const std::string group = config_.group;
     DLOG_CO_TRY_ASSIGN(const ConnectionPtr connection, co_await connect());
     if (!is_classic()) {
@@ -277,7 +277,7 @@ port::Task<Result<void>> GroupMember::leave(Instant deadline) {
     co_await close();
     const bool is_known = is_classic() ? !member_id_.empty() : generation_ >= 0;
     if (!is_known || comes_back()) co_return Result<void>();
-    auto outcome = co_await say_goodbye(deadline);
+    auto outcome = co_await send_leave(deadline);
     generation_ = -1;
     member_id_.clear();
     if (const ConnectionPtr open = std::exchange(coordinator_, nullptr)) open->close();
@@ -287,7 +287,7 @@ port::Task<Result<void>> GroupMember::leave(Instant deadline) {
 port::Task<void> GroupMember::close() {
     end();
     while (gate_.held() > 0) static_cast<void>(co_await gate_.left().wait());
-    end();  // what connected meanwhile
+    end();  // Closes any connection opened meanwhile.
 }
 
 }  // namespace dlog::client

@@ -1,4 +1,4 @@
-/// The classic protocol: a member joins, the leader decides for all, each fetches its share.
+/// The classic protocol: members join, the leader computes the assignment, and each syncs its part.
 #include <algorithm>
 #include <set>
 #include <utility>
@@ -21,7 +21,7 @@ namespace {
 
 constexpr std::string_view kProtocolType = "consumer";
 
-/// Beyond the rebalance's own timeout, for the way there and back.
+/// Added to the rebalance timeout to allow for the network round trip.
 constexpr Duration kAnswerTime = seconds(5);
 
 std::vector<std::string_view> names_of(OfferedAssignors offered) {
@@ -137,8 +137,8 @@ port::Task<Result<Assignments>> GroupMember::decide(Joined joined) {
     const std::string name = joined->protocol_name.value_or("");
     if (name == kRangeName) co_return assign_range(std::move(members), *counts_);
     if (name == kCooperativeStickyName) co_return assign_cooperative_sticky(members, *counts_);
-    co_return unexpected(
-        Error{.kind = ErrorKind::kBadResponse, .detail = "JoinGroup: assignor \"" + name + "\""});
+    co_return unexpected(Error{.kind = ErrorKind::kBadResponse,
+                               .detail = "JoinGroup: unknown assignor \"" + name + "\""});
 }
 
 /// Counts the partitions of the topics that exist.
@@ -150,15 +150,15 @@ port::Task<Result<PartitionCounts>> GroupMember::count_partitions(std::vector<st
             counts[topic] = static_cast<std::int32_t>((*info)->partitions.size());
         } else if (info.error().is_retriable() &&
                    info.error().code != ErrorCode::kUnknownTopicOrPartition) {
-            // It may be there: nobody is to lose its partitions because nobody answers.
+            // The topic may exist. Do not revoke its partitions because of a metadata failure.
             co_return unexpected(info.error());
         }
     }
     co_return counts;
 }
 
-/// A leader makes the group join again when topics appear, go or grow.
-port::Task<void> GroupMember::look_for_new_partitions() {
+/// The leader triggers a rebalance when topics are created, deleted or expanded.
+port::Task<void> GroupMember::check_partition_counts() {
     if (!counts_ || generation_ < 0) co_return;
     const std::int32_t generation = generation_;
     const auto counts = co_await count_partitions(counted_topics_);
@@ -179,16 +179,16 @@ port::Task<Result<void>> GroupMember::match_topics() {
         co_return unexpected(
             Error{.kind = ErrorKind::kBadRequest,
                   .detail = "the pattern \"" + pattern +
-                            "\" takes too long to match the topics that there are"});
+                            "\" takes too long to match against the existing topics"});
     }
-    // It may have been subscribed anew meanwhile.
+    // The subscription may have changed during the request.
     if (pattern_ != pattern) co_return Result<void>();
     topics_ = *std::move(matched);
     matched_at_ = cluster_.ports().clock.now();
     co_return Result<void>();
 }
 
-port::Task<void> GroupMember::look_for_new_topics() {
+port::Task<void> GroupMember::check_topic_pattern() {
     if (!has_pattern() || generation_ < 0) co_return;
     const Duration age = cluster_.ports().clock.now() - matched_at_;
     if (age < cluster_.config().metadata_age_max) co_return;
@@ -209,7 +209,7 @@ port::Task<Result<void>> GroupMember::heartbeat() {
     const Instant deadline = cluster_.ports().clock.now() + config_.session_timeout;
     DLOG_CO_TRY_ASSIGN(const auto answer,
                        co_await connection->call(std::move(request), {.deadline = deadline}));
-    // It joined meanwhile: this is about a generation that has passed.
+    // Ignore a response for an earlier generation if the member has rejoined meanwhile.
     const bool is_old = is_joining_ || generation != generation_;
     if (is_old || answer->error_code == ErrorCode::kNone) co_return Result<void>();
     co_return unexpected(broker_error(answer->error_code, "group " + config_.group));

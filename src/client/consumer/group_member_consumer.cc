@@ -1,6 +1,5 @@
-/// The new protocol (KIP-848): each heartbeat tells the broker what the member owns and wants, and
-/// the answer says what it is to own.
-#include <algorithm>
+/// The consumer protocol (KIP-848): each heartbeat reports the member's subscription and owned
+/// partitions, and the response carries its target assignment.
 #include <utility>
 
 #include "base/hex.h"
@@ -15,7 +14,7 @@ using protocol::ErrorCode;
 
 namespace {
 
-/// The member chooses its id itself, as long as it lives: 128 random bits.
+/// The member generates its own id, 128 random bits, and keeps it for its lifetime.
 std::string new_member_id(Random& random) {
     const std::string half = hex(random.next(), 16);
     return half + hex(random.next(), 16);
@@ -34,12 +33,12 @@ port::Task<Result<void>> GroupMember::consumer_heartbeat() {
     request.member_id = member_id_;
     request.member_epoch = joins ? 0 : generation_;
     request.instance_id = config_.instance_id;
-    if (joins || !is_all_said_) {
+    if (joins || !is_subscription_sent_) {
         request.rebalance_timeout_ms = wire_ms(config_.poll_interval_max);
         request.subscribed_topic_names = topics_;
         request.subscribed_topic_regex = pattern_;
     }
-    is_all_said_ = true;
+    is_subscription_sent_ = true;
     auto& owned = request.topic_partitions.emplace();
     for (const auto& [topic, partitions] : owned_) {
         const auto info = co_await cluster_.shape_of(topic, cluster_.default_deadline());
@@ -48,7 +47,7 @@ port::Task<Result<void>> GroupMember::consumer_heartbeat() {
     const Instant deadline = cluster_.ports().clock.now() + config_.session_timeout;
     auto answer = co_await connection->call(std::move(request), {.deadline = deadline});
     // After an error the broker may have missed this request, so send all fields again.
-    if (!answer || (*answer)->error_code != ErrorCode::kNone) is_all_said_ = false;
+    if (!answer || (*answer)->error_code != ErrorCode::kNone) is_subscription_sent_ = false;
     if (!answer) co_return unexpected(std::move(answer).error());
     const protocol::ConsumerGroupHeartbeatResponse& response = answer->message;
     if (response.error_code != ErrorCode::kNone) {
@@ -61,15 +60,15 @@ port::Task<Result<void>> GroupMember::consumer_heartbeat() {
         heartbeat_interval_ = milliseconds(response.heartbeat_interval_ms);
     }
     if (response.assignment) {
-        // A topic of which nothing is known yet: the broker repeats what is not acknowledged.
+        // If a topic id is still unknown, the broker resends the unacknowledged assignment.
         const bool is_known = co_await learn_target(&response.assignment->topic_partitions);
-        if (!is_known) is_all_said_ = false;
+        if (!is_known) is_subscription_sent_ = false;
         changed_.notify_all();
     }
     co_return Result<void>();
 }
 
-/// False when it names a topic that the brokers do not know; then the rest counts.
+/// Returns false if a topic id cannot be resolved. The remaining topics still become the target.
 template <class Topics>
 port::Task<bool> GroupMember::learn_target(Topics topics) {
     std::vector<TopicId> ids;

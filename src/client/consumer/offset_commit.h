@@ -9,8 +9,8 @@
 
 namespace dlog::client {
 
-/// Fills in the group, its member that commits, and the offsets: those of a topic in a row become
-/// one entry.
+/// Fills in the group, the committing member and the offsets. Consecutive offsets of one topic
+/// share an entry.
 template <class Request>
 void set_commit(Request& request, std::string group, const Committer& committer,
                 std::vector<CommittedOffset> offsets) {

@@ -10,12 +10,12 @@ namespace dlog::client {
 
 namespace {
 
-/// The types of control records (KIP-98): of others, as of the version, a reader thinks nothing.
+/// The control record type of an abort marker (KIP-98). Other types and the version are ignored.
 constexpr std::uint16_t kAbortMarker = 0;
 /// A control record's key: version, type, 16 bits each.
 constexpr std::size_t kMarkerKeySize = 4;
 
-/// Whether a control batch ends a transaction without effect. Compaction may have emptied it.
+/// Whether a control batch holds an abort marker. Compaction may have emptied the batch.
 record::Result<bool> is_abort(ByteView batch) {
     record::ReaderScratch scratch;
     DLOG_TRY_ASSIGN(auto reader, record::BatchReader::open(batch, scratch));

@@ -14,7 +14,7 @@ namespace {
 
 enum class Kind : std::uint8_t { kPlain, kTransactional, kCommit, kAbort, kBrokenMarker };
 
-/// A log as a broker keeps it: batches one after the other, each by a producer or by none.
+/// A broker's log: consecutive batches, each with or without a producer id.
 struct Log {
     Offset end{0};
     std::vector<Buffer> batches;
@@ -46,7 +46,7 @@ struct Log {
         return *this;
     }
 
-    /// The base offsets of what is kept when this and nothing else comes.
+    /// Returns the base offsets of the batches that are kept when this log is the whole response.
     [[nodiscard]] std::vector<std::int64_t> kept(AbortedTransactions aborted) const {
         std::vector<std::int64_t> offsets;
         for (const Buffer& batch : batches) {
@@ -98,7 +98,7 @@ TEST_CASE("a transaction may begin within a batch's offsets that compaction left
     Log log;
     log.add(3, Kind::kTransactional, 5).emptied().add(3, Kind::kTransactional);
     log.add(3, Kind::kAbort).emptied().add(3, Kind::kTransactional);
-    // An emptied marker says nothing: what was aborted stays so.
+    // A marker emptied by compaction is ignored, so the producer's batches stay aborted.
     CHECK(log.kept(aborted({{3, 4}})).empty());
     CHECK(log.kept(aborted({})) == Offsets{0, 5, 7});
 }

@@ -47,7 +47,7 @@ Result<Accumulator::Append> Accumulator::append(const ProducerRecord& record, Ti
     const std::int32_t partition =
         record.partition >= 0 ? record.partition
                               : topic->partitioner->next(record.key, bytes, topic->partition_count);
-    AccumulatorPlace& place = place_of(*topic, record.topic, partition);
+    AccumulatorPartition& place = place_of(*topic, record.topic, partition);
 
     bool is_due = false;
     if (place.open != nullptr &&
@@ -69,20 +69,20 @@ Result<Accumulator::Append> Accumulator::append(const ProducerRecord& record, Ti
     return is_due ? Append::kTakenAndDue : Append::kTaken;
 }
 
-AccumulatorPlace& Accumulator::place_of(Topic& topic, std::string_view name,
-                                        std::int32_t partition) {
+AccumulatorPartition& Accumulator::place_of(Topic& topic, std::string_view name,
+                                            std::int32_t partition) {
     const auto index = static_cast<std::size_t>(partition);
     if (topic.places.size() <= index) topic.places.resize(index + 1);
-    std::unique_ptr<AccumulatorPlace>& place = topic.places[index];
+    std::unique_ptr<AccumulatorPartition>& place = topic.places[index];
     if (place == nullptr) {
-        place = std::make_unique<AccumulatorPlace>();
+        place = std::make_unique<AccumulatorPartition>();
         place->topic = name;
         place->partition = partition;
     }
     return *place;
 }
 
-void Accumulator::begin_batch(AccumulatorPlace& place) {
+void Accumulator::begin_batch(AccumulatorPartition& place) {
     place.open = std::make_unique<PendingBatch>(record::BatchSpec{
         .compression = config_.compression, .is_transactional = config_.is_transactional});
     place.open->created_at = kNever;
@@ -92,10 +92,10 @@ void Accumulator::begin_batch(AccumulatorPlace& place) {
     if (!std::exchange(place.is_listed, true)) listed_.push_back(&place);
 }
 
-void Accumulator::seal(AccumulatorPlace& place) {
+void Accumulator::seal(AccumulatorPartition& place) {
     PendingBatch& batch = *place.open;
     batch.is_sealed = true;
-    // A little more than now, so that batches of equal sizes need no second block.
+    // Reserve slightly more than this batch used, so that a similar batch needs no reallocation.
     place.last_batch_bytes = std::min(batch.builder.size_bytes() + batch.builder.size_bytes() / 16,
                                       config_.batch_bytes_max);
     place.last_batch_records = batch.tags.size() + batch.tags.size() / 16;
@@ -106,7 +106,7 @@ void Accumulator::seal(AccumulatorPlace& place) {
 std::vector<PendingBatchPtr> Accumulator::take_due(Instant now, bool all, Instant& wake_at) {
     wake_at = kNever;
     std::size_t kept = 0;
-    for (AccumulatorPlace* const place : listed_) {
+    for (AccumulatorPartition* const place : listed_) {
         if (place->open == nullptr) {
             place->is_listed = false;
             continue;
@@ -128,7 +128,8 @@ std::vector<PendingBatchPtr> Accumulator::take_due(Instant now, bool all, Instan
     return std::exchange(full_, {});
 }
 
-bool Accumulator::release(AccumulatorPlace& place, std::size_t records, std::size_t memory_bytes) {
+bool Accumulator::release(AccumulatorPartition& place, std::size_t records,
+                          std::size_t memory_bytes) {
     DLOG_ASSERT(place.with_sender > 0 && records_ >= records && memory_bytes_ >= memory_bytes);
     --place.with_sender;
     records_ -= records;

@@ -1,8 +1,7 @@
-/// Gathers records into batches, one open batch a partition, for a sender on another thread.
+/// Collects records into batches, one open batch per partition, for a sender on another thread.
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -12,8 +11,8 @@
 
 #include "base/random.h"
 #include "base/time.h"
-#include "client/producer/batch_queue.h"
 #include "client/error.h"
+#include "client/producer/batch_queue.h"
 #include "client/producer/partitioner.h"
 #include "codec/compression.h"
 
@@ -27,15 +26,15 @@ struct AccumulatorConfig {
     Duration linger = milliseconds(5);
     std::size_t batch_bytes_max = 256 << 10;
     std::size_t memory_bytes_max = 32 << 20;
-    /// Limits the batches of one partition that the sender holds. At the limit, the open batch
-    /// keeps filling beyond its linger.
+    /// The maximum number of batches per partition that the sender may hold. At this limit, the
+    /// open batch keeps filling even after its linger time.
     std::uint32_t in_flight_max = 5;
     std::uint64_t seed = 0;
     bool is_transactional = false;
 };
 
 /// A partition's state in the accumulator. Its address stays valid as long as the accumulator.
-struct AccumulatorPlace {
+struct AccumulatorPartition {
     std::string topic;
     std::int32_t partition = 0;
     PendingBatchPtr open;
@@ -54,24 +53,25 @@ class Accumulator {
 
     enum class Append : std::uint8_t {
         kTaken,
-        kTakenAndDue,   ///< The sender should look: a batch is full, or a new one has begun.
-        kFull,          ///< Not taken: too many bytes wait for delivery.
-        kUnknownTopic,  ///< Not taken: call `set_partition_count` first.
+        kTakenAndDue,   ///< Wake the sender: a batch is full, or a new batch was started.
+        kFull,          ///< Not appended: the buffer is full.
+        kUnknownTopic,  ///< Not appended: call `set_partition_count` first.
     };
-    /// `now` is for a record without a timestamp. The error: the record can never be sent.
+    /// `now` is used for a record without a timestamp. An error means that the record can never be
+    /// sent.
     [[nodiscard]] Result<Append> append(const ProducerRecord& record, Timestamp now);
 
     /// Returns nothing if the count is unknown.
     [[nodiscard]] std::optional<std::int32_t> partition_count(std::string_view topic);
     void set_partition_count(std::string_view topic, std::int32_t count);
 
-    /// Takes the batches that are full or have waited for `linger`, or all if `all` is set; in
-    /// order for each partition. A batch's age counts from the first call that sees it, so that
-    /// `append` needs no clock. `wake_at`: when the next batch will be due.
+    /// Removes and returns the batches that are full or older than `linger`, or all if `all` is
+    /// set, in order per partition. A batch's age counts from the first call that sees it, so that
+    /// `append` needs no clock. Sets `wake_at` to the time when the next batch is due.
     [[nodiscard]] std::vector<PendingBatchPtr> take_due(Instant now, bool all, Instant& wake_at);
     /// Call it when a taken batch is delivered or has failed. Returns true if that made the open
     /// batch of its partition due.
-    bool release(AccumulatorPlace& place, std::size_t records, std::size_t memory_bytes);
+    bool release(AccumulatorPartition& place, std::size_t records, std::size_t memory_bytes);
 
     /// Records that are neither delivered nor failed.
     [[nodiscard]] std::uint64_t records() const { return records_; }
@@ -81,14 +81,15 @@ class Accumulator {
     struct Topic {
         std::int32_t partition_count = 0;
         std::unique_ptr<Partitioner> partitioner;
-        std::vector<std::unique_ptr<AccumulatorPlace>> places;  ///< by partition, where used
+        std::vector<std::unique_ptr<AccumulatorPartition>>
+            places;  ///< by partition; null if unused
     };
 
     [[nodiscard]] Topic* known_topic(std::string_view name);
-    [[nodiscard]] AccumulatorPlace& place_of(Topic& topic, std::string_view name,
-                                             std::int32_t partition);
-    void begin_batch(AccumulatorPlace& place);
-    void seal(AccumulatorPlace& place);
+    [[nodiscard]] AccumulatorPartition& place_of(Topic& topic, std::string_view name,
+                                                 std::int32_t partition);
+    void begin_batch(AccumulatorPartition& place);
+    void seal(AccumulatorPartition& place);
 
     const AccumulatorConfig config_;
     Random random_;
@@ -97,7 +98,7 @@ class Accumulator {
     std::string_view last_name_;
     Topic* last_topic_ = nullptr;
     std::vector<PendingBatchPtr> full_;
-    std::vector<AccumulatorPlace*> listed_;  ///< have, or had, an open batch
+    std::vector<AccumulatorPartition*> listed_;  ///< partitions that have, or had, an open batch
     std::uint64_t records_ = 0;
     std::size_t memory_bytes_ = 0;
 };

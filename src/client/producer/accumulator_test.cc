@@ -2,8 +2,6 @@
 
 #include <doctest/doctest.h>
 
-#include <algorithm>
-
 #include "client/fake_broker.h"
 #include "client/producer/producer.h"
 #include "port/clock.h"
@@ -106,13 +104,14 @@ TEST_CASE("an unknown topic is said to be unknown, a partition that is not there
     accumulator.set_partition_count("orders", 3);
     const auto refused = accumulator.append(record_of("a", 3), kWall);
     REQUIRE(!refused.has_value());
-    CHECK(refused.error().text().find("3 partitions, so none is number 3") != std::string::npos);
+    CHECK(refused.error().text().find("3 partitions, so there is no partition 3") !=
+          std::string::npos);
     CHECK(accumulator.records() == 0);
 }
 
 // ---- with the producer, in the simulator ----
 
-/// Gives memory back as deliveries come, as the owner of an accumulator does.
+/// Releases memory as deliveries arrive, as the owner of an accumulator does.
 struct Releaser final : DeliveryListener {
     explicit Releaser(Accumulator& of) : accumulator(of) {}
     void delivered(const Delivery& delivery) override {

@@ -22,7 +22,7 @@ struct ProducerIdentity {
     ProducerEpoch epoch{-1};
 };
 
-struct AccumulatorPlace;
+struct AccumulatorPartition;
 class Connection;
 
 struct PendingBatch {
@@ -31,14 +31,14 @@ struct PendingBatch {
     record::BatchBuilder builder;
     std::vector<std::uint64_t> tags;
     Instant created_at;
-    std::size_t memory_bytes = 0;        ///< its share of the producer's memory limit
-    AccumulatorPlace* origin = nullptr;  ///< nullptr when no accumulator gathered it
-    bool is_sealed = false;              ///< It takes no more records.
-    std::uint64_t number = 0;            ///< its place in the partition's order
-    Buffer bytes;                        ///< once built
+    std::size_t memory_bytes = 0;            ///< its share of the producer's memory limit
+    AccumulatorPartition* origin = nullptr;  ///< nullptr if the batch is not from an accumulator
+    bool is_sealed = false;                  ///< The batch accepts no more records.
+    std::uint64_t number = 0;                ///< its position in the partition's send order
+    Buffer bytes;                            ///< empty until the batch is built
     std::int32_t base_sequence = -1;
     std::uint32_t tries = 0;
-    /// A try ended without an answer: the batch may have been written.
+    /// An attempt ended without a definite result, so the batch may have been written.
     bool is_unknown = false;
     std::optional<Error> last_error;
 
@@ -53,21 +53,21 @@ using PendingBatchPtr = std::unique_ptr<PendingBatch>;
 /// batch.
 void number_batch(MutableBytes batch, const ProducerIdentity& identity, std::int32_t base_sequence);
 
-/// The batches that wait to be sent or sent again, in order. The last may still take records.
+/// The batches waiting to be sent or retried, in order. The last one may still accept records.
 struct BatchQueue {
     std::string topic;
-    TopicId topic_id = {};  ///< Zero unless the topic is pinned.
+    TopicId topic_id = {};  ///< Zero unless `Producer::pin_topic` was called.
     std::int32_t partition = 0;
     std::deque<PendingBatchPtr> waiting;
     std::uint32_t in_flight = 0;
-    const Connection* connection = nullptr;  ///< that all batches in flight were sent on
-    bool is_begun = false;  ///< A batch with the producer's present numbers has been written.
+    const Connection* connection = nullptr;  ///< used by all in-flight batches
+    bool is_begun = false;  ///< A batch has been written with the current producer id and epoch.
     std::uint64_t next_number = 0;
     std::int32_t next_sequence = 0;
     Instant retry_at;
     std::int64_t backoff_ns = 0;
 
-    /// Returns a batch that was sent to its place in the order.
+    /// Reinserts a sent batch at its original position, for a retry.
     void put_back(PendingBatchPtr batch);
 };
 

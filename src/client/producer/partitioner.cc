@@ -9,7 +9,7 @@ namespace dlog::client {
 
 namespace {
 
-/// The remainders of the 256 bytes by the polynomial of IEEE 802.3, reflected.
+/// The CRC lookup table for the reflected IEEE 802.3 polynomial.
 constexpr std::array<std::uint32_t, 256> make_crc_table() {
     std::array<std::uint32_t, 256> table{};
     for (std::uint32_t byte = 0; byte < 256; ++byte) {

@@ -1,4 +1,4 @@
-/// Chooses a record's partition if its sender names none.
+/// Chooses the partition of a record that does not specify one.
 #pragma once
 
 #include <cstdint>
@@ -16,8 +16,8 @@ namespace dlog::client {
 /// and librdkafka's partitioners.
 [[nodiscard]] std::uint32_t positive_fnv1a(ByteView bytes);
 
-/// Chooses partitions for records without a key: one partition until `batch_bytes` have gone there,
-/// then another (KIP-480, KIP-794). Use one object per topic.
+/// Partitions records without a key: uses one partition until it has received `batch_bytes`, then
+/// switches (KIP-480, KIP-794). Use one object per topic.
 class StickyPartitioner {
   public:
     StickyPartitioner(std::uint64_t seed, std::size_t batch_bytes)
@@ -33,8 +33,7 @@ class StickyPartitioner {
     std::int32_t partition_ = -1;
 };
 
-/// Ways to choose a partition. The names are those of librdkafka's `partitioner` property, if it
-/// has them.
+/// Partitioning strategies. The names follow librdkafka's `partitioner` property where possible.
 enum class Partitioning : std::uint8_t {
     kMurmur2,           ///< Kafka's Java client: murmur2 of the key; sticky without one.
     kMurmur2Random,     ///< murmur2_random: murmur2 of the key; at random without one.
@@ -47,8 +46,8 @@ enum class Partitioning : std::uint8_t {
     kRandom,            ///< At random; the key is ignored.
 };
 
-/// The partition that the hash of `partitioning` gives the key; nothing if `partitioning` has no
-/// hash. `partition_count` > 0.
+/// Returns the key's partition under the hash of `partitioning`, or nullopt if that uses no hash.
+/// `partition_count` must be positive.
 [[nodiscard]] std::optional<std::int32_t> hashed_partition(Partitioning partitioning, ByteView key,
                                                            std::int32_t partition_count);
 

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <map>
-#include <unordered_map>
 #include <utility>
 
 #include "base/assert.h"
@@ -29,7 +28,7 @@ namespace {
 /// batch header.
 constexpr std::size_t kRecordOverhead = 32;
 
-/// Whether a batch may have been written although its request failed like this.
+/// Whether a batch may have been written although its request failed with this error.
 bool leaves_unknown(const Error& error) {
     switch (error.kind) {
         case ErrorKind::kDisconnected:
@@ -38,8 +37,8 @@ bool leaves_unknown(const Error& error) {
         case ErrorKind::kClosed:
             return true;
         case ErrorKind::kBroker:
-            // A leader that has appended a batch and then loses its place, or its disk, says the
-            // same as one that has not.
+            // A leader that loses its leadership or its disk returns the same error whether or not
+            // it has appended the batch.
             return error.code == ErrorCode::kRequestTimedOut ||
                    error.code == ErrorCode::kNotLeaderOrFollower ||
                    error.code == ErrorCode::kKafkaStorageError ||
@@ -50,7 +49,7 @@ bool leaves_unknown(const Error& error) {
     }
 }
 
-/// Batches that go to one broker in one request.
+/// The batches of one produce request.
 struct RequestBatches {
     struct Item {
         BatchQueue* queue = nullptr;
@@ -94,7 +93,7 @@ Outcomes outcomes_of(const RequestBatches& request_batches,
     }
     Outcomes outcomes(request_batches.items.size(),
                       unexpected(Error{.kind = ErrorKind::kBadResponse,
-                                       .detail = "Produce: a partition is missing"}));
+                                       .detail = "Produce: the response omits a partition"}));
     for (const auto& topic : response.responses) {
         const std::string_view name = topic.name.empty() ? names[topic.topic_id] : topic.name;
         for (const auto& partition : topic.partition_responses) {
@@ -169,7 +168,7 @@ Error too_large(std::size_t record_bytes) {
 Error no_such_partition(const ProducerRecord& record, std::int32_t partition_count) {
     return {.kind = ErrorKind::kBadRequest,
             .detail = "topic " + std::string(record.topic) + " has " +
-                      std::to_string(partition_count) + " partitions, so none is number " +
+                      std::to_string(partition_count) + " partitions, so there is no partition " +
                       std::to_string(record.partition)};
 }
 
@@ -213,7 +212,7 @@ class Producer::Impl final : public TransactionalSender {
         Instant retry_at;
     };
 
-    // Taking records.
+    // These functions add the caller's records to batches.
     [[nodiscard]] TopicState& topic_state(std::string_view name);
     [[nodiscard]] static BatchQueue& queue_of(TopicState& topic, std::string_view name,
                                               std::int32_t partition);
@@ -221,7 +220,7 @@ class Producer::Impl final : public TransactionalSender {
                                                 std::size_t record_bytes, std::int32_t count);
     void add(BatchQueue& queue, const ProducerRecord& record, std::size_t record_bytes);
 
-    // The loop that sends.
+    // These functions make up the loop that sends the batches.
     port::Task<void> run(port::Gate::Hold hold);
     [[nodiscard]] Instant send_what_is_due();
     [[nodiscard]] bool is_due(const BatchQueue& queue, Instant now, Instant& wake_at) const;
@@ -233,19 +232,19 @@ class Producer::Impl final : public TransactionalSender {
     port::Task<void> connect_once(port::Gate::Hold hold, NodeId node);
     port::Task<void> get_identity();
 
-    /// Lets the loop look again, also when it is looking right now.
+    /// Makes the send loop run again, even if it is in the middle of an iteration.
     void wake() override {
         has_news_ = true;
         work_.notify_all();
     }
 
-    // TransactionalSender.
+    // These functions implement the TransactionalSender interface.
     void adopt(const ProducerIdentity& identity) override;
-    void refuse(const Error& why) override;
-    void accept() override { refusal_.reset(); }
+    void reject(const Error& why) override;
+    void accept() override { rejection_.reset(); }
     void fail_waiting(const Error& why);
 
-    // A request and its outcome.
+    // These functions send one produce request and handle its response.
     port::Task<void> ship(port::Gate::Hold hold, NodeId node, ConnectionPtr connection,
                           RequestBatches request_batches);
     port::Task<Result<Outcomes>> exchange(ConnectionPtr connection,
@@ -269,18 +268,18 @@ class Producer::Impl final : public TransactionalSender {
     ProducerIdentity identity_;
     bool needs_identity_ = false;
     std::unique_ptr<Transactions> transactions_;  // none without a transactional id
-    std::optional<Error> refusal_;                // why records fail instead of being sent
+    std::optional<Error> rejection_;              // why records fail instead of being sent
     bool is_closing_ = false;
     bool has_news_ = false;
     std::uint64_t requests_in_flight_ = 0;
     std::uint64_t flushers_ = 0;
     std::uint64_t undelivered_records_ = 0;
     std::size_t memory_bytes_ = 0;
-    port::Notifier work_;   // the loop has something to look at
-    port::Notifier space_;  // memory came free, or a topic became known
+    port::Notifier work_;   // signals work for the send loop
+    port::Notifier space_;  // signals freed memory or new topic metadata
 };
 
-// Taking records.
+// The functions below add the caller's records to batches.
 
 Result<bool> Producer::Impl::try_send(const ProducerRecord& record) {
     if (is_closing_) return unexpected(Error{.kind = ErrorKind::kClosed});
@@ -319,7 +318,7 @@ BatchQueue& Producer::Impl::queue_of(TopicState& topic, std::string_view name,
 void Producer::Impl::submit(std::vector<PendingBatchPtr> batches) {
     for (PendingBatchPtr& batch : batches) {
         DLOG_ASSERT(batch->is_sealed && batch->origin != nullptr);
-        const AccumulatorPlace& place = *batch->origin;
+        const AccumulatorPartition& place = *batch->origin;
         BatchQueue& queue = queue_of(topic_state(place.topic), place.topic, place.partition);
         undelivered_records_ += batch->tags.size();
         memory_bytes_ += batch->memory_bytes;
@@ -365,7 +364,7 @@ void Producer::Impl::add(BatchQueue& queue, const ProducerRecord& record,
     batch.memory_bytes += record_bytes;
     memory_bytes_ += record_bytes;
     ++undelivered_records_;
-    // A batch before it is full, or this is the first of a quiet partition: the loop looks again.
+    // A new batch was started: the previous one is full, or the partition was idle.
     if (!fits) wake();
 }
 
@@ -400,11 +399,11 @@ port::Task<void> Producer::Impl::close() {
     while (gate_.held() > 0) static_cast<void>(co_await gate_.left().wait());
 }
 
-// The loop that sends.
+// The functions below make up the loop that sends the batches.
 
 port::Task<void> Producer::Impl::run([[maybe_unused]] port::Gate::Hold hold) {
     while (!is_closing_) {
-        if (refusal_) fail_waiting(Error(*refusal_));
+        if (rejection_) fail_waiting(Error(*rejection_));
         const bool wants_identity = config_.is_idempotent && transactions_ == nullptr &&
                                     (needs_identity_ || identity_.id == kNoProducer);
         if (wants_identity && requests_in_flight_ == 0 && undelivered_records_ > 0) {
@@ -419,7 +418,7 @@ port::Task<void> Producer::Impl::run([[maybe_unused]] port::Gate::Hold hold) {
     }
 }
 
-/// Sends every batch that is due and may go, and returns when the next one will be due by itself.
+/// Sends every batch that is due and sendable, and returns the time when the next one is due.
 Instant Producer::Impl::send_what_is_due() {
     const Instant now = ports_.clock.now();
     Instant wake_at = kNever;
@@ -437,7 +436,8 @@ Instant Producer::Impl::send_what_is_due() {
             if (index >= info->partitions.size()) continue;
             const NodeId leader = info->partitions[index].leader;
             if (leader.value < 0) {
-                // It is asked about again by then.
+                // The partition has no leader. Wake up when the cached metadata has expired, to
+                // look it up again.
                 wake_at = std::min(wake_at, now + cluster_.config().backoff_max);
                 continue;
             }
@@ -456,7 +456,7 @@ Instant Producer::Impl::send_what_is_due() {
             if (queue->in_flight > 0 && queue->connection != connection.get()) continue;
             if (transactions_ != nullptr && !transactions_->admit(name, partition)) continue;
             queue->connection = connection.get();
-            if (!load(requests[leader], *queue)) wake_at = now;  // there is more than fits
+            if (!load(requests[leader], *queue)) wake_at = now;  // The request is full.
         }
     }
     for (auto& [leader, request_batches] : requests) {
@@ -472,8 +472,8 @@ Instant Producer::Impl::send_what_is_due() {
 bool Producer::Impl::is_due(const BatchQueue& queue, Instant now, Instant& wake_at) const {
     if (queue.waiting.empty()) return false;
     const PendingBatch& first = *queue.waiting.front();
-    // After a failure one batch goes alone, so that order is certain again. So does the first of a
-    // producer: to a broker that does not know it any number is the first, even behind a hole.
+    // Send a retry alone, to restore ordering. Also send a producer's first batch alone: a broker
+    // accepts any sequence number from an unknown producer, even after a gap.
     const bool is_retry = first.tries > 0;
     const bool goes_alone = is_retry || (config_.is_idempotent && !queue.is_begun);
     if (queue.in_flight >= (goes_alone ? 1U : config_.in_flight_max)) return false;
@@ -495,14 +495,14 @@ void Producer::Impl::expire(BatchQueue& queue, Instant now) {
         const PendingBatch& first = *queue.waiting.front();
         if (first.created_at + config_.delivery_timeout > now) return;
         Error error{.kind = ErrorKind::kTimedOut, .detail = "not delivered in time"};
-        if (first.last_error) error.detail += "; last: " + first.last_error->text();
+        if (first.last_error) error.detail += "; last error: " + first.last_error->text();
         const PendingBatchPtr batch = std::move(queue.waiting.front());
         queue.waiting.pop_front();
         fail(queue, *batch, error);
     }
 }
 
-/// Takes the queue's first batch along. False when the request is full.
+/// Moves the queue's first batch into the request. Returns false if the request is full.
 bool Producer::Impl::load(RequestBatches& request_batches, BatchQueue& queue) {
     PendingBatch& first = *queue.waiting.front();
     const std::size_t size = first.bytes.empty() ? first.builder.size_bytes() : first.bytes.size();
@@ -520,7 +520,7 @@ bool Producer::Impl::load(RequestBatches& request_batches, BatchQueue& queue) {
             first.builder.set_producer(identity_.id, identity_.epoch, first.base_sequence);
         }
         auto built = first.builder.build();
-        DLOG_ASSERT(built.has_value());  // a batch of at least one record, of our own making
+        DLOG_ASSERT(built.has_value());  // The batch has at least one record, and was built here.
         first.bytes = *std::move(built);
     } else if (needs_numbers) {
         number_batch(first.bytes.mutable_view(), identity_, first.base_sequence);
@@ -563,13 +563,13 @@ port::Task<void> Producer::Impl::connect_once([[maybe_unused]] port::Gate::Hold 
     state.is_connecting = false;
     if (!connection) {
         state.retry_at = ports_.clock.now() + cluster_.config().backoff_max;
-        // The leader may be another by now.
+        // The leader may have changed.
         for (const auto& [name, topic] : topics_) cluster_.forget_topic(name);
     }
     wake();
 }
 
-/// A new producer id. Nothing is under way, so that what is numbered can be numbered anew.
+/// Obtains a new producer id. Nothing is in flight, so queued batches can get new sequence numbers.
 port::Task<void> Producer::Impl::get_identity() {
     protocol::InitProducerIdRequest request;
     request.transactional_id.reset();
@@ -596,7 +596,7 @@ port::Task<void> Producer::Impl::get_identity() {
     static_cast<void>(co_await cluster_.wait(cluster_.config().backoff_max, kNever));
 }
 
-/// Under a new identity every partition counts from 0.
+/// With a new identity, every partition's sequence restarts at 0.
 void Producer::Impl::renumber_all() {
     for (auto& [name, topic] : topics_) {
         for (auto& [partition, queue] : topic.queues) renumber(*queue);
@@ -604,8 +604,8 @@ void Producer::Impl::renumber_all() {
     needs_identity_ = false;
 }
 
-/// A batch that may have been written under the old identity cannot be sent again without the risk
-/// of writing it twice: it fails.
+/// Fails any batch that may have been written under the old identity, because resending it could
+/// create a duplicate.
 void Producer::Impl::renumber(BatchQueue& queue) {
     queue.next_sequence = 0;
     queue.is_begun = false;
@@ -616,13 +616,13 @@ void Producer::Impl::renumber(BatchQueue& queue) {
             continue;
         }
         batch->base_sequence = -1;
-        // The bytes of an earlier try may still be on their way out.
+        // The socket may still be writing the bytes of an earlier attempt.
         if (batch->tries > 0) batch->bytes = Buffer::copy_of(batch->bytes.view());
         queue.waiting.push_back(std::move(batch));
     }
 }
 
-// TransactionalSender.
+// The functions below implement the TransactionalSender interface.
 
 void Producer::Impl::adopt(const ProducerIdentity& identity) {
     DLOG_ASSERT(requests_in_flight_ == 0, requests_in_flight_);
@@ -630,8 +630,8 @@ void Producer::Impl::adopt(const ProducerIdentity& identity) {
     renumber_all();
 }
 
-void Producer::Impl::refuse(const Error& why) {
-    refusal_ = why;
+void Producer::Impl::reject(const Error& why) {
+    rejection_ = why;
     wake();
 }
 
@@ -644,7 +644,7 @@ void Producer::Impl::fail_waiting(const Error& why) {
     }
 }
 
-// A request and its outcome.
+// The functions below send one produce request and handle its response.
 
 port::Task<void> Producer::Impl::ship([[maybe_unused]] port::Gate::Hold hold, NodeId node,
                                       ConnectionPtr connection, RequestBatches request_batches) {
@@ -715,13 +715,13 @@ void Producer::Impl::settle(RequestBatches::Item item, Result<Offset> outcome) {
             }
             break;
         case ErrorCode::kOutOfOrderSequenceNumber:
-            // A batch before it failed and will go first; or else the broker has forgotten this
-            // producer.
+            // Either an earlier batch failed and will be retried first, or the broker has lost this
+            // producer's state.
             if (!is_first) return try_again(std::move(item), std::move(error));
             [[fallthrough]];
         case ErrorCode::kUnknownProducerId:
         case ErrorCode::kInvalidProducerEpoch:
-            // A transaction cannot go on under other numbers.
+            // A transaction cannot continue with a new producer id or epoch.
             if (transactions_ != nullptr) return fail(queue, batch, error);
             needs_identity_ = true;
             return try_again(std::move(item), std::move(error));
@@ -736,17 +736,17 @@ void Producer::Impl::try_again(RequestBatches::Item item, Error error) {
     BatchQueue& queue = *item.queue;
     if (is_closing_) return fail(queue, *item.batch, error);
     const ClusterConfig& waits = cluster_.config();
-    // The transaction before is just being finished, which takes the brokers a moment.
+    // The brokers are still completing the previous transaction, which is quick.
     const bool is_soon = error.code == ErrorCode::kConcurrentTransactions;
     const std::int64_t wait_min_ns = is_soon ? milliseconds(1).ns : waits.backoff_min.ns;
     queue.backoff_ns =
         queue.backoff_ns == 0 ? wait_min_ns : std::min(queue.backoff_ns * 2, waits.backoff_max.ns);
     queue.retry_at = ports_.clock.now() + Duration{queue.backoff_ns};
     if (!is_soon) cluster_.forget_topic(queue.topic);
-    ports_.log.debug("a batch is sent again", {{"topic", queue.topic},
-                                               {"partition", queue.partition},
-                                               {"try", item.batch->tries},
-                                               {"error", error.text()}});
+    ports_.log.debug("retrying a batch", {{"topic", queue.topic},
+                                          {"partition", queue.partition},
+                                          {"try", item.batch->tries},
+                                          {"error", error.text()}});
     item.batch->last_error = std::move(error);
     queue.put_back(std::move(item.batch));
 }
@@ -760,11 +760,11 @@ void Producer::Impl::succeed(RequestBatches::Item& item, Offset base_offset) {
 void Producer::Impl::fail(const BatchQueue& queue, const PendingBatch& batch, const Error& error) {
     if (transactions_ != nullptr) {
         if (batch.is_numbered()) transactions_->lost_sequence();
-        // If records are refused, the transaction knows the reason already.
-        if (!refusal_) transactions_->write_failed(error);
+        // If records are being rejected, the transaction already has the error.
+        if (!rejection_) transactions_->write_failed(error);
         return report(queue, batch, kNoOffset, &error);
     }
-    // The sequence has a hole now.
+    // The sequence numbers now have a gap.
     if (batch.is_numbered()) needs_identity_ = true;
     report(queue, batch, kNoOffset, &error);
 }
@@ -786,7 +786,7 @@ void Producer::Impl::report(const BatchQueue& queue, const PendingBatch& batch, 
     space_.notify_all();
 }
 
-// The public face.
+// The public Producer functions, which forward to Impl.
 
 Producer::Producer(Cluster& cluster, ProducerConfig config, DeliveryListener& listener)
     : impl_(std::make_unique<Impl>(cluster, config, listener)) {}

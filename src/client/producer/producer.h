@@ -1,10 +1,8 @@
-/// Writes records to partitions: gathers them into batches, sends the batches to the partitions'
-/// leaders, and retries failed ones, in order. An idempotent producer never writes a record
-/// twice.
+/// The producer: collects records into batches, sends them to the partition leaders, and retries
+/// failures in order. An idempotent producer never writes a record twice.
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -15,11 +13,10 @@
 #include "base/bytes.h"
 #include "base/ids.h"
 #include "base/time.h"
-#include "client/producer/batch_queue.h"
 #include "client/cluster.h"
 #include "client/error.h"
+#include "client/producer/batch_queue.h"
 #include "codec/compression.h"
-#include "port/sync.h"
 #include "port/task.h"
 #include "record/reader.h"
 
@@ -31,7 +28,7 @@ class SendTracer;
 
 struct ProducerConfig {
     Acks acks = Acks::kAll;
-    /// Number the batches so that the broker recognises one that comes twice (KIP-98). Needs kAll.
+    /// Adds sequence numbers so that the broker discards duplicates (KIP-98). Requires kAll.
     bool is_idempotent = true;
     codec::Compression compression = codec::Compression::kNone;
     /// How long a batch waits for more records before it is sent.
@@ -40,23 +37,23 @@ struct ProducerConfig {
     std::size_t request_bytes_max = 1 << 20;
     /// Memory for undelivered records; `send` waits while it is full.
     std::size_t memory_bytes_max = 32 << 20;
-    /// Unanswered requests to one broker. At most 5, since brokers remember five batches of a
-    /// producer.
+    /// In-flight requests per broker. At most 5, because brokers track a producer's last five
+    /// batches.
     std::uint32_t in_flight_max = 5;
     /// The longest time from `send` to success or failure.
     Duration delivery_timeout = seconds(120);
     bool may_create_topics = true;
-    /// If not empty, records are written in transactions under this name. Needs is_idempotent.
+    /// If not empty, records are written in transactions with this id. Requires is_idempotent.
     std::string transactional_id = {};
     /// The coordinator aborts a transaction that is open for longer.
     Duration transaction_timeout = seconds(60);
-    /// If set, the first batch may have been written already, under this identity and with the
-    /// sequence 0. The producer goes on under it, so that the batch is not written twice.
+    /// If set, the first batch may already have been written with this identity and sequence 0. The
+    /// producer reuses the identity, so that the batch is not written twice.
     std::optional<ProducerIdentity> resumed = {};
-    /// A batch that meets a full disk fails without a retry. Only for partitions with one replica:
-    /// otherwise a follower may have the batch.
+    /// Fails a batch without a retry if the disk is full. Use it only for partitions with one
+    /// replica, because otherwise a follower may have the batch.
     bool fails_on_full_disk = false;
-    /// May be null. It outlives the producer's requests.
+    /// Optional. The tracer must outlive the producer's requests.
     SendTracer* tracer = nullptr;
 };
 
@@ -73,11 +70,11 @@ struct ProducerRecord {
     /// Passed back to the listener.
     std::uint64_t tag = 0;
 
-    /// An estimate of its size in a batch, a little too large.
+    /// Returns a slight overestimate of the record's size in a batch.
     [[nodiscard]] std::size_t estimated_bytes() const;
 };
 
-/// The largest record that can be sent. Brokers refuse much smaller ones.
+/// The largest record that can be sent. Brokers have much lower limits.
 inline constexpr std::size_t kRecordBytesMax = std::size_t{1} << 30;
 
 /// Kafka has one code for all storage errors; a DLog node names a full disk in the message.
@@ -91,15 +88,15 @@ struct Delivery {
     std::int32_t partition = 0;
     /// The records' tags in the order of their offsets.
     std::span<const std::uint64_t> tags;
-    /// The first record's offset; kNoOffset when the broker did not say (acks=0, or a repeated
-    /// batch).
+    /// The first record's offset, or kNoOffset if the broker did not report it (acks=0, or a
+    /// duplicate batch).
     Offset base_offset = kNoOffset;
     /// nullptr if the records are written.
     const Error* error = nullptr;
     /// With an error: the records may or may not have been written.
     bool is_unknown = false;
-    /// The accumulator's place that the batch came from, and its share of the memory.
-    AccumulatorPlace* origin = nullptr;
+    /// The accumulator partition that the batch came from, and the memory charged to the batch.
+    AccumulatorPartition* origin = nullptr;
     std::size_t memory_bytes = 0;
 };
 
@@ -110,12 +107,11 @@ class DeliveryListener {
     virtual void delivered(const Delivery& delivery) = 0;
 };
 
-/// Belongs to one core. Start it with `start`; end it with `co_await close()` before it is
-/// destroyed. Invariants: batches of one partition are sent in order, and one that failed is sent
-/// again before later ones; a batch keeps its sequence numbers as long as its fate is unknown. When
-/// a numbered batch fails for good the numbering begins anew under another producer id, once
-/// nothing is under way. With a transactional id the transaction fails instead, and `transactions`
-/// decides on the identity.
+/// Belongs to one core. Call `start` first, and `co_await close()` before destroying it.
+/// Invariants: the batches of a partition are sent in order, and a failed batch is retried before
+/// later ones; a batch keeps its sequence numbers while its outcome is unknown. If a sequenced
+/// batch fails permanently, sequences restart under a new producer id once nothing is in flight.
+/// With a transactional id, the transaction fails instead, and `transactions` manages the identity.
 class Producer {
   public:
     Producer(Cluster& cluster, ProducerConfig config, DeliveryListener& listener);
@@ -129,23 +125,23 @@ class Producer {
     /// no effect if other topics are not pinned, if the broker lacks Produce 13, or in transactions
     /// without KIP-890.
     void pin_topic(std::string_view topic, TopicId id);
-    /// Takes the record if there is room and its topic is known; copies the memory that it views.
-    /// If this returns false, call `ready`. The error: the record can never be sent.
+    /// Copies the record into a batch if there is buffer space and the topic's metadata is cached.
+    /// If this returns false, call `ready`. An error means that the record can never be sent.
     [[nodiscard]] Result<bool> try_send(const ProducerRecord& record);
-    /// Takes batches that an accumulator has gathered, in order for each partition. The accumulator
-    /// limits their memory.
+    /// Queues batches from an accumulator, in order per partition. The accumulator limits their
+    /// memory.
     void submit(std::vector<PendingBatchPtr> batches);
     /// Waits until `try_send` may succeed for `topic`.
     [[nodiscard]] port::Task<Result<void>> ready(std::string topic);
-    /// Calls `ready` and `try_send`. The memory that the record views must live until this returns.
+    /// Calls `ready` and `try_send`. The record's memory must stay valid until this returns.
     [[nodiscard]] port::Task<Result<void>> send(ProducerRecord record);
     /// Sends everything now and waits until all of it is delivered or has failed.
     [[nodiscard]] port::Task<void> flush();
-    /// Fails the undelivered records, and waits until no request is under way.
+    /// Fails the undelivered records, and waits until no request is in flight.
     [[nodiscard]] port::Task<void> close();
 
     [[nodiscard]] std::uint64_t undelivered_records() const;
-    /// Only with a transactional id. Records are taken while a transaction is open.
+    /// Requires a transactional id. Records are accepted only while a transaction is open.
     [[nodiscard]] Transactions& transactions();
 
   private:

@@ -1,4 +1,4 @@
-/// Lets a producer's requests be spans of traces, which the broker continues.
+/// Traces produce requests as spans, to which the broker adds child spans.
 #pragma once
 
 #include <cstddef>
@@ -12,11 +12,11 @@
 
 namespace dlog::client {
 
-/// One produce request that has ended. A batch that is sent again is in another request.
+/// One completed produce request. Each retry of a batch is a separate request.
 struct SentRequest {
     protocol::TraceContext context;
     std::string_view broker;
-    /// Of its first batch, or of the first one that has failed.
+    /// These describe the first failed batch, or the first batch if none failed.
     std::string_view topic = {};
     std::int32_t partition = 0;
     std::uint32_t tries = 0;
@@ -25,7 +25,7 @@ struct SentRequest {
     std::size_t batch_count = 0;
     std::int64_t record_count = 0;
     std::size_t size_bytes = 0;
-    /// When its oldest batch began to wait.
+    /// When the request's oldest batch was created.
     Instant gathered = {};
     Instant sent;
     Instant ended = {};

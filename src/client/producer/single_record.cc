@@ -14,14 +14,14 @@ struct Outcome final : DeliveryListener {
         place = {.partition = delivery.partition, .offset = delivery.base_offset};
         if (delivery.error != nullptr) error = *delivery.error;
     }
-    RecordPlace place;
+    RecordLocation place;
     std::optional<Error> error;
 };
 
 }  // namespace
 
-port::Task<Result<RecordPlace>> write_single(Cluster& cluster, ProducerConfig config,
-                                             ProducerRecord record) {
+port::Task<Result<RecordLocation>> write_single(Cluster& cluster, ProducerConfig config,
+                                                ProducerRecord record) {
     Outcome outcome;
     Producer producer(cluster, std::move(config), outcome);
     producer.start();

@@ -1,4 +1,4 @@
-/// Writing one record by itself.
+/// Writes a single record with a temporary producer.
 #pragma once
 
 #include <cstdint>
@@ -11,13 +11,14 @@
 
 namespace dlog::client {
 
-struct RecordPlace {
+struct RecordLocation {
     std::int32_t partition = 0;
     Offset offset = kNoOffset;
 };
 
-/// Returns when the record is acknowledged. The memory that it views must live until then.
-[[nodiscard]] port::Task<Result<RecordPlace>> write_single(Cluster& cluster, ProducerConfig config,
-                                                           ProducerRecord record);
+/// Returns when the record is acknowledged. The record's memory must stay valid until then.
+[[nodiscard]] port::Task<Result<RecordLocation>> write_single(Cluster& cluster,
+                                                              ProducerConfig config,
+                                                              ProducerRecord record);
 
 }  // namespace dlog::client

@@ -1,4 +1,4 @@
-/// A produce request that has its span's context in its header.
+/// A produce request with a trace context in its header.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,7 @@
 
 namespace dlog::client {
 
-/// A connection takes it like any request.
+/// `Connection` sends it like any other request.
 struct TracedProduceRequest : protocol::ProduceRequest {
     protocol::TraceContext context;
 };

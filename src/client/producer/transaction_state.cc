@@ -16,15 +16,15 @@ namespace {
 struct Row {
     ErrorCode code;
     Remedy from_coordinator;
-    Remedy from_leader;  ///< of the partition that a batch was for
+    Remedy from_leader;  ///< from the leader of a batch's partition
 };
 
-/// The meaning of a broker's errors. Retriable codes are not in it. Any other code is fatal from a
-/// coordinator and ends the transaction from a leader.
+/// Maps non-retriable error codes to recovery actions. An unlisted code is fatal if it comes from a
+/// coordinator, and aborts the transaction if it comes from a leader.
 constexpr Row kRows[] = {
     {ErrorCode::kProducerFenced, Remedy::kClose, Remedy::kClose},
-    // A leader may say this of a transaction that its coordinator has ended for being too old. The
-    // coordinator, asked to abort, then tells whether another producer has the name (KIP-588).
+    // A leader may return this for a transaction that the coordinator has timed out. The response
+    // to the abort then shows whether the producer was fenced (KIP-588).
     {ErrorCode::kInvalidProducerEpoch, Remedy::kClose, Remedy::kAbort},
     {ErrorCode::kInvalidTxnState, Remedy::kClose, Remedy::kAbort},
     {ErrorCode::kTransactionalIdAuthorizationFailed, Remedy::kClose, Remedy::kClose},
@@ -35,7 +35,7 @@ constexpr Row kRows[] = {
     {ErrorCode::kUnknownProducerId, Remedy::kAbort, Remedy::kAbort},
     {ErrorCode::kInvalidProducerIdMapping, Remedy::kAbort, Remedy::kAbort},
     {ErrorCode::kTransactionAbortable, Remedy::kAbort, Remedy::kAbort},
-    // The group has moved on without the consumer whose offsets these are (KIP-447).
+    // The consumer that supplied the offsets is no longer a current group member (KIP-447).
     {ErrorCode::kFencedInstanceId, Remedy::kAbort, Remedy::kAbort},
     {ErrorCode::kUnknownMemberId, Remedy::kAbort, Remedy::kAbort},
     {ErrorCode::kIllegalGeneration, Remedy::kAbort, Remedy::kAbort},
@@ -49,12 +49,12 @@ Remedy remedy_of_code(TransactionStep step, ErrorCode code) {
     if (protocol::is_retriable(code)) return is_write ? Remedy::kAbort : Remedy::kRetry;
     const Row* const row = std::ranges::find(kRows, code, &Row::code);
     if (row != std::end(kRows)) return is_write ? row->from_leader : row->from_coordinator;
-    // A refused partition does not harm the others.
+    // A rejected partition fails only the transaction, not the producer.
     const bool is_harmless = is_write || step == TransactionStep::kAddPartitions;
     return is_harmless ? Remedy::kAbort : Remedy::kClose;
 }
 
-/// The coordinator has dropped what it knew of the producer.
+/// Whether the error means that the coordinator has discarded the producer's state.
 bool is_forgetting(ErrorCode code) {
     return code == ErrorCode::kUnknownProducerId || code == ErrorCode::kInvalidProducerIdMapping;
 }
@@ -88,7 +88,7 @@ TransactionRemedy remedy_of(TransactionStep step, const Error& error) {
     DLOG_UNREACHABLE();
 }
 
-// Calls of the user.
+// The functions below handle the application's calls.
 
 Result<void> TransactionState::begin() {
     switch (phase_) {
@@ -101,9 +101,7 @@ Result<void> TransactionState::begin() {
         case Phase::kFailed:
             return misuse("begin", "a transaction is open already; commit or abort it first");
         case Phase::kCommitting:
-            return misuse("begin",
-                          "nobody knows yet whether the last transaction was committed; "
-                          "call commit again");
+            return misuse("begin", "the outcome of the last commit is unknown; call commit again");
         case Phase::kAborting:
         case Phase::kRenewing:
             return misuse("begin", "the last transaction is not aborted yet; call abort again");
@@ -139,9 +137,7 @@ Result<void> TransactionState::may_abort() const {
         case Phase::kRenewing:
             return {};
         case Phase::kCommitting:
-            return misuse("abort",
-                          "nobody knows yet whether the transaction was committed; "
-                          "call commit again");
+            return misuse("abort", "the outcome of the commit is unknown; call commit again");
         case Phase::kNew:
         case Phase::kReady:
             return misuse("abort", "no transaction is open");
@@ -154,8 +150,8 @@ Result<void> TransactionState::may_abort() const {
 Result<void> TransactionState::abort() {
     const Result<void> allowed = may_abort();
     if (!allowed || !is_open()) return allowed;
-    // A coordinator that knows of no transaction, or not of this producer, refuses to end one. It
-    // may know of one whose begin it did not get to confirm: InitProducerId ends that too.
+    // A coordinator rejects EndTxn for an unknown transaction or producer. It may still have a
+    // transaction whose start it never confirmed; InitProducerId aborts that one too.
     if (is_forgotten_ || (!has_begun_ && may_have_begun_)) {
         phase_ = Phase::kRenewing;
         return {};
@@ -165,7 +161,7 @@ Result<void> TransactionState::abort() {
     return {};
 }
 
-/// The transaction has ended at the coordinator, or was never there.
+/// Resets the state after the coordinator has ended the transaction, or if it never saw it.
 void TransactionState::finish() {
     const bool needs_renewal = needs_new_epoch_;
     phase_ = needs_renewal ? Phase::kRenewing : Phase::kReady;
@@ -179,7 +175,7 @@ void TransactionState::finish() {
     error_ = {};
 }
 
-// Partitions.
+// The functions below track which partitions have been added to the transaction.
 
 bool TransactionState::admit(std::string_view topic, std::int32_t partition) {
     const auto has = [&](const Partitions& partitions) {
@@ -189,7 +185,7 @@ bool TransactionState::admit(std::string_view topic, std::int32_t partition) {
     if (phase_ != Phase::kOpen) return false;
     if (has(entered_)) return true;
     if (is_version_2_) {
-        // The leader tells the coordinator when the first batch comes.
+        // The leader registers the partition with the coordinator on the first batch.
         has_begun_ = true;
         entered_[std::string(topic)].insert(partition);
         return true;
@@ -210,23 +206,23 @@ void TransactionState::entered() {
     asked_.clear();
 }
 
-// The coordinator.
+// The functions below choose the next coordinator request and apply its result.
 
-TransactionState::Question TransactionState::next() const {
+TransactionState::NextRequest TransactionState::next() const {
     switch (phase_) {
         case Phase::kNew:
         case Phase::kRenewing:
-            return Question::kInitialize;
+            return NextRequest::kInitialize;
         case Phase::kCommitting:
         case Phase::kAborting:
-            return Question::kEnd;
+            return NextRequest::kEnd;
         default:
-            return Question::kNone;
+            return NextRequest::kNone;
     }
 }
 
 void TransactionState::initialized(const ProducerIdentity& identity, bool is_version_2) {
-    DLOG_ASSERT(next() == Question::kInitialize);
+    DLOG_ASSERT(next() == NextRequest::kInitialize);
     identity_ = identity;
     is_version_2_ = is_version_2;
     needs_new_epoch_ = false;
@@ -234,7 +230,7 @@ void TransactionState::initialized(const ProducerIdentity& identity, bool is_ver
 }
 
 void TransactionState::ended(const ProducerIdentity& identity) {
-    DLOG_ASSERT(next() == Question::kEnd);
+    DLOG_ASSERT(next() == NextRequest::kEnd);
     if (identity.id != kNoProducer) {
         identity_ = identity;
         needs_new_epoch_ = false;
@@ -259,7 +255,7 @@ Remedy TransactionState::failed(TransactionStep step, const Error& error) {
     }
     if (step != TransactionStep::kWrite && is_forgetting(error.code)) is_forgotten_ = true;
     if (phase_ == Phase::kAborting) {
-        // InitProducerId ends whatever is open, and tells whether another has the name.
+        // InitProducerId aborts any open transaction, and reports whether the producer is fenced.
         phase_ = Phase::kRenewing;
     } else if (phase_ == Phase::kOpen || phase_ == Phase::kCommitting) {
         phase_ = Phase::kFailed;

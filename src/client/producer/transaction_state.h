@@ -1,6 +1,6 @@
-/// The rules of a transactional producer: which calls are allowed, what to do after an error, and
-/// what to ask the coordinator next. Kafka's client has them in TransactionManager (KIP-98,
-/// KIP-360, KIP-588, KIP-890).
+/// The state machine of a transactional producer: which calls are allowed, how to recover from an
+/// error, and which coordinator request comes next. It corresponds to Kafka's TransactionManager
+/// (KIP-98, KIP-360, KIP-588, KIP-890).
 #pragma once
 
 #include <cstdint>
@@ -10,8 +10,8 @@
 #include <string>
 #include <string_view>
 
-#include "client/producer/batch_queue.h"
 #include "client/error.h"
+#include "client/producer/batch_queue.h"
 
 namespace dlog::client {
 
@@ -19,7 +19,7 @@ namespace dlog::client {
 enum class TransactionRemedy : std::uint8_t {
     kRetry,  ///< the call may succeed later
     kAbort,  ///< The transaction cannot be committed. Abort it, then begin another.
-    kClose,  ///< This producer can write no more. Close it.
+    kClose,  ///< The producer is unusable. Close it.
 };
 
 /// The step in which an error occurred.
@@ -32,7 +32,7 @@ enum class TransactionStep : std::uint8_t {
     kEnd,            ///< EndTxn
 };
 
-/// The table that says what to do after each error.
+/// Returns the recovery action for an error in this step.
 [[nodiscard]] TransactionRemedy remedy_of(TransactionStep step, const Error& error);
 
 /// Has no clock, connection or coroutine. Invariant: records are written only between `begin` and
@@ -44,51 +44,52 @@ class TransactionState {
         kReady,       ///< No transaction is open.
         kOpen,        ///< Records may be written.
         kFailed,      ///< The open transaction can only be aborted.
-        kCommitting,  ///< The commit may or may not take place.
+        kCommitting,  ///< The outcome of the commit is not known yet.
         kAborting,
         kRenewing,  ///< The transaction has ended, and the producer needs another epoch.
-        kClosed,    ///< It failed for good.
+        kClosed,    ///< The producer has failed permanently.
     };
-    /// The next question for the coordinator.
-    enum class Question : std::uint8_t { kNone, kInitialize, kEnd };
+    /// The next request to send to the coordinator.
+    enum class NextRequest : std::uint8_t { kNone, kInitialize, kEnd };
     using Partitions = std::map<std::string, std::set<std::int32_t>, std::less<>>;
 
     [[nodiscard]] Phase phase() const { return phase_; }
     [[nodiscard]] const ProducerIdentity& identity() const { return identity_; }
-    /// Brokers add partitions by themselves, and each end of a transaction brings a new epoch.
+    /// True with KIP-890: brokers add partitions implicitly, and every transaction end bumps the
+    /// epoch.
     [[nodiscard]] bool is_version_2() const { return is_version_2_; }
     [[nodiscard]] bool is_open() const {
         return phase_ == Phase::kOpen || phase_ == Phase::kFailed;
     }
 
-    // Calls of the user. A refused call changes nothing.
+    // User calls. A rejected call leaves the state unchanged.
 
     [[nodiscard]] Result<void> begin();
     /// Fails unless a transaction is open and can still be committed. The error may name `call`.
     [[nodiscard]] Result<void> need_open(std::string_view call) const;
-    /// Call it when all records are delivered and nothing is under way. Also continues a commit
-    /// whose outcome is unknown.
+    /// Call it when all records are delivered and nothing is in flight. Also resumes a commit whose
+    /// outcome is unknown.
     [[nodiscard]] Result<void> commit();
     [[nodiscard]] Result<void> may_abort() const;
-    /// Call it when nothing is under way. Also continues an abort that was not finished in time.
+    /// Call it when nothing is in flight. Also resumes an abort that timed out.
     [[nodiscard]] Result<void> abort();
 
-    // Partitions.
+    // These functions track which partitions have been added to the transaction.
 
-    /// True if records may go to the partition now. If not, adds it to `take_wanted`.
+    /// True if records may be sent to the partition now. Otherwise queues it for `take_wanted`.
     [[nodiscard]] bool admit(std::string_view topic, std::int32_t partition);
     [[nodiscard]] bool has_wanted() const { return !wanted_.empty(); }
     /// The partitions to add with one request. Call `entered` when it has succeeded.
     [[nodiscard]] const Partitions& take_wanted();
     void entered();
-    /// The coordinator knows of a group's offsets, or is about to.
+    /// Records that a group's offsets are, or are about to be, part of the transaction.
     void offsets_entered() { has_begun_ = true; }
 
-    // The coordinator.
+    // These functions choose the next coordinator request and apply its result.
 
-    [[nodiscard]] Question next() const;
+    [[nodiscard]] NextRequest next() const;
     void initialized(const ProducerIdentity& identity, bool is_version_2);
-    /// `identity` is for the next transaction; kNoProducer keeps the present one.
+    /// `identity` is for the next transaction; kNoProducer keeps the current one.
     void ended(const ProducerIdentity& identity);
 
     /// Updates the state after an error, and returns what to do.
@@ -106,7 +107,7 @@ class TransactionState {
     bool is_version_2_ = false;
     /// The coordinator knows of this transaction and must end it.
     bool has_begun_ = false;
-    /// A request that would have begun the transaction was not answered.
+    /// A request that would have begun the transaction got no response.
     bool may_have_begun_ = false;
     /// The coordinator no longer knows this producer, so it cannot end the transaction either.
     bool is_forgotten_ = false;

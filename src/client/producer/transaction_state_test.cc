@@ -7,7 +7,7 @@ namespace {
 
 using protocol::ErrorCode;
 using Phase = TransactionState::Phase;
-using Question = TransactionState::Question;
+using NextRequest = TransactionState::NextRequest;
 using Remedy = TransactionRemedy;
 using Step = TransactionStep;
 
@@ -17,12 +17,12 @@ constexpr ProducerIdentity kUnchanged{};
 
 TransactionState ready_state(bool is_version_2 = false) {
     TransactionState state;
-    REQUIRE(state.next() == Question::kInitialize);
+    REQUIRE(state.next() == NextRequest::kInitialize);
     state.initialized(kFirst, is_version_2);
     return state;
 }
 
-/// With partition 0 of "orders" in the transaction.
+/// Returns a state with partition 0 of "orders" in the transaction.
 TransactionState writing_state() {
     TransactionState state = ready_state();
     REQUIRE(state.begin());
@@ -32,7 +32,7 @@ TransactionState writing_state() {
     return state;
 }
 
-Error refusal(ErrorCode code) {
+Error rejection(ErrorCode code) {
     return broker_error(code, "");
 }
 
@@ -47,12 +47,12 @@ TEST_CASE("a transaction begins, has its partitions entered, and is committed") 
     state.entered();
     CHECK(state.admit("orders", 0));
     REQUIRE(state.commit());
-    CHECK(state.next() == Question::kEnd);
+    CHECK(state.next() == NextRequest::kEnd);
     state.ended(kUnchanged);
     CHECK(state.phase() == Phase::kReady);
     CHECK(state.identity().epoch == kFirst.epoch);
 
-    // The next transaction knows of none of its partitions.
+    // The next transaction starts with no partitions.
     REQUIRE(state.begin());
     CHECK_FALSE(state.admit("orders", 0));
 }
@@ -63,10 +63,10 @@ TEST_CASE("in version 2 leaders enter partitions, and the end brings the next ep
     CHECK(state.admit("orders", 0));
     CHECK_FALSE(state.has_wanted());
     REQUIRE(state.commit());
-    CHECK(state.next() == Question::kEnd);
+    CHECK(state.next() == NextRequest::kEnd);
     state.ended(kSecond);
     CHECK(state.identity().epoch == kSecond.epoch);
-    CHECK(state.next() == Question::kNone);
+    CHECK(state.next() == NextRequest::kNone);
 }
 
 TEST_CASE("a transaction without records or offsets ends without a request") {
@@ -99,7 +99,7 @@ TEST_CASE("while nobody knows whether a commit took place it can only be repeate
     CHECK(state.abort().error().text().find("call commit again") != std::string::npos);
     CHECK(state.begin().error().text().find("call commit again") != std::string::npos);
     REQUIRE(state.commit());
-    CHECK(state.next() == Question::kEnd);
+    CHECK(state.next() == NextRequest::kEnd);
 }
 
 TEST_CASE("a lost batch dooms the transaction, and its producer needs a new epoch (KIP-360)") {
@@ -112,9 +112,9 @@ TEST_CASE("a lost batch dooms the transaction, and its producer needs a new epoc
     CHECK(state.commit().error().detail == "late");
     CHECK(state.need_open("send").error().detail == "late");
     REQUIRE(state.abort());
-    CHECK(state.next() == Question::kEnd);
+    CHECK(state.next() == NextRequest::kEnd);
     state.ended(kUnchanged);
-    CHECK(state.next() == Question::kInitialize);
+    CHECK(state.next() == NextRequest::kInitialize);
     state.initialized(kSecond, false);
     CHECK(state.phase() == Phase::kReady);
     CHECK(state.begin());
@@ -123,10 +123,10 @@ TEST_CASE("a lost batch dooms the transaction, and its producer needs a new epoc
 TEST_CASE("a coordinator that has forgotten the producer is not asked to end its transaction") {
     TransactionState state = writing_state();
     REQUIRE(state.commit());
-    CHECK(state.failed(Step::kEnd, refusal(ErrorCode::kInvalidProducerIdMapping)) ==
+    CHECK(state.failed(Step::kEnd, rejection(ErrorCode::kInvalidProducerIdMapping)) ==
           Remedy::kAbort);
     REQUIRE(state.abort());
-    CHECK(state.next() == Question::kInitialize);
+    CHECK(state.next() == NextRequest::kInitialize);
 }
 
 TEST_CASE("a begin that was not confirmed is ended by InitProducerId") {
@@ -136,7 +136,7 @@ TEST_CASE("a begin that was not confirmed is ended by InitProducerId") {
     static_cast<void>(state.take_wanted());
     CHECK(state.failed(Step::kAddPartitions, {.kind = ErrorKind::kDisconnected}) == Remedy::kRetry);
     REQUIRE(state.abort());
-    CHECK(state.next() == Question::kInitialize);
+    CHECK(state.next() == NextRequest::kInitialize);
 }
 
 TEST_CASE("a partition that was refused leaves nothing to end") {
@@ -144,7 +144,7 @@ TEST_CASE("a partition that was refused leaves nothing to end") {
     REQUIRE(state.begin());
     REQUIRE_FALSE(state.admit("secret", 0));
     static_cast<void>(state.take_wanted());
-    CHECK(state.failed(Step::kAddPartitions, refusal(ErrorCode::kTopicAuthorizationFailed)) ==
+    CHECK(state.failed(Step::kAddPartitions, rejection(ErrorCode::kTopicAuthorizationFailed)) ==
           Remedy::kAbort);
     REQUIRE(state.abort());
     CHECK(state.phase() == Phase::kReady);
@@ -153,19 +153,19 @@ TEST_CASE("a partition that was refused leaves nothing to end") {
 TEST_CASE("a fenced producer is closed for good") {
     TransactionState state = writing_state();
     REQUIRE(state.commit());
-    CHECK(state.failed(Step::kEnd, refusal(ErrorCode::kProducerFenced)) == Remedy::kClose);
+    CHECK(state.failed(Step::kEnd, rejection(ErrorCode::kProducerFenced)) == Remedy::kClose);
     CHECK(state.phase() == Phase::kClosed);
     CHECK(state.begin().error().code == ErrorCode::kProducerFenced);
     CHECK_FALSE(state.abort());
     CHECK(state.remedy() == Remedy::kClose);
-    CHECK(state.next() == Question::kNone);
+    CHECK(state.next() == NextRequest::kNone);
 }
 
 TEST_CASE("an abort that is refused is left to InitProducerId") {
     TransactionState state = writing_state();
     REQUIRE(state.abort());
-    state.failed(Step::kEnd, refusal(ErrorCode::kTransactionAbortable));
-    CHECK(state.next() == Question::kInitialize);
+    state.failed(Step::kEnd, rejection(ErrorCode::kTransactionAbortable));
+    CHECK(state.next() == NextRequest::kInitialize);
 }
 
 TEST_CASE("each error of each request has the remedy that it has in Kafka's client") {
@@ -195,7 +195,7 @@ TEST_CASE("each error of each request has the remedy that it has in Kafka's clie
     for (const Case& one : cases) {
         CAPTURE(static_cast<int>(one.step));
         CAPTURE(protocol::error_code_name(one.code));
-        CHECK(remedy_of(one.step, refusal(one.code)) == one.remedy);
+        CHECK(remedy_of(one.step, rejection(one.code)) == one.remedy);
     }
 }
 

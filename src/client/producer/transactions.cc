@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "base/result.h"
-#include "client/coordinator.h"
 #include "client/consumer/offset_commit.h"
+#include "client/coordinator.h"
 #include "client/partition_text.h"
 #include "port/clock.h"
 #include "port/spawn.h"
@@ -20,12 +20,12 @@
 namespace dlog::client {
 
 using protocol::ErrorCode;
-using Question = TransactionState::Question;
+using NextRequest = TransactionState::NextRequest;
 using Remedy = TransactionRemedy;
 
 namespace {
 
-// The last versions that belong to transactions of version 1, and those of version 2 (KIP-890).
+// The highest API versions for transaction protocol versions 1 and 2 (KIP-890).
 constexpr std::int16_t kProduceOfVersion1 = 11;
 constexpr std::int16_t kProduceOfVersion2 = 12;
 constexpr std::int16_t kCommitOffsetsOfVersion1 = 4;
@@ -35,7 +35,7 @@ constexpr std::int16_t kEndOfVersion2 = 5;
 /// Later versions of AddPartitionsToTxn are for brokers.
 constexpr std::int16_t kAddPartitionsOfClients = 3;
 
-/// The transaction before is just being finished, which takes a broker a moment.
+/// The backoff while the broker completes the previous transaction, which is quick.
 constexpr Duration kShortWaitMin = milliseconds(1);
 constexpr Duration kShortWaitMax = milliseconds(20);
 
@@ -51,7 +51,7 @@ struct PartitionCode {
     ErrorCode code = ErrorCode::kNone;
 };
 
-/// The first refusal that says why: others may only say that they were not attempted.
+/// Returns the first real partition error. Other partitions may only report "not attempted".
 std::optional<Error> problem_among(std::vector<PartitionCode> codes) {
     std::erase_if(codes, [](const PartitionCode& one) { return one.code == ErrorCode::kNone; });
     if (codes.empty()) return std::nullopt;
@@ -84,7 +84,7 @@ std::optional<Error> problem_of(const protocol::TxnOffsetCommitResponse& respons
 
 }  // namespace
 
-// The user's calls.
+// The functions below handle the application's calls.
 
 port::Task<Result<void>> Transactions::initialize(Instant deadline) {
     return settle(deadline);
@@ -137,14 +137,14 @@ Result<void> Transactions::give_up() {
     DLOG_TRY(state_.may_abort());
     is_giving_up_ = true;
     if (!state_.is_open()) return {};
-    sender_.refuse({.kind = ErrorKind::kBadRequest, .detail = "the transaction is aborted"});
+    sender_.reject({.kind = ErrorKind::kBadRequest, .detail = "the transaction is aborted"});
     return {};
 }
 
 port::Task<Result<void>> Transactions::abort(Instant deadline) {
     DLOG_CO_TRY(give_up());
     co_await sender_.flush();
-    // Were a partition entered after the end, it would open the next transaction.
+    // Adding a partition after EndTxn would open the next transaction.
     while (entering_.held() > 0) static_cast<void>(co_await entering_.left().wait());
     DLOG_CO_TRY(state_.abort());
     co_return co_await settle(deadline);
@@ -155,7 +155,7 @@ port::Task<void> Transactions::close() {
     while (entering_.held() > 0) static_cast<void>(co_await entering_.left().wait());
 }
 
-// The producer's calls.
+// The producer calls the functions below while it sends batches.
 
 bool Transactions::admit(std::string_view topic, std::int32_t partition) {
     if (state_.admit(topic, partition)) return true;
@@ -169,12 +169,12 @@ std::int16_t Transactions::produce_version_max() const {
     return state_.is_version_2() ? kProduceOfVersion2 : kProduceOfVersion1;
 }
 
-// The coordinator.
+// The functions below send requests to the transaction coordinator.
 
 Remedy Transactions::take_failure(TransactionStep step, const Error& error) {
     const Remedy remedy = state_.failed(step, error);
     // The transaction cannot be committed, so its other records need not be sent.
-    if (remedy != Remedy::kRetry) sender_.refuse(error);
+    if (remedy != Remedy::kRetry) sender_.reject(error);
     return remedy;
 }
 
@@ -193,11 +193,9 @@ port::Task<Result<ConnectionPtr>> Transactions::coordinator_of(std::string group
 }
 
 template <class Request>
-port::Task<Result<Answer<typename Request::Response>>> Transactions::ask(TransactionStep step,
-                                                                         Request request,
-                                                                         std::int16_t version_max,
-                                                                         std::string group,
-                                                                         Instant deadline) {
+port::Task<Result<RawResponse<typename Request::Response>>> Transactions::ask(
+    TransactionStep step, Request request, std::int16_t version_max, std::string group,
+    Instant deadline) {
     Backoff backoff(cluster_.config(), cluster_.random());
     Duration short_wait = kShortWaitMin;
     for (;;) {
@@ -232,13 +230,13 @@ port::Task<Result<Answer<typename Request::Response>>> Transactions::ask(Transac
 
 port::Task<Result<void>> Transactions::settle(Instant deadline) {
     for (;;) {
-        const Question question = state_.next();
-        if (question == Question::kNone) co_return Result<void>();
-        const bool is_end = question == Question::kEnd;
+        const NextRequest question = state_.next();
+        if (question == NextRequest::kNone) co_return Result<void>();
+        const bool is_end = question == NextRequest::kEnd;
         Result<void> answered =
-            is_end ? co_await ask_end(deadline) : co_await ask_identity(deadline);
-        // A refused abort is left to InitProducerId.
-        const bool goes_on = is_end && state_.next() == Question::kInitialize;
+            is_end ? co_await request_end_txn(deadline) : co_await request_producer_id(deadline);
+        // If EndTxn rejects the abort, InitProducerId completes it.
+        const bool goes_on = is_end && state_.next() == NextRequest::kInitialize;
         if (!answered && !goes_on) co_return answered;
     }
 }
@@ -256,11 +254,11 @@ port::Task<Result<bool>> Transactions::has_version_2(ConnectionPtr connection, I
     });
 }
 
-port::Task<Result<void>> Transactions::ask_identity(Instant deadline) {
+port::Task<Result<void>> Transactions::request_producer_id(Instant deadline) {
     protocol::InitProducerIdRequest request;
     request.transactional_id = id_;
     request.transaction_timeout_ms = wire_ms(timeout_);
-    // A producer that names its id and epoch is refused when another has taken over (KIP-360).
+    // With the current id and epoch, the request fails if this producer was fenced (KIP-360).
     request.producer_id = state_.identity().id.value;
     request.producer_epoch = state_.identity().epoch.value;
     DLOG_CO_TRY_ASSIGN(
@@ -275,7 +273,7 @@ port::Task<Result<void>> Transactions::ask_identity(Instant deadline) {
     co_return Result<void>();
 }
 
-port::Task<Result<void>> Transactions::ask_end(Instant deadline) {
+port::Task<Result<void>> Transactions::request_end_txn(Instant deadline) {
     protocol::EndTxnRequest request;
     request.transactional_id = id_;
     request.producer_id = state_.identity().id.value;
@@ -305,7 +303,7 @@ port::Task<void> Transactions::enter_partitions([[maybe_unused]] port::Gate::Hol
         const auto answer = co_await ask(TransactionStep::kAddPartitions, std::move(request),
                                          kAddPartitionsOfClients, "", deadline);
         if (!answer) {
-            // No tries are left: for the transaction this is like a batch that failed.
+            // Retries are exhausted, which fails the transaction as a failed batch does.
             if (!is_giving_up_) write_failed(answer.error());
             break;
         }

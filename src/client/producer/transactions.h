@@ -1,5 +1,5 @@
-/// Runs the transactions of one producer: asks the coordinator as `transaction_state.h` decides,
-/// and retries until it answers.
+/// Runs the transactions of one producer: sends the coordinator requests that `transaction_state.h`
+/// chooses, and retries them.
 #pragma once
 
 #include <cstdint>
@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "base/time.h"
-#include "client/cluster.h"
 #include "client/admin/groups.h"
+#include "client/cluster.h"
 #include "client/producer/transaction_state.h"
 #include "port/sync.h"
 #include "port/task.h"
@@ -19,14 +19,14 @@ namespace dlog::client {
 /// The functions that transactions need from the producer that writes their records.
 class TransactionalSender {
   public:
-    /// From now on batches carry this identity, numbered from 0. Called when nothing is under way.
+    /// Later batches carry this identity, with sequences from 0. Called when nothing is in flight.
     virtual void adopt(const ProducerIdentity& identity) = 0;
     /// Until `accept`, records are not sent but fail with `why`.
-    virtual void refuse(const Error& why) = 0;
+    virtual void reject(const Error& why) = 0;
     virtual void accept() = 0;
     /// Waits until every record is delivered or has failed.
     virtual port::Task<void> flush() = 0;
-    /// Tells the producer that partitions may have been admitted.
+    /// Notifies the producer that partitions may have been added to the transaction.
     virtual void wake() = 0;
 
   protected:
@@ -45,8 +45,8 @@ class Transactions {
 
     [[nodiscard]] const TransactionState& state() const { return state_; }
 
-    /// Takes over the transactional id: aborts the open transaction of an earlier producer with
-    /// this id; that producer can write no more.
+    /// Takes over the transactional id: fences any earlier producer with this id, and aborts its
+    /// open transaction.
     [[nodiscard]] port::Task<Result<void>> initialize(Instant deadline);
     [[nodiscard]] Result<void> begin();
     /// Commits a group's offsets as part of the transaction.
@@ -55,38 +55,41 @@ class Transactions {
                                                         Instant deadline);
     /// Delivers all records, then commits them. If a record failed, returns the first such error.
     [[nodiscard]] port::Task<Result<void>> commit(Instant deadline);
-    /// Call it before `abort`: records that were not sent yet fail.
+    /// Fails the records that have not been sent yet. Call it before `abort`.
     [[nodiscard]] Result<void> give_up();
     [[nodiscard]] port::Task<Result<void>> abort(Instant deadline);
-    /// Ends all work under way. Does not end a transaction.
+    /// Stops all background work. Does not end an open transaction.
     [[nodiscard]] port::Task<void> close();
 
-    // For the producer.
+    // The producer calls these functions while it sends batches.
 
-    /// True if records may go to the partition now. If not, ask again after `wake`.
+    /// True if records may be sent to the partition now. Otherwise call it again after `wake`.
     [[nodiscard]] bool admit(std::string_view topic, std::int32_t partition);
-    /// Call it if a batch failed for good.
+    /// Call it if a batch failed permanently.
     void write_failed(const Error& error) { take_failure(TransactionStep::kWrite, error); }
-    /// Call it if a batch failed after it was sent: later ones of its partition leave a gap.
+    /// Call it if a batch failed after it was sent, which leaves a gap in its partition's sequence
+    /// numbers.
     void lost_sequence() { state_.lost_sequence(); }
     [[nodiscard]] const std::string& id() const { return id_; }
-    /// The leader recognises the kind of transaction by the version of the Produce request.
+    /// Returns the highest Produce version to use. The leader infers the transaction protocol
+    /// version (KIP-890) from it.
     [[nodiscard]] std::int16_t produce_version_max() const;
 
   private:
     port::Task<Result<void>> settle(Instant deadline);
-    port::Task<Result<void>> ask_identity(Instant deadline);
-    port::Task<Result<void>> ask_end(Instant deadline);
+    port::Task<Result<void>> request_producer_id(Instant deadline);
+    port::Task<Result<void>> request_end_txn(Instant deadline);
     port::Task<void> enter_partitions(port::Gate::Hold hold);
     port::Task<Result<void>> enter_offsets(std::string group, Instant deadline);
     /// The coordinator of the group, or of the transactional id if `group` is empty.
     port::Task<Result<ConnectionPtr>> coordinator_of(std::string group, Instant deadline);
-    /// Asks the coordinator again until its answer is final.
+    /// Sends a request to the coordinator, and retries until the response is final.
     template <class Request>
-    port::Task<Result<Answer<typename Request::Response>>> ask(TransactionStep step,
-                                                               Request request,
-                                                               std::int16_t version_max,
-                                                               std::string group, Instant deadline);
+    port::Task<Result<RawResponse<typename Request::Response>>> ask(TransactionStep step,
+                                                                    Request request,
+                                                                    std::int16_t version_max,
+                                                                    std::string group,
+                                                                    Instant deadline);
     TransactionRemedy take_failure(TransactionStep step, const Error& error);
     port::Task<Result<bool>> has_version_2(ConnectionPtr connection, Instant deadline);
 

@@ -14,7 +14,6 @@ namespace {
 
 using protocol::ErrorCode;
 using test::FakeBroker;
-using test::FakePartition;
 using Asked = std::vector<std::string>;
 
 struct DeliveryCounts final : DeliveryListener {
@@ -56,7 +55,7 @@ port::Task<void> run(port::Ports* ports, Play play, bool* is_done) {
     *is_done = true;
 }
 
-/// Runs `play` against a broker that `prepare` has set up, and returns what its coordinator heard.
+/// Runs `play` against a broker that `prepare` has set up, and returns the coordinator's requests.
 Asked play_with(Play play, const std::function<void(FakeBroker&)>& prepare = {}) {
     sim::World world(7, sim::Options());
     sim::Host& server = world.add_host("broker");

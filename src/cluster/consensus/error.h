@@ -1,4 +1,4 @@
-/// Why this room refused bytes.
+/// Errors from decoding Raft messages and journal files.
 #pragma once
 
 #include <cstdint>
@@ -7,9 +7,9 @@
 namespace dlog::consensus {
 
 enum class Error : std::uint8_t {
-    kMalformed,           ///< Cut short, or its parts contradict each other.
-    kUnsupportedVersion,  ///< Written by a newer program.
-    kDamaged,             ///< The file's content has changed on stable storage.
+    kMalformed,           ///< The input is truncated or inconsistent.
+    kUnsupportedVersion,  ///< Written by a newer version of DLog.
+    kCorrupt,             ///< The file is corrupt on disk.
 };
 
 template <class T>

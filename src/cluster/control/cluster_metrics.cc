@@ -12,7 +12,7 @@ namespace dlog::control {
 
 namespace {
 
-/// A metric of the links to one node.
+/// A metric of the connections to one peer node.
 struct PeerSeries {
     std::string_view name;
     std::string_view type;
@@ -21,23 +21,23 @@ struct PeerSeries {
 };
 
 constexpr PeerSeries kPeerSeries[] = {
-    {"dlog_peer_sent_bytes_total", "counter", "Bytes sent to the node.",
+    {"dlog_peer_sent_bytes_total", "counter", "Bytes sent to the peer node.",
      &peers::NodeMetrics::bytes_sent},
-    {"dlog_peer_received_bytes_total", "counter", "Bytes that came from the node.",
+    {"dlog_peer_received_bytes_total", "counter", "Bytes received from the peer node.",
      &peers::NodeMetrics::bytes_received},
-    {"dlog_peer_queued_bytes", "gauge", "Bytes that wait to be sent to the node.",
+    {"dlog_peer_queued_bytes", "gauge", "Bytes queued for sending to the peer node.",
      &peers::NodeMetrics::queued_bytes},
-    {"dlog_peer_connects_total", "counter", "Connections made to the node.",
+    {"dlog_peer_connects_total", "counter", "Connections opened to the peer node.",
      &peers::NodeMetrics::connects},
-    {"dlog_peer_connect_failures_total", "counter", "Attempts to connect to the node that failed.",
+    {"dlog_peer_connect_failures_total", "counter", "Failed attempts to connect to the peer node.",
      &peers::NodeMetrics::connect_failures},
     {"dlog_peer_bad_frames_total", "counter",
-     "Connections of the node that were closed because of what came on them.",
+     "Connections with the peer node that were closed because of an invalid frame.",
      &peers::NodeMetrics::bad_frames},
 };
 
-void count_partitions(const node::View& view, const replicas::Leaders& leaders, NodeId self,
-                      ClusterMetrics& metrics) {
+void count_partitions(const node::MetadataSnapshot& view, const replicas::Leaders& leaders,
+                      NodeId self, ClusterMetrics& metrics) {
     for (const auto& [id, topic] : view.topics()) {
         for (std::int32_t number = 0; number < topic->partition_count(); ++number) {
             const replicas::Lead* const lead =
@@ -64,13 +64,14 @@ void render_partitions(std::string& out, const ClusterMetrics& metrics) {
     append_value(out, "dlog_partitions_led", "gauge", "Partitions that this node leads.",
                  metrics.led);
     append_value(out, "dlog_partitions_under_replicated", "gauge",
-                 "Partitions led here that have fewer replicas in sync than they should.",
+                 "Partitions led by this node with fewer in-sync replicas than assigned replicas.",
                  metrics.under_replicated);
-    append_value(out, "dlog_partitions_under_min_isr", "gauge",
-                 "Partitions led here with fewer replicas in sync than min.insync.replicas.",
-                 metrics.under_min_isr);
+    append_value(
+        out, "dlog_partitions_under_min_isr", "gauge",
+        "Partitions led by this node with fewer in-sync replicas than min.insync.replicas.",
+        metrics.under_min_isr);
     append_value(out, "dlog_partitions_leaderless", "gauge",
-                 "Partitions of the cluster whose leader this node does not know.",
+                 "Partitions in the cluster with no leader known to this node.",
                  metrics.leaderless);
 }
 
@@ -82,17 +83,17 @@ struct FailoverSeries {
 
 constexpr FailoverSeries kFailoverSeries[] = {
     {"dlog_failover_seconds",
-     "How long partitions had no leader after theirs was lost, as this node saw it.",
+     "Time that partitions had no leader after a leader failure, as seen by this node.",
      &replicas::Failovers::leaderless},
     {"dlog_failover_detection_seconds",
-     "Of partitions that this node took over: from the last heartbeat of the lost leader until it "
-     "counted as lost (`failure.detection.ms`).",
+     "For failovers to this node: time from the old leader's last heartbeat until its failure was "
+     "detected (`failure.detection.ms`).",
      &replicas::Failovers::detection},
     {"dlog_failover_election_seconds",
-     "The same, from then until this node was elected (`election.ms`).",
+     "Time from failure detection until this node was elected (`election.ms`).",
      &replicas::Failovers::election},
     {"dlog_failover_activation_seconds",
-     "The same, from then until this node could serve (`activation.ms`).",
+     "Time from election until this node could serve requests (`activation.ms`).",
      &replicas::Failovers::activation},
 };
 
@@ -111,7 +112,7 @@ std::string labelled(std::string_view name, NodeId node) {
 }
 
 void render_peers(std::string& out, const ClusterMetrics& metrics) {
-    node::append_head(out, "dlog_peer_up", "gauge", "Whether the node is heard.");
+    node::append_head(out, "dlog_peer_up", "gauge", "1 if the peer node is reachable, else 0.");
     for (const auto& [node, values] : metrics.links.nodes) {
         out.append(labelled("dlog_peer_up", node));
         out.append(metrics.heard.contains(node) ? "1\n" : "0\n");
@@ -124,7 +125,7 @@ void render_peers(std::string& out, const ClusterMetrics& metrics) {
         }
     }
     node::append_head(out, "dlog_peer_round_trip_seconds", "gauge",
-                      "The way of a heartbeat to the node and back, and its wait there.");
+                      "Round-trip time of a heartbeat, including its wait on the peer node.");
     for (const auto& [node, values] : metrics.links.nodes) {
         out.append(labelled("dlog_peer_round_trip_seconds", node));
         out.append(node::seconds_text(static_cast<double>(values.heartbeat_round_trip.ns) * 1e-9));

@@ -1,4 +1,4 @@
-/// Metrics of the cluster as one node sees it, and their text for Prometheus.
+/// Cluster metrics as seen by one node, and their rendering in the Prometheus text format.
 #pragma once
 
 #include <cstdint>
@@ -8,7 +8,7 @@
 #include "base/ids.h"
 #include "peers/metrics.h"
 #include "port/task.h"
-#include "replicas/leaders.h"
+#include "replicas/leader_table.h"
 
 namespace dlog::node {
 struct Core;
@@ -17,18 +17,18 @@ struct Core;
 namespace dlog::control {
 
 struct ClusterMetrics {
-    // Partitions that this node leads, and those of them that lack replicas in sync.
+    // The number of partitions that this node leads, and of those that lack in-sync replicas.
     std::uint64_t led = 0;
     std::uint64_t under_replicated = 0;
     std::uint64_t under_min_isr = 0;
-    /// Partitions of the cluster.
+    /// Counted over all partitions of the cluster.
     std::uint64_t leaderless = 0;
     replicas::Failovers failovers;
     peers::Metrics links;
     std::set<NodeId> heard;
 };
 
-/// On core 0 of a node that has others.
+/// Must be called on core 0 of a node that is part of a cluster.
 [[nodiscard]] port::Task<ClusterMetrics> read_cluster_metrics(node::Core& home);
 
 [[nodiscard]] std::string render_cluster_metrics(const ClusterMetrics& metrics);

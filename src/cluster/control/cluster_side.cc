@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "control/controller_recovery.h"
 #include "control/controller_calls.h"
+#include "control/controller_recovery.h"
 #include "node/core.h"
 #include "replicas/cluster.h"
 #include "replicas/member.h"
@@ -19,8 +19,8 @@ void ClusterSide::leadership_changed(const std::shared_ptr<replicas::Replica>& r
 }
 
 void ClusterSide::met_other_cluster(std::string_view cluster_id) {
-    // The heartbeats of this core meet every node.
-    if (core_.id() == node::kControllerCore) notice_rescue(core_, cluster_id);
+    // Only the controller core exchanges heartbeats with every node.
+    if (core_.id() == node::kControllerCore) detect_recovery(core_, cluster_id);
 }
 
 port::Task<std::expected<Buffer, peers::CallError>> ClusterSide::answer(NodeId /*from*/,

@@ -1,5 +1,5 @@
-/// One core's side of the cluster: it tells the core's parts who leads its partitions, and has them
-/// answer other nodes.
+/// Connects one core to the cluster: notifies the core's components (node::Part) of leadership
+/// changes, and dispatches RPCs from other nodes to them.
 #pragma once
 
 #include <cstdint>
@@ -11,8 +11,8 @@
 #include "base/buffer.h"
 #include "base/ids.h"
 #include "base/time.h"
-#include "control/replica_fetch.h"
 #include "control/preferred_leaders.h"
+#include "control/replica_fetch.h"
 #include "control/replica_reconciler.h"
 #include "port/task.h"
 #include "replicas/call_kinds.h"
@@ -25,20 +25,20 @@ struct Core;
 
 namespace dlog::control {
 
-/// Belongs to its core.
-class ClusterSide final : public replicas::User {
+/// Owned by one core.
+class ClusterSide final : public replicas::Observer {
   public:
     explicit ClusterSide(node::Core& core)
         : core_(core), keeper_(core), preferred_leaders_(core), other_replicas_(core) {}
     ClusterSide(const ClusterSide&) = delete;
     ClusterSide& operator=(const ClusterSide&) = delete;
 
-    [[nodiscard]] ReplicaKeeper& keeper() { return keeper_; }
+    [[nodiscard]] ReplicaReconciler& keeper() { return keeper_; }
     [[nodiscard]] PreferredLeaders& preferred_leaders() { return preferred_leaders_; }
-    [[nodiscard]] OtherReplicas& other_replicas() { return other_replicas_; }
+    [[nodiscard]] ReplicaFetcher& other_replicas() { return other_replicas_; }
 
-    /// Asks the part of another node that answers such calls. Returns nothing if it refuses, or
-    /// that node does not live.
+    /// Sends an RPC of type `kind` to another node. Returns nullopt if the RPC is rejected or the
+    /// node is down.
     [[nodiscard]] port::Task<std::optional<Buffer>> ask(NodeId node, replicas::CallKind kind,
                                                         Buffer question, Instant deadline);
 
@@ -54,9 +54,9 @@ class ClusterSide final : public replicas::User {
         const node::Call* call, Buffer question);
 
     node::Core& core_;
-    ReplicaKeeper keeper_;
+    ReplicaReconciler keeper_;
     PreferredLeaders preferred_leaders_;
-    OtherReplicas other_replicas_;
+    ReplicaFetcher other_replicas_;
 };
 
 }  // namespace dlog::control

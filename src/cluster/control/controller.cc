@@ -8,17 +8,17 @@
 #include "base/log.h"
 #include "base/random_bytes.h"
 #include "base/result.h"
-#include "control/metadata_install.h"
 #include "control/membership.h"
+#include "control/metadata_install.h"
 #include "control/unclean_recovery.h"
 #include "metadata/acls.h"
 #include "metadata/imported_secrets.h"
-#include "metadata/log_keys.h"
 #include "metadata/records.h"
-#include "metadata/unclean_recovery.h"
 #include "metadata/scram_users.h"
+#include "metadata/signing_keys.h"
 #include "metadata/snapshot.h"
 #include "metadata/topic_name.h"
+#include "metadata/unclean_recovery.h"
 #include "node/broker_config.h"
 #include "node/core.h"
 #include "node/log_replay.h"
@@ -27,23 +27,23 @@
 #include "record/builder.h"
 #include "replicas/cluster.h"
 #include "replicas/member.h"
-#include "replicas/owner.h"
+#include "replicas/partition_owner.h"
 
 namespace dlog::control {
 
 using metadata::Record;
-using metadata::Refusal;
+using metadata::Rejection;
 using protocol::ErrorCode;
 
 namespace {
 
-/// Between two looks at a log that cannot be read.
+/// The retry interval when the log cannot be read.
 constexpr Duration kReadAgain = seconds(1);
 constexpr Duration kLookForLeader = milliseconds(20);
-/// How long a change may take to be committed: less than other nodes wait for the answer.
+/// The commit timeout of a change. It is shorter than the RPC timeout of other nodes.
 constexpr Duration kChangePatience = seconds(5);
 constexpr Duration kLookForStop = milliseconds(100);
-/// After a snapshot that was not taken.
+/// The retry interval after a failed snapshot.
 constexpr Duration kSnapshotAgain = seconds(10);
 
 storage::LogConfig metadata_log_config(const node::NodeConfig& node) {
@@ -57,16 +57,16 @@ storage::LogConfig metadata_log_config(const node::NodeConfig& node) {
 
 TopicId random_topic_id(port::Entropy& entropy) {
     TopicId id;
-    // Zero means "none", and one is the metadata log.
+    // Id 0 means "no topic", and id 1 is reserved for the metadata log.
     while (id.high == 0) id = TopicId{entropy.next(), entropy.next()};
     return id;
 }
 
-Refusal not_controller() {
-    return {ErrorCode::kNotController, "This node is not the controller; ask again soon."};
+Rejection not_controller() {
+    return {ErrorCode::kNotController, "This node is not the controller; retry shortly."};
 }
 
-/// Each change of voters makes the controller stand for election again. Requests wait for that.
+/// Each change of voters triggers a re-election of the controller. Requests wait for it to finish.
 bool is_being_elected(node::Core& home) {
     using consensus::raft::Role;
     if (home.shared.cluster == nullptr) return false;
@@ -76,37 +76,38 @@ bool is_being_elected(node::Core& home) {
     return replica->group().role() == Role::kCandidate || replica->group().role() == Role::kLeader;
 }
 
-Refusal undecided() {
-    return {ErrorCode::kRequestTimedOut, "The change was not committed in time; it may still be."};
+Rejection undecided() {
+    return {ErrorCode::kRequestTimedOut, "The change timed out; it may still be committed."};
 }
 
-/// The batch of a change; empty if it has no records.
-std::expected<Buffer, Refusal> encode_change(const metadata::State& state,
-                                             const std::vector<Record>& records, Timestamp now,
-                                             std::int64_t log_bytes, std::int64_t snapshot_max) {
+/// Encodes a change as one record batch. The buffer is empty if there are no records.
+std::expected<Buffer, Rejection> encode_change(const metadata::State& state,
+                                               const std::vector<Record>& records, Timestamp now,
+                                               std::int64_t log_bytes, std::int64_t snapshot_max) {
     if (records.empty()) return Buffer();
     record::BatchBuilder builder(record::BatchSpec{});
     for (const Record& one : records) {
         const auto bytes = metadata::encode_record(one);
         if (!bytes)
-            return std::unexpected(Refusal{ErrorCode::kInvalidRequest, bytes.error().text()});
+            return std::unexpected(Rejection{ErrorCode::kInvalidRequest, bytes.error().text()});
         builder.append(now, std::nullopt, bytes->view());
     }
     auto batch = builder.build();
     if (!batch) {
         return std::unexpected(
-            Refusal{ErrorCode::kInvalidRequest, std::string(record::error_text(batch.error()))});
+            Rejection{ErrorCode::kInvalidRequest, std::string(record::error_text(batch.error()))});
     }
-    // The log contains the whole state, so the state need not be measured while the log is small.
+    // The state is never larger than the log, so the metadata size limit needs no check while the
+    // log is small.
     if (log_bytes + std::ssize(*batch) > metadata::tenant_bytes_max(snapshot_max)) {
         if (auto fits = metadata::check_growth(state, records, snapshot_max); !fits) {
-            return std::unexpected(Refusal{ErrorCode::kPolicyViolation, std::move(fits.error())});
+            return std::unexpected(Rejection{ErrorCode::kPolicyViolation, std::move(fits.error())});
         }
     }
     return *std::move(batch);
 }
 
-/// Roughly the number of things that a request, or a part of it, changes.
+/// Estimates the number of items changed by a request or by a part of one.
 template <class Part>
 std::size_t change_count(const Part& part) {
     std::size_t count = 1;
@@ -119,7 +120,7 @@ std::size_t change_count(const Part& part) {
     if constexpr (requires { part.resources; }) add(part.resources);
     if constexpr (requires { part.changes; }) add(part.changes);
     if constexpr (requires { part.creations; }) add(part.creations);
-    // A filter is compared with all rules.
+    // Each filter is matched against all ACLs.
     if constexpr (requires { part.filters; }) count += 16 * part.filters.size();
     if constexpr (requires { part.alterations; }) add(part.alterations);
     if constexpr (requires { part.operations; }) add(part.operations);
@@ -128,7 +129,7 @@ std::size_t change_count(const Part& part) {
     return count;
 }
 
-/// Other changes are decided on the loop, so that a busy compute pool does not delay them.
+/// Small changes are decided on the event loop, so that a busy compute pool does not delay them.
 template <class Request>
 bool is_large_change(const Request& request) {
     constexpr std::size_t kOnLoopMax = 64;
@@ -153,7 +154,7 @@ port::Task<void> Controller::publish_from(Offset end) {
 
 port::Task<std::expected<void, std::string>> Controller::open_log() {
     const auto failed = [](partition::Error error) {
-        return std::unexpected("the metadata log cannot be opened: " +
+        return std::unexpected("cannot open the metadata log: " +
                                std::string(partition::error_name(error)));
     };
     partition::PartitionKey key{.topic = std::string(metadata::kMetadataTopicName),
@@ -162,17 +163,17 @@ port::Task<std::expected<void, std::string>> Controller::open_log() {
     replicas::Cluster* const cluster = core_.shared.cluster;
     if (cluster == nullptr) {
         auto log = co_await core_.shard.open(std::move(key), metadata_log_config(core_.config),
-                                             core_.shared.folder.meta.epoch);
+                                             core_.shared.dir.meta.epoch);
         if (!log) co_return failed(log.error());
         log_ = *std::move(log);
         co_return {};
     }
     std::vector<NodeId> voters = core_.shared.controllers;
-    const node::ClusterRescue& rescue = core_.shared.folder.meta.rescue;
+    const node::ControllerRecovery& rescue = core_.shared.dir.meta.rescue;
     if (voters.empty() && rescue.count > 0) voters = {rescue.survivor};
     if (voters.empty()) {
         std::vector<NodeId> nodes;
-        for (const auto& [node, folder_id] : core_.shared.folder.meta.members) {
+        for (const auto& [node, dir_id] : core_.shared.dir.meta.members) {
             nodes.push_back(node);
         }
         voters = metadata::first_controllers(nodes);
@@ -182,11 +183,11 @@ port::Task<std::expected<void, std::string>> Controller::open_log() {
                        .open(std::move(key), metadata_log_config(core_.config),
                              {.voters = consensus::make_configuration(voters),
                               .refills_among = consensus::make_configuration(voters, voters.size()),
-                              .rescue = {.id = consensus::raft::RescueId(rescue.id),
+                              .rescue = {.id = consensus::raft::RecoveryId(rescue.id),
                                          .survivor = rescue.survivor}});
     if (!replica) co_return failed(replica.error());
     log_ = (*replica)->partition();
-    teach_others(core_, **replica);
+    update_learners(core_, **replica);
     co_return {};
 }
 
@@ -198,8 +199,6 @@ port::Task<void> Controller::close() {
     log_.reset();
 }
 
-// Folding.
-
 port::Task<void> Controller::follow(Controller* self) {
     const port::Gate::Hold hold = self->following_.enter();
     const partition::PartitionPtr log = self->log_;
@@ -207,7 +206,8 @@ port::Task<void> Controller::follow(Controller* self) {
     while (!self->is_closing_ && !log->is_closed()) {
         const bool is_first_view_due =
             self->view_ == nullptr && self->folded_ >= self->publishes_from_;
-        // The high watermark goes back when this replica loses what others still have.
+        // The high watermark can decrease if this replica loses records that other replicas still
+        // have.
         if (self->folded_ >= log->high_watermark() && !is_first_view_due) {
             co_await log->progress().wait();
             continue;
@@ -218,37 +218,37 @@ port::Task<void> Controller::follow(Controller* self) {
             self->core_.ports.spawn.spawn(take_snapshot(self));
         }
         if (done || self->is_closing_) continue;
-        self->core_.ports.log.error("news of the cluster cannot be read",
-                                    {{"error", done.error()}});
+        self->core_.ports.log.error("cannot replay the metadata log", {{"error", done.error()}});
         (void)co_await log->progress().wait_until(clock, clock.now() + kReadAgain);
     }
 }
 
 port::Task<std::expected<void, std::string>> Controller::catch_up() {
     Offset next = folded_;
-    if (next < log_->log_start_offset()) log_fold_.skip();
-    before_fold_ = log_fold_.image();
+    if (next < log_->log_start_offset()) replayer_.skip();
+    before_fold_ = replayer_.image();
     auto replayed = co_await node::replay_log(
         core_, log_, &next,
         [this](const record::BatchHeader&, const record::Record& one) { return fold(one); });
     before_fold_.reset();
-    // Folded records count even if the rest could not be read.
-    const bool may_publish = next >= publishes_from_ && log_fold_.is_whole();
+    // Publish the replayed records even if the rest of the log could not be read.
+    const bool may_publish = next >= publishes_from_ && replayer_.is_whole();
     if (may_publish && (view_ == nullptr || unpublished_records_ > 0)) co_await publish();
     folded_ = next;
     has_folded_.notify_all();
-    // A snapshot repeats the changes that were deleted while the log was read.
+    // Records deleted during the read are not an error: a later snapshot contains their changes.
     if (replayed || next < log_->log_start_offset()) co_return {};
-    co_return std::unexpected("the metadata log: " + replayed.error());
+    co_return std::unexpected("metadata log: " + replayed.error());
 }
 
 std::expected<void, std::string> Controller::fold(const record::Record& one) {
     const ByteView bytes = one.value.value_or(ByteView{});
     auto known = metadata::decode_record(bytes);
     if (!known) return std::unexpected(known.error().text());
-    const auto folded = log_fold_.fold(*known, one.offset, bytes.size());
+    const auto folded = replayer_.fold(*known, one.offset, bytes.size());
     for (const metadata::TopicPtr& topic : folded.deleted) note_deleted(*topic);
-    // Only the controller looks at producer ids.
+    // Producer id records matter only to the controller, so they need not be published to the other
+    // cores.
     const bool is_for_all = !std::holds_alternative<metadata::ProducerIdsRecord>(*known);
     if (folded.is_news && is_for_all) ++unpublished_records_;
     return {};
@@ -256,7 +256,8 @@ std::expected<void, std::string> Controller::fold(const record::Record& one) {
 
 void Controller::note_deleted(const metadata::TopicState& topic) {
     if (core_.shared.cluster != nullptr) core_.shared.cluster->leaders().forget(topic.id);
-    // A topic that a view has is removed with the view.
+    // If the cores know the topic, its files are removed when they switch to the next metadata
+    // snapshot.
     if (view_ != nullptr && view_->find(topic.id) != nullptr) return;
     deleted_.push_back({.name = topic.name,
                         .id = topic.id,
@@ -265,50 +266,50 @@ void Controller::note_deleted(const metadata::TopicState& topic) {
 
 bool Controller::is_snapshot_due() const {
     return !is_taking_snapshot_ && core_.ports.clock.now() >= next_snapshot_ && knows_all() &&
-           log_fold_.is_snapshot_due(core_.config.metadata_snapshot_bytes);
+           replayer_.is_snapshot_due(core_.config.metadata_snapshot_bytes);
 }
 
-/// The state goes to the end of the log in as few words as possible, and what lies before that
-/// goes.
+/// Appends a compact copy of the state to the log, then deletes all earlier records.
 port::Task<void> Controller::take_snapshot(Controller* self) {
     const port::Gate::Hold hold = self->following_.enter();
     const auto decide = [](const metadata::State& state, const metadata::Defaults&) {
-        return metadata::Decision<Refusal>{.records = metadata::snapshot_records(state),
-                                           .reply = {}};
+        return metadata::Decision<Rejection>{.records = metadata::snapshot_records(state),
+                                             .reply = {}};
     };
     const auto [reply, outcome] = co_await self->decide_and_commit(decide, true);
     LogSink& log = self->core_.ports.log;
     if (outcome) {
-        const Offset start = self->log_fold_.snapshot_at();
+        const Offset start = self->replayer_.snapshot_at();
         if (self->wait_before_deletion_) co_await self->wait_before_deletion_(start);
         (void)co_await self->log_->delete_records(start);
-        log.info("a snapshot of the cluster's metadata was taken",
+        log.info("took a snapshot of the cluster metadata",
                  {{"log_start_offset", self->log_->log_start_offset()}});
     } else {
         self->next_snapshot_ = self->core_.ports.clock.now() + kSnapshotAgain;
-        log.warn("no snapshot of the cluster's metadata was taken",
+        log.warn("cannot take a snapshot of the cluster metadata",
                  {{"reason", outcome.error().message}});
     }
     self->is_taking_snapshot_ = false;
 }
 
 port::Task<void> Controller::publish() {
-    // The view of a topic takes some microseconds to build.
+    // Building the snapshot entry of one topic takes a few microseconds.
     constexpr std::size_t kOnLoopMax = 1024;
-    const node::ViewPtr old = view_;
+    const node::MetadataPtr old = view_;
     node::Viewer viewer{.core_count = core_.ports.spawn.core_count()};
     if (core_.shared.cluster != nullptr) viewer.self = core_.config.node_id;
-    const metadata::Image image = log_fold_.image();
+    const metadata::Image image = replayer_.image();
     auto broker = metadata::broker_configs(*image, core_.config.node_id, core_.config.settings);
     std::size_t changes = std::exchange(unpublished_records_, 0);
-    // Every topic falls back on the node's settings.
+    // Every topic inherits defaults from the broker settings, so all topics are rebuilt.
     if (old != nullptr && image->topics().size() > kOnLoopMax &&
         old->broker_effective() != broker.effective()) {
         changes += image->topics().size();
     }
-    node::ViewPtr next;
+    node::MetadataPtr next;
     const auto build = [&] {
-        next = std::make_shared<const node::View>(image, std::move(broker), viewer, old.get());
+        next = std::make_shared<const node::MetadataSnapshot>(image, std::move(broker), viewer,
+                                                              old.get());
     };
     if (changes > kOnLoopMax) {
         co_await core_.ports.spawn.offload(build);
@@ -317,10 +318,10 @@ port::Task<void> Controller::publish() {
     }
     view_ = std::move(next);
     if (core_.shared.cluster != nullptr) {
-        stay_close(core_, *view_);
-        disown_old_leaders(core_, old.get(), *view_);
+        watch_neighbours(core_, *view_);
+        fence_old_leaders(core_, old.get(), *view_);
     }
-    co_await install_view(core_, old, view_);
+    co_await install_metadata(core_, old, view_);
     has_published_ = true;
     auto deleted = std::exchange(deleted_, {});
     if (!deleted.empty()) {
@@ -328,14 +329,12 @@ port::Task<void> Controller::publish() {
     }
 }
 
-port::Task<void> Controller::fold_up_to(Offset end, Instant deadline) {
+port::Task<void> Controller::await_replay(Offset end, Instant deadline) {
     port::Clock& clock = core_.ports.clock;
     while (folded_ < end && !is_closing_ && clock.now() < deadline) {
         (void)co_await has_folded_.wait_until(clock, deadline);
     }
 }
-
-// Deciding on changes.
 
 std::optional<NodeId> Controller::leader() const {
     if (log_ == nullptr) return std::nullopt;
@@ -355,11 +354,9 @@ port::Task<std::optional<NodeId>> Controller::find_leader(Instant deadline) {
     co_return std::nullopt;
 }
 
-// Deciding.
-
 bool Controller::knows_all() const {
     return log_->leadership().knows_committed && folded_ >= log_->log_end_offset() &&
-           log_fold_.is_whole();
+           replayer_.is_whole();
 }
 
 bool Controller::may_wait(Instant deadline) const {
@@ -370,8 +367,8 @@ port::Task<void> Controller::begin_change(Instant deadline) {
     while (is_changing_) co_await change_ended_.wait();
     is_changing_ = true;
     port::Clock& clock = core_.ports.clock;
-    // All earlier records are decided first, by earlier leaders or by this one, which may have
-    // given up a change that is committed after all.
+    // Wait until all earlier records are committed and applied. They may come from an earlier
+    // leader, or from a change that timed out on this leader and can still commit.
     while ((log_->leadership().is_here || is_being_elected(core_)) && !knows_all() &&
            may_wait(deadline)) {
         const bool is_committed =
@@ -387,7 +384,8 @@ void Controller::end_change() {
     change_ended_.notify_all();
 }
 
-/// If all replicas have to store a change, one that is gone would delay all of them.
+/// Waits for the change to commit, in short intervals, because a failed replica would block a
+/// change that needs all replicas.
 port::Task<partition::Result<void>> Controller::await_commit(partition::Admitted change,
                                                              Instant deadline) {
     const partition::PartitionPtr log = log_;
@@ -414,19 +412,20 @@ Controller::Outcome Controller::check_leadership() const {
 port::Task<Controller::Outcome> Controller::commit(Decider decide, bool is_large,
                                                    Instant deadline) {
     port::Clock& clock = core_.ports.clock;
-    // A snapshot is one batch, and without snapshots the log grows forever.
+    // The whole state must fit in one batch. Otherwise no snapshot could be written, and the log
+    // would grow forever.
     const auto snapshot_max =
-        std::min<std::int64_t>(core_.config.metadata_segment_bytes, record::kBatchBytesMost);
+        std::min<std::int64_t>(core_.config.metadata_segment_bytes, record::kBatchBytesMax);
     const Outcome could_decide = check_leadership();
     const auto log_bytes = could_decide ? static_cast<std::int64_t>(log_->status().size_bytes) : 0;
     const Timestamp now = clock.wall_now();
     const Offset decided_at = folded_;
-    std::expected<Buffer, Refusal> batch;
+    std::expected<Buffer, Rejection> batch;
     const auto prepare = [&](const metadata::State& known) {
         batch = encode_change(known, decide(known), now, log_bytes, snapshot_max);
     };
     if (is_large || log_bytes > metadata::tenant_bytes_max(snapshot_max)) {
-        const metadata::Image image = before_fold_ != nullptr ? before_fold_ : log_fold_.image();
+        const metadata::Image image = before_fold_ != nullptr ? before_fold_ : replayer_.image();
         const Instant start = clock.now();
         co_await core_.ports.spawn.offload([&] { prepare(*image); });
         deadline = deadline + (clock.now() - start);
@@ -439,18 +438,18 @@ port::Task<Controller::Outcome> Controller::commit(Decider decide, bool is_large
     if (folded_ != decided_at) co_return std::unexpected(not_controller());
     if (!batch) co_return std::unexpected(std::move(batch).error());
     if (batch->empty()) co_return Outcome{};
-    const auto refuse = [](partition::Error error) {
+    const auto reject = [](partition::Error error) {
         if (error == partition::Error::kNotLeader) return std::unexpected(not_controller());
         if (error == partition::Error::kTimedOut) return std::unexpected(undecided());
-        return std::unexpected(Refusal{
+        return std::unexpected(Rejection{
             ErrorCode::kKafkaStorageError,
             "The change could not be written: " + std::string(partition::error_name(error)) + "."});
     };
     const auto admitted = log_->append(*std::move(batch), now);
-    if (!admitted) co_return refuse(admitted.error());
+    if (!admitted) co_return reject(admitted.error());
     const auto committed = co_await await_commit(*admitted, deadline);
-    if (!committed) co_return refuse(committed.error());
-    co_await fold_up_to(admitted->next_offset, kNever);
+    if (!committed) co_return reject(committed.error());
+    co_await await_replay(admitted->next_offset, kNever);
     co_return Outcome{};
 }
 
@@ -471,8 +470,9 @@ auto Controller::decide_and_commit(Decide decide, bool is_large)
     -> port::Task<std::pair<decltype(decide(state(), defaults()).reply), Outcome>> {
     const Instant deadline = core_.ports.clock.now() + kChangePatience;
     co_await begin_change(deadline);
-    // The settings refer to the view. Nodes register before there is one.
-    const node::ViewPtr view = view_;
+    // Keep the metadata snapshot alive, since the settings refer to it. It is still null while the
+    // first nodes of a new cluster register.
+    const node::MetadataPtr view = view_;
     const metadata::ConfigMap none;
     const metadata::Defaults settings =
         view == nullptr ? metadata::Defaults{.broker = none} : defaults();
@@ -489,39 +489,39 @@ auto Controller::decide_and_commit(Decide decide, bool is_large)
 
 namespace {
 
-// Replies to changes that were decided but not written: each yes becomes an error with its reason.
+// When a change was decided but not written, each success in its reply is replaced by the error.
 
-/// The node that decided may not have known the latest state. Then its refusals count as little as
-/// its consent: "there is no such topic" may be wrong, and the client has to ask again.
-bool is_undecided(const Refusal& why) {
+/// Returns true if the deciding node may have had stale state. Its rejections are then unreliable
+/// too ("no such topic" may be wrong), and the client must retry.
+bool is_undecided(const Rejection& why) {
     return why.code == ErrorCode::kNotController || why.code == ErrorCode::kRequestTimedOut;
 }
 
-void refuse(Refusal& answer, const Refusal& why) {
+void reject(Rejection& answer, const Rejection& why) {
     if (answer.code == ErrorCode::kNone || is_undecided(why)) answer = why;
 }
-void refuse(metadata::DeletedTopic& answer, const Refusal& why) {
-    refuse(answer.refusal, why);
+void reject(metadata::DeletedTopic& answer, const Rejection& why) {
+    reject(answer.rejection, why);
 }
-void refuse(metadata::DeletedAcls& answer, const Refusal& why) {
-    refuse(answer.refusal, why);
+void reject(metadata::DeletedAcls& answer, const Rejection& why) {
+    reject(answer.rejection, why);
 }
 template <class Named>
-void refuse(std::pair<Named, Refusal>& answer, const Refusal& why) {
-    refuse(answer.second, why);
+void reject(std::pair<Named, Rejection>& answer, const Rejection& why) {
+    reject(answer.second, why);
 }
 template <class Named, class Made>
-void refuse(std::pair<Named, std::expected<Made, Refusal>>& answer, const Refusal& why) {
+void reject(std::pair<Named, std::expected<Made, Rejection>>& answer, const Rejection& why) {
     if (answer.second || is_undecided(why)) answer.second = std::unexpected(why);
 }
-template <class Answer>
-void refuse(std::vector<Answer>& answers, const Refusal& why) {
-    for (Answer& answer : answers) refuse(answer, why);
+template <class ReplyType>
+void reject(std::vector<ReplyType>& answers, const Rejection& why) {
+    for (ReplyType& answer : answers) reject(answer, why);
 }
 
 template <class Reply, class Outcome>
 Reply told(std::pair<Reply, Outcome> decided) {
-    if (!decided.second) refuse(decided.first, decided.second.error());
+    if (!decided.second) reject(decided.first, decided.second.error());
     return std::move(decided.first);
 }
 
@@ -577,16 +577,16 @@ port::Task<std::expected<metadata::ProducerIdBlock, ErrorCode>> Controller::allo
     co_return block;
 }
 
-template port::Task<Refusal> Controller::change(metadata::RegisterNode);
-template port::Task<Refusal> Controller::change(metadata::DrainNode);
-template port::Task<Refusal> Controller::change(metadata::ResumeNode);
-template port::Task<Refusal> Controller::change(metadata::RemoveNode);
-template port::Task<Refusal> Controller::change(metadata::UpgradeFeature);
-template port::Task<Refusal> Controller::change(metadata::FinishReassignment);
-template port::Task<Refusal> Controller::change(metadata::RotateLogKey);
-template port::Task<Refusal> Controller::change(metadata::RestoreReplicas);
-template port::Task<std::vector<Refusal>> Controller::change(metadata::RescuePartitions);
-template port::Task<std::vector<Refusal>> Controller::change(metadata::ImportSecrets);
+template port::Task<Rejection> Controller::change(metadata::RegisterNode);
+template port::Task<Rejection> Controller::change(metadata::DrainNode);
+template port::Task<Rejection> Controller::change(metadata::ResumeNode);
+template port::Task<Rejection> Controller::change(metadata::RemoveNode);
+template port::Task<Rejection> Controller::change(metadata::UpgradeFeature);
+template port::Task<Rejection> Controller::change(metadata::FinishReassignment);
+template port::Task<Rejection> Controller::change(metadata::RotateLogKey);
+template port::Task<Rejection> Controller::change(metadata::RestoreReplicas);
+template port::Task<std::vector<Rejection>> Controller::change(metadata::RescuePartitions);
+template port::Task<std::vector<Rejection>> Controller::change(metadata::ImportSecrets);
 template port::Task<metadata::DeleteTopicsReply> Controller::change(metadata::DeleteTopics);
 template port::Task<metadata::CreateAclsReply> Controller::change(metadata::CreateAcls);
 template port::Task<metadata::DeleteAclsReply> Controller::change(metadata::DeleteAcls);

@@ -1,6 +1,6 @@
-/// The shell around the controller's decisions: it appends their records to the metadata log, folds
-/// in what is committed there, and tells every core. In a cluster the nodes hold that log together:
-/// its leader decides, all of them fold.
+/// The I/O driver of the controller: appends decided records to the metadata log, replays committed
+/// records, and publishes the result to every core. In a cluster the log is replicated: its leader
+/// decides, and all nodes replay.
 #pragma once
 
 #include <cstdint>
@@ -32,45 +32,46 @@
 
 namespace dlog::control {
 
-/// Lives on kControllerCore, and everything here is called there. Changes are decided one after
-/// another: each sees the state that all earlier ones left. A change is answered when every core of
-/// this node works with it. Elsewhere than on the leader a change is refused with kNotController.
+/// Owned by kControllerCore; all methods must be called there. Changes are serialized, so each sees
+/// the state left by all earlier ones. A change completes once every core of this node uses the new
+/// metadata. A node that is not the leader rejects changes with kNotController.
 class Controller {
   public:
     explicit Controller(node::Core& core) : core_(core) {}
     Controller(const Controller&) = delete;
     Controller& operator=(const Controller&) = delete;
 
-    /// Opens the metadata log, brings all cores to the state that is known, and follows the log
-    /// from then on. The reason in words when that fails. In a cluster no core hears of anything
-    /// yet: what this node knows may be long past.
+    /// Opens the metadata log, publishes the known state to all cores, and then keeps replaying new
+    /// records. Returns an error message on failure. In a cluster, publishing waits for
+    /// `publish_from`, because the local state may be stale.
     [[nodiscard]] port::Task<std::expected<void, std::string>> open();
-    /// The log was committed up to `end` a moment ago: returns when all cores know what it says.
+    /// Starts publishing metadata to the cores once the log is replayed up to `end`, a recent
+    /// commit offset. Returns when all cores have the metadata up to that offset.
     [[nodiscard]] port::Task<void> publish_from(Offset end);
-    /// Lets go of the metadata log, before its shard stops.
+    /// Releases the metadata log. Must be called before its shard stops.
     [[nodiscard]] port::Task<void> close();
 
-    /// Before a snapshot takes the place of older records, `wait` returns when they may go.
+    /// Sets a callback that is awaited before the records replaced by a snapshot are deleted.
     void wait_before_deletion(std::function<port::Task<void>(Offset end)> wait) {
         wait_before_deletion_ = std::move(wait);
     }
 
-    /// The node that decides; nothing while there is none.
+    /// Returns the active controller, or nullopt if there is none.
     [[nodiscard]] std::optional<NodeId> leader() const;
     /// Like `leader`, but waits for one until the deadline.
     [[nodiscard]] port::Task<std::optional<NodeId>> find_leader(Instant deadline);
-    /// The metadata log is folded up to here.
+    /// The offset up to which the metadata log has been replayed.
     [[nodiscard]] Offset folded() const { return folded_; }
-    /// Returns when the log is folded up to `end`, or at the deadline.
-    [[nodiscard]] port::Task<void> fold_up_to(Offset end, Instant deadline);
+    /// Waits until the log has been replayed up to `end`, or until the deadline.
+    [[nodiscard]] port::Task<void> await_replay(Offset end, Instant deadline);
 
-    /// The reply of `metadata::decide` to a request.
+    /// The reply type of `metadata::decide` for a request type.
     template <class Request>
     using ReplyTo =
         decltype(decide(std::declval<const metadata::State&>(), std::declval<const Request&>())
                      .reply);
-    /// Makes the change and returns what was decided; refused throughout when the change could not
-    /// be written. Each request has a line at the end of the .cc file.
+    /// Commits the change and returns the reply. If the change could not be written, every item in
+    /// the reply is an error. Each request type is instantiated at the end of the .cc file.
     template <class Request>
     [[nodiscard]] port::Task<ReplyTo<Request>> change(Request request);
     [[nodiscard]] port::Task<metadata::CreateTopicsReply> change(metadata::CreateTopics request);
@@ -80,18 +81,18 @@ class Controller {
     [[nodiscard]] port::Task<std::expected<metadata::ProducerIdBlock, protocol::ErrorCode>>
     allocate_producer_ids(metadata::AllocateProducerIds request);
 
-    /// Never shows a part of a change. The reference is valid until the caller suspends.
+    /// Never exposes a partially applied change. The reference is valid until the caller suspends.
     [[nodiscard]] const metadata::State& state() const {
-        return before_fold_ != nullptr ? *before_fold_ : log_fold_.state();
+        return before_fold_ != nullptr ? *before_fold_ : replayer_.state();
     }
     [[nodiscard]] metadata::Defaults defaults() const;
 
   private:
-    using Outcome = std::expected<void, metadata::Refusal>;
+    using Outcome = std::expected<void, metadata::Rejection>;
 
     [[nodiscard]] port::Task<std::expected<void, std::string>> open_log();
     static port::Task<void> follow(Controller* self);
-    /// Folds what is committed and publishes it.
+    /// Replays the committed records and publishes the result.
     [[nodiscard]] port::Task<std::expected<void, std::string>> catch_up();
     [[nodiscard]] std::expected<void, std::string> fold(const record::Record& one);
     void note_deleted(const metadata::TopicState& topic);
@@ -99,38 +100,42 @@ class Controller {
     static port::Task<void> take_snapshot(Controller* self);
     [[nodiscard]] port::Task<void> publish();
 
-    /// The state has all that the log holds, and nothing of that is open.
+    /// Returns true if every record in the log is committed and applied to the state.
     [[nodiscard]] bool knows_all() const;
     [[nodiscard]] bool may_wait(Instant deadline) const;
-    /// One change at a time: waits for its turn, and until this leader knows all.
+    /// Serializes changes: waits for the previous change to end, and for this leader to apply its
+    /// whole log.
     [[nodiscard]] port::Task<void> begin_change(Instant deadline);
     void end_change();
-    /// Fails unless this node leads and knows all.
+    /// Fails unless this node is the leader and has applied its whole log.
     [[nodiscard]] Outcome check_leadership() const;
     using Decider = std::function<std::vector<metadata::Record>(const metadata::State&)>;
-    /// Makes the records of `decide` durable and waits until they are folded in and known to every
-    /// core. kRequestTimedOut when the others do not let that happen by the deadline: then it may
-    /// still. If the change is large, `decide` runs in the compute pool.
+    /// Commits the records returned by `decide` and waits until they are applied and published to
+    /// every core. Returns kRequestTimedOut if the deadline passes first; the change may still
+    /// commit later. For a large change, `decide` runs in the compute pool.
     [[nodiscard]] port::Task<Outcome> commit(Decider decide, bool is_large, Instant deadline);
     [[nodiscard]] port::Task<partition::Result<void>> await_commit(partition::Admitted change,
                                                                    Instant deadline);
-    /// Calls `decide(state, defaults)` when its turn has come, on any thread.
+    /// Calls `decide(state, defaults)` after all earlier changes have ended, possibly on another
+    /// thread.
     template <class Decide>
     [[nodiscard]] auto decide_and_commit(Decide decide, bool is_large = false)
         -> port::Task<std::pair<decltype(decide(state(), defaults()).reply), Outcome>>;
 
     node::Core& core_;
-    metadata::LogFold log_fold_;
-    /// Set while records are folded in, which can take many turns of the loop.
+    metadata::LogReplayer replayer_;
+    /// The state before the current replay. Set only during a replay, which can span many event
+    /// loop iterations.
     metadata::Image before_fold_;
-    /// Deleted since the last view, and so perhaps known to none.
+    /// Topics deleted since metadata was last published to the cores. The cores may never have seen
+    /// them.
     std::vector<DeletedTopicFiles> deleted_;
-    node::ViewPtr view_;
+    node::MetadataPtr view_;
     partition::PartitionPtr log_;
     Offset folded_;
-    /// No state before this offset is published.
+    /// Metadata is published to the cores only once the log is replayed up to this offset.
     Offset publishes_from_;
-    /// The folded records that concern all cores and that no view has yet.
+    /// The number of replayed records that affect all cores and are not yet in a metadata snapshot.
     std::size_t unpublished_records_ = 0;
     bool has_published_ = false;
     port::Notifier has_folded_;
@@ -143,7 +148,7 @@ class Controller {
     Instant next_snapshot_;
 };
 
-/// `Controller::change` from any core: goes to the controller's and comes back.
+/// Calls `Controller::change` from any core: hops to the controller core and back.
 template <class Request>
 auto change(node::Core& core, Request request)
     -> decltype(std::declval<Controller&>().change(std::declval<Request>())) {

@@ -10,8 +10,8 @@
 #include "base/log.h"
 #include "control/controller.h"
 #include "control/messages/node_calls.h"
-#include "control/replica_fetch.h"
 #include "control/remote_append.h"
+#include "control/replica_fetch.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "port/clock.h"
@@ -25,7 +25,7 @@
 
 namespace dlog::control {
 
-using metadata::Refusal;
+using metadata::Rejection;
 using peers::CallError;
 using port::Task;
 using protocol::ErrorCode;
@@ -34,13 +34,13 @@ using replicas::encode_body;
 
 namespace {
 
-/// How long a client's request looks for a controller that answers.
+/// How long a client request waits for a responsive controller.
 constexpr Duration kClientPatience = seconds(10);
 constexpr Duration kControllerRetryPause = milliseconds(50);
-/// A node that starts without most of the others says so in its log.
+/// The delay before a starting node logs that it is waiting for a controller.
 constexpr Duration kBeforeFirstWord = seconds(3);
 constexpr Duration kBetweenWords = seconds(30);
-/// After a change, for this node to hear of it too.
+/// How long this node waits to replay a change that the controller has committed.
 constexpr Duration kFoldPatience = seconds(5);
 
 constexpr std::int16_t kCreateTopicsVersion = 7;
@@ -57,43 +57,42 @@ Task<std::optional<NodeId>> find_controller(node::Core* core, Instant deadline) 
 
 Task<bool> learn_here(node::Core* core, Offset end) {
     Controller& controller = *core->shared.controller;
-    co_await controller.fold_up_to(end, core->ports.clock.now() + kFoldPatience);
+    co_await controller.await_replay(end, core->ports.clock.now() + kFoldPatience);
     co_return controller.folded() >= end;
 }
 
-/// Waits until this node's cores know what was committed up to `end`. False if that takes too long.
+/// Waits until this node's cores have the metadata up to `end`. Returns false on timeout.
 Task<bool> learn(node::Core* core, Offset end) {
     return node::on(core, controller_core(core),
                     [end](node::Core& there) { return learn_here(&there, end); });
 }
 
-/// The outcome of asking the controller: it is this node, it answered, or neither by the deadline.
-struct Asked {
+/// The outcome of an RPC to the controller: this node is the controller, a response arrived, or
+/// neither happened by the deadline.
+struct CallAttempt {
     bool is_here = false;
     std::optional<Buffer> answer;
 };
 
-Task<Asked> call_until_deadline(node::Core* core, std::uint16_t kind, Buffer body,
-                                Instant deadline) {
+Task<CallAttempt> call_until_deadline(node::Core* core, std::uint16_t kind, Buffer body,
+                                      Instant deadline) {
     port::Clock& clock = core->ports.clock;
     peers::Links& links = core->shared.cluster->at(core->id()).links();
     while (!core->stopping.is_raised()) {
         const auto controller = co_await find_controller(core, deadline);
         if (!controller) break;
-        if (*controller == core->config.node_id) co_return Asked{.is_here = true};
+        if (*controller == core->config.node_id) co_return CallAttempt{.is_here = true};
         auto answer = co_await links.call(*controller, kind, body, deadline);
-        if (answer) co_return Asked{.answer = *std::move(answer)};
-        // Whether the other did what was asked is not known: only its client can ask again.
+        if (answer) co_return CallAttempt{.answer = *std::move(answer)};
+        // The request may have been executed, so only the client can decide to retry.
         if (answer.error() == CallError::kLost || answer.error() == CallError::kTimedOut) break;
         if (clock.now() >= deadline) break;
         (void)co_await core->stopping.pause_for(clock, kControllerRetryPause);
     }
-    co_return Asked{};
+    co_return CallAttempt{};
 }
 
 }  // namespace
-
-// Asking.
 
 Task<bool> is_controller(node::Core& core) {
     return node::on(&core, controller_core(&core), [](node::Core& there) {
@@ -101,17 +100,17 @@ Task<bool> is_controller(node::Core& core) {
     });
 }
 
-Task<Offset> folded_by_controller(node::Core& core) {
+Task<Offset> replayed_offset(node::Core& core) {
     return node::on(&core, controller_core(&core),
                     [](node::Core& there) { return there.shared.controller->folded(); });
 }
 
-Task<std::optional<Buffer>> ask_as_client(node::Core& core, ClientCall call, bool* is_learned) {
+Task<std::optional<Buffer>> forward_request(node::Core& core, ClientCall call, bool* is_learned) {
     const Instant deadline = core.ports.clock.now() + kClientPatience;
-    const Asked asked = co_await call_until_deadline(&core, replicas::kClientCall,
-                                                     encode_body(std::move(call)), deadline);
-    const auto answer = asked.answer ? decode_body<ClientCallAnswer>(asked.answer->view())
-                                     : std::optional<ClientCallAnswer>();
+    const CallAttempt asked = co_await call_until_deadline(&core, replicas::kClientCall,
+                                                           encode_body(std::move(call)), deadline);
+    const auto answer = asked.answer ? decode_body<ClientCallReply>(asked.answer->view())
+                                     : std::optional<ClientCallReply>();
     if (!answer) co_return std::nullopt;
     const bool is_known = co_await learn(&core, Offset(answer->offset));
     if (is_learned != nullptr) *is_learned = is_known;
@@ -147,17 +146,17 @@ metadata::CreateTopicsReply creation_reply(const metadata::CreateTopics& creatio
     for (std::size_t i = 0; i < creation.topics.size(); ++i) {
         const std::string& name = creation.topics[i].name;
         if (!is_whole) {
-            reply.emplace_back(name,
-                               std::unexpected(Refusal{ErrorCode::kUnknownServerError,
-                                                       "The controller's answer cannot be read."}));
+            reply.emplace_back(
+                name, std::unexpected(Rejection{ErrorCode::kUnknownServerError,
+                                                "Cannot decode the controller's response."}));
             continue;
         }
         auto& topic = response->topics[i];
         if (topic.error_code == ErrorCode::kNone) {
             reply.emplace_back(name, metadata::CreatedTopic{.name = name, .id = topic.topic_id});
         } else {
-            reply.emplace_back(
-                name, std::unexpected(Refusal{topic.error_code, topic.error_message.value_or("")}));
+            reply.emplace_back(name, std::unexpected(Rejection{topic.error_code,
+                                                               topic.error_message.value_or("")}));
         }
     }
     return reply;
@@ -175,9 +174,9 @@ Task<metadata::CreateTopicsReply> make_topics(node::Core& core, metadata::Create
     call.api_version = kCreateTopicsVersion;
     call.client_id = "dlog";
     call.body = writer.view();
-    // The client's rights were checked here.
+    // The client's privileges were already checked on this node.
     call.is_for_node = true;
-    const std::optional<Buffer> frame = co_await ask_as_client(core, std::move(call));
+    const std::optional<Buffer> frame = co_await forward_request(core, std::move(call));
     if (!frame) co_return co_await change(core, std::move(request));
     co_return creation_reply(request, frame->view());
 }
@@ -198,7 +197,7 @@ Task<bool> ensure_topic(node::Core& core, metadata::NewTopic topic) {
     const auto reply = co_await make_topics(core, {.topics = {topic}});
     const auto& outcome = reply.at(0).second;
     if (outcome || outcome.error().code == ErrorCode::kTopicAlreadyExists) co_return true;
-    core.ports.log.error("a topic that this node needs cannot be made",
+    core.ports.log.error("cannot create an internal topic",
                          {{"topic", topic.name}, {"error", outcome.error().message}});
     co_return false;
 }
@@ -211,14 +210,14 @@ Task<std::expected<metadata::ProducerIdBlock, ErrorCode>> allocate_producer_ids(
         call.node_id = request.node.value;
         call.count = request.count;
         const Instant deadline = core.ports.clock.now() + kClientPatience;
-        const Asked asked = co_await call_until_deadline(&core, replicas::kProducerIdsCall,
-                                                         encode_body(call), deadline);
-        const auto answer = asked.answer ? decode_body<ProducerIdsAnswer>(asked.answer->view())
-                                         : std::optional<ProducerIdsAnswer>();
+        const CallAttempt asked = co_await call_until_deadline(&core, replicas::kProducerIdsCall,
+                                                               encode_body(call), deadline);
+        const auto answer = asked.answer ? decode_body<ProducerIdsReply>(asked.answer->view())
+                                         : std::optional<ProducerIdsReply>();
         if (answer && answer->error_code == ErrorCode::kNone) {
             co_return metadata::ProducerIdBlock{.first = answer->first, .count = answer->count};
         }
-        // Retriable, so clients ask again.
+        // This error code is retriable, so clients try again.
         if (!asked.is_here) co_return std::unexpected(ErrorCode::kCoordinatorLoadInProgress);
     }
     co_return co_await allocate_here(&core, request);
@@ -226,10 +225,10 @@ Task<std::expected<metadata::ProducerIdBlock, ErrorCode>> allocate_producer_ids(
 
 namespace {
 
-/// The controller's word on a change that is asked of it by a node.
-Task<ControllerReply> reply_of(node::Core* core, Refusal refusal) {
-    if (refusal.code != ErrorCode::kNone) co_return std::unexpected(std::move(refusal));
-    co_return co_await folded_by_controller(*core);
+/// Converts the controller's decision on a node's request into a ControllerReply.
+Task<ControllerReply> reply_of(node::Core* core, Rejection rejection) {
+    if (rejection.code != ErrorCode::kNone) co_return std::unexpected(std::move(rejection));
+    co_return co_await replayed_offset(*core);
 }
 
 std::optional<ControllerReply> reply_in(const std::optional<Buffer>& answer) {
@@ -237,7 +236,7 @@ std::optional<ControllerReply> reply_in(const std::optional<Buffer>& answer) {
         answer ? decode_body<ControllerAnswer>(answer->view()) : std::optional<ControllerAnswer>();
     if (!reply) return std::nullopt;
     if (reply->error_code == ErrorCode::kNone) return Offset(reply->offset);
-    return std::unexpected(Refusal{reply->error_code, std::move(reply->message)});
+    return std::unexpected(Rejection{reply->error_code, std::move(reply->message)});
 }
 
 RegistrationCall registration_call(const metadata::RegisterNode& node) {
@@ -303,14 +302,14 @@ Task<ControllerReply> change_here(node::Core* core, Change wanted) {
     co_return co_await reply_of(core, co_await change(*core, std::move(wanted)));
 }
 
-/// Whether the reply is neither yes nor no. Then the request is repeated, which does no harm if the
-/// change was made after all.
+/// Returns true if the outcome is unknown. The request is then retried, which is safe even if the
+/// change was committed.
 bool is_open(const ControllerReply& reply) {
     return !reply && (reply.error().code == ErrorCode::kNotController ||
                       reply.error().code == ErrorCode::kRequestTimedOut);
 }
 
-/// Tries until the controller has said yes or no.
+/// Retries until the controller accepts or rejects the change.
 template <class Change>
 Task<ControllerReply> change_anywhere(node::Core* core, std::uint16_t kind, Buffer call,
                                       Change wanted) {
@@ -319,20 +318,20 @@ Task<ControllerReply> change_anywhere(node::Core* core, std::uint16_t kind, Buff
     while (!core->stopping.is_raised()) {
         if (kind == replicas::kRegistrationCall && clock.now() >= next_word) {
             core->ports.log.info(
-                "waiting for a controller: start the other nodes, or see `dlog cluster rescue "
-                "--help` if most are lost for good");
+                "waiting for a controller: start the other nodes, or see `dlog cluster recover "
+                "--help` if a majority is permanently lost");
             next_word = clock.now() + kBetweenWords;
         }
         std::optional<ControllerReply> reply = co_await change_here(core, wanted);
         if (core->shared.cluster != nullptr && is_open(*reply)) {
-            const Asked asked =
+            const CallAttempt asked =
                 co_await call_until_deadline(core, kind, call, clock.now() + seconds(2));
             reply = reply_in(asked.answer);
         }
         if (reply && !is_open(*reply)) co_return *std::move(reply);
         (void)co_await core->stopping.pause_for(clock, kControllerRetryPause);
     }
-    co_return std::unexpected(Refusal{ErrorCode::kNotController, "This node is stopping."});
+    co_return std::unexpected(Rejection{ErrorCode::kNotController, "This node is stopping."});
 }
 
 }  // namespace
@@ -347,17 +346,16 @@ Task<ControllerReply> finish_reassignment(node::Core& core, metadata::FinishReas
     return change_anywhere(&core, replicas::kMoveFinishedCall, std::move(call), std::move(move));
 }
 
-Task<void> ask_to_hand_over(node::Core& core, NodeId leader, WantedLeader wanted) {
+Task<void> request_transfer(node::Core& core, NodeId leader, WantedLeader wanted) {
     HandOverCall call;
     call.topic_id = wanted.group.topic;
     call.partition = wanted.group.partition.value;
     call.to = wanted.leader.value;
-    // The caller sees by the partition's leader whether the request was heard.
+    // The result is ignored: the caller watches the partition's leader to see whether the transfer
+    // happened.
     (void)co_await core.shared.cluster->at(core.id()).links().call(
         leader, replicas::kHandOverCall, encode_body(call), core.ports.clock.now() + seconds(1));
 }
-
-// Answering.
 
 namespace {
 
@@ -377,7 +375,7 @@ Buffer answer_of(ControllerReply reply) {
 Task<CallResult> answer_producer_ids(node::Core* core, ProducerIdsCall call) {
     const auto block = co_await allocate_here(
         core, {.node = NodeId(call.node_id), .count = std::max(call.count, 1)});
-    ProducerIdsAnswer answer;
+    ProducerIdsReply answer;
     if (block) {
         answer.first = block->first;
         answer.count = block->count;

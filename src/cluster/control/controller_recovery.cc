@@ -11,54 +11,52 @@
 #include "metadata/features.h"
 #include "metadata/log_replayer.h"
 #include "metadata/records.h"
-#include "metadata/unclean_recovery.h"
 #include "metadata/topic_name.h"
+#include "metadata/unclean_recovery.h"
 #include "node/core.h"
 #include "node/data_directory.h"
 #include "partition/shard.h"
-#include "port/clock.h"
 #include "port/disk_failure.h"
 #include "port/entropy.h"
 #include "port/spawn.h"
 #include "record/batch.h"
 #include "record/reader.h"
-#include "replicas/owner.h"
+#include "replicas/partition_owner.h"
 
 namespace dlog::control {
 
 using port::Task;
-using std::unexpected;
 
 namespace {
 
 template <class T>
-using RescueResult = std::expected<T, std::string>;
+using RecoveryResult = std::expected<T, std::string>;
 
 constexpr std::size_t kReadBytes = 1 << 20;
-constexpr std::uint64_t kMetaBytesMost = 1 << 20;
-/// The lost controllers may have given out producer ids that the survivor never heard of. A second
-/// producer with such an id would have its batches taken for repeats.
+constexpr std::uint64_t kMetaBytesMax = 1 << 20;
+/// The lost controllers may have allocated producer ids unknown to the survivor. If such an id were
+/// reused, the new producer's batches would be dropped as duplicates.
 constexpr std::int32_t kSkippedProducerIds = 1 << 26;
 constexpr Duration kRescueRetryPause = milliseconds(50);
 
-Task<RescueResult<node::DataFolder>> open_folder(port::Ports ports, std::string data_dir) {
+Task<RecoveryResult<node::DataDirectory>> open_dir(port::Ports ports, std::string data_dir) {
     const std::string path = data_dir + "/meta";
-    const auto bytes = co_await port::read_file(ports.disk, path, kMetaBytesMost);
+    const auto bytes = co_await port::read_file(ports.disk, path, kMetaBytesMax);
     if (!bytes) {
         co_return unexpected(port::disk_failure("Cannot read", path, bytes.error()) +
-                             ". Is that the data folder of a node?");
+                             ". Is this a node's data directory?");
     }
     const auto meta = node::decode_node_meta(bytes->view());
-    if (!meta) co_return unexpected("The file " + path + " is damaged: " + meta.error() + ".");
+    if (!meta) co_return unexpected("The file " + path + " is corrupt: " + meta.error() + ".");
     if (meta->members.empty()) {
-        co_return unexpected("The data folder " + data_dir + " was never part of a cluster.");
+        co_return unexpected("The data directory " + data_dir + " was never part of a cluster.");
     }
-    co_return co_await node::open_data_folder(ports, data_dir,
-                                              {.node_id = meta->node_id, .is_clustered = true});
+    co_return co_await node::open_data_dir(ports, data_dir,
+                                           {.node_id = meta->node_id, .is_clustered = true});
 }
 
-/// Folds the records from `next` on, and moves `next` behind them.
-RescueResult<void> fold_batches(ByteView bytes, Offset& next, metadata::LogFold& fold) {
+/// Replays the records from `next` on, and advances `next` past them.
+RecoveryResult<void> fold_batches(ByteView bytes, Offset& next, metadata::LogReplayer& fold) {
     record::ReaderScratch scratch;
     record::BatchSplitter batches(bytes);
     for (auto batch = batches.next(); batch && *batch; batch = batches.next()) {
@@ -79,8 +77,9 @@ RescueResult<void> fold_batches(ByteView bytes, Offset& next, metadata::LogFold&
     return {};
 }
 
-/// Folds the whole log: the survivor commits all that it has.
-Task<RescueResult<void>> fold_metadata(partition::PartitionPtr log, metadata::LogFold* fold) {
+/// Replays the whole log, including uncommitted records, because the survivor commits everything it
+/// has.
+Task<RecoveryResult<void>> fold_metadata(partition::PartitionPtr log, metadata::LogReplayer* fold) {
     Offset next = log->log_start_offset();
     if (next > Offset{0}) fold->skip();
     while (next < log->log_end_offset()) {
@@ -91,23 +90,26 @@ Task<RescueResult<void>> fold_metadata(partition::PartitionPtr log, metadata::Lo
                                                        .limit = log->log_end_offset()});
         if (!bytes) co_return unexpected(std::string(partition::error_name(bytes.error())));
         DLOG_CO_TRY(fold_batches(bytes->view(), next, *fold));
-        if (next <= from) co_return unexpected("it stops at offset " + std::to_string(from.value));
+        if (next <= from)
+            co_return unexpected("the log ends unexpectedly at offset " +
+                                 std::to_string(from.value));
     }
     if (!fold->is_whole() || fold->state().cluster_id().empty()) {
-        co_return unexpected(std::string("the node had not copied it yet"));
+        co_return unexpected(std::string("the node never finished replicating it"));
     }
     co_return {};
 }
 
 Task<void> survey_topic(partition::Shard* shard, const metadata::State* state,
-                        metadata::TopicPtr topic, FolderSurvey* survey) {
+                        metadata::TopicPtr topic, DirectorySurvey* survey) {
     const metadata::TopicConfig config = metadata::effective_topic_config(
         topic->configs, state->broker_configs(metadata::kEveryNode));
     survey->has_encrypted_topics = survey->has_encrypted_topics || config.encrypts_values;
     for (std::size_t i = 0; i < topic->partitions.size(); ++i) {
-        FolderSurvey::Partition line{.topic = topic->name,
-                                     .number = static_cast<std::int32_t>(i),
-                                     .replicas = metadata::rescue_candidates(topic->partitions[i])};
+        DirectorySurvey::Partition line{
+            .topic = topic->name,
+            .number = static_cast<std::int32_t>(i),
+            .replicas = metadata::recovery_candidates(topic->partitions[i])};
         if (std::ranges::find(line.replicas, survey->node) != line.replicas.end()) {
             const PartitionId number(line.number);
             const auto log = co_await shard->open(
@@ -120,22 +122,22 @@ Task<void> survey_topic(partition::Shard* shard, const metadata::State* state,
     }
 }
 
-Task<RescueResult<void>> survey_logs(partition::Shard* shard, FolderSurvey* survey) {
-    const std::string unreadable = "This node's copy of the cluster's metadata cannot be used: ";
+Task<RecoveryResult<void>> survey_logs(partition::Shard* shard, DirectorySurvey* survey) {
+    const std::string unreadable = "This node's copy of the cluster metadata is unusable: ";
     const auto log = co_await shard->open({.topic = std::string(metadata::kMetadataTopicName),
                                            .topic_id = replicas::kMetadataGroup.topic,
                                            .partition = PartitionId(0)},
                                           {}, kNoEpoch);
     if (!log) co_return unexpected(unreadable + std::string(error_name(log.error())) + ".");
-    metadata::LogFold fold;
+    metadata::LogReplayer fold;
     if (const auto folded = co_await fold_metadata(*log, &fold); !folded) {
         co_return unexpected(unreadable + folded.error() + ". Choose another node.");
     }
     const metadata::State& state = fold.state();
     if (state.feature_level() < metadata::kCopiesLevel) {
-        co_return unexpected("A rescue needs feature level " +
-                             std::to_string(metadata::kCopiesLevel) + ", and the cluster has " +
-                             std::to_string(state.feature_level()) + ".");
+        co_return unexpected(
+            "Unclean recovery needs feature level " + std::to_string(metadata::kCopiesLevel) +
+            ", but the cluster is at level " + std::to_string(state.feature_level()) + ".");
     }
     survey->metadata_end = (*log)->log_end_offset();
     survey->metadata_epoch = (*log)->epoch_of(survey->metadata_end - 1);
@@ -148,68 +150,70 @@ Task<RescueResult<void>> survey_logs(partition::Shard* shard, FolderSurvey* surv
 
 }  // namespace
 
-Task<RescueResult<FolderSurvey>> survey_folder(port::Ports ports, std::string data_dir) {
-    DLOG_CO_TRY_ASSIGN(const node::DataFolder folder, co_await open_folder(ports, data_dir));
-    FolderSurvey survey{.node = folder.meta.node_id,
-                        .cluster_id = folder.meta.cluster_id,
-                        .is_refilling = folder.meta.is_refilling};
+Task<RecoveryResult<DirectorySurvey>> survey_dir(port::Ports ports, std::string data_dir) {
+    DLOG_CO_TRY_ASSIGN(const node::DataDirectory dir, co_await open_dir(ports, data_dir));
+    DirectorySurvey survey{.node = dir.meta.node_id,
+                           .cluster_id = dir.meta.cluster_id,
+                           .is_refilling = dir.meta.is_refilling};
     partition::Shard shard(ports, {.data_dir = data_dir});
-    const RescueResult<void> surveyed = co_await survey_logs(&shard, &survey);
+    const RecoveryResult<void> surveyed = co_await survey_logs(&shard, &survey);
     co_await shard.stop();
-    // The task that has resumed this one still holds a partition, which must not outlive the shard.
+    // The task that resumed this coroutine still holds a partition, which must not outlive the
+    // shard.
     co_await port::yield(ports.spawn);
     if (!surveyed) co_return unexpected(surveyed.error());
     co_return survey;
 }
 
-Task<RescueResult<void>> mark_survivor(port::Ports ports, std::string data_dir) {
-    DLOG_CO_TRY_ASSIGN(node::DataFolder folder, co_await open_folder(ports, data_dir));
-    node::NodeMeta& meta = folder.meta;
+Task<RecoveryResult<void>> mark_survivor(port::Ports ports, std::string data_dir) {
+    DLOG_CO_TRY_ASSIGN(node::DataDirectory dir, co_await open_dir(ports, data_dir));
+    node::NodeMeta& meta = dir.meta;
     meta.rescue = {.count = meta.rescue.count + 1,
                    .id = static_cast<std::int64_t>(ports.entropy.next() >> 1 | 1),
                    .survivor = meta.node_id};
     meta.is_taking_over = true;
-    // It would wait for nodes that are gone.
+    // A replica rebuild would wait forever for the lost nodes.
     meta.is_refilling = false;
     co_return co_await node::write_node_meta(ports, data_dir, meta);
 }
 
-Task<RescueResult<void>> take_over(node::Core* home) {
-    node::NodeMeta& meta = home->shared.folder.meta;
+Task<RecoveryResult<void>> take_over(node::Core* home) {
+    node::NodeMeta& meta = home->shared.dir.meta;
     DLOG_ASSERT(meta.is_taking_over && meta.rescue.survivor == meta.node_id, meta.node_id);
     const metadata::AllocateProducerIds skip{.node = meta.node_id, .count = kSkippedProducerIds};
     while (!co_await home->shared.controller->allocate_producer_ids(skip)) {
         if (co_await home->stopping.pause_for(home->ports.clock, kRescueRetryPause)) continue;
-        co_return unexpected(std::string("Stopped before this node took the cluster over."));
+        co_return unexpected(std::string("Stopped before the unclean recovery finished."));
     }
     home->ports.log.warn(
-        "this node has rescued the cluster and is its only controller: dlog cluster rescue shows "
-        "the partitions without a quorum",
+        "this node is the only controller after an unclean recovery; run dlog cluster recover to "
+        "list partitions without a quorum",
         {{"node", meta.node_id}});
     meta.is_taking_over = false;
     co_return co_await node::write_node_meta(home->ports, home->config.data_dir, meta);
 }
 
-void notice_rescue(node::Core& home, std::string_view cluster_name) {
+void detect_recovery(node::Core& home, std::string_view cluster_name) {
     const node::ClusterName other = node::ClusterName::parse(cluster_name);
-    const node::NodeMeta& meta = home.shared.folder.meta;
+    const node::NodeMeta& meta = home.shared.dir.meta;
     const std::int32_t known = std::max(meta.rescue.count, home.shared.missed_rescue.count);
     if (other.id != meta.cluster_id) return;
     if (other.rescue.count == meta.rescue.count && other.rescue.id != meta.rescue.id) {
-        return home.part<Rescues>().note_rival(other.rescue);
+        return home.part<UncleanRecoveries>().note_rival(other.rescue);
     }
     if (other.rescue.count <= known) return;
-    // Only a person makes a folder the survivor: this one is older than the one that was chosen.
+    // The peer names this node as the survivor of a recovery that it does not know, so this data
+    // directory is an older copy. Do not adopt that role: only an operator can assign it.
     if (other.rescue.survivor == meta.node_id) return;
     home.shared.missed_rescue = other.rescue;
-    home.ports.log.warn("the cluster was rescued without this node, which starts again to join it",
+    home.ports.log.warn("the cluster was recovered without this node; restarting to rejoin it",
                         {{"survivor", other.rescue.survivor}});
     if (home.config.restart) home.config.restart();
 }
 
-Task<void> keep_missed_rescue(node::Core* home) {
+Task<void> save_missed_recovery(node::Core* home) {
     if (home->shared.missed_rescue.count == 0) co_return;
-    node::NodeMeta meta = home->shared.folder.meta;
+    node::NodeMeta meta = home->shared.dir.meta;
     meta.rescue = home->shared.missed_rescue;
     meta.is_taking_over = false;
     const auto written = co_await node::write_node_meta(home->ports, home->config.data_dir, meta);

@@ -1,7 +1,7 @@
-/// The rescue of a cluster that has lost most of its controllers. A person stops one node that is
-/// left, the survivor, and marks its data folder. At its next start it is the only controller, with
-/// its own copy of the metadata. Every other node learns of that when it meets a node of the
-/// rescued cluster, starts again, and copies the survivor's metadata.
+/// Unclean recovery of a cluster that has lost a majority of its controllers. An operator stops one
+/// remaining node, the survivor, and marks its data directory. On its next start it is the only
+/// controller and uses its local metadata. Every other node detects this when it connects to a
+/// recovered node, restarts, and copies the survivor's metadata.
 #pragma once
 
 #include <cstdint>
@@ -21,43 +21,48 @@ struct Core;
 
 namespace dlog::control {
 
-/// The contents of a stopped node's data folder, as far as a rescue depends on them.
-struct FolderSurvey {
+/// The contents of a stopped node's data directory that matter for unclean recovery.
+struct DirectorySurvey {
     struct Partition {
         std::string topic;
         std::int32_t number = 0;
         std::vector<NodeId> replicas;
-        /// Where the replica in this folder ends; empty if there is none.
+        /// The log end offset of the local replica; empty if there is no local replica.
         std::optional<Offset> end = {};
     };
     NodeId node;
     std::string cluster_id;
     std::vector<NodeId> nodes;
-    /// Of several nodes, the one with the latest epoch and then the latest end knows most.
+    /// The node with the highest epoch, and then the highest end offset, has the most recent
+    /// metadata.
     LeaderEpoch metadata_epoch;
     Offset metadata_end;
-    /// The node was still copying from the others.
+    /// True if the node was still rebuilding its replicas from other nodes.
     bool is_refilling = false;
     bool has_encrypted_topics = false;
     std::vector<Partition> partitions;
 };
 
-/// Reads the folder of a node that does not run. The reason in words if that cannot be a survivor.
-[[nodiscard]] port::Task<std::expected<FolderSurvey, std::string>> survey_folder(
+/// Inspects the data directory of a stopped node. Returns an error message if the node cannot be
+/// the survivor.
+[[nodiscard]] port::Task<std::expected<DirectorySurvey, std::string>> survey_dir(
     port::Ports ports, std::string data_dir);
-/// Makes the node of a folder that `survey_folder` has accepted the survivor. One file is replaced,
-/// so a crash leaves all of it or nothing.
+/// Marks a directory accepted by `survey_dir` as the survivor's. Only one file is replaced, so the
+/// change is atomic.
 [[nodiscard]] port::Task<std::expected<void, std::string>> mark_survivor(port::Ports ports,
                                                                          std::string data_dir);
 
-// On the controller's core of a node that runs.
+// The functions below run on the controller core of a running node.
 
-/// The survivor's first change of the metadata, before it serves anybody.
+/// Makes the first metadata change after an unclean recovery, on the surviving node, before that
+/// node serves any request.
 [[nodiscard]] port::Task<std::expected<void, std::string>> take_over(node::Core* home);
-/// Checks the cluster name in a peer's greeting. If it shows a later rescue of this cluster, the
-/// node asks to be restarted. If it shows a rival rescue, the node raises an alarm.
-void notice_rescue(node::Core& home, std::string_view cluster_name);
-/// At the end of a stop: writes a rescue that was noticed to the data folder.
-[[nodiscard]] port::Task<void> keep_missed_rescue(node::Core* home);
+/// Checks the cluster name in a peer's handshake. If it shows a later unclean recovery of this
+/// cluster, the node requests a restart. If it shows a conflicting recovery, the node raises an
+/// alarm.
+void detect_recovery(node::Core& home, std::string_view cluster_name);
+/// Persists a recovery detected by `detect_recovery` to the data directory. Called at the end of
+/// shutdown.
+[[nodiscard]] port::Task<void> save_missed_recovery(node::Core* home);
 
 }  // namespace dlog::control

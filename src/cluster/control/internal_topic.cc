@@ -8,8 +8,8 @@
 
 namespace dlog::control {
 
-metadata::NewTopic own_topic(const node::NodeConfig& config, std::string_view name,
-                             TopicSettings retention) {
+metadata::NewTopic internal_topic_spec(const node::NodeConfig& config, std::string_view name,
+                                       TopicSettings retention) {
     metadata::NewTopic topic;
     topic.name = name;
     topic.partition_count = 1;
@@ -21,17 +21,17 @@ metadata::NewTopic own_topic(const node::NodeConfig& config, std::string_view na
     return topic;
 }
 
-port::Task<std::expected<void, std::string>> write_own_topic(node::Core* core,
-                                                             metadata::NewTopic topic,
-                                                             record::BatchBuilder records,
-                                                             Instant deadline) {
+port::Task<std::expected<void, std::string>> append_internal_topic(node::Core* core,
+                                                                   metadata::NewTopic topic,
+                                                                   record::BatchBuilder records,
+                                                                   Instant deadline) {
     DLOG_ASSERT(records.record_count() > 0);
     if (!co_await ensure_topic(*core, topic)) {
-        co_return std::unexpected(std::string("the topic cannot be made"));
+        co_return std::unexpected(std::string("cannot create the topic"));
     }
     const node::TopicView* const found = core->view->find(topic.name);
     if (found == nullptr) {
-        co_return std::unexpected(std::string("the topic is not known here yet"));
+        co_return std::unexpected(std::string("the topic is not yet in this node's metadata"));
     }
     const TopicId id = found->topic->id;
     auto batch = records.build();

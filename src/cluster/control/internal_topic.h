@@ -1,4 +1,4 @@
-/// Topics that nodes write for themselves, such as `__audit`.
+/// Internal topics that nodes write themselves, such as `__audit`.
 #pragma once
 
 #include <expected>
@@ -22,15 +22,15 @@ namespace dlog::control {
 
 using TopicSettings = std::vector<std::pair<std::string, std::optional<std::string>>>;
 
-/// Such a topic, before it is made: one partition, whose records can be proven. `retention` says
-/// how long they stay.
-[[nodiscard]] metadata::NewTopic own_topic(const node::NodeConfig& config, std::string_view name,
-                                           TopicSettings retention);
+/// Returns the definition of an internal topic: one partition, with verification enabled.
+/// `retention` holds its retention settings.
+[[nodiscard]] metadata::NewTopic internal_topic_spec(const node::NodeConfig& config,
+                                                     std::string_view name,
+                                                     TopicSettings retention);
 
-/// Appends the records to partition 0 of the topic, whichever node leads it, and makes the topic
-/// first if it is not there. Returns the reason in words if they are not known to be written by the
-/// deadline.
-[[nodiscard]] port::Task<std::expected<void, std::string>> write_own_topic(
+/// Appends the records to partition 0 of the topic on whichever node leads it, creating the topic
+/// if needed. Returns an error message if the write is not acknowledged by the deadline.
+[[nodiscard]] port::Task<std::expected<void, std::string>> append_internal_topic(
     node::Core* core, metadata::NewTopic topic, record::BatchBuilder records, Instant deadline);
 
 }  // namespace dlog::control

@@ -18,9 +18,10 @@ using protocol::ErrorCode;
 
 namespace {
 
-/// How long a partition that has no leader yet may take to get one.
+/// How long to wait for a leaderless partition to elect a leader.
 constexpr Duration kElectionTimeout = milliseconds(750);
-/// A leader gives up on an heir that does not catch up in time, and is asked again.
+/// The retry interval of a transfer. A leader aborts the transfer if the target does not catch up
+/// in time.
 constexpr Duration kHandOverRetryPause = milliseconds(500);
 
 ErrorCode judge(const replicas::Leaders& leaders, const WantedLeader& wanted) {
@@ -31,7 +32,7 @@ ErrorCode judge(const replicas::Leaders& leaders, const WantedLeader& wanted) {
     return is_in_sync ? ErrorCode::kNone : ErrorCode::kPreferredLeaderNotAvailable;
 }
 
-/// On the controller's core: partitions that were just made are being voted on.
+/// Waits for the elections of newly created partitions. Runs on the controller core.
 Task<void> await_elections(node::Core& home, std::vector<WantedLeader> wanted) {
     replicas::Leaders& leaders = home.shared.cluster->leaders();
     const Instant deadline = home.ports.clock.now() + kElectionTimeout;
@@ -58,7 +59,7 @@ Task<bool> hand_over_here(node::Core& core, WantedLeader wanted) {
 
 namespace {
 
-/// On the controller's core. Nothing when nobody leads just now.
+/// Runs on the controller core. Does nothing if the partition currently has no leader.
 Task<void> ask_leader(node::Core& home, WantedLeader wanted) {
     const replicas::Lead* const lead = home.shared.cluster->leaders().find(wanted.group);
     if (lead == nullptr) co_return;
@@ -66,14 +67,14 @@ Task<void> ask_leader(node::Core& home, WantedLeader wanted) {
     if (leader == home.config.node_id) {
         (void)co_await hand_over_here(home, wanted);
     } else {
-        co_await ask_to_hand_over(home, leader, wanted);
+        co_await request_transfer(home, leader, wanted);
     }
 }
 
 }  // namespace
 
-Task<std::vector<ErrorCode>> hand_over_to(node::Core& core, std::vector<WantedLeader> wanted,
-                                          Instant deadline) {
+Task<std::vector<ErrorCode>> transfer_leaders(node::Core& core, std::vector<WantedLeader> wanted,
+                                              Instant deadline) {
     if (core.shared.cluster == nullptr) {
         co_return std::vector<ErrorCode>(wanted.size(), ErrorCode::kElectionNotNeeded);
     }

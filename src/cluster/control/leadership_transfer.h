@@ -1,4 +1,4 @@
-/// Giving partitions to leaders of choice.
+/// Transfers partition leadership to chosen nodes.
 #pragma once
 
 #include <vector>
@@ -20,13 +20,14 @@ struct WantedLeader {
     NodeId leader;
 };
 
-/// Asks the leaders of these partitions, wherever they are, to hand over, and waits until they
-/// have. By partition: kNone, kElectionNotNeeded, kPreferredLeaderNotAvailable,
-/// kEligibleLeadersNotAvailable, kRequestTimedOut.
-[[nodiscard]] port::Task<std::vector<protocol::ErrorCode>> hand_over_to(
+/// Requests a leadership transfer from the current leader of each partition, and waits for
+/// completion. Returns one code per partition: kNone, kElectionNotNeeded,
+/// kPreferredLeaderNotAvailable, kEligibleLeadersNotAvailable or kRequestTimedOut.
+[[nodiscard]] port::Task<std::vector<protocol::ErrorCode>> transfer_leaders(
     node::Core& core, std::vector<WantedLeader> wanted, Instant deadline);
 
-/// On this node: false when the partition is not led here.
+/// Starts a leadership transfer on this node. Returns false if this node does not lead the
+/// partition.
 [[nodiscard]] port::Task<bool> hand_over_here(node::Core& core, WantedLeader wanted);
 
 }  // namespace dlog::control

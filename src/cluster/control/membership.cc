@@ -12,12 +12,12 @@
 #include "metadata/nodes.h"
 #include "node/broker_config.h"
 #include "node/core.h"
-#include "node/data_directory.h"
 #include "node/cross_core.h"
+#include "node/data_directory.h"
 #include "port/clock.h"
 #include "replicas/cluster.h"
 #include "replicas/member.h"
-#include "replicas/owner.h"
+#include "replicas/partition_owner.h"
 
 namespace dlog::control {
 
@@ -30,7 +30,8 @@ constexpr Duration kMembershipInterval = milliseconds(500);
 constexpr Duration kJoinPoll = milliseconds(20);
 constexpr Duration kJoinLogInterval = seconds(5);
 
-/// Addresses that this node was started with hold; the cluster knows the others.
+/// Connects to newly registered nodes. Addresses configured at startup take precedence over those
+/// in the metadata.
 Task<void> meet_nodes(node::Core* home) {
     std::map<NodeId, port::Endpoint> other_nodes;
     for (const auto& [id, node] : home->shared.controller->state().nodes()) {
@@ -51,19 +52,20 @@ bool is_core_refilling(node::Core& core) {
            core.shared.cluster->at(core.id()).replicas().are_refilling();
 }
 
-/// Changes nothing if the data directory cannot be written.
+/// Clears and persists the node's rebuild flag. Changes nothing if the data directory cannot be
+/// written.
 Task<void> end_refill(node::Core* home) {
-    node::NodeMeta meta = home->shared.folder.meta;
+    node::NodeMeta meta = home->shared.dir.meta;
     meta.is_refilling = false;
     if (!co_await node::write_node_meta(home->ports, home->config.data_dir, std::move(meta)))
         co_return;
-    home->shared.folder.meta.is_refilling = false;
+    home->shared.dir.meta.is_refilling = false;
     co_await home->shared.cluster->refilled();
-    home->ports.log.info("the new data folder has all that this node holds", {});
+    home->ports.log.info("rebuilt all replicas in the new data directory", {});
 }
 
-/// Once every replica has what was on the data folder before, the next ones are like those of any
-/// node.
+/// Ends the rebuild once every replica has recovered its lost data. Replicas created later start
+/// normally.
 Task<void> look_at_refill(node::Core* home) {
     for (node::Core* const core : home->shared.cores) {
         if (co_await node::on(home, core, is_core_refilling)) co_return;
@@ -71,18 +73,18 @@ Task<void> look_at_refill(node::Core* home) {
     co_await end_refill(home);
 }
 
-/// One step towards the controllers that are wanted; `mark` is what newcomers had to have at the
-/// last look.
+/// Moves the controller quorum one step towards the desired voters. `mark` is the high watermark at
+/// the previous check, which new voters must have reached.
 void look_at_controllers(node::Core& home, replicas::Replica& replica, Offset& mark) {
-    teach_others(home, replica);
+    update_learners(home, replica);
     const consensus::Configuration& present = replica.group().history().configuration();
     if (present.is_joint() || !replica.partition()->leadership().knows_committed) return;
     const std::vector<NodeId> voters = present.nodes();
     const metadata::State& state = home.shared.controller->state();
-    // The nodes that were lost before a rescue must not keep others from becoming controllers.
+    // Nodes lost before an unclean recovery must not prevent other nodes from becoming controllers.
     std::vector<NodeId> absent;
     for (const auto& [id, node] : state.nodes()) {
-        if (home.shared.folder.meta.rescue.count > 0 && !replica.is_live(id)) absent.push_back(id);
+        if (home.shared.dir.meta.rescue.count > 0 && !replica.is_live(id)) absent.push_back(id);
     }
     std::vector<NodeId> wanted = metadata::choose_controllers(state, voters, absent);
     const Offset had_to_have = std::exchange(mark, replica.partition()->high_watermark());
@@ -107,22 +109,23 @@ Task<void> end_refill_if_new(node::Core* home) {
     const Controller& controller = *home->shared.controller;
     port::Clock& clock = home->ports.clock;
     Instant next_log = clock.now() + kJoinLogInterval;
-    while (home->shared.folder.meta.is_refilling) {
+    while (home->shared.dir.meta.is_refilling) {
         if (!co_await home->stopping.pause_for(clock, kJoinPoll)) break;
         if (controller.state().nodes().contains(home->config.node_id)) break;
-        // This program may be unable to read the rest. Its registration fails with the reason.
+        // This version may be unable to read the rest of the log. Registration will then fail with
+        // the reason.
         if (controller.state().feature_level() > home->config.feature_level) break;
         const auto& group = replica->group();
         const bool is_current = !group.is_refilling() && group.commit().term == group.term() &&
                                 controller.folded() >= group.commit().end;
         if (is_current) co_await end_refill(home);
         if (clock.now() < next_log) continue;
-        home->ports.log.info("waiting to copy the cluster's metadata: all controllers must be up");
+        home->ports.log.info("waiting to copy the cluster metadata: all controllers must be up");
         next_log = clock.now() + kJoinLogInterval;
     }
 }
 
-void stay_close(node::Core& home, const node::View& view) {
+void watch_neighbours(node::Core& home, const node::MetadataSnapshot& view) {
     std::set<NodeId> close = view.neighbours();
     replicas::Cluster& cluster = *home.shared.cluster;
     const ReplicaPtr metadata = cluster.at(home.id()).replicas().find(replicas::kMetadataGroup);
@@ -136,7 +139,7 @@ void stay_close(node::Core& home, const node::View& view) {
     cluster.mesh().set_close(std::vector(close.begin(), close.end()));
 }
 
-void teach_others(node::Core& home, replicas::Replica& metadata_replica) {
+void update_learners(node::Core& home, replicas::Replica& metadata_replica) {
     std::vector<NodeId> learners;
     for (const auto& [node, address] : home.shared.cluster->mesh().others()) {
         const auto& configuration = metadata_replica.group().history().configuration();
@@ -145,15 +148,15 @@ void teach_others(node::Core& home, replicas::Replica& metadata_replica) {
     metadata_replica.set_learners(std::move(learners));
 }
 
-Task<void> keep_membership(node::Core* home) {
+Task<void> run_membership(node::Core* home) {
     const port::Gate::Hold hold = home->work.enter();
     port::Clock& clock = home->ports.clock;
     Offset mark;
     while (co_await home->stopping.pause_for(clock, kMembershipInterval)) {
         co_await meet_nodes(home);
         set_catch_up_rate(*home);
-        stay_close(*home, *home->view);
-        if (home->shared.folder.meta.is_refilling) co_await look_at_refill(home);
+        watch_neighbours(*home, *home->view);
+        if (home->shared.dir.meta.is_refilling) co_await look_at_refill(home);
         const ReplicaPtr replica =
             home->shared.cluster->at(home->id()).replicas().find(replicas::kMetadataGroup);
         if (replica != nullptr && replica->partition()->leadership().is_here) {

@@ -1,4 +1,4 @@
-/// A node's duties while nodes come and go.
+/// The tasks that a node runs as other nodes join and leave the cluster.
 #pragma once
 
 #include "port/task.h"
@@ -9,26 +9,27 @@ class Replica;
 
 namespace dlog::node {
 struct Core;
-class View;
+class MetadataSnapshot;
 }  // namespace dlog::node
 
 namespace dlog::control {
 
-/// Runs on the controller's core until the node stops. It keeps in touch with the nodes that the
-/// cluster has, finds out when a new data folder has what an earlier one had, and where this node
-/// is the controller it sees to it that enough others could take over.
-[[nodiscard]] port::Task<void> keep_membership(node::Core* home);
+/// Runs on the controller core until the node stops. It maintains connections to the cluster's
+/// nodes, detects when the rebuild after a disk loss is complete, and, on the active controller,
+/// keeps enough standby controllers for failover.
+[[nodiscard]] port::Task<void> run_membership(node::Core* home);
 
-/// Runs before a node with a new data directory registers. If the cluster's current metadata does
-/// not list the node, it has no partition to refill, and this ends the refill. So a new node gets
-/// replicas and becomes a controller only when it can vote, also after a crash.
+/// Runs before a node with a new data directory registers. If the cluster metadata does not list
+/// the node, it is new rather than one that lost its disk, so its rebuild flag is cleared. A new
+/// node therefore gets replicas and becomes a controller only once it can vote, even after a crash.
 [[nodiscard]] port::Task<void> end_refill_if_new(node::Core* home);
 
-/// Watches the nodes that hold partitions beside this one, or are controllers like it, closely
-/// enough to notice at once when one falls silent.
-void stay_close(node::Core& home, const node::View& view);
+/// Enables fast failure detection for the nodes that share a partition with this node, and for the
+/// other controllers if this node is one.
+void watch_neighbours(node::Core& home, const node::MetadataSnapshot& view);
 
-/// Everyone who does not vote on the cluster's metadata follows it.
-void teach_others(node::Core& home, replicas::Replica& metadata_replica);
+/// Makes every node that is not a controller replicate the metadata log without voting (as a Raft
+/// learner).
+void update_learners(node::Core& home, replicas::Replica& metadata_replica);
 
 }  // namespace dlog::control

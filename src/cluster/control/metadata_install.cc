@@ -4,7 +4,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/assert.h"
 #include "base/log.h"
 #include "control/cluster_side.h"
 #include "control/orphan_files.h"
@@ -16,7 +15,7 @@ namespace dlog::control {
 
 namespace {
 
-/// How many partitions of one core are opened at a time.
+/// The maximum number of partitions that one core opens concurrently.
 constexpr std::size_t kOpensAtOnce = 64;
 
 struct Place {
@@ -28,7 +27,7 @@ struct Place {
 struct Changes {
     std::vector<Place> opened;
     std::vector<Place> removed;
-    std::vector<Place> left;  ///< Others hold them now.
+    std::vector<Place> left;  ///< Partitions that were reassigned to other nodes.
     std::vector<Place> reconfigured;
 };
 
@@ -53,9 +52,9 @@ port::Task<void> open_some(Opening* opening) {
         partition::PartitionKey key{
             .topic = topic.name, .topic_id = topic.id, .partition = PartitionId(place.partition)};
         const auto opened = co_await core.shard.open(std::move(key), place.topic->log_config,
-                                                     core.shared.folder.meta.epoch);
+                                                     core.shared.dir.meta.epoch);
         if (opened) continue;
-        core.ports.log.error("a partition cannot be opened and is not served until it can",
+        core.ports.log.error("cannot open a partition; it is offline until it can be opened",
                              {{"topic", topic.name},
                               {"partition", place.partition},
                               {"error", partition::error_name(opened.error())}});
@@ -79,7 +78,7 @@ port::Task<void> remove_partitions(node::Core& core, std::span<const Place> plac
                 ? co_await core.shard.remove(topic.id, partition)
                 : co_await core.cluster_side->keeper().remove(topic.id, place.partition);
         if (removed) continue;
-        core.ports.log.error("the files of a deleted partition could not all be removed",
+        core.ports.log.error("cannot remove all files of a deleted partition",
                              {{"topic", topic.name},
                               {"partition", place.partition},
                               {"error", partition::error_name(removed.error())}});
@@ -91,7 +90,7 @@ void add_place(std::vector<Changes>& cores, std::vector<Place> Changes::* list,
     (cores[topic.owner(partition).value].*list).push_back({&topic, partition});
 }
 
-/// `before` is the topic in the view before, null for a new one.
+/// `before` is the topic in the previous metadata snapshot, or null for a new topic.
 void compare(const node::TopicView* before, const node::TopicView& topic,
              std::vector<Changes>& cores) {
     const std::int32_t known = before == nullptr ? 0 : before->partition_count();
@@ -109,13 +108,14 @@ void compare(const node::TopicView* before, const node::TopicView& topic,
     }
 }
 
-/// The difference between one view and the next.
+/// The difference between two consecutive metadata snapshots.
 struct Difference {
     std::vector<Changes> cores;
     std::vector<coordination::DeletedTopic> deleted_topics;
 };
 
-Difference compare(const node::View* old, const node::View& next, std::size_t core_count) {
+Difference compare(const node::MetadataSnapshot* old, const node::MetadataSnapshot& next,
+                   std::size_t core_count) {
     Difference difference{.cores = std::vector<Changes>(core_count), .deleted_topics = {}};
     std::vector<Changes>& cores = difference.cores;
     next.visit_changes(old, [&](const node::TopicView* before, const node::TopicView* after) {
@@ -128,7 +128,7 @@ Difference compare(const node::View* old, const node::View& next, std::size_t co
     return difference;
 }
 
-/// Opens one core's new partitions. Several cores do so at a time.
+/// Opens one core's new partitions. Runs concurrently for several cores.
 port::Task<void> open_on(node::Core* home, node::Core* owner, const Changes* changes,
                          port::Gate* gate) {
     const port::Gate::Hold hold = gate->enter();
@@ -137,8 +137,8 @@ port::Task<void> open_on(node::Core* home, node::Core* owner, const Changes* cha
     });
 }
 
-/// From here on this core goes by the next view.
-void switch_to(node::Core& core, const Changes& changes, node::ViewPtr next,
+/// Switches this core to the metadata snapshot `next`.
+void switch_to(node::Core& core, const Changes& changes, node::MetadataPtr next,
                const std::vector<coordination::DeletedTopic>& deleted_topics) {
     core.view = std::move(next);
     for (const Place& place : changes.reconfigured) {
@@ -149,7 +149,7 @@ void switch_to(node::Core& core, const Changes& changes, node::ViewPtr next,
     if (core.cluster_side != nullptr) core.cluster_side->keeper().view_changed();
 }
 
-/// Gives up what the view no longer has here.
+/// Removes the replicas that the metadata snapshot no longer assigns to this core.
 port::Task<void> clear_away(node::Core& core, const Changes* changes) {
     co_await remove_partitions(core, changes->removed);
     for (const Place& place : changes->left) {
@@ -159,7 +159,8 @@ port::Task<void> clear_away(node::Core& core, const Changes* changes) {
 
 }  // namespace
 
-port::Task<void> install_view(node::Core& controller_core, node::ViewPtr old, node::ViewPtr next) {
+port::Task<void> install_metadata(node::Core& controller_core, node::MetadataPtr old,
+                                  node::MetadataPtr next) {
     const std::vector<node::Core*>& cores = controller_core.shared.cores;
     const auto [changes, deleted] = compare(old.get(), *next, cores.size());
     port::Gate opening;
@@ -173,15 +174,16 @@ port::Task<void> install_view(node::Core& controller_core, node::ViewPtr old, no
         co_await node::on(&controller_core, cores[i],
                           [&](node::Core& core) { switch_to(core, changes[i], next, deleted); });
     }
-    // Only now: this waits for the disk, and meanwhile the other cores would serve deleted topics.
+    // Remove files only after all cores have switched. Removal waits for the disk, and other cores
+    // would serve deleted topics in the meantime.
     for (std::size_t i = 0; i < cores.size(); ++i) {
         if (changes[i].removed.empty() && changes[i].left.empty()) continue;
         co_await node::on(&controller_core, cores[i],
                           [&](node::Core& core) { return clear_away(core, &changes[i]); });
     }
     for (const coordination::DeletedTopic& topic : deleted) {
-        co_await remove_topic_folder(controller_core.ports, controller_core.config.data_dir,
-                                     topic.name);
+        co_await remove_topic_dir(controller_core.ports, controller_core.config.data_dir,
+                                  topic.name);
     }
 }
 

@@ -1,4 +1,4 @@
-/// Bringing every core from one view of the topics to the next.
+/// Switches every core from one metadata snapshot to the next.
 #pragma once
 
 #include "node/metadata_snapshot.h"
@@ -10,10 +10,10 @@ struct Core;
 
 namespace dlog::control {
 
-/// Opens the partitions that `next` adds, on their owners; then makes every core work with `next`;
-/// then removes the partitions that are gone. `old` is null at the start. Called on the
-/// controller's core.
-[[nodiscard]] port::Task<void> install_view(node::Core& controller_core, node::ViewPtr old,
-                                            node::ViewPtr next);
+/// Opens the partitions that `next` adds on their owning cores, switches every core to `next`, and
+/// then removes the partitions that are gone. `old` is null at startup. Must be called on the
+/// controller core.
+[[nodiscard]] port::Task<void> install_metadata(node::Core& controller_core, node::MetadataPtr old,
+                                                node::MetadataPtr next);
 
 }  // namespace dlog::control

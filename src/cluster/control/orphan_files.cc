@@ -1,10 +1,8 @@
 #include "control/orphan_files.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "base/log.h"
-#include "partition/partition.h"
 #include "partition/shard.h"
 #include "port/disk.h"
 
@@ -12,15 +10,15 @@ namespace dlog::control {
 
 namespace {
 
-port::Task<void> remove_folder(port::Ports ports, std::string folder) {
-    const auto there = co_await ports.disk.stat_path(folder);
+port::Task<void> remove_dir(port::Ports ports, std::string dir) {
+    const auto there = co_await ports.disk.stat_path(dir);
     if (!there || !there->is_directory) co_return;
-    const auto removed = co_await ports.disk.remove_all(folder);
+    const auto removed = co_await ports.disk.remove_all(dir);
     if (removed) {
-        ports.log.info("removed what was left of a deleted partition", {{"folder", folder}});
+        ports.log.info("removed leftover files of a deleted partition", {{"folder", dir}});
     } else {
-        ports.log.warn("a deleted partition's folder cannot be removed",
-                       {{"folder", folder}, {"error", port::disk_error_name(removed.error())}});
+        ports.log.warn("cannot remove the directory of a deleted partition",
+                       {{"folder", dir}, {"error", port::disk_error_name(removed.error())}});
     }
 }
 
@@ -29,7 +27,7 @@ port::Task<void> remove_folder(port::Ports ports, std::string folder) {
 port::Task<void> remove_leftovers(port::Ports ports, std::string data_dir,
                                   std::vector<DeletedTopicFiles> topics) {
     if (topics.empty()) co_return;
-    // One look at the names spares a look for each partition that was ever deleted.
+    // List the directory once, to avoid a stat call for every partition that was ever deleted.
     const auto names = co_await ports.disk.list(data_dir + "/topics");
     if (!names) co_return;
     for (const DeletedTopicFiles& topic : topics) {
@@ -38,14 +36,14 @@ port::Task<void> remove_leftovers(port::Ports ports, std::string data_dir,
             const partition::PartitionKey key{
                 .topic = topic.name, .topic_id = topic.id, .partition = PartitionId(partition)};
             (void)co_await ports.disk.remove(partition::segment_marker_path(data_dir, key));
-            co_await remove_folder(ports, partition::partition_folder(data_dir, key));
+            co_await remove_dir(ports, partition::partition_dir(data_dir, key));
         }
-        co_await remove_topic_folder(ports, data_dir, topic.name);
+        co_await remove_topic_dir(ports, data_dir, topic.name);
     }
 }
 
-port::Task<void> remove_topic_folder(port::Ports ports, std::string data_dir, std::string topic) {
-    // A folder that is not empty has partitions of a later topic of that name.
+port::Task<void> remove_topic_dir(port::Ports ports, std::string data_dir, std::string topic) {
+    // Ignore failure: a non-empty directory holds partitions of a newer topic with the same name.
     (void)co_await ports.disk.remove(data_dir + "/topics/" + topic);
 }
 

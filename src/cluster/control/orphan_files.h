@@ -1,4 +1,4 @@
-/// Files of deleted topics that a crash kept from being removed.
+/// Cleans up the files of deleted topics that were left over after a crash.
 #pragma once
 
 #include <cstdint>
@@ -11,21 +11,22 @@
 
 namespace dlog::control {
 
-/// A topic that the metadata log says is deleted.
+/// A topic that is deleted according to the metadata log.
 struct DeletedTopicFiles {
     std::string name;
     TopicId id;
     std::int32_t partition_count = 0;
 };
 
-/// Removes what is still there of `topics`. A topic of the same name that lives now has another id,
-/// so other folders, which are left alone; so is everything that the metadata log never named.
+/// Removes the remaining files of `topics`. An existing topic with the same name has a different id
+/// and different directories, which are kept. Files that the metadata log never mentioned are kept
+/// too.
 [[nodiscard]] port::Task<void> remove_leftovers(port::Ports ports, std::string data_dir,
                                                 std::vector<DeletedTopicFiles> topics);
 
-/// Removes the folder of a deleted topic, whose partitions' folders are gone. It stays when there
-/// is something else in it.
-[[nodiscard]] port::Task<void> remove_topic_folder(port::Ports ports, std::string data_dir,
-                                                   std::string topic);
+/// Removes the directory of a deleted topic after its partition directories are gone. Does nothing
+/// if the directory is not empty.
+[[nodiscard]] port::Task<void> remove_topic_dir(port::Ports ports, std::string data_dir,
+                                                std::string topic);
 
 }  // namespace dlog::control

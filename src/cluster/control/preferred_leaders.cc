@@ -17,12 +17,12 @@ using port::Task;
 
 namespace {
 
-/// The number of partitions that change their leader together. The next ones follow after a pause:
-/// clients ask for the new leaders a few at a time.
+/// The number of leadership transfers per round. A pause between rounds spreads out the clients'
+/// metadata requests.
 constexpr std::size_t kTogether = 10;
 constexpr Duration kPause = milliseconds(100);
-/// The pause before a partition is handed over again that came back at once, because the other node
-/// could not take it. While a partition is handed over, clients cannot write to it.
+/// The backoff before retrying a transfer that the preferred leader could not accept. It is long
+/// because clients cannot write to a partition during a transfer.
 constexpr Duration kLeaderReturnRetryPause = seconds(30);
 
 }  // namespace
@@ -96,7 +96,8 @@ Task<void> PreferredLeaders::run(PreferredLeaders* self) {
         const Instant soonest = clock.now() + kPause;
         Instant next = self->hand_over_some();
         if (self->displaced_.empty()) break;
-        // When a node is lost, thousands of partitions come at once: one look is for all of them.
+        // A node failure adds thousands of partitions at once, so wakeups are coalesced into one
+        // check.
         while (!self->is_stopping_ && clock.now() < next) {
             if (co_await self->woken_.wait_until(clock, next)) next = soonest;
         }

@@ -1,4 +1,4 @@
-/// Partitions go back to the leaders that they prefer.
+/// Moves partition leadership back to the preferred leaders.
 #pragma once
 
 #include <map>
@@ -22,36 +22,37 @@ struct Core;
 
 namespace dlog::control {
 
-/// Belongs to one core of a node in a cluster. It hands over a few partitions at a time, once the
-/// other node serves clients and has all that is committed. Idle while nothing is led here that
-/// prefers another node.
+/// Owned by one core of a clustered node. Transfers leadership of a few partitions at a time, once
+/// the preferred leader serves clients and has all committed records. Idle while this core leads no
+/// partition that prefers another node.
 class PreferredLeaders {
   public:
     explicit PreferredLeaders(node::Core& core);
     PreferredLeaders(const PreferredLeaders&) = delete;
     PreferredLeaders& operator=(const PreferredLeaders&) = delete;
 
-    /// This core leads the partition, and its group has the voters that are wanted.
+    /// Called when this core leads the partition and its Raft group has the desired voters.
     void consider(const consensus::raft::GroupId& group);
-    /// The node is heard, is lost, or says that it begins or ceases to serve clients.
+    /// Called when a peer becomes reachable or unreachable, or starts or stops serving clients.
     void peer_changed(NodeId node);
-    /// Returns when nothing is under way any more.
+    /// Returns when all background work has finished.
     [[nodiscard]] port::Task<void> stop();
 
   private:
     static port::Task<void> run(PreferredLeaders* self);
-    /// Returns when to look again; kNever when there is nothing to wait for.
+    /// Returns the time of the next check, or kNever if there is nothing to wait for.
     [[nodiscard]] Instant hand_over_some();
-    /// Null unless it is led here.
+    /// Returns null unless this core leads the partition.
     [[nodiscard]] std::shared_ptr<replicas::Replica> find(
         const consensus::raft::GroupId& group) const;
-    /// The preferred leader, or null if that is this node.
+    /// Returns the preferred leader, or nullopt if it is this node.
     [[nodiscard]] std::optional<NodeId> other_preferred(
         const consensus::raft::GroupId& group) const;
 
     node::Core& core_;
-    metadata::LeaderReturn returns_;
-    /// Led here although they prefer another node, with the earliest time for the next try.
+    metadata::PreferredLeaderDelay returns_;
+    /// Partitions led by this core that prefer another node, each with the earliest time of the
+    /// next attempt.
     std::map<consensus::raft::GroupId, Instant> displaced_;
     port::Notifier woken_;
     port::Gate work_;

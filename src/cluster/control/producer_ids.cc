@@ -6,7 +6,7 @@
 namespace dlog::control {
 
 port::Task<std::expected<ProducerId, protocol::ErrorCode>> next_producer_id(node::Core& core) {
-    // Each core hands out ids of a block of its own, so that few of them are recorded.
+    // Each core allocates ids from its own block, so that few metadata records are needed.
     while (core.producer_ids.count == 0) {
         const auto block = co_await allocate_producer_ids(core);
         if (!block) co_return std::unexpected(block.error());

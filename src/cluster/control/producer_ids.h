@@ -13,7 +13,7 @@ struct Core;
 
 namespace dlog::control {
 
-/// A producer id that nobody has had yet.
+/// Returns a producer id that has never been used.
 [[nodiscard]] port::Task<std::expected<ProducerId, protocol::ErrorCode>> next_producer_id(
     node::Core& core);
 

@@ -6,8 +6,8 @@
 
 #include "control/messages/node_calls.h"
 #include "node/core.h"
-#include "node/errors.h"
 #include "node/cross_core.h"
+#include "node/errors.h"
 #include "partition/partition.h"
 #include "port/clock.h"
 #include "record/validate.h"
@@ -15,7 +15,7 @@
 #include "replicas/call_kinds.h"
 #include "replicas/cluster.h"
 #include "replicas/member.h"
-#include "replicas/owner.h"
+#include "replicas/partition_owner.h"
 
 namespace dlog::control {
 
@@ -26,10 +26,10 @@ using protocol::ErrorCode;
 namespace {
 
 constexpr Duration kLookAgain = milliseconds(50);
-/// The longest that another node may be asked to wait.
-constexpr Duration kWaitMost = seconds(60);
+/// The maximum timeout accepted in an append RPC.
+constexpr Duration kWaitMax = seconds(60);
 
-/// On the partition's core.
+/// Runs on the core that owns the partition.
 Task<ErrorCode> append_to_own(node::Core& owner, AppendCall call, Buffer batch, Instant deadline) {
     const auto log = owner.shard.find(call.topic_id, PartitionId(call.partition));
     if (log == nullptr) co_return owner.missing_error(call.topic_id);
@@ -42,7 +42,8 @@ Task<ErrorCode> append_to_own(node::Core& owner, AppendCall call, Buffer batch, 
     co_return committed ? ErrorCode::kNone : node::error_code_of(committed.error());
 }
 
-/// `call.batch` may be gone meanwhile; the log gets a copy, since it writes offsets into its batch.
+/// Copies `call.batch`, because it may be freed in the meantime and because the log writes offsets
+/// into the batch.
 Task<ErrorCode> append_here(node::Core* core, AppendCall call, Instant deadline) {
     const CoreId owner = replicas::owner_of(call.topic_id, PartitionId(call.partition),
                                             core->ports.spawn.core_count());
@@ -60,7 +61,7 @@ Task<std::optional<NodeId>> find_leader(node::Core* core, TopicId topic, Partiti
     });
 }
 
-/// On another node.
+/// Appends through an RPC to the remote leader.
 Task<ErrorCode> append_there(node::Core* core, NodeId leader, AppendCall call, Instant deadline) {
     peers::Links& links = core->shared.cluster->at(core->id()).links();
     const auto answer = co_await links.call(leader, replicas::kAppendCall,
@@ -70,11 +71,11 @@ Task<ErrorCode> append_there(node::Core* core, NodeId leader, AppendCall call, I
             answer.error() == CallError::kLost || answer.error() == CallError::kTimedOut;
         co_return is_open ? ErrorCode::kRequestTimedOut : ErrorCode::kNotLeaderOrFollower;
     }
-    const auto told = replicas::decode_body<AppendAnswer>(answer->view());
+    const auto told = replicas::decode_body<AppendCallReply>(answer->view());
     co_return told ? told->error_code : ErrorCode::kUnknownServerError;
 }
 
-/// Another try may end otherwise, and the batch has not been written.
+/// Returns true if the batch was not written and a retry may succeed.
 bool is_passing(ErrorCode code) {
     return code == ErrorCode::kNotLeaderOrFollower || code == ErrorCode::kLeaderNotAvailable ||
            code == ErrorCode::kKafkaStorageError;
@@ -112,8 +113,8 @@ Task<std::expected<Buffer, CallError>> answer_append_call(node::Core* core, Buff
     const bool is_valid = call && call->partition >= 0 && call->wait_ms >= 0;
     if (!is_valid || core->stopping.is_raised()) co_return std::unexpected(CallError::kRefused);
     const Instant deadline =
-        core->ports.clock.now() + std::min(milliseconds(call->wait_ms), kWaitMost);
-    AppendAnswer answer;
+        core->ports.clock.now() + std::min(milliseconds(call->wait_ms), kWaitMax);
+    AppendCallReply answer;
     answer.error_code = co_await append_here(core, *std::move(call), deadline);
     co_return replicas::encode_body(answer);
 }

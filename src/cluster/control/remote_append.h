@@ -1,4 +1,4 @@
-/// Writing to a partition, whichever node leads it.
+/// Appends to a partition on whichever node leads it.
 #pragma once
 
 #include <expected>
@@ -17,13 +17,13 @@ struct Core;
 namespace dlog::control {
 
 /// Appends a batch to the partition and returns kNone once it is committed. While the partition has
-/// no leader this looks for one, until the deadline. After kRequestTimedOut the batch may be there,
-/// or may come to be: a caller that asks again may write it twice.
+/// no leader, retries until the deadline. After kRequestTimedOut the batch may still be committed,
+/// so a retry can write it twice.
 [[nodiscard]] port::Task<protocol::ErrorCode> append_anywhere(node::Core* core, TopicId topic,
                                                               PartitionId partition, Buffer batch,
                                                               Instant deadline);
 
-/// The other side.
+/// Handles the RPC that `append_anywhere` sends.
 [[nodiscard]] port::Task<std::expected<Buffer, peers::CallError>> answer_append_call(
     node::Core* core, Buffer body);
 

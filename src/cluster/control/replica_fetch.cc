@@ -7,8 +7,8 @@
 #include "consensus/raft/frame.h"
 #include "control/messages/node_calls.h"
 #include "node/core.h"
-#include "node/log_replay.h"
 #include "node/cross_core.h"
+#include "node/log_replay.h"
 #include "port/clock.h"
 #include "record/batch.h"
 #include "record/run.h"
@@ -16,7 +16,7 @@
 #include "replicas/call_kinds.h"
 #include "replicas/cluster.h"
 #include "replicas/member.h"
-#include "replicas/owner.h"
+#include "replicas/partition_owner.h"
 
 namespace dlog::control {
 
@@ -28,13 +28,14 @@ using replicas::ReplicaPtr;
 namespace {
 
 constexpr Duration kReplicaCallTimeout = seconds(2);
-static_assert(record::kBatchBytesMost <= consensus::raft::kCallBodyMax);
+static_assert(record::kBatchBytesMax <= consensus::raft::kCallBodyMax);
 
-/// On the partition's core.
+/// Runs on the core that owns the partition.
 Task<std::optional<Buffer>> read_here(node::Core& core, RecordsCall call) {
     const PartitionPtr partition = core.shard.find(call.topic_id, PartitionId(call.partition));
-    // Two logs with an entry of one term at one offset are the same up to it (log matching): what
-    // is committed there is here, whether this replica has heard that or not.
+    // Raft's log matching property: two logs with the same term at an offset are identical up to
+    // that offset. So records committed on the requester are valid here, even if this replica does
+    // not know that they are committed.
     const Offset next(call.next);
     if (partition == nullptr || partition->log_end_offset() < next ||
         partition->epoch_of(next - 1) != LeaderEpoch(call.last_epoch)) {
@@ -46,15 +47,15 @@ Task<std::optional<Buffer>> read_here(node::Core& core, RecordsCall call) {
     if (!read || read->size_bytes == 0) co_return std::nullopt;
     auto bytes = co_await node::gather(core, *std::move(read));
     if (!bytes) co_return std::nullopt;
-    const record::Stretch stretch = record::first_stretch(bytes->view());
-    if (stretch.is_outlined || stretch.size_bytes == 0) co_return std::nullopt;
+    const record::BatchSpan stretch = record::first_uniform_span(bytes->view());
+    if (stretch.has_placeholders || stretch.size_bytes == 0) co_return std::nullopt;
     co_return bytes->slice(0, stretch.size_bytes);
 }
 
 }  // namespace
 
-Task<std::optional<Buffer>> ask_for_records(node::Core& core, NodeId node,
-                                            partition::PartitionKey key, RecordRange range) {
+Task<std::optional<Buffer>> fetch_from_replica(node::Core& core, NodeId node,
+                                               partition::PartitionKey key, RecordRange range) {
     RecordsCall call;
     call.topic_id = key.topic_id;
     call.partition = key.partition.value;
@@ -84,7 +85,7 @@ Task<std::expected<Buffer, CallError>> answer_records_call(node::Core& core, Buf
     co_return *std::move(found);
 }
 
-std::vector<NodeId> OtherReplicas::most_likely_first(const replicas::Replica& replica) const {
+std::vector<NodeId> ReplicaFetcher::most_likely_first(const replicas::Replica& replica) const {
     const partition::PartitionKey& key = replica.partition()->key();
     const auto last = found_at_.find({.topic = key.topic_id, .partition = key.partition});
     const std::optional<NodeId> leader = replica.partition()->leadership().leader;
@@ -97,8 +98,8 @@ std::vector<NodeId> OtherReplicas::most_likely_first(const replicas::Replica& re
     return nodes;
 }
 
-Task<std::optional<Buffer>> OtherReplicas::records(partition::PartitionKey key, Offset from,
-                                                   Offset next, std::size_t max_bytes) {
+Task<std::optional<Buffer>> ReplicaFetcher::records(partition::PartitionKey key, Offset from,
+                                                    Offset next, std::size_t max_bytes) {
     const GroupId group{.topic = key.topic_id, .partition = key.partition};
     const ReplicaPtr replica = core_.shared.cluster->at(core_.id()).replicas().find(group);
     if (replica == nullptr) co_return std::nullopt;
@@ -108,7 +109,7 @@ Task<std::optional<Buffer>> OtherReplicas::records(partition::PartitionKey key, 
                             .max_bytes = max_bytes};
     for (const NodeId node : most_likely_first(*replica)) {
         if (core_.stopping.is_raised()) break;
-        auto bytes = co_await ask_for_records(core_, node, key, range);
+        auto bytes = co_await fetch_from_replica(core_, node, key, range);
         if (!bytes) continue;
         found_at_.insert_or_assign(group, node);
         co_return std::move(bytes);

@@ -1,4 +1,5 @@
-/// Records from other nodes: where a topic spreads them, and where the files here are damaged.
+/// Fetches records from other replicas, for record-level replication and for repairing corrupt
+/// local files.
 #pragma once
 
 #include <cstddef>
@@ -26,32 +27,32 @@ struct Core;
 
 namespace dlog::control {
 
-/// An answer holds no more, but for a single batch that is larger.
+/// The maximum size of a response. A single larger batch is still returned whole.
 inline constexpr std::uint32_t kRecordsCallBytes = 8 << 20;
 
-/// A range of committed records to ask another node for.
+/// A range of committed records to fetch from another node.
 struct RecordRange {
     Offset first;
     Offset next;
-    /// Under which the last of them was written.
+    /// The leader epoch of the last record in the range.
     LeaderEpoch last_epoch;
     std::size_t max_bytes = 0;
 };
 
-/// `node`'s batches from the one that holds the first of them on; nothing when it has it not, or
-/// does not answer.
-[[nodiscard]] port::Task<std::optional<Buffer>> ask_for_records(node::Core& core, NodeId node,
-                                                                partition::PartitionKey key,
-                                                                RecordRange range);
+/// Fetches batches from `node`, starting with the one that contains the first offset of the range.
+/// Returns nullopt if the node lacks that batch or does not respond.
+[[nodiscard]] port::Task<std::optional<Buffer>> fetch_from_replica(node::Core& core, NodeId node,
+                                                                   partition::PartitionKey key,
+                                                                   RecordRange range);
 
-/// The other side.
+/// Handles the RPC that `fetch_from_replica` sends.
 [[nodiscard]] port::Task<std::expected<Buffer, peers::CallError>> answer_records_call(
     node::Core& core, Buffer body);
 
-/// Belongs to one core.
-class OtherReplicas final : public partition::RecordSource {
+/// Owned by one core.
+class ReplicaFetcher final : public partition::RecordSource {
   public:
-    explicit OtherReplicas(node::Core& core) : core_(core) {}
+    explicit ReplicaFetcher(node::Core& core) : core_(core) {}
 
     [[nodiscard]] port::Task<std::optional<Buffer>> records(partition::PartitionKey key,
                                                             Offset from, Offset next,
@@ -62,7 +63,8 @@ class OtherReplicas final : public partition::RecordSource {
     [[nodiscard]] std::vector<NodeId> most_likely_first(const replicas::Replica& replica) const;
 
     node::Core& core_;
-    /// The node that had the last records asked for: most likely it has the next ones too.
+    /// For each partition, the node that served the last fetch. It most likely has the next records
+    /// too.
     std::map<GroupId, NodeId> found_at_;
 };
 

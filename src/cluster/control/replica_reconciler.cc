@@ -8,8 +8,8 @@
 #include "consensus/quorum/configuration.h"
 #include "control/cluster_side.h"
 #include "control/controller_calls.h"
-#include "control/group_start.h"
 #include "control/orphan_files.h"
+#include "control/raft_group_config.h"
 #include "metadata/topic_config.h"
 #include "node/core.h"
 #include "node/data_directory.h"
@@ -19,7 +19,7 @@
 #include "port/spawn.h"
 #include "replicas/cluster.h"
 #include "replicas/member.h"
-#include "replicas/owner.h"
+#include "replicas/partition_owner.h"
 
 namespace dlog::control {
 
@@ -30,21 +30,23 @@ namespace {
 
 constexpr Duration kTendInterval = milliseconds(50);
 constexpr Duration kOpenAgain = seconds(1);
-/// How long a replica that is to serve nobody looks for another leader first.
-constexpr Duration kStepDownMost = seconds(2);
-constexpr Duration kSetAsideMost = seconds(30);
+/// How long a replica that must stop serving tries to transfer leadership first.
+constexpr Duration kStepDownMax = seconds(2);
+constexpr Duration kSetAsideMax = seconds(30);
 
 replicas::GroupStart start_on(const node::Core& core, const node::TopicView& topic,
                               PartitionId partition) {
     const NodeId self = core.config.node_id;
     replicas::GroupStart start = group_start(topic.partition(partition.value), topic.config, self);
-    // A cluster's only founder may have run standalone, with its start count as every leader epoch.
-    const node::NodeMeta& meta = core.shared.folder.meta;
+    // If this node founded the cluster alone, it may have run standalone before, with its start
+    // counter as the leader epoch of every partition.
+    const node::NodeMeta& meta = core.shared.dir.meta;
     if (meta.members.size() == 1 && start.voters.nodes() == std::vector{self}) {
         start.standalone_epoch = meta.epoch;
     }
-    // Every view includes this process's registration. A partition that the previous view lacks was
-    // created after it, so no earlier disk has held it, and its first election may need this vote.
+    // A partition missing from the previous metadata snapshot was created after this process
+    // registered. It therefore cannot have been on a lost disk and needs no rebuild, and its first
+    // election may need this replica's vote.
     if (core.view != nullptr) {
         const node::TopicView* const before = core.view->find(topic.topic->id);
         if (before == nullptr || !before->has(partition.value)) start.refills_among = {};
@@ -54,42 +56,40 @@ replicas::GroupStart start_on(const node::Core& core, const node::TopicView& top
 
 }  // namespace
 
-std::string folder_set_aside(const std::string& data_dir) {
+std::string dir_set_aside(const std::string& data_dir) {
     return data_dir + "/set-aside";
 }
 
-// Opening.
-
-replicas::Replicas& ReplicaKeeper::replicas() const {
+replicas::Replicas& ReplicaReconciler::replicas() const {
     return core_.shared.cluster->at(core_.id()).replicas();
 }
 
-Task<ReplicaKeeper::Turn> ReplicaKeeper::turn_of(GroupId group) {
+Task<ReplicaReconciler::Turn> ReplicaReconciler::turn_of(GroupId group) {
     while (busy_.contains(group)) co_await freed_.wait();
     co_return Turn(*this, group);
 }
 
-Task<void> ReplicaKeeper::open(TopicId topic, std::int32_t partition,
-                               const node::TopicView* described) {
+Task<void> ReplicaReconciler::open(TopicId topic, std::int32_t partition,
+                                   const node::TopicView* described) {
     const port::Gate::Hold hold = work_.enter();
     const GroupId group{.topic = topic, .partition = PartitionId(partition)};
     const Turn turn = co_await turn_of(group);
     co_await open_now(group, described);
 }
 
-Task<void> ReplicaKeeper::open_again(GroupId group) {
+Task<void> ReplicaReconciler::open_again(GroupId group) {
     const Turn turn = co_await turn_of(group);
-    const node::ViewPtr view = core_.view;
+    const node::MetadataPtr view = core_.view;
     const node::TopicView* const topic = view == nullptr ? nullptr : view->find(group.topic);
     if (topic != nullptr && topic->is_held(group.partition.value)) {
         co_return co_await open_now(group, topic);
     }
-    // The view that wants it here is on its way to this core.
+    // The metadata snapshot that assigns the replica to this core has not arrived yet.
     next_opening_ = core_.ports.clock.now() + kOpenAgain;
 }
 
-Task<void> ReplicaKeeper::open_now(GroupId group, const node::TopicView* described) {
-    // The remains of the replica here are wanted again.
+Task<void> ReplicaReconciler::open_now(GroupId group, const node::TopicView* described) {
+    // The replica is assigned here again, so cancel the deletion of its files.
     departed_.erase(group);
     const auto rescue = described->partition(group.partition.value).rescue.id;
     if (const ReplicaPtr open = replicas().find(group); open && open->group().rescue() != rescue) {
@@ -101,7 +101,7 @@ Task<void> ReplicaKeeper::open_now(GroupId group, const node::TopicView* describ
             {.topic = name, .topic_id = group.topic, .partition = group.partition},
             described->log_config, start_on(core_, *described, group.partition));
         if (!opened) {
-            core_.ports.log.error("a replica cannot be opened and takes no part until it can",
+            core_.ports.log.error("cannot open a replica; it is offline until it can be opened",
                                   {{"topic", name},
                                    {"partition", group.partition},
                                    {"error", partition::error_name(opened.error())}});
@@ -112,28 +112,26 @@ Task<void> ReplicaKeeper::open_now(GroupId group, const node::TopicView* describ
         }
     }
     unopened_.erase(group);
-    if (renewed_.erase(group) > 0) replicas().find(group)->tell_refilling();
+    if (renewed_.erase(group) > 0) replicas().find(group)->announce_rebuild();
 }
 
-/// After a rescue, a replica may close while it leads.
-Task<void> ReplicaKeeper::close_replica(GroupId group) {
+/// After an unclean recovery, a replica can be closed while it is the leader.
+Task<void> ReplicaReconciler::close_replica(GroupId group) {
     co_await replicas().leave(group);
     if (core_.view == nullptr || is_stopping_) co_return;
     for (const auto& part : core_.parts.all()) part->leadership_changed(group.topic);
 }
 
-Task<std::optional<consensus::raft::ReplicaReport>> ReplicaKeeper::report(
+Task<std::optional<consensus::raft::ReplicaReport>> ReplicaReconciler::report(
     partition::PartitionKey key, storage::LogConfig config) {
     const port::Gate::Hold hold = work_.enter();
     const Turn turn = co_await turn_of({.topic = key.topic_id, .partition = key.partition});
     co_return co_await replicas().report(std::move(key), config);
 }
 
-// Beginning anew.
-
-Task<void> ReplicaKeeper::step_down(ReplicaPtr replica) {
+Task<void> ReplicaReconciler::step_down(ReplicaPtr replica) {
     port::Clock& clock = core_.ports.clock;
-    const Instant deadline = clock.now() + kStepDownMost;
+    const Instant deadline = clock.now() + kStepDownMax;
     partition::Partition& partition = *replica->partition();
     while (partition.leadership().is_here && clock.now() < deadline && !is_stopping_) {
         (void)replica->hand_over();
@@ -141,23 +139,24 @@ Task<void> ReplicaKeeper::step_down(ReplicaPtr replica) {
     }
 }
 
-/// Returns false if the disk refuses for too long.
-Task<bool> ReplicaKeeper::set_aside(ReplicaPtr replica, std::string aside) {
+/// Returns false if moving the files keeps failing for kSetAsideMax.
+Task<bool> ReplicaReconciler::set_aside(ReplicaPtr replica, std::string aside) {
     port::Clock& clock = core_.ports.clock;
-    const Instant deadline = clock.now() + kSetAsideMost;
-    const std::string folder =
-        partition::partition_folder(core_.config.data_dir, replica->partition()->key());
-    while (!co_await replicas().set_aside(replica, folder, aside)) {
+    const Instant deadline = clock.now() + kSetAsideMax;
+    const std::string dir =
+        partition::partition_dir(core_.config.data_dir, replica->partition()->key());
+    while (!co_await replicas().set_aside(replica, dir, aside)) {
         if (is_stopping_ || clock.now() >= deadline) co_return false;
         co_await port::sleep_for(clock, kTendInterval);
     }
     co_return true;
 }
 
-/// Called if the cluster's metadata was changed on this node. Its users, privileges and topics
-/// cannot be trusted, so it stops serving: the restart fails on the marked data directory.
-Task<void> ReplicaKeeper::abstain(ReplicaPtr replica) {
-    core_.ports.log.error("this node's copy of the cluster's metadata was changed, so it stops",
+/// Called if this node's copy of the cluster metadata was modified. Its users, privileges and
+/// topics cannot be trusted, so the node stops serving: it marks its data directory, which makes
+/// the restart fail.
+Task<void> ReplicaReconciler::abstain(ReplicaPtr replica) {
+    core_.ports.log.error("stopping: this node's copy of the cluster metadata was modified",
                           {{"node", core_.config.node_id}});
     const auto marked = co_await node::mark_metadata_changed(core_.ports, core_.config.data_dir);
     if (!marked) core_.ports.log.error(marked.error());
@@ -165,12 +164,12 @@ Task<void> ReplicaKeeper::abstain(ReplicaPtr replica) {
     if (core_.config.restart && !is_stopping_) core_.config.restart();
 }
 
-Task<void> ReplicaKeeper::renew(TopicId topic, std::int32_t partition, std::string why) {
+Task<void> ReplicaReconciler::renew(TopicId topic, std::int32_t partition, std::string why) {
     if (is_stopping_) co_return;
     const port::Gate::Hold hold = work_.enter();
     const GroupId group{.topic = topic, .partition = PartitionId(partition)};
     const Turn turn = co_await turn_of(group);
-    const node::ViewPtr view = core_.view;
+    const node::MetadataPtr view = core_.view;
     const node::TopicView* const described = view == nullptr ? nullptr : view->find(topic);
     const ReplicaPtr replica = replicas().find(group);
     if (replica != nullptr && group == replicas::kMetadataGroup)
@@ -178,16 +177,16 @@ Task<void> ReplicaKeeper::renew(TopicId topic, std::int32_t partition, std::stri
     const bool is_held = described != nullptr && described->is_held(partition);
     if (replica == nullptr || !is_held || is_stopping_) co_return;
     co_await step_down(replica);
-    const std::string aside = partition::partition_folder(folder_set_aside(core_.config.data_dir),
-                                                          replica->partition()->key());
+    const std::string aside =
+        partition::partition_dir(dir_set_aside(core_.config.data_dir), replica->partition()->key());
     if (!co_await set_aside(replica, aside)) {
         core_.ports.log.error(
-            "a replica whose records are not those of the others serves nobody, and cannot begin "
-            "anew: free or replace its disk, and restart this node",
+            "a replica diverged from the others, is offline and cannot be rebuilt: free or replace "
+            "its disk, and restart this node",
             {{"topic", described->topic->name}, {"partition", partition}, {"reason", why}});
         co_return;
     }
-    core_.ports.log.error("a replica's records were not those of the others, and it begins anew",
+    core_.ports.log.error("a replica diverged from the others and is being rebuilt",
                           {{"topic", described->topic->name},
                            {"partition", partition},
                            {"reason", why},
@@ -196,10 +195,10 @@ Task<void> ReplicaKeeper::renew(TopicId topic, std::int32_t partition, std::stri
     if (!is_stopping_) co_await open_now(group, described);
 }
 
-// Leaving. Another view may bring the partition back: then what is here still counts, votes and
-// records, and must not be gone.
+// The functions below remove replicas. Files are not deleted at once: a later metadata snapshot may
+// assign the partition back, and its local votes and records then still count.
 
-Task<void> ReplicaKeeper::leave(TopicId topic, std::int32_t partition) {
+Task<void> ReplicaReconciler::leave(TopicId topic, std::int32_t partition) {
     const port::Gate::Hold hold = work_.enter();
     const GroupId group{.topic = topic, .partition = PartitionId(partition)};
     const Turn turn = co_await turn_of(group);
@@ -208,7 +207,7 @@ Task<void> ReplicaKeeper::leave(TopicId topic, std::int32_t partition) {
     if (core_.view != nullptr) find_departed(*core_.view);
 }
 
-Task<partition::Result<void>> ReplicaKeeper::remove(TopicId topic, std::int32_t partition) {
+Task<partition::Result<void>> ReplicaReconciler::remove(TopicId topic, std::int32_t partition) {
     const port::Gate::Hold hold = work_.enter();
     const GroupId group{.topic = topic, .partition = PartitionId(partition)};
     const Turn turn = co_await turn_of(group);
@@ -216,16 +215,16 @@ Task<partition::Result<void>> ReplicaKeeper::remove(TopicId topic, std::int32_t 
     co_return co_await replicas().remove(group);
 }
 
-/// When the files of a replica go that is not held here.
-Instant ReplicaKeeper::due_of(const node::TopicView& topic, std::int32_t partition) const {
+/// Returns the deletion time for the files of a replica that is no longer assigned to this node.
+Instant ReplicaReconciler::due_of(const node::TopicView& topic, std::int32_t partition) const {
     const std::vector<NodeId>& awaited = topic.partition(partition).full_replicas;
     if (std::ranges::find(awaited, core_.config.node_id) != awaited.end()) return kNever;
     return core_.ports.clock.now() + milliseconds(topic.config.file_delete_delay_ms);
 }
 
-/// Finds groups that the journal knows and the view places on other nodes. A topic that the view
-/// lacks may be one that this node has not heard of yet.
-void ReplicaKeeper::find_departed(const node::View& view) {
+/// Finds groups that are in the journal but that the metadata snapshot assigns to other nodes.
+/// Topics missing from the snapshot are skipped, because this node's metadata may be stale.
+void ReplicaReconciler::find_departed(const node::MetadataSnapshot& view) {
     for (const auto& [group, state] : core_.shared.cluster->at(core_.id()).known_groups()) {
         const node::TopicView* const topic = view.find(group.topic);
         const bool is_elsewhere = topic != nullptr && topic->has(group.partition.value) &&
@@ -237,21 +236,22 @@ void ReplicaKeeper::find_departed(const node::View& view) {
     }
 }
 
-Task<void> ReplicaKeeper::remove_departed() {
+Task<void> ReplicaReconciler::remove_departed() {
     const Instant now = core_.ports.clock.now();
     for (const auto& [group, departed] : std::map(departed_)) {
-        const node::ViewPtr view = core_.view;
+        const node::MetadataPtr view = core_.view;
         const node::TopicView* const topic = view->find(group.topic);
         const bool is_deleted = topic == nullptr;
         if (!is_deleted && departed_.contains(group)) {
-            // A rescue may have begun or ceased to await it.
+            // The deletion time depends on whether an unclean recovery expects this replica to
+            // rejoin, which may have changed.
             const Instant due = due_of(*topic, group.partition.value);
             Instant& noted = departed_.at(group).due;
             if (due == kNever || noted == kNever) noted = due;
             if (now < noted) continue;
         }
         const Turn turn = co_await turn_of(group);
-        // Meanwhile it may have come back, or not have left yet.
+        // The replica may have been assigned back in the meantime, or may not be closed yet.
         if (departed_.erase(group) == 0 || replicas().find(group) != nullptr) continue;
         const partition::PartitionKey key{
             .topic = departed.topic, .topic_id = group.topic, .partition = group.partition};
@@ -266,18 +266,16 @@ Task<void> ReplicaKeeper::remove_departed() {
             continue;
         }
         if (is_deleted) {
-            co_await remove_topic_folder(core_.ports, core_.config.data_dir, departed.topic);
+            co_await remove_topic_dir(core_.ports, core_.config.data_dir, departed.topic);
         }
-        core_.ports.log.info("a replica that others hold now is removed",
+        core_.ports.log.info("removed a replica that was reassigned to other nodes",
                              {{"topic", departed.topic}, {"partition", group.partition}});
     }
 }
 
-// Voters.
-
-void ReplicaKeeper::view_changed() {
+void ReplicaReconciler::view_changed() {
     if (!std::exchange(has_view_, true)) find_departed(*core_.view);
-    // Their topics may be gone.
+    // Recheck the replicas that await file deletion, because their topics may have been deleted.
     if (!departed_.empty()) start_tending();
     for (const ReplicaPtr& replica : replicas().all()) {
         if (replica->partition()->leadership().is_here) leadership_changed(replica);
@@ -289,14 +287,14 @@ void ReplicaKeeper::view_changed() {
     }
 }
 
-void ReplicaKeeper::leadership_changed(const ReplicaPtr& replica) {
+void ReplicaReconciler::leadership_changed(const ReplicaPtr& replica) {
     const partition::PartitionKey& key = replica->partition()->key();
     unsettled_.insert({.topic = key.topic_id, .partition = key.partition});
     start_tending();
 }
 
-bool ReplicaKeeper::have_caught_up(const replicas::Replica& replica,
-                                   const std::vector<NodeId>& newcomers) {
+bool ReplicaReconciler::have_caught_up(const replicas::Replica& replica,
+                                       const std::vector<NodeId>& newcomers) {
     const partition::PartitionKey& key = replica.partition()->key();
     const GroupId group{.topic = key.topic_id, .partition = key.partition};
     const auto [mark, is_new] = marks_.try_emplace(group);
@@ -305,16 +303,16 @@ bool ReplicaKeeper::have_caught_up(const replicas::Replica& replica,
                           newcomers, [&](NodeId node) { return replica.is_held_by(node, wanted); });
 }
 
-/// One step towards the voters that are wanted; true when there is none left to take.
-Task<bool> ReplicaKeeper::settle(GroupId group) {
+/// Takes one step towards the desired voters. Returns true when no further step is needed.
+Task<bool> ReplicaReconciler::settle(GroupId group) {
     const ReplicaPtr replica = replicas().find(group);
     if (replica == nullptr || !replica->partition()->leadership().is_here) co_return true;
     if (!replica->partition()->leadership().knows_committed) co_return false;
-    const node::ViewPtr view = core_.view;
+    const node::MetadataPtr view = core_.view;
     const node::TopicView* const topic = view == nullptr ? nullptr : view->find(group.topic);
     if (topic == nullptr || !topic->has(group.partition.value)) co_return true;
     const metadata::PartitionState& partition = topic->partition(group.partition.value);
-    // The view with the rescue is on its way to this core.
+    // The metadata snapshot with the unclean recovery has not reached this core yet.
     if (partition.rescue.id != replica->group().rescue()) co_return true;
     const consensus::Configuration& present = replica->group().history().configuration();
     if (present.is_joint()) co_return false;
@@ -338,7 +336,8 @@ Task<bool> ReplicaKeeper::settle(GroupId group) {
                                                  .partition = group.partition.value,
                                                  .replicas = wanted,
                                                  .revision = partition.revision});
-        // Refused, it was made for a revision that is gone by: the next view says more.
+        // If the controller rejects the request, the partition's assignment has changed since. The
+        // next metadata snapshot then triggers another check.
         co_return true;
     }
     std::vector<NodeId> newcomers;
@@ -348,17 +347,15 @@ Task<bool> ReplicaKeeper::settle(GroupId group) {
     co_return false;
 }
 
-// The loop.
-
-void ReplicaKeeper::start_tending() {
+void ReplicaReconciler::start_tending() {
     if (is_tending_) woken_.notify_all();
     if (is_tending_ || is_stopping_) return;
     is_tending_ = true;
     core_.ports.spawn.spawn(tend(this));
 }
 
-/// When there is something to do again; kNever when there is not.
-Instant ReplicaKeeper::next_look() const {
+/// Returns the time at which work is next due, or kNever if there is none.
+Instant ReplicaReconciler::next_look() const {
     Instant next = kNever;
     for (const auto& [group, departed] : departed_) next = std::min(next, departed.due);
     if (!unopened_.empty()) next = std::min(next, next_opening_);
@@ -366,7 +363,7 @@ Instant ReplicaKeeper::next_look() const {
     return next;
 }
 
-Task<void> ReplicaKeeper::tend(ReplicaKeeper* self) {
+Task<void> ReplicaReconciler::tend(ReplicaReconciler* self) {
     const port::Gate::Hold hold = self->work_.enter();
     port::Clock& clock = self->core_.ports.clock;
     co_await port::yield(self->core_.ports.spawn);
@@ -389,7 +386,7 @@ Task<void> ReplicaKeeper::tend(ReplicaKeeper* self) {
     self->is_tending_ = false;
 }
 
-Task<void> ReplicaKeeper::stop() {
+Task<void> ReplicaReconciler::stop() {
     is_stopping_ = true;
     woken_.notify_all();
     while (work_.held() > 0) co_await work_.left().wait();

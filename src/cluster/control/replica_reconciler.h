@@ -1,5 +1,5 @@
-/// Sees to it that a core has the replicas which the cluster wants there, and that the groups it
-/// leads have the voters that are wanted.
+/// Reconciles a core with the cluster metadata: opens the replicas assigned to it, and gives the
+/// Raft groups that it leads the desired voters.
 #pragma once
 
 #include <cstdint>
@@ -20,52 +20,55 @@
 namespace dlog::node {
 struct Core;
 struct TopicView;
-class View;
+class MetadataSnapshot;
 }  // namespace dlog::node
 
 namespace dlog::control {
 
-/// The folder with the old files of replicas that began anew, arranged as in the data folder.
-[[nodiscard]] std::string folder_set_aside(const std::string& data_dir);
+/// Returns the directory that keeps the old files of replicas that were reset after they diverged.
+/// It has the same layout as the data directory.
+[[nodiscard]] std::string dir_set_aside(const std::string& data_dir);
 
-/// Belongs to one core of a node in a cluster. Idle as long as everything is as it should be.
-class ReplicaKeeper {
+/// Owned by one core of a clustered node. Idle while the replicas match the metadata.
+class ReplicaReconciler {
   public:
-    explicit ReplicaKeeper(node::Core& core) : core_(core) {}
-    ReplicaKeeper(const ReplicaKeeper&) = delete;
-    ReplicaKeeper& operator=(const ReplicaKeeper&) = delete;
+    explicit ReplicaReconciler(node::Core& core) : core_(core) {}
+    ReplicaReconciler(const ReplicaReconciler&) = delete;
+    ReplicaReconciler& operator=(const ReplicaReconciler&) = delete;
 
-    /// Opens the partition and joins its group. A partition that cannot be opened is tried again
-    /// for as long as the core's view wants it here. A replica that is open and has missed a
-    /// rescue is opened anew.
+    /// Opens the partition and joins its Raft group. A failed open is retried as long as the
+    /// metadata snapshot assigns the partition to this core. An open replica that missed an unclean
+    /// recovery is reopened.
     [[nodiscard]] port::Task<void> open(TopicId topic, std::int32_t partition,
                                         const node::TopicView* described);
-    /// The partition is held by others now: its files go after file.delete.delay.ms, unless it has
-    /// come back by then.
+    /// Closes a replica that was reassigned to other nodes. Its files are deleted after
+    /// file.delete.delay.ms, unless it is assigned back before then.
     [[nodiscard]] port::Task<void> leave(TopicId topic, std::int32_t partition);
-    /// The topic is deleted.
+    /// Removes the replica of a deleted topic.
     [[nodiscard]] port::Task<partition::Result<void>> remove(TopicId topic, std::int32_t partition);
-    /// The records of the replica here are not those of most others, for the reason `why`: it
-    /// serves nobody any more, its files are set aside, and it begins anew with what the others
-    /// have.
+    /// Resets a replica that has diverged from the majority, for the reason `why`: it stops
+    /// serving, its files are moved aside, and it is rebuilt from the other replicas.
     [[nodiscard]] port::Task<void> renew(TopicId topic, std::int32_t partition, std::string why);
-    /// The state of the replica here, open or not. Returns nothing if there is none.
+    /// Returns the state of the local replica, whether or not it is open, or nullopt if there is
+    /// none.
     [[nodiscard]] port::Task<std::optional<consensus::raft::ReplicaReport>> report(
         partition::PartitionKey key, storage::LogConfig config);
-    /// The core has another view: a leader may have to change its voters.
+    /// Called when the core has a new metadata snapshot, which may require a leader to change its
+    /// voters.
     void view_changed();
     void leadership_changed(const replicas::ReplicaPtr& replica);
-    /// Some replica that belongs here is not open yet.
+    /// Returns true if a replica assigned to this core is not open yet.
     [[nodiscard]] bool is_opening() const { return !unopened_.empty() || !busy_.empty(); }
-    /// Returns when nothing is under way any more.
+    /// Returns when all background work has finished.
     [[nodiscard]] port::Task<void> stop();
 
   private:
     using GroupId = consensus::raft::GroupId;
-    /// While it lives nobody else opens, leaves or removes the group's replica.
+    /// A scoped lock on a group's replica: while it is held, no other task opens, closes or removes
+    /// that replica.
     class Turn {
       public:
-        Turn(ReplicaKeeper& keeper, GroupId group) : keeper_(&keeper), group_(group) {
+        Turn(ReplicaReconciler& keeper, GroupId group) : keeper_(&keeper), group_(group) {
             keeper_->busy_.insert(group_);
         }
         Turn(Turn&& other) noexcept
@@ -78,17 +81,18 @@ class ReplicaKeeper {
         }
 
       private:
-        ReplicaKeeper* keeper_;
+        ReplicaReconciler* keeper_;
         GroupId group_;
     };
-    /// Held by others now, with files here until then; kNever while it is awaited after a rescue.
+    /// A replica reassigned to other nodes, whose local files are deleted at `due`. `due` is kNever
+    /// while the replica is expected to rejoin after an unclean recovery.
     struct Departed {
         std::string topic;
         Instant due;
     };
 
     [[nodiscard]] replicas::Replicas& replicas() const;
-    /// Waits until nobody else has it.
+    /// Waits for the lock on the group's replica and acquires it.
     [[nodiscard]] port::Task<Turn> turn_of(GroupId group);
     [[nodiscard]] port::Task<void> open_now(GroupId group, const node::TopicView* described);
     [[nodiscard]] port::Task<void> close_replica(GroupId group);
@@ -97,8 +101,8 @@ class ReplicaKeeper {
     [[nodiscard]] port::Task<void> step_down(replicas::ReplicaPtr replica);
     [[nodiscard]] port::Task<bool> set_aside(replicas::ReplicaPtr replica, std::string aside);
     void start_tending();
-    static port::Task<void> tend(ReplicaKeeper* self);
-    void find_departed(const node::View& view);
+    static port::Task<void> tend(ReplicaReconciler* self);
+    void find_departed(const node::MetadataSnapshot& view);
     [[nodiscard]] port::Task<void> remove_departed();
     [[nodiscard]] Instant next_look() const;
     [[nodiscard]] port::Task<void> open_again(GroupId group);
@@ -111,12 +115,14 @@ class ReplicaKeeper {
     port::Notifier freed_;
     std::set<GroupId> unopened_;
     Instant next_opening_;
-    /// Replicas that begin anew. Once they are open, their leaders are told.
+    /// Replicas that were reset after they diverged. Their leaders are notified once they are
+    /// reopened.
     std::set<GroupId> renewed_;
-    /// Led here, with other voters than are wanted, or not looked at yet.
+    /// Groups led by this core whose voters differ from the desired ones or have not been checked
+    /// yet.
     std::set<GroupId> unsettled_;
     std::map<GroupId, Departed> departed_;
-    /// The offsets that future voters had to reach at the last look.
+    /// For each group, the offset recorded at the previous check, which new voters must reach.
     std::map<GroupId, Offset> marks_;
     port::Notifier woken_;
     port::Gate work_;

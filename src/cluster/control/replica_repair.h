@@ -1,4 +1,4 @@
-/// Replicas whose files are damaged get back from other nodes what they lack.
+/// Repairs corrupt replica files with records fetched from other nodes.
 #pragma once
 
 #include "port/task.h"
@@ -9,7 +9,8 @@ struct Core;
 
 namespace dlog::control {
 
-/// Runs on one core until the node stops: sees to what its reads have found damaged.
-[[nodiscard]] port::Task<void> mend_replicas(node::Core* core);
+/// Runs on one core until the node stops, and repairs the corruption that the core's reads have
+/// detected.
+[[nodiscard]] port::Task<void> repair_replicas(node::Core* core);
 
 }  // namespace dlog::control

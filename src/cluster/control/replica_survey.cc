@@ -16,13 +16,13 @@
 #include "replicas/call_body.h"
 #include "replicas/call_kinds.h"
 #include "replicas/cluster.h"
-#include "replicas/owner.h"
+#include "replicas/partition_owner.h"
 
 namespace dlog::control {
 
 namespace raft = consensus::raft;
 using port::Task;
-using WireReport = SurveyAnswer::SurveyReport;
+using WireReport = SurveyReply::SurveyReport;
 
 namespace {
 
@@ -43,10 +43,10 @@ void put_report(const raft::ReplicaReport& report, WireReport& wire) {
     wire.open_transaction = report.open_transaction.value;
 }
 
-/// Returns nothing if the report contradicts itself.
+/// Returns nullopt if the report is inconsistent.
 std::optional<raft::ReplicaReport> take_report(NodeId node, const WireReport& wire) {
     raft::ReplicaReport report{.node = node,
-                               .rescue = raft::RescueId(wire.rescue),
+                               .rescue = raft::RecoveryId(wire.rescue),
                                .term = LeaderEpoch(wire.term),
                                .epochs = {},
                                .end = Offset(wire.end),
@@ -68,11 +68,11 @@ std::optional<raft::ReplicaReport> take_report(NodeId node, const WireReport& wi
     return report;
 }
 
-/// On the partition's core.
+/// Runs on the core that owns the partition.
 Task<WireReport> report_here(node::Core& core, raft::GroupId group) {
     const port::Gate::Hold hold = core.work.enter();
     WireReport wire;
-    const node::ViewPtr view = core.view;
+    const node::MetadataPtr view = core.view;
     const node::TopicView* const topic = view == nullptr ? nullptr : view->find(group.topic);
     if (topic == nullptr || !topic->has(group.partition.value) || core.stopping.is_raised()) {
         co_return wire;
@@ -85,12 +85,12 @@ Task<WireReport> report_here(node::Core& core, raft::GroupId group) {
     co_return wire;
 }
 
-/// The partitions to ask one node about, as places in the survey.
+/// The partitions to query on one node, as indexes into the survey.
 using Places = std::vector<std::size_t>;
 
 struct Round {
     node::Core* home;
-    const node::View& view;
+    const node::MetadataSnapshot& view;
     std::span<const raft::GroupId> groups;
     Survey survey;
     port::Gate asking;
@@ -100,8 +100,8 @@ struct Round {
     }
 };
 
-Task<std::optional<SurveyAnswer>> survey_node(Round* round, NodeId node,
-                                              std::span<const std::size_t> places) {
+Task<std::optional<SurveyReply>> survey_node(Round* round, NodeId node,
+                                             std::span<const std::size_t> places) {
     SurveyCall call;
     for (const std::size_t place : places) {
         call.partitions.push_back({.topic_id = round->groups[place].topic,
@@ -116,7 +116,7 @@ Task<std::optional<SurveyAnswer>> survey_node(Round* round, NodeId node,
         bytes = co_await home.cluster_side->ask(node, replicas::kSurveyCall, std::move(question),
                                                 home.ports.clock.now() + kSurveyTimeout);
     }
-    auto answer = bytes ? replicas::decode_body<SurveyAnswer>(bytes->view()) : std::nullopt;
+    auto answer = bytes ? replicas::decode_body<SurveyReply>(bytes->view()) : std::nullopt;
     if (answer && answer->reports.size() != places.size()) answer.reset();
     co_return answer;
 }
@@ -147,14 +147,14 @@ Task<void> ask_node(Round* round, NodeId node, Places all, port::Gate::Hold /*ho
 
 }  // namespace
 
-Task<Survey> survey_replicas(node::Core* home, node::ViewPtr view,
+Task<Survey> survey_replicas(node::Core* home, node::MetadataPtr view,
                              std::vector<raft::GroupId> groups) {
     DLOG_ASSERT(home->id() == node::kControllerCore, home->id());
     Round round{.home = home, .view = *view, .groups = groups};
     round.survey.partitions.resize(groups.size());
     std::map<NodeId, Places> asked;
     for (std::size_t place = 0; place < groups.size(); ++place) {
-        for (const NodeId node : metadata::rescue_candidates(round.partition(place))) {
+        for (const NodeId node : metadata::recovery_candidates(round.partition(place))) {
             if (home->shared.cluster->leaders().is_heard(node)) asked[node].push_back(place);
         }
     }
@@ -162,7 +162,8 @@ Task<Survey> survey_replicas(node::Core* home, node::ViewPtr view,
         home->ports.spawn.spawn(ask_node(&round, node, std::move(places), round.asking.enter()));
     }
     while (round.asking.held() > 0) co_await round.asking.left().wait();
-    // Of replicas with equal logs, the same one survives whichever has answered first.
+    // Sort by node, so that the choice among replicas with equal logs does not depend on response
+    // order.
     for (Survey::Partition& partition : round.survey.partitions) {
         std::ranges::sort(partition.reports, {}, &raft::ReplicaReport::node);
     }
@@ -172,8 +173,8 @@ Task<Survey> survey_replicas(node::Core* home, node::ViewPtr view,
 Task<std::optional<Buffer>> answer_survey_call(node::Core& core, Buffer question) {
     const auto call = replicas::decode_body<SurveyCall>(question.view());
     if (!call || call->partitions.size() > kPartitionsOfCall) co_return std::nullopt;
-    SurveyAnswer answer;
-    answer.node_epoch = core.shared.folder.meta.epoch.value;
+    SurveyReply answer;
+    answer.node_epoch = core.shared.dir.meta.epoch.value;
     for (const auto& asked : call->partitions) {
         if (asked.partition < 0) co_return std::nullopt;
         const raft::GroupId group{.topic = asked.topic_id,

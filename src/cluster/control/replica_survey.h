@@ -1,4 +1,4 @@
-/// Asks the replicas of partitions for their state, before a rescue.
+/// Collects the state of partition replicas before an unclean recovery.
 #pragma once
 
 #include <map>
@@ -21,21 +21,21 @@ namespace dlog::control {
 struct Survey {
     struct Partition {
         std::vector<consensus::raft::ReplicaReport> reports;
-        /// A node that lives and may have a replica has not answered, or knows other replicas than
-        /// the asker. A rescue now could pass over the best replica.
+        /// A live node that may have a replica but did not respond, or that knows a different
+        /// replica assignment. If set, a recovery could miss the most up-to-date replica.
         std::optional<NodeId> unsure;
     };
-    /// In the order in which they were asked for.
+    /// In the order of the request.
     std::vector<Partition> partitions;
-    /// The start of each node that has answered.
+    /// The start counter of each node that responded, used to detect a later restart.
     std::map<NodeId, LeaderEpoch> node_epochs;
 };
 
-/// On the controller's core. `view` has all `groups`.
-[[nodiscard]] port::Task<Survey> survey_replicas(node::Core* home, node::ViewPtr view,
+/// Must be called on the controller core. `view` must contain all `groups`.
+[[nodiscard]] port::Task<Survey> survey_replicas(node::Core* home, node::MetadataPtr view,
                                                  std::vector<consensus::raft::GroupId> groups);
 
-/// Answers kSurveyCall.
+/// Handles the kSurveyCall RPC.
 [[nodiscard]] port::Task<std::optional<Buffer>> answer_survey_call(node::Core& core,
                                                                    Buffer question);
 

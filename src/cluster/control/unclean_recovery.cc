@@ -13,9 +13,9 @@
 #include "metadata/features.h"
 #include "metadata/unclean_recovery.h"
 #include "node/core.h"
+#include "node/cross_core.h"
 #include "node/data_directory.h"
 #include "node/metric_sums.h"
-#include "node/cross_core.h"
 #include "port/clock.h"
 #include "port/entropy.h"
 #include "replicas/cluster.h"
@@ -24,32 +24,33 @@
 namespace dlog::control {
 
 namespace raft = consensus::raft;
-using metadata::Refusal;
+using metadata::Rejection;
 using port::Task;
 using protocol::ErrorCode;
 
 namespace {
 
 constexpr Duration kRescueInterval = milliseconds(500);
-/// How long a partition is without a quorum before an unclean election. Nodes that only restart
+/// How long a partition must lack a quorum before an unclean election. Nodes that merely restart
 /// are back by then.
 constexpr Duration kUncleanAfter = seconds(5);
-/// How long a reply waits for the survivors to lead.
+/// How long the reply waits for the survivors to become leaders.
 constexpr Duration kLeadersPatience = seconds(2);
-/// Greetings come from outside, so their number is bounded.
-constexpr std::size_t kRivalsMost = 16;
+/// Bounds the set of conflicting recoveries, because handshakes are external input.
+constexpr std::size_t kRivalsMax = 16;
 
-Refusal not_needed() {
-    return {ErrorCode::kElectionNotNeeded, "It has a quorum."};
+Rejection not_needed() {
+    return {ErrorCode::kElectionNotNeeded, "The partition has a quorum."};
 }
 
-/// Judged by what its leader last told. If false, only a survey can tell.
+/// Estimates from the leader's last announcement whether the partition can commit. If false, the
+/// replicas must be queried to be sure.
 bool seems_to_commit(const replicas::Leaders& leaders, const node::TopicView& topic,
                      std::int32_t number) {
     const metadata::PartitionState& partition = topic.partition(number);
     const replicas::Lead* const lead = leaders.find({topic.topic->id, PartitionId(number)});
     if (lead == nullptr || lead->epoch < partition.rescue.term) return false;
-    // During a move the group may need a quorum of either set of voters.
+    // During a reassignment the group may need a quorum of either set of voters.
     const std::size_t voters = partition.holders().size();
     const std::size_t quorum = metadata::group_quorum_of(topic.config, voters);
     const auto heard =
@@ -58,38 +59,40 @@ bool seems_to_commit(const replicas::Leaders& leaders, const node::TopicView& to
 }
 
 bool allows_unclean_election(const node::TopicView& topic) {
-    // A lost end of a transaction would commit it in some partitions only.
+    // Losing a transaction's end record would commit the transaction in only some of its
+    // partitions.
     const bool needs_own_setting = topic.topic->name == "__transaction_state";
     return topic.config.unclean_leader_election &&
            (!needs_own_setting || metadata::sets_unclean_election(topic.topic->configs));
 }
 
-/// A partition whose replicas are asked.
+/// A partition whose replicas will be queried for their state.
 struct Case {
     const node::TopicView* topic = nullptr;
     std::int32_t number = 0;
     Offset end_least;
-    std::size_t outcome = 0;  ///< its place in the reply
+    std::size_t outcome = 0;  ///< Index in the reply.
 
     [[nodiscard]] raft::GroupId group() const { return {topic->topic->id, PartitionId(number)}; }
 };
 
-/// One request, from the first look to the decision.
+/// Processes one recovery request, from the first check to the decision.
 class Attempt {
   public:
-    Attempt(node::Core& home, const RescueRequest& request)
+    Attempt(node::Core& home, const RecoveryRequest& request)
         : home_(home), view_(home.view), request_(request) {}
 
-    /// Returns the rescues that are to be made. `outcomes` says why others are not.
+    /// Returns the recoveries to perform. `outcomes` gives the reason for each partition that is
+    /// skipped.
     Task<metadata::RescuePartitions> plan() {
         find_cases();
         metadata::RescuePartitions wanted;
-        // Older nodes do not know the survey.
-        const std::string too_old =
-            metadata::fault_of_level(view_->state(), metadata::kCopiesLevel, "A rescue");
+        // Older nodes do not support the survey RPC.
+        const std::string too_old = metadata::feature_level_error(
+            view_->state(), metadata::kCopiesLevel, "Unclean recovery");
         if (!too_old.empty()) {
             for (const Case& one : std::exchange(cases_, {})) {
-                outcomes[one.outcome].refusal = {ErrorCode::kInvalidUpdateVersion, too_old};
+                outcomes[one.outcome].rejection = {ErrorCode::kInvalidUpdateVersion, too_old};
             }
         }
         if (cases_.empty()) co_return wanted;
@@ -100,7 +103,7 @@ class Attempt {
             const Case& one = cases_[i];
             auto rescue = judge(one, survey.partitions[i]);
             if (!rescue) {
-                outcomes[one.outcome].refusal = std::move(rescue.error());
+                outcomes[one.outcome].rejection = std::move(rescue.error());
                 continue;
             }
             planned.push_back(one.outcome);
@@ -113,8 +116,8 @@ class Attempt {
         co_return wanted;
     }
 
-    std::vector<RescueOutcome> outcomes;
-    /// The place in `outcomes` of each rescue that `plan` has returned.
+    std::vector<RecoveryOutcome> outcomes;
+    /// The index in `outcomes` of each recovery returned by `plan`.
     std::vector<std::size_t> planned;
 
   private:
@@ -134,7 +137,7 @@ class Attempt {
             return;
         }
         std::set<std::pair<std::string_view, std::int32_t>> named;
-        for (const RescueRequest::Partition& asked : *request_.partitions) {
+        for (const RecoveryRequest::Partition& asked : *request_.partitions) {
             if (!named.emplace(asked.topic, asked.number).second) continue;
             const node::TopicView* const topic = view_->find(asked.topic);
             const bool is_there = topic != nullptr && topic->has(asked.number);
@@ -142,11 +145,11 @@ class Attempt {
                 add_case(*topic, asked.number, asked.end_least);
                 continue;
             }
-            const Refusal unknown{ErrorCode::kUnknownTopicOrPartition,
-                                  "There is no such partition."};
+            const Rejection unknown{ErrorCode::kUnknownTopicOrPartition,
+                                    "There is no such partition."};
             outcomes.push_back({.topic = asked.topic,
                                 .partition = asked.number,
-                                .refusal = is_there ? not_needed() : unknown});
+                                .rejection = is_there ? not_needed() : unknown});
         }
     }
 
@@ -154,78 +157,81 @@ class Attempt {
         cases_.push_back({&topic, number, end_least, outcomes.size()});
         outcomes.push_back({.topic = topic.topic->name,
                             .partition = number,
-                            .replicas = metadata::rescue_candidates(topic.partition(number)),
+                            .replicas = metadata::recovery_candidates(topic.partition(number)),
                             .is_verified = topic.config.verification});
     }
 
-    [[nodiscard]] std::optional<Refusal> refusal_for(const node::TopicView& topic) const {
+    [[nodiscard]] std::optional<Rejection> rejection_for(const node::TopicView& topic) const {
         if (topic.config.spreads_records) {
-            return Refusal{ErrorCode::kPolicyViolation,
-                           "With replication.mode=record no replica has all records to go on "
-                           "alone. Bring its nodes back, or delete the topic."};
+            return Rejection{ErrorCode::kPolicyViolation,
+                             "With replication.mode=record, no single replica has all records. "
+                             "Bring the partition's nodes back, or delete the topic."};
         }
         if (topic.config.verification && !request_.includes_verified) {
-            return Refusal{ErrorCode::kPolicyViolation,
-                           "The topic is verified, and would lose records that were proven. Only "
-                           "dlog cluster rescue does that."};
+            return Rejection{ErrorCode::kPolicyViolation,
+                             "The topic is verified and would lose records that were proven. Only "
+                             "dlog cluster recover allows that."};
         }
         return std::nullopt;
     }
 
-    std::expected<raft::Rescue, Refusal> judge(const Case& one, const Survey::Partition& found) {
+    std::expected<raft::UncleanRecovery, Rejection> judge(const Case& one,
+                                                          const Survey::Partition& found) {
         const auto unavailable = [](std::string why) {
             return std::unexpected(
-                Refusal{ErrorCode::kEligibleLeadersNotAvailable, std::move(why)});
+                Rejection{ErrorCode::kEligibleLeadersNotAvailable, std::move(why)});
         };
-        RescueOutcome& outcome = outcomes[one.outcome];
+        RecoveryOutcome& outcome = outcomes[one.outcome];
         for (const NodeId node : outcome.replicas) {
             const auto report = std::ranges::find(found.reports, node, &raft::ReplicaReport::node);
             if (report == found.reports.end()) outcome.silent.push_back(node);
         }
         if (found.unsure) {
             return unavailable("Node " + std::to_string(found.unsure->value) +
-                               " is up, but has not told what it has. Try again.");
+                               " is up but did not report its replica. Try again.");
         }
         if (found.reports.empty()) {
             return unavailable(
-                "No replica is available. If one of its nodes is up, that node's log says why. "
-                "Otherwise start one; with an empty data directory the partition begins empty.");
+                "No replica is available. If one of the partition's nodes is up, check its log. "
+                "Otherwise start one; with an empty data directory the partition starts empty.");
         }
-        const raft::Rescue& last = one.topic->partition(one.number).rescue;
+        const raft::UncleanRecovery& last = one.topic->partition(one.number).rescue;
         const raft::Diagnosis diagnosis = raft::diagnose(found.reports, last.id);
-        if (!diagnosis.needs_rescue) return std::unexpected(not_needed());
-        if (auto refusal = refusal_for(*one.topic)) return std::unexpected(*std::move(refusal));
+        if (!diagnosis.needs_recovery) return std::unexpected(not_needed());
+        if (auto rejection = rejection_for(*one.topic))
+            return std::unexpected(*std::move(rejection));
         const raft::ReplicaReport& survivor = *diagnosis.survivor;
         outcome.survivor = survivor.node;
         outcome.end = survivor.end;
         outcome.may_lose = diagnosis.may_lose;
         outcome.open_transaction = survivor.open_transaction;
         if (survivor.end < one.end_least) {
-            return unavailable("The replicas that are left end at offset " +
+            return unavailable("The remaining replicas end at offset " +
                                std::to_string(survivor.end.value) + " now, not at " +
                                std::to_string(one.end_least.value) + ". Try again.");
         }
-        const raft::RescueId id(static_cast<std::int64_t>(home_.ports.entropy.next() >> 1 | 1));
-        // A lost replica may have taken its term from the clock (`GroupOptions::clock_term`).
+        const raft::RecoveryId id(static_cast<std::int64_t>(home_.ports.entropy.next() >> 1 | 1));
+        // An unreachable replica may have derived its term from the wall clock
+        // (`GroupOptions::clock_term`), so the new term must exceed that too.
         const LeaderEpoch known =
             std::max(last.term, node::first_epoch(home_.ports.clock.wall_now()));
-        auto rescue = raft::plan_rescue(id, survivor, found.reports, known);
-        if (!rescue) return unavailable("The partition has no leader epochs left.");
+        auto rescue = raft::plan_recovery(id, survivor, found.reports, known);
+        if (!rescue) return unavailable("The partition has run out of leader epochs.");
         return *std::move(rescue);
     }
 
     node::Core& home_;
-    const node::ViewPtr view_;
-    const RescueRequest& request_;
+    const node::MetadataPtr view_;
+    const RecoveryRequest& request_;
     std::vector<Case> cases_;
 };
 
-Task<void> await_leaders(node::Core* home, std::vector<metadata::PartitionRescue> rescues) {
+Task<void> await_leaders(node::Core* home, std::vector<metadata::PartitionRecovery> rescues) {
     replicas::Leaders& leaders = home->shared.cluster->leaders();
     port::Clock& clock = home->ports.clock;
     const Instant deadline = clock.now() + kLeadersPatience;
     while (!rescues.empty() && clock.now() < deadline && !home->stopping.is_raised()) {
-        const metadata::PartitionRescue& one = rescues.back();
+        const metadata::PartitionRecovery& one = rescues.back();
         const replicas::Lead* const lead = leaders.find({one.topic, PartitionId(one.partition)});
         if (lead != nullptr && lead->epoch >= one.rescue.term) {
             rescues.pop_back();
@@ -237,26 +243,28 @@ Task<void> await_leaders(node::Core* home, std::vector<metadata::PartitionRescue
 
 }  // namespace
 
-Task<RescueReply> rescue_partitions(node::Core& core, RescueRequest request) {
+Task<RecoveryReply> rescue_partitions(node::Core& core, RecoveryRequest request) {
     return node::on(&core, &core.other(node::kControllerCore),
                     [request = std::move(request)](node::Core& home) mutable {
-                        return home.part<Rescues>().rescue(std::move(request));
+                        return home.part<UncleanRecoveries>().rescue(std::move(request));
                     });
 }
 
-void disown_old_leaders(node::Core& home, const node::View* old, const node::View& view) {
+void fence_old_leaders(node::Core& home, const node::MetadataSnapshot* old,
+                       const node::MetadataSnapshot& view) {
     replicas::Leaders& leaders = home.shared.cluster->leaders();
     for (const auto& [id, topic] : view.topics()) {
         const node::TopicView* const before = old == nullptr ? nullptr : old->find(id);
         if (before != nullptr && before->topic == topic->topic) continue;
         for (std::int32_t number = 0; number < topic->partition_count(); ++number) {
-            const raft::Rescue& rescue = topic->partition(number).rescue;
-            if (rescue.id == raft::RescueId{}) continue;
+            const raft::UncleanRecovery& rescue = topic->partition(number).rescue;
+            if (rescue.id == raft::RecoveryId{}) continue;
             const raft::GroupId group{id, PartitionId(number)};
             const replicas::Lead* const lead = leaders.find(group);
             if (lead != nullptr && lead->epoch >= rescue.term) continue;
-            // The table ignores epochs below its last one. So it gets the epoch before the rescue's
-            // as one that this node has left, and tells nobody of.
+            // The leader table ignores announcements below its latest epoch. So, to fence old
+            // leaders, record locally that this node led and resigned in the epoch just before the
+            // recovery.
             leaders.lead(group, {.epoch = LeaderEpoch(rescue.term.value - 1),
                                  .leader = home.config.node_id,
                                  .in_sync = {}});
@@ -265,26 +273,26 @@ void disown_old_leaders(node::Core& home, const node::View* old, const node::Vie
     }
 }
 
-Task<RescueReply> Rescues::rescue(RescueRequest request) {
+Task<RecoveryReply> UncleanRecoveries::rescue(RecoveryRequest request) {
     DLOG_ASSERT(core_.id() == node::kControllerCore, core_.id());
     const port::Gate::Hold hold = core_.work.enter();
     Controller& controller = *core_.shared.controller;
     if (controller.leader() != core_.config.node_id || core_.stopping.is_raised()) {
         co_return std::unexpected(
-            Refusal{ErrorCode::kNotController, "The cluster has no controller."});
+            Rejection{ErrorCode::kNotController, "The cluster has no controller."});
     }
     Attempt attempt(core_, request);
     const metadata::RescuePartitions wanted = co_await attempt.plan();
     if (!request.is_dry_run && !wanted.partitions.empty()) {
-        std::vector<Refusal> replies = co_await controller.change(wanted);
-        std::vector<metadata::PartitionRescue> made;
+        std::vector<Rejection> replies = co_await controller.change(wanted);
+        std::vector<metadata::PartitionRecovery> made;
         for (std::size_t i = 0; i < replies.size(); ++i) {
-            RescueOutcome& outcome = attempt.outcomes[attempt.planned[i]];
-            outcome.refusal = std::move(replies[i]);
-            if (outcome.refusal.code != ErrorCode::kNone) continue;
+            RecoveryOutcome& outcome = attempt.outcomes[attempt.planned[i]];
+            outcome.rejection = std::move(replies[i]);
+            if (outcome.rejection.code != ErrorCode::kNone) continue;
             ++elections_;
             made.push_back(wanted.partitions[i]);
-            core_.ports.log.warn("unclean leader election: a partition goes on without a quorum",
+            core_.ports.log.warn("unclean leader election: a partition continues without a quorum",
                                  {{"topic", outcome.topic},
                                   {"partition", outcome.partition},
                                   {"leader", outcome.survivor},
@@ -296,26 +304,25 @@ Task<RescueReply> Rescues::rescue(RescueRequest request) {
         co_await await_leaders(&core_, std::move(made));
     }
     if (!request.partitions) {
-        std::erase_if(attempt.outcomes, [](const RescueOutcome& outcome) {
-            return outcome.refusal.code == ErrorCode::kElectionNotNeeded;
+        std::erase_if(attempt.outcomes, [](const RecoveryOutcome& outcome) {
+            return outcome.rejection.code == ErrorCode::kElectionNotNeeded;
         });
     }
     co_return std::move(attempt.outcomes);
 }
 
-void Rescues::note_rival(const node::ClusterRescue& rival) {
-    if (rivals_.size() >= kRivalsMost || !rivals_.insert(rival.id).second) return;
+void UncleanRecoveries::note_rival(const node::ControllerRecovery& rival) {
+    if (rivals_.size() >= kRivalsMax || !rivals_.insert(rival.id).second) return;
     core_.ports.log.error(
-        "the cluster is split in two, because two nodes were rescued: run dlog cluster rescue "
-        "--data-dir once more on the one whose records are to stay, and the other part joins it",
-        {{"survivor", core_.shared.folder.meta.rescue.survivor},
-         {"other_survivor", rival.survivor}});
+        "split brain: two nodes were recovered separately; run dlog cluster recover --data-dir "
+        "again on the one whose records you want to keep, and the other nodes will join it",
+        {{"survivor", core_.shared.dir.meta.rescue.survivor}, {"other_survivor", rival.survivor}});
 }
 
-Task<void> Rescues::elect_unclean() {
+Task<void> UncleanRecoveries::elect_unclean() {
     const Instant now = core_.ports.clock.now();
     const auto before = std::exchange(stuck_since_, {});
-    std::vector<RescueRequest::Partition> due;
+    std::vector<RecoveryRequest::Partition> due;
     for (const auto& [id, topic] : core_.view->topics()) {
         if (!allows_unclean_election(*topic)) continue;
         for (std::int32_t number = 0; number < topic->partition_count(); ++number) {
@@ -323,7 +330,7 @@ Task<void> Rescues::elect_unclean() {
             const raft::GroupId group{id, PartitionId(number)};
             const auto known = before.find(group);
             const Instant since = known == before.end() ? now : known->second;
-            // If this attempt does not end it, the next one waits as long again.
+            // If this attempt fails, the next one waits for kUncleanAfter again.
             if (now < since + kUncleanAfter) {
                 stuck_since_.emplace(group, since);
             } else {
@@ -334,7 +341,7 @@ Task<void> Rescues::elect_unclean() {
     if (!due.empty()) (void)co_await rescue({.partitions = std::move(due)});
 }
 
-Task<void> Rescues::restore_replicas() {
+Task<void> UncleanRecoveries::restore_replicas() {
     replicas::Cluster& cluster = *core_.shared.cluster;
     metadata::RestoreReplicas request;
     for (const auto& [id, topic] : core_.view->topics()) {
@@ -355,10 +362,11 @@ Task<void> Rescues::restore_replicas() {
     (void)co_await core_.shared.controller->change(std::move(request));
 }
 
-Task<void> Rescues::watch(Rescues* self) {
+Task<void> UncleanRecoveries::watch(UncleanRecoveries* self) {
     node::Core& home = self->core_;
     const port::Gate::Hold hold = home.work.enter();
-    // The view in which no partition awaited replicas: a cluster at rest looks at none.
+    // The version of the last metadata snapshot in which no recovered partition was waiting for its
+    // replicas to be restored. It lets an idle cluster skip the scan.
     std::uint64_t settled_view = 0;
     while (co_await home.stopping.pause_for(home.ports.clock, kRescueInterval)) {
         if (home.shared.controller->leader() != home.config.node_id) {
@@ -379,35 +387,34 @@ Task<void> Rescues::watch(Rescues* self) {
     }
 }
 
-Task<std::expected<void, std::string>> Rescues::start() {
+Task<std::expected<void, std::string>> UncleanRecoveries::start() {
     if (core_.shared.cluster != nullptr && core_.id() == node::kControllerCore) {
         core_.ports.spawn.spawn(watch(this));
     }
     co_return {};
 }
 
-std::vector<node::Call> Rescues::calls() {
+std::vector<node::Call> UncleanRecoveries::calls() {
     return {{replicas::kSurveyCall, answer_survey_call}};
 }
 
-void Rescues::measure(node::MetricSums& sums) const {
-    replicas::RescueLosses losses;
+void UncleanRecoveries::measure(node::MetricSums& sums) const {
+    replicas::RecoveryLosses losses;
     if (core_.shared.cluster != nullptr) {
         losses = core_.shared.cluster->at(core_.id()).replicas().losses();
     }
-    sums.counter(
-        "dlog_unclean_leader_elections_total",
-        "Partitions without a quorum that this node has given a leader, as the controller.",
-        elections_);
+    sums.counter("dlog_unclean_leader_elections_total",
+                 "Unclean leader elections performed by this node as the controller.", elections_);
     sums.counter("dlog_rescue_lost_records_total",
-                 "Records that replicas here had and gave up, because a rescue went on without "
-                 "them. Some may not have been acknowledged.",
+                 "Records that local replicas discarded after an unclean recovery. Some may not "
+                 "have been acknowledged.",
                  losses.records);
     sums.counter("dlog_rescue_lost_replicas_total",
-                 "Replicas here that gave up records after a rescue.", losses.replicas);
+                 "Local replicas that discarded records after an unclean recovery.",
+                 losses.replicas);
     sums.gauge("dlog_rescue_rival_clusters",
-               "Parts of this cluster that go on by themselves, because another node was rescued "
-               "too, and that this node has met since its start.",
+               "Split-brain parts of this cluster, caused by separate unclean recoveries, that "
+               "this node has seen since startup.",
                rivals_.size());
 }
 

@@ -1,6 +1,6 @@
-/// Rescues of partitions that have lost their quorum while the cluster has a controller: on
-/// request, and by unclean.leader.election.enable (KIP-460). Afterwards it gives them their
-/// replicas back.
+/// Unclean recovery of partitions that have lost their quorum while the cluster still has a
+/// controller, either on request or through unclean.leader.election.enable (KIP-460). Afterwards
+/// their original replicas are restored.
 #pragma once
 
 #include <cstdint>
@@ -16,33 +16,33 @@
 #include "consensus/raft/journal.h"
 #include "metadata/controller.h"
 #include "node/data_directory.h"
-#include "node/part.h"
 #include "node/metadata_snapshot.h"
+#include "node/part.h"
 #include "port/task.h"
 
 namespace dlog::control {
 
-struct RescueRequest {
+struct RecoveryRequest {
     struct Partition {
         std::string topic;
         std::int32_t number = 0;
-        /// The rescue is refused if the survivor's log ends before it.
+        /// The recovery is rejected if the survivor's log ends before this offset.
         Offset end_least = {};
     };
-    /// Empty: all partitions, of which the reply has those that have lost their quorum.
+    /// If unset, all partitions are checked, and the reply lists those that have lost their quorum.
     std::optional<std::vector<Partition>> partitions;
     bool is_dry_run = false;
-    /// A person has been told that the trees of verified topics may shrink.
+    /// The operator has been warned that the Merkle trees of verified topics may shrink.
     bool includes_verified = false;
 };
 
-struct RescueOutcome {
+struct RecoveryOutcome {
     std::string topic;
     std::int32_t partition = 0;
-    /// kNone; kElectionNotNeeded; kEligibleLeadersNotAvailable if no replica is left, or a node has
-    /// not answered; kPolicyViolation for a topic that cannot be rescued; and those of
+    /// One of: kNone; kElectionNotNeeded; kEligibleLeadersNotAvailable if no replica is left or a
+    /// node did not respond; kPolicyViolation if the topic cannot be recovered; any error of
     /// `metadata::RescuePartitions`.
-    metadata::Refusal refusal = {};
+    metadata::Rejection rejection = {};
     std::vector<NodeId> replicas = {};
     std::vector<NodeId> silent = {};
     NodeId survivor{-1};
@@ -51,39 +51,45 @@ struct RescueOutcome {
     bool is_verified = false;
     Offset open_transaction = kNoOffset;
 };
-using RescueReply = std::expected<std::vector<RescueOutcome>, metadata::Refusal>;
+using RecoveryReply = std::expected<std::vector<RecoveryOutcome>, metadata::Rejection>;
 
-/// From any core. kNotController on another node than the controller.
-[[nodiscard]] port::Task<RescueReply> rescue_partitions(node::Core& core, RescueRequest request);
+/// Can be called from any core. Fails with kNotController if this node is not the controller.
+[[nodiscard]] port::Task<RecoveryReply> rescue_partitions(node::Core& core,
+                                                          RecoveryRequest request);
 
-/// On the controller's core, before `view` takes the place of `old`, which may be null. Afterwards
-/// this node names no leader that has missed a rescue, whatever that leader tells it.
-void disown_old_leaders(node::Core& home, const node::View* old, const node::View& view);
+/// Called on the controller core before `view` replaces `old`, which may be null. Afterwards this
+/// node never reports a leader that missed an unclean recovery, whatever that leader announces.
+void fence_old_leaders(node::Core& home, const node::MetadataSnapshot* old,
+                       const node::MetadataSnapshot& view);
 
-/// Every core answers surveys and counts its losses. The rest happens on the controller's core.
-class Rescues final : public node::Part {
+/// Performs unclean recoveries. Every core responds to requests for its replicas' state and counts
+/// its lost records; everything else runs on the controller core.
+class UncleanRecoveries final : public node::Part {
   public:
-    explicit Rescues(node::Core& core) : core_(core) {}
+    explicit UncleanRecoveries(node::Core& core) : core_(core) {}
 
-    /// On the controller's core.
-    [[nodiscard]] port::Task<RescueReply> rescue(RescueRequest request);
-    /// On the controller's core: a node has greeted that follows another survivor than this one.
-    void note_rival(const node::ClusterRescue& rival);
+    /// Must be called on the controller core.
+    [[nodiscard]] port::Task<RecoveryReply> rescue(RecoveryRequest request);
+    /// Called on the controller core when a peer's handshake shows that it was recovered
+    /// separately, from a different surviving node.
+    void note_rival(const node::ControllerRecovery& rival);
 
     [[nodiscard]] port::Task<std::expected<void, std::string>> start() override;
     [[nodiscard]] std::vector<node::Call> calls() override;
     void measure(node::MetricSums& sums) const override;
 
   private:
-    static port::Task<void> watch(Rescues* self);
+    static port::Task<void> watch(UncleanRecoveries* self);
     [[nodiscard]] port::Task<void> elect_unclean();
     [[nodiscard]] port::Task<void> restore_replicas();
 
     node::Core& core_;
-    /// Since when partitions that allow unclean elections have seemed to be without a quorum.
+    /// For partitions that allow unclean elections, the time since which they appear to lack a
+    /// quorum.
     std::map<consensus::raft::GroupId, Instant> stuck_since_;
     std::uint64_t elections_ = 0;
-    /// The rescues of this cluster that are as recent as this node's own, by their ids.
+    /// The ids of conflicting unclean recoveries: those of this cluster that have the same recovery
+    /// count as this node's last one, but a different id.
     std::set<std::int64_t> rivals_;
 };
 

@@ -1,4 +1,5 @@
-/// Types that all coordinators share: the records of their logs, and the tickets of requests.
+/// Types that the group and transaction coordinators share: log records and request identifiers
+/// (tickets).
 #pragma once
 
 #include <cstdint>
@@ -8,20 +9,21 @@
 
 namespace dlog::coordination {
 
-/// Names a request that waits for its reply. The driver chooses it, unique in its coordinator.
+/// Identifies a request that awaits its reply. The coordinator's caller picks it, unique per
+/// coordinator.
 using Ticket = std::uint64_t;
 
 /// One record of a coordinator's log.
 struct LogRecord {
     Buffer key;
-    /// Null: a tombstone.
+    /// Null for a tombstone.
     Buffer value;
     bool is_tombstone = false;
 };
 
 inline constexpr ProducerEpoch kNoProducerEpoch{-1};
 
-/// A producer id with its epoch; none by default.
+/// A producer id and its epoch. The default value means no producer.
 struct Producer {
     ProducerId id = kNoProducer;
     ProducerEpoch epoch = kNoProducerEpoch;

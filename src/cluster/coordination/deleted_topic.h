@@ -1,4 +1,4 @@
-/// A deleted topic. Coordinators delete what they keep for it.
+/// A deleted topic. Coordinators delete the state that they keep for it.
 #pragma once
 
 #include <string>

@@ -9,7 +9,6 @@
 #include "coordinators/group_machine.h"
 #include "coordinators/transaction_machine.h"
 #include "node/core.h"
-#include "node/errors.h"
 #include "node/log_replay.h"
 #include "port/spawn.h"
 #include "record/builder.h"
@@ -22,29 +21,29 @@ using protocol::ErrorCode;
 
 namespace {
 
-/// Between attempts to fold a log that cannot be read.
+/// The retry interval for replaying an unreadable log.
 constexpr Duration kReloadInterval = seconds(10);
-/// How long a write may take; Kafka's offsets.commit.timeout.ms.
+/// The write timeout, like Kafka's offsets.commit.timeout.ms.
 constexpr Duration kWritePatience = seconds(5);
-/// A coordinator that asks to be woken in the past is woken this much later all the same.
+/// The minimum timer delay, even if the coordinator's wake-up time has passed.
 constexpr Duration kWakePause = milliseconds(1);
-/// Decisions are written together up to about so much.
+/// The target size of one write of coordinator records.
 constexpr std::size_t kBatchBytesAim = 1 << 20;
 
-/// The greatest size of a record in a batch.
+/// Returns an upper bound on the size of a record in a batch.
 std::size_t bytes_of(const LogRecord& record) {
     constexpr std::size_t kFieldBytes = 40;
     return record.key.size() + record.value.size() + kFieldBytes;
 }
 
-/// Whether a leader knows the outcome of all earlier records, and takes more.
+/// Returns true if the leader has committed all earlier records and accepts appends.
 bool is_settled(const partition::Partition& log) {
     const partition::Leadership& leadership = log.leadership();
     return leadership.knows_committed && leadership.accepts_appends &&
            log.high_watermark() >= log.log_end_offset();
 }
 
-/// Kafka's translation of what goes wrong with a coordinator's records.
+/// Maps a write error to a coordinator error code, as Kafka does.
 ErrorCode coordinator_error_of(partition::Error error) {
     switch (error) {
         case partition::Error::kBatchTooLarge:
@@ -57,18 +56,18 @@ ErrorCode coordinator_error_of(partition::Error error) {
     }
 }
 
-/// Puts the records of decisions into as few batches as may be, and appends those.
+/// Packs the coordinator's records into as few batches as possible, and appends them.
 class BatchWriter {
   public:
     BatchWriter(partition::Partition& log, Timestamp now)
         : log_(log),
           now_(now),
           bytes_max_(std::min(static_cast<std::size_t>(log.config().segment_bytes),
-                              record::kBatchBytesMost)),
+                              record::kBatchBytesMax)),
           builder_(record::BatchSpec{}) {}
 
-    /// A decision's records are in one batch, unless they are more than fit into one. Those of a
-    /// transaction have a batch of their own.
+    /// The records of one call share a batch if they fit. Transactional records get their own
+    /// batch.
     [[nodiscard]] ErrorCode add(const std::vector<LogRecord>& records,
                                 const std::optional<coordination::Producer>& producer) {
         if (producer) {
@@ -103,7 +102,7 @@ class BatchWriter {
         auto batch = builder_.build();
         return batch ? append(*std::move(batch)) : ErrorCode::kUnknownServerError;
     }
-    /// The newest batch; nothing when there was nothing to write.
+    /// The last batch appended, or nullopt if nothing was written.
     [[nodiscard]] const std::optional<partition::Admitted>& last() const { return last_; }
 
   private:
@@ -121,7 +120,8 @@ class BatchWriter {
     std::optional<partition::Admitted> last_;
 };
 
-/// The records of a decision are committed: a machine may have more to do then.
+/// Calls the state machine's written() hook, if it has one, after the records of `effects` are
+/// committed.
 template <class Machine, class Effects>
 void follow_up(Machine& machine, Effects effects) {
     if constexpr (requires { machine.written(std::move(effects)); }) {
@@ -146,7 +146,7 @@ template <class Machine>
 void CoordinatorShard<Machine>::stop() {
     const Self self = this->shared_from_this();
     phase_ = Phase::kStopped;
-    refuse_all(ErrorCode::kNotCoordinator);
+    reject_all(ErrorCode::kNotCoordinator);
     stopped_.notify_all();
     if (log_ != nullptr) log_->progress().notify_all();
 }
@@ -155,11 +155,11 @@ template <class Machine>
 port::Task<void> CoordinatorShard<Machine>::load(Self self) {
     const port::Gate::Hold hold = self->work_.enter();
     while (true) {
-        const auto folded = co_await self->fold_log();
+        const auto folded = co_await self->replay_partition();
         if (self->phase_ == Phase::kStopped) co_return;
         if (folded) break;
         self->core_.ports.log.error(
-            "a coordinator cannot read its log and does not serve until it can",
+            "a coordinator cannot read its log and is unavailable until it can",
             {{"topic", Machine::kTopicName},
              {"partition", self->led_.partition},
              {"error", folded.error()}});
@@ -175,7 +175,7 @@ port::Task<void> CoordinatorShard<Machine>::load(Self self) {
 }
 
 template <class Machine>
-port::Task<std::expected<void, std::string>> CoordinatorShard<Machine>::fold_log() {
+port::Task<std::expected<void, std::string>> CoordinatorShard<Machine>::replay_partition() {
     log_ = core_.shard.find(led_.topic, led_.partition);
     if (log_ == nullptr) co_return std::unexpected(std::string("the partition is not open"));
     while (phase_ != Phase::kStopped && log_->leadership().is_here && !is_settled(*log_)) {
@@ -183,7 +183,7 @@ port::Task<std::expected<void, std::string>> CoordinatorShard<Machine>::fold_log
     }
     machine_ = std::make_unique<Machine>(core_, log_, led_);
     Offset next;
-    node::PassedOver passed_over;
+    node::SkippedRecords passed_over;
     const auto fold = [this](const record::BatchHeader& batch, const record::Record& one) {
         return machine_->replay(batch, one);
     };
@@ -195,8 +195,8 @@ port::Task<std::expected<void, std::string>> CoordinatorShard<Machine>::fold_log
 }
 
 template <class Machine>
-void CoordinatorShard<Machine>::report(const node::PassedOver& passed_over) {
-    core_.ports.log.error("records of a coordinator cannot be read and do not count",
+void CoordinatorShard<Machine>::report(const node::SkippedRecords& passed_over) {
+    core_.ports.log.error("a coordinator skipped unreadable records",
                           {{"topic", Machine::kTopicName},
                            {"partition", led_.partition},
                            {"count", passed_over.count},
@@ -205,11 +205,12 @@ void CoordinatorShard<Machine>::report(const node::PassedOver& passed_over) {
 }
 
 template <class Machine>
-port::Task<typename CoordinatorShard<Machine>::Answer> CoordinatorShard<Machine>::ask(Input input) {
+port::Task<typename CoordinatorShard<Machine>::CallResult> CoordinatorShard<Machine>::ask(
+    Input input) {
     if (phase_ == Phase::kLoading) co_return std::unexpected(ErrorCode::kCoordinatorLoadInProgress);
     if (phase_ == Phase::kStopped) co_return std::unexpected(ErrorCode::kNotCoordinator);
     if (phase_ != Phase::kServing) co_return std::unexpected(ErrorCode::kCoordinatorNotAvailable);
-    // Without a lease this node may have lost the partition to a coordinator that knows more.
+    // Without a lease, another node may already be the coordinator and have newer state.
     if (!log_->may_serve_reads()) co_return std::unexpected(ErrorCode::kNotCoordinator);
     const Self self = this->shared_from_this();
     const port::Gate::Hold hold = work_.enter();
@@ -259,7 +260,8 @@ void CoordinatorShard<Machine>::take(Effects effects) {
 template <class Machine>
 std::vector<typename CoordinatorShard<Machine>::Effects>
 CoordinatorShard<Machine>::next_decisions() {
-    // A crash can tear a decision only if it does not fit into one batch.
+    // The records of one request are written atomically if they fit into one batch; otherwise a
+    // crash can leave only some of them.
     const std::size_t bytes_max =
         std::min(kBatchBytesAim, static_cast<std::size_t>(log_->config().segment_bytes));
     std::vector<Effects> decisions;
@@ -316,8 +318,8 @@ port::Task<ErrorCode> CoordinatorShard<Machine>::write(const std::vector<Effects
     co_return co_await await_commit(*writer.last());
 }
 
-/// Where all replicas have to store a write, one that is gone would delay all writes. A record that
-/// is given up may still be committed: the log is folded anew when that is decided.
+/// If every replica must store a write, one failed replica would block all writes, hence the
+/// timeout. A timed-out record may still commit, so the log is replayed once its outcome is known.
 template <class Machine>
 port::Task<ErrorCode> CoordinatorShard<Machine>::await_commit(partition::Admitted last) {
     const partition::PartitionPtr log = log_;
@@ -337,7 +339,7 @@ template <class Machine>
 void CoordinatorShard<Machine>::send(std::vector<Reply> replies) {
     for (Reply& reply : replies) {
         const auto found = waiters_.find(reply.ticket);
-        if (found == waiters_.end()) continue;  // It was refused meanwhile.
+        if (found == waiters_.end()) continue;  // The request was already rejected.
         Waiter& waiter = *found->second;
         waiters_.erase(found);
         waiter.answer = std::move(reply);
@@ -348,21 +350,21 @@ void CoordinatorShard<Machine>::send(std::vector<Reply> replies) {
 
 template <class Machine>
 void CoordinatorShard<Machine>::fail(ErrorCode code) {
-    // Another node coordinates this partition now, or this one will again, in another epoch.
+    // Leadership was lost. If this node regains it, a new shard starts in the new epoch.
     if (code == ErrorCode::kNotCoordinator) phase_ = Phase::kStopped;
-    if (phase_ == Phase::kStopped) return refuse_all(code);
-    core_.ports.log.error("the decisions of a coordinator could not be written",
+    if (phase_ == Phase::kStopped) return reject_all(code);
+    core_.ports.log.error("a coordinator failed to write its records",
                           {{"topic", Machine::kTopicName},
                            {"partition", led_.partition},
                            {"error", protocol::error_code_name(code)}});
     phase_ = Phase::kLoading;
     machine_.reset();
-    refuse_all(code);
+    reject_all(code);
     if (phase_ == Phase::kLoading) start();
 }
 
 template <class Machine>
-void CoordinatorShard<Machine>::refuse_all(ErrorCode code) {
+void CoordinatorShard<Machine>::reject_all(ErrorCode code) {
     if (alarm_.is_armed()) core_.ports.clock.disarm(alarm_);
     decided_.clear();
     while (!waiters_.empty()) {
@@ -374,7 +376,7 @@ void CoordinatorShard<Machine>::refuse_all(ErrorCode code) {
     }
 }
 
-/// An alarm that comes too early does no harm, so only an earlier one is set anew.
+/// An early alarm is harmless, so the timer is rearmed only for an earlier deadline.
 template <class Machine>
 void CoordinatorShard<Machine>::set_alarm(Instant wake_at) {
     if (wake_at == kNever) return;

@@ -1,5 +1,5 @@
-/// The shell around the coordinator of one partition: it folds the partition's log, writes what the
-/// coordinator decides, and holds its replies until that is safe.
+/// The I/O driver of one partition's coordinator. It replays the log, writes the coordinator's
+/// records and holds back replies until those records are committed.
 #pragma once
 
 #include <cstdint>
@@ -21,30 +21,30 @@
 
 namespace dlog::node {
 struct Core;
-struct PassedOver;
+struct SkippedRecords;
 }  // namespace dlog::node
 
 namespace dlog::coordinators {
 
-/// A partition of a coordinator's topic, and the epoch in which this node leads it.
+/// A partition of a coordinator's topic, and this node's leader epoch for it.
 struct LedPartition {
     TopicId topic;
     PartitionId partition;
     LeaderEpoch epoch;
 };
 
-/// Lives on the core that owns the partition. A write is under way at a time; what is decided
-/// meanwhile goes into the next. When one fails, everyone who waits is refused and the coordinator
-/// is folded anew from what the log kept.
+/// Runs on the core that owns the partition. One write is in flight at a time, and later decisions
+/// are batched into the next. If a write fails, all pending requests fail and the coordinator is
+/// rebuilt from the log.
 ///
-/// `Machine` binds a pure coordinator to a core, as group_machine.h does. Instances are made in
-/// coordinator_shard.cc. It has
-/// - the types Input (a variant; what asks has a `ticket`), Reply (`ticket`), Counts and Effects
-///   (`records`, `replies`, `wake_at`; if the machine needs them `producer` and `transaction_end`);
+/// `Machine` binds a coordinator state machine to a core (see group_machine.h). The template is
+/// instantiated in coordinator_shard.cc. `Machine` provides:
+/// - the types Input (a variant; requests have a `ticket`), Reply (`ticket`), Counts and Effects
+///   (`records`, `replies`, `wake_at`, and optionally `producer` and `transaction_end`);
 /// - kTopicName;
-/// - a constructor from the core, the partition's log and its LedPartition;
+/// - a constructor that takes the core, the partition's log and its LedPartition;
 /// - replay(batch, record), begin(), step(input), tick() and topics_changed(deleted);
-/// - written(effects), if it has something to do once these are in the log.
+/// - optionally written(effects), which is called once the records are committed.
 template <class Machine>
 class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard<Machine>> {
   public:
@@ -52,39 +52,39 @@ class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard<Ma
     using Effects = typename Machine::Effects;
     using Reply = typename Machine::Reply;
     using Counts = typename Machine::Counts;
-    /// The coordinator's reply, or the reason why none could reply.
-    using Answer = std::expected<Reply, protocol::ErrorCode>;
+    /// The coordinator's reply, or an error if no coordinator could reply.
+    using CallResult = std::expected<Reply, protocol::ErrorCode>;
 
     CoordinatorShard(node::Core& core, const LedPartition& led, port::Gate& work);
     CoordinatorShard(const CoordinatorShard&) = delete;
     CoordinatorShard& operator=(const CoordinatorShard&) = delete;
 
-    /// Begins to fold the log; until that is done everyone is told to come again.
+    /// Starts log replay. Until it ends, requests fail with COORDINATOR_LOAD_IN_PROGRESS.
     void start();
-    /// Refuses all waiting requests and all later ones. A write that is under way goes on.
+    /// Rejects all pending and future requests. A write in flight continues.
     void stop();
-    /// A shard also stops by itself if another node is to lead the partition.
+    /// True after `stop`, or after this node has lost leadership of the partition.
     [[nodiscard]] bool is_stopped() const { return phase_ == Phase::kStopped; }
     [[nodiscard]] LeaderEpoch epoch() const { return led_.epoch; }
 
-    /// Asks the coordinator. Objects that `input` refers to live until the answer is there.
-    [[nodiscard]] port::Task<Answer> ask(Input input);
-    /// The core's view is a new one, in which `deleted` topics are gone.
+    /// Sends a request to the coordinator. Objects that `input` refers to must outlive the call.
+    [[nodiscard]] port::Task<CallResult> ask(Input input);
+    /// Reports a new metadata snapshot, in which the `deleted` topics no longer exist.
     void topics_changed(const std::vector<coordination::DeletedTopic>& deleted);
 
     [[nodiscard]] Counts counts() const;
-    /// Null unless the coordinator serves. Its state may be ahead of what is committed.
+    /// Returns null unless the coordinator is serving. Its state may include uncommitted changes.
     [[nodiscard]] const Machine* serving() const {
         return phase_ == Phase::kServing ? machine_.get() : nullptr;
     }
-    /// Records, and damaged stretches of them, that did not count when the log was last folded.
+    /// The number of unreadable records and corrupt ranges that the last replay skipped.
     [[nodiscard]] std::uint64_t unreadable_records() const { return unreadable_records_; }
 
   private:
     using Self = std::shared_ptr<CoordinatorShard>;
     enum class Phase : std::uint8_t { kLoading, kServing, kUnavailable, kStopped };
     struct Waiter {
-        Answer answer = std::unexpected(protocol::ErrorCode::kNone);
+        CallResult answer = std::unexpected(protocol::ErrorCode::kNone);
         bool is_answered = false;
         port::Notifier answered;
     };
@@ -95,10 +95,11 @@ class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard<Ma
     };
 
     static port::Task<void> load(Self self);
-    [[nodiscard]] port::Task<std::expected<void, std::string>> fold_log();
-    void report(const node::PassedOver& passed_over);
+    [[nodiscard]] port::Task<std::expected<void, std::string>> replay_partition();
+    void report(const node::SkippedRecords& passed_over);
     static port::Task<void> write_decided(Self self);
-    /// Takes out what is to be written next: whole decisions, not much in all.
+    /// Dequeues the coordinator's results for the next write, up to a size limit. The records of
+    /// one result are never split.
     [[nodiscard]] std::vector<Effects> next_decisions();
     [[nodiscard]] port::Task<protocol::ErrorCode> write(const std::vector<Effects>* decisions);
     [[nodiscard]] port::Task<protocol::ErrorCode> await_commit(partition::Admitted last);
@@ -107,7 +108,7 @@ class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard<Ma
     void take(Effects effects);
     void send(std::vector<Reply> replies);
     void fail(protocol::ErrorCode code);
-    void refuse_all(protocol::ErrorCode code);
+    void reject_all(protocol::ErrorCode code);
     void set_alarm(Instant wake_at);
 
     node::Core& core_;
@@ -116,10 +117,10 @@ class CoordinatorShard : public std::enable_shared_from_this<CoordinatorShard<Ma
     Phase phase_ = Phase::kLoading;
     std::unique_ptr<Machine> machine_;
     partition::PartitionPtr log_;
-    /// In order of ticket, so that a stop ends them in the same order on every run.
+    /// Ordered by ticket, so that a stop fails them in a deterministic order.
     std::map<coordination::Ticket, Waiter*> waiters_;
     coordination::Ticket next_ticket_ = 1;
-    /// Not yet being written.
+    /// The coordinator's results (records and replies) that are waiting to be written.
     std::deque<Effects> decided_;
     bool is_writing_ = false;
     std::uint64_t unreadable_records_ = 0;

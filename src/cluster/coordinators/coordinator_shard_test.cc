@@ -1,4 +1,4 @@
-// One group coordinator on a partition whose leadership and commits the test decides.
+// Tests one group coordinator on a partition whose leadership and commits the test controls.
 #include "coordinators/groups.h"
 
 #include <doctest/doctest.h>
@@ -24,7 +24,7 @@ using protocol::ErrorCode;
 const TopicId kOffsetsTopic{7, 1};
 const TopicId kOrders{7, 2};
 
-node::ViewPtr view_of_topics() {
+node::MetadataPtr view_of_topics() {
     metadata::State state;
     std::vector<metadata::Record> records;
     const metadata::PartitionState here{.replicas = {NodeId(1)}};
@@ -35,11 +35,11 @@ node::ViewPtr view_of_topics() {
     metadata::record_topic(records,
                            {.name = "orders", .id = kOrders, .partitions = {here}, .configs = {}});
     for (const metadata::Record& record : records) state.apply(record);
-    return std::make_shared<const node::View>(state.image(), metadata::BrokerConfigs{},
-                                              node::Viewer{}, nullptr);
+    return std::make_shared<const node::MetadataSnapshot>(state.image(), metadata::BrokerConfigs{},
+                                                          node::Viewer{}, nullptr);
 }
 
-/// The other replicas of the partition, as far as its leader hears of them.
+/// Simulates the partition's other replicas, as its leader sees them.
 class Others final : public partition::Consensus {
   public:
     explicit Others(partition::PartitionPtr& partition) : partition_(partition) {}
@@ -80,7 +80,7 @@ struct Program final : sim::Program {
         self.lead(true);
         self.groups.view_changed({});
     }
-    /// In the same epoch all the time.
+    /// Takes leadership, always in the same epoch.
     void lead(bool accepts_appends) {
         partition->set_leadership({.epoch = LeaderEpoch(1),
                                    .leader = NodeId(1),
@@ -104,7 +104,7 @@ Task<void> commit_offset(Program& program, std::int64_t offset, std::optional<Er
     auto& topic = request.topics.emplace_back();
     topic.name = "orders";
     topic.partitions.push_back({.partition_index = 0, .committed_offset = offset});
-    const GroupAnswer answer = co_await program.groups.ask(
+    const GroupResult answer = co_await program.groups.ask(
         PartitionId(0), coordination::Commit{.request = request, .version = 9});
     if (answer) {
         const auto& response = std::get<protocol::OffsetCommitResponse>(answer->message);
@@ -119,7 +119,7 @@ Task<void> fetch_offset(Program& program,
     protocol::OffsetFetchRequest::OffsetFetchRequestGroup request;
     request.group_id = "g";
     request.topics.emplace().push_back({.name = "orders", .partition_indexes = {0}});
-    const GroupAnswer answer =
+    const GroupResult answer =
         co_await program.groups.ask(PartitionId(0), coordination::FetchOffsets{.request = request});
     if (!answer) {
         offset = std::unexpected(answer.error());
@@ -186,7 +186,7 @@ TEST_CASE("a write that others hold up is given up, and counts if it is committe
 TEST_CASE("a record that cannot be read costs nobody else the coordinator") {
     Node node;
     CHECK(node.commit(1) == ErrorCode::kNone);
-    // As clients could write it before such records were refused.
+    // A record that clients could write before such records were rejected.
     record::BatchBuilder builder(record::BatchSpec{});
     builder.append(Timestamp{1'000}, as_bytes("?"), as_bytes("x"));
     builder.append(Timestamp{1'000}, as_bytes("?"), std::nullopt);

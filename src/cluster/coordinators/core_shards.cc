@@ -26,7 +26,7 @@ template <class Machine>
 std::optional<LeaderEpoch> CoreShards<Machine>::epoch_here(const node::TopicView& topic,
                                                            std::int32_t partition) const {
     if (topic.owner(partition) != core_.id()) return std::nullopt;
-    if (core_.shared.cluster == nullptr) return core_.shared.folder.meta.epoch;
+    if (core_.shared.cluster == nullptr) return core_.shared.dir.meta.epoch;
     const auto log = core_.shard.find(topic.topic->id, PartitionId(partition));
     if (log == nullptr || !log->leadership().is_here) return std::nullopt;
     return log->leader_epoch();
@@ -48,7 +48,8 @@ void CoreShards<Machine>::match_leaders() {
         const std::optional<LeaderEpoch> epoch = epoch_here(*topic, i);
         const auto found = shards_.find(partition);
         if (found != shards_.end()) {
-            // A shard that could not write during a hand-over has stopped under the same leader.
+            // A coordinator stops if a write fails during a leadership transfer. It must then be
+            // replaced even if the leader epoch is unchanged.
             if (epoch == found->second->epoch() && !found->second->is_stopped()) continue;
             const std::shared_ptr<Shard> deposed = found->second;
             shards_.erase(found);
@@ -70,7 +71,7 @@ port::Task<void> CoreShards<Machine>::stop() {
 }
 
 template <class Machine>
-port::Task<typename CoreShards<Machine>::Shard::Answer> CoreShards<Machine>::ask(
+port::Task<typename CoreShards<Machine>::Shard::CallResult> CoreShards<Machine>::ask(
     PartitionId partition, typename Machine::Input input) {
     const auto found = shards_.find(partition);
     if (found == shards_.end()) co_return std::unexpected(protocol::ErrorCode::kNotCoordinator);

@@ -1,4 +1,4 @@
-/// The coordinators of one topic's partitions that one core has.
+/// The coordinators that one core runs for the partitions of one topic.
 #pragma once
 
 #include <cstdint>
@@ -18,8 +18,8 @@ struct TopicView;
 
 namespace dlog::coordinators {
 
-/// Has a shard for each partition of `Machine::kTopicName` that the core owns and this node leads,
-/// and a new one for each epoch.
+/// Holds one coordinator (CoordinatorShard) for each partition of `Machine::kTopicName` that the
+/// core owns and this node leads. Each leader epoch gets a new one.
 template <class Machine>
 class CoreShards {
   public:
@@ -29,14 +29,14 @@ class CoreShards {
     CoreShards(const CoreShards&) = delete;
     CoreShards& operator=(const CoreShards&) = delete;
 
-    /// Coordinators begin and end with their partitions, and all learn which topics are gone.
+    /// Starts and stops coordinators to match the metadata, and notifies them of deleted topics.
     void view_changed(const std::vector<coordination::DeletedTopic>& deleted_topics);
     void leadership_changed(TopicId topic);
-    /// Refuses everyone who waits and all who come; returns when nothing is under way any more.
+    /// Rejects all pending and future requests, and waits for work in flight.
     [[nodiscard]] port::Task<void> stop();
 
-    [[nodiscard]] port::Task<typename Shard::Answer> ask(PartitionId partition,
-                                                         typename Machine::Input input);
+    [[nodiscard]] port::Task<typename Shard::CallResult> ask(PartitionId partition,
+                                                             typename Machine::Input input);
     [[nodiscard]] const std::map<PartitionId, std::shared_ptr<Shard>>& all() const {
         return shards_;
     }

@@ -28,14 +28,14 @@ std::expected<void, std::string> GroupMachine::replay(const record::BatchHeader&
 }
 
 coordination::Effects GroupMachine::begin() {
-    const ViewTopics topics(*core_.view);
+    const SnapshotTopics topics(*core_.view);
     return coordinator_.begin({.instant = core_.ports.clock.now(),
                                .wall = core_.ports.clock.wall_now(),
                                .topics = topics});
 }
 
 coordination::Effects GroupMachine::step(const Input& input) {
-    const ViewTopics topics(*core_.view);
+    const SnapshotTopics topics(*core_.view);
     return coordinator_.step({.instant = core_.ports.clock.now(),
                               .wall = core_.ports.clock.wall_now(),
                               .topics = topics},
@@ -48,7 +48,7 @@ coordination::Effects GroupMachine::topics_changed(
     return step(coordination::TopicsDeleted{.topics = deleted});
 }
 
-/// A batch is no larger than a segment, and a record has to fit into one with room to spare.
+/// A batch cannot exceed a segment, and a record must fit in a batch with room to spare.
 coordination::GroupSettings GroupMachine::settings() const {
     coordination::GroupSettings settings = core_.config.groups;
     settings.record_bytes_max =

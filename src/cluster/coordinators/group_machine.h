@@ -1,4 +1,4 @@
-/// The group coordinator as the machine of a CoordinatorShard.
+/// Adapts the group coordinator to CoordinatorShard.
 #pragma once
 
 #include <expected>
@@ -14,7 +14,7 @@ namespace dlog::coordinators {
 
 inline constexpr std::string_view kOffsetsTopicName = "__consumer_offsets";
 
-/// Gives each step the core's time, topics and settings.
+/// Runs the group coordinator with the core's current time, topics and settings.
 class GroupMachine {
   public:
     using Input = coordination::Input;
@@ -32,7 +32,7 @@ class GroupMachine {
     [[nodiscard]] Effects tick() { return step(coordination::Tick{}); }
     [[nodiscard]] Effects topics_changed(const std::vector<coordination::DeletedTopic>& deleted);
     [[nodiscard]] Counts counts() const { return coordinator_.counts(); }
-    [[nodiscard]] std::vector<coordination::GroupOutline> outlines() const {
+    [[nodiscard]] std::vector<coordination::GroupOverview> outlines() const {
         return coordinator_.outlines();
     }
 
@@ -45,6 +45,6 @@ class GroupMachine {
 };
 
 using GroupShard = CoordinatorShard<GroupMachine>;
-using GroupAnswer = GroupShard::Answer;
+using GroupResult = GroupShard::CallResult;
 
 }  // namespace dlog::coordinators

@@ -1,4 +1,4 @@
-/// A metric to which the coordinators of groups and of transactions both add.
+/// A metric shared by the group and transaction coordinators.
 #pragma once
 
 #include <cstdint>
@@ -8,10 +8,10 @@
 namespace dlog::coordinators {
 
 inline void measure_unreadable(node::MetricSums& sums, std::uint64_t records) {
-    sums.gauge("dlog_group_unreadable_records",
-               "Records of __consumer_offsets and __transaction_state that could not be read when "
-               "those were loaded.",
-               records);
+    sums.gauge(
+        "dlog_group_unreadable_records",
+        "Unreadable records skipped while loading __consumer_offsets and __transaction_state.",
+        records);
 }
 
 }  // namespace dlog::coordinators

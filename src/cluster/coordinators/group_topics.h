@@ -1,4 +1,4 @@
-/// A core's view of the topics as group coordinators see it.
+/// Exposes a core's metadata snapshot to group coordinators.
 #pragma once
 
 #include <optional>
@@ -11,10 +11,10 @@
 
 namespace dlog::coordinators {
 
-class ViewTopics final : public coordination::Topics {
+class SnapshotTopics final : public coordination::Topics {
   public:
-    /// `view` outlives this.
-    explicit ViewTopics(const node::View& view) : view_(view) {}
+    /// `view` must outlive this object.
+    explicit SnapshotTopics(const node::MetadataSnapshot& view) : view_(view) {}
 
     [[nodiscard]] bool find(std::string_view name, Topic& found) const override {
         return describe(view_.find(name), found);
@@ -52,7 +52,7 @@ class ViewTopics final : public coordination::Topics {
         return true;
     }
 
-    const node::View& view_;
+    const node::MetadataSnapshot& view_;
 };
 
 }  // namespace dlog::coordinators

@@ -8,9 +8,8 @@
 #include "coordinators/partition_of.h"
 #include "coordinators/state_topic.h"
 #include "node/core.h"
-#include "node/metric_sums.h"
 #include "node/cross_core.h"
-#include "port/spawn.h"
+#include "node/metric_sums.h"
 
 namespace dlog::coordinators {
 
@@ -18,7 +17,7 @@ using protocol::ErrorCode;
 
 namespace {
 
-/// Where a group's coordinator lives.
+/// The location of a group's coordinator.
 struct Coordinator {
     node::Core& owner;
     PartitionId partition;
@@ -43,26 +42,27 @@ void Groups::measure(node::MetricSums& sums) const {
         sum.rebalances += counts.rebalances;
     }
     sums.gauge("dlog_groups", "Consumer groups that this node coordinates.", sum.groups);
-    sums.gauge("dlog_group_members", "Members of those groups.", sum.members);
+    sums.gauge("dlog_group_members", "Members of the consumer groups that this node coordinates.",
+               sum.members);
     sums.gauge("dlog_group_offsets", "Offsets that groups have committed.", sum.offsets);
     sums.counter("dlog_group_rebalances_total", "Rebalances that groups have completed.",
                  sum.rebalances);
     measure_unreadable(sums, shards_.unreadable_records());
 }
 
-std::vector<coordination::GroupOutline> Groups::outlines() const {
-    std::vector<coordination::GroupOutline> all;
+std::vector<coordination::GroupOverview> Groups::outlines() const {
+    std::vector<coordination::GroupOverview> all;
     for (const auto& [partition, shard] : shards_.all()) {
         const GroupMachine* const machine = shard->serving();
         if (machine == nullptr) continue;
-        const std::vector<coordination::GroupOutline> some = machine->outlines();
+        const std::vector<coordination::GroupOverview> some = machine->outlines();
         all.insert(all.end(), some.begin(), some.end());
     }
     return all;
 }
 
-port::Task<GroupAnswer> ask_group(node::Core& home, std::string_view group_id,
-                                  coordination::Input input) {
+port::Task<GroupResult> call_group(node::Core& home, std::string_view group_id,
+                                   coordination::Input input) {
     const std::optional<Coordinator> there = coordinator_of(home, group_id);
     if (!there) co_return std::unexpected(ErrorCode::kNotCoordinator);
     co_return co_await node::on(&home, &there->owner, [&](node::Core& owner) {
@@ -72,8 +72,8 @@ port::Task<GroupAnswer> ask_group(node::Core& home, std::string_view group_id,
 
 namespace {
 
-/// The error for a transaction that the group cannot join. Clients ask again while it is not known
-/// whether it may. The transaction may have another coordinator than the group.
+/// Maps a transaction verification error to a group error. Transient errors become one that clients
+/// retry, because the transaction's coordinator may differ from the group's.
 ErrorCode as_group_error(ErrorCode joined) {
     switch (joined) {
         case ErrorCode::kProducerFenced:
@@ -88,8 +88,8 @@ ErrorCode as_group_error(ErrorCode joined) {
     }
 }
 
-/// On the group's core.
-port::Task<GroupAnswer> join_and_commit(node::Core* owner, PartitionId partition,
+/// Runs on the group's core.
+port::Task<GroupResult> join_and_commit(node::Core* owner, PartitionId partition,
                                         TransactionalCommit commit) {
     const node::TopicView* const topic = owner->view->find(kOffsetsTopicName);
     const auto log = topic == nullptr ? nullptr : owner->shard.find(topic->topic->id, partition);
@@ -103,14 +103,15 @@ port::Task<GroupAnswer> join_and_commit(node::Core* owner, PartitionId partition
                     .may_add = commit.may_add});
         if (joined != ErrorCode::kNone) co_return std::unexpected(as_group_error(joined));
     }
-    // The group decides before anything waits again: the transaction cannot end in between.
+    // No other task runs before the group handles the commit, so the transaction is still open
+    // then.
     co_return co_await owner->part<Groups>().ask(
         partition, coordination::Commit{.request = *commit.request, .producer = commit.producer});
 }
 
 }  // namespace
 
-port::Task<GroupAnswer> commit_in_transaction(node::Core* home, TransactionalCommit commit) {
+port::Task<GroupResult> commit_in_transaction(node::Core* home, TransactionalCommit commit) {
     const std::optional<Coordinator> there = coordinator_of(*home, commit.request->group_id);
     if (!there) co_return std::unexpected(ErrorCode::kNotCoordinator);
     co_return co_await node::on(home, &there->owner, [&](node::Core& owner) {

@@ -1,4 +1,4 @@
-/// The group coordinators of one core, and the way to the one that a group belongs to.
+/// The group coordinators of one core, and request routing to a group's coordinator.
 #pragma once
 
 #include <cstdint>
@@ -21,8 +21,7 @@ struct Core;
 
 namespace dlog::coordinators {
 
-/// Lives on one core, and has the coordinators of those partitions of __consumer_offsets that the
-/// core owns.
+/// Runs on one core and holds the coordinators of the __consumer_offsets partitions that it owns.
 class Groups final : public node::Part {
   public:
     explicit Groups(node::Core& core) : shards_(core) {}
@@ -34,11 +33,11 @@ class Groups final : public node::Part {
     [[nodiscard]] port::Task<void> stop() override { return shards_.stop(); }
     void measure(node::MetricSums& sums) const override;
 
-    [[nodiscard]] port::Task<GroupAnswer> ask(PartitionId partition, coordination::Input input) {
+    [[nodiscard]] port::Task<GroupResult> ask(PartitionId partition, coordination::Input input) {
         return shards_.ask(partition, std::move(input));
     }
-    /// The groups that this core coordinates, in no order. Valid until the caller suspends.
-    [[nodiscard]] std::vector<coordination::GroupOutline> outlines() const;
+    /// Returns the groups that this core coordinates, unordered. Valid until the caller suspends.
+    [[nodiscard]] std::vector<coordination::GroupOverview> outlines() const;
     [[nodiscard]] std::vector<PartitionId> partitions() const { return shards_.partitions(); }
     [[nodiscard]] std::uint64_t unreadable_records() const { return shards_.unreadable_records(); }
 
@@ -46,27 +45,27 @@ class Groups final : public node::Part {
     CoreShards<GroupMachine> shards_;
 };
 
-/// Asks the coordinator of `group_id`, wherever it lives, and comes back. Objects that `input`
-/// refers to live until the answer is there.
-[[nodiscard]] port::Task<GroupAnswer> ask_group(node::Core& home, std::string_view group_id,
-                                                coordination::Input input);
+/// Runs a request on the core that coordinates `group_id`, then returns to `home`. Objects that
+/// `input` refers to must outlive the call.
+[[nodiscard]] port::Task<GroupResult> call_group(node::Core& home, std::string_view group_id,
+                                                 coordination::Input input);
 
-/// Commits offsets as part of a producer's open transaction (KIP-447, KIP-890): the transaction
-/// coordinator is asked first whether it is open. With `may_add` it learns of the group there.
+/// An offset commit in a producer's transaction (KIP-447, KIP-890). The transaction coordinator
+/// first verifies that the transaction is open. With `may_add`, it adds the group's partition.
 struct TransactionalCommit {
     std::string transactional_id;
     coordination::Producer producer;
-    const protocol::OffsetCommitRequest* request = nullptr;  ///< Lives until the answer is there.
+    const protocol::OffsetCommitRequest* request = nullptr;  ///< Must outlive the call.
     bool may_add = false;
 };
-[[nodiscard]] port::Task<GroupAnswer> commit_in_transaction(node::Core* home,
+[[nodiscard]] port::Task<GroupResult> commit_in_transaction(node::Core* home,
                                                             TransactionalCommit commit);
 
-/// Where the coordinator would live on this node; nothing while there are no groups.
+/// Returns the core for the group's coordinator, or nullopt if __consumer_offsets does not exist.
 [[nodiscard]] std::optional<CoreId> core_of_group(const node::Core& home,
                                                   std::string_view group_id);
 
-/// Makes __consumer_offsets when it is not there yet.
+/// Creates __consumer_offsets if it does not exist.
 [[nodiscard]] port::Task<protocol::ErrorCode> ensure_offsets_topic(node::Core& home);
 
 }  // namespace dlog::coordinators

@@ -1,7 +1,6 @@
 #include "coordinators/join_transaction.h"
 
 #include <algorithm>
-#include <utility>
 #include <variant>
 
 #include "base/assert.h"
@@ -18,15 +17,15 @@ namespace transaction = coordination::transaction;
 
 namespace {
 
-/// For an election, mostly: a coordinator answers as soon as the markers of the transaction before
-/// are written. Kafka waits for 100 ms, in steps of 20 (add.partitions.to.txn.retry.backoff.ms).
+/// The timeout for adding a partition to a transaction, or verifying that it was added. It mainly
+/// covers elections, since a coordinator responds as soon as the previous transaction's markers are
+/// written. Kafka waits 100 ms in 20 ms steps (add.partitions.to.txn.retry.backoff.ms).
 constexpr Duration kJoinTimeout = milliseconds(500);
 constexpr Duration kJoinRetryPause = milliseconds(1);
-constexpr Duration kAskAgainMost = milliseconds(40);
+constexpr Duration kAskAgainMax = milliseconds(40);
 
-/// The first epoch that a marker of this transaction may have. Where the producer counts on a
-/// raised epoch at each end (KIP-890), the marker of the transaction before has the epoch of this
-/// one.
+/// Returns the lowest epoch that this transaction's marker can have. With an epoch bump per
+/// transaction (KIP-890), the previous transaction's marker has this transaction's epoch.
 ProducerEpoch end_epoch_of(const JoinRequest& request) {
     return request.may_add ? request.producer.epoch + 1 : request.producer.epoch;
 }
@@ -45,7 +44,7 @@ Task<ErrorCode> ask_coordinator(node::Core* core, const JoinRequest* request, In
         co_await find_leaders(core, {{.topic = topic->topic->id, .partition = partition}});
     if (!leaders[0]) co_return ErrorCode::kCoordinatorNotAvailable;
     if (*leaders[0] == core->config.node_id) co_return co_await join_here(core, *request);
-    co_return co_await ask_to_join(core, *leaders[0], *request, deadline);
+    co_return co_await send_join_call(core, *leaders[0], *request, deadline);
 }
 
 }  // namespace
@@ -53,20 +52,20 @@ Task<ErrorCode> ask_coordinator(node::Core* core, const JoinRequest* request, In
 Task<ErrorCode> join_here(node::Core* core, JoinRequest request) {
     const transaction::Partitions partitions{{request.topic, {request.partition.value}}};
     if (request.may_add) {
-        const TransactionAnswer answer = co_await ask_transaction(
+        const TransactionResult answer = co_await call_transaction(
             core, request.transactional_id,
             transaction::Add{.transactional_id = request.transactional_id,
                              .producer = request.producer,
                              .partitions = partitions,
-                             .client_version = transaction::kRaisingVersion});
+                             .client_version = transaction::kEpochBumpVersion});
         if (!answer) co_return answer.error();
         co_return std::get<transaction::Outcome>(answer->message).error;
     }
-    const TransactionAnswer answer =
-        co_await ask_transaction(core, request.transactional_id,
-                                 transaction::Verify{.transactional_id = request.transactional_id,
-                                                     .producer = request.producer,
-                                                     .partitions = partitions});
+    const TransactionResult answer =
+        co_await call_transaction(core, request.transactional_id,
+                                  transaction::Verify{.transactional_id = request.transactional_id,
+                                                      .producer = request.producer,
+                                                      .partitions = partitions});
     if (!answer) co_return answer.error();
     const auto& verified = std::get<transaction::Verified>(answer->message);
     if (verified.error != ErrorCode::kNone) co_return verified.error;
@@ -92,14 +91,14 @@ Task<ErrorCode> join_transaction(node::Core* owner, JoinRequest request) {
         const ErrorCode code = co_await ask_coordinator(owner, &request, deadline);
         // Another leader may have written a marker meanwhile.
         if (log->leader_epoch() != epoch) co_return ErrorCode::kNotLeaderOrFollower;
-        // The marker that came meanwhile may be this transaction's: the coordinator knows.
+        // If a marker arrived meanwhile, it may have ended this transaction, so verify again.
         if (code == ErrorCode::kNone && !watch.has_ended()) co_return code;
         const bool goes_on =
             (code == ErrorCode::kNone || is_passing(code)) && clock.now() + pause < deadline;
         if (!goes_on || !co_await owner->stopping.pause_for(clock, pause)) {
             co_return code == ErrorCode::kNone ? ErrorCode::kConcurrentTransactions : code;
         }
-        pause = std::min(pause * 2, kAskAgainMost);
+        pause = std::min(pause * 2, kAskAgainMax);
     }
 }
 

@@ -1,5 +1,5 @@
-/// Whether a producer may write to a partition as part of its open transaction (KIP-890): the
-/// partition's leader asks the transaction's coordinator.
+/// Transaction verification (KIP-890): a partition's leader checks with the transaction coordinator
+/// that a producer's write belongs to an open transaction.
 #pragma once
 
 #include <cstdint>
@@ -24,21 +24,21 @@ struct JoinRequest {
     coordination::transaction::Producer producer;
     std::string topic;
     PartitionId partition;
-    /// The partition is added to the transaction if it is not in it: for producers that count on
-    /// that. Otherwise kTransactionAbortable.
+    /// If set, a partition missing from the transaction is added, as KIP-890 producers expect.
+    /// Otherwise the request fails with kTransactionAbortable.
     bool may_add = false;
 };
 
-/// Asks the coordinator, wherever it is, and waits a moment for one that is busy or being elected.
-/// Called on the core that owns the partition, which is led here; kNone means that the transaction
-/// is open now, so the caller appends before it waits again.
+/// Verifies with the coordinator on any node, retrying briefly if it is busy or being elected. Call
+/// it on the core that owns the leader replica. kNone means that the transaction is open now, so
+/// the caller must append before it suspends again.
 [[nodiscard]] port::Task<protocol::ErrorCode> join_transaction(node::Core* owner,
                                                                JoinRequest request);
 
-/// Asks the coordinator on this node, once.
+/// Verifies with the coordinator on this node, without retries.
 [[nodiscard]] port::Task<protocol::ErrorCode> join_here(node::Core* core, JoinRequest request);
 
-/// The transactions that one core's partitions wait to join. Belongs to its core.
+/// Tracks the pending transaction verifications of one core's partitions. Owned by that core.
 class Joins {
   public:
     struct Key {
@@ -47,15 +47,15 @@ class Joins {
         ProducerId producer;
         constexpr auto operator<=>(const Key&) const = default;
     };
-    /// A place in the line of one producer's batches for one partition. The next one's turn comes
-    /// when this is destroyed.
+    /// A position in the queue of one producer's batches for one partition. Destroying it lets the
+    /// next batch proceed.
     class Place {
       public:
         Place(Joins& joins, const Key& key);
         Place(const Place&) = delete;
         Place& operator=(const Place&) = delete;
         ~Place();
-        /// Returns when all batches that came before are appended or refused.
+        /// Returns when all earlier batches are appended or rejected.
         [[nodiscard]] port::Task<void> turn();
 
       private:
@@ -64,11 +64,12 @@ class Joins {
         std::uint64_t number_;
     };
 
-    /// True while a batch waits that has to be appended first.
+    /// Returns true while an earlier batch is waiting to be appended.
     [[nodiscard]] bool has_line(const Key& key) const { return lines_.contains(key); }
-    /// A marker of the producer, with this epoch, is written to the partition.
+    /// Reports that a marker with this producer epoch is being written to the partition.
     void ended(const Key& key, ProducerEpoch epoch);
-    /// Sees whether a marker of the producer is written to the partition, of this epoch or later.
+    /// Detects whether a transaction marker of the producer, with epoch `since` or later, is
+    /// written to the partition.
     class Watch {
       public:
         Watch(Joins& joins, const Key& key, ProducerEpoch since);

@@ -1,6 +1,5 @@
 #include "coordinators/marker_sender.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "coordinators/messages/transaction_calls.h"
@@ -20,15 +19,15 @@ using protocol::ErrorCode;
 
 namespace {
 
-/// After a failure. An election takes a few times as long.
+/// The retry backoff. An election takes several times as long.
 constexpr Duration kTryAgain = milliseconds(50);
-/// A producer's topic may be so new that this node has not heard of it. After this time an unknown
-/// topic counts as deleted.
+/// A new topic may not be in this node's metadata yet. After this time, an unknown topic counts as
+/// deleted.
 constexpr Duration kNewsPatience = seconds(2);
-/// For the markers of one call to be committed.
+/// The timeout for committing the markers of one RPC.
 constexpr Duration kMarkerCommitTimeout = seconds(5);
-/// The most markers in one call.
-constexpr std::size_t kMarkersMost = 5'000;
+/// The maximum number of markers per RPC.
+constexpr std::size_t kMarkersMax = 5'000;
 
 PlacedMarker placed(const LedPartition& led, const Ended& ended, TopicId topic,
                     PartitionId partition) {
@@ -41,7 +40,8 @@ PlacedMarker placed(const LedPartition& led, const Ended& ended, TopicId topic,
             .version = ended.client_version};
 }
 
-/// A newer epoch of the producer writes there only when this transaction has its marker.
+/// Returns true if the marker is in the partition. kInvalidProducerEpoch counts too, because a
+/// newer producer epoch can write only after this transaction's marker.
 bool is_written(ErrorCode error) {
     return error == ErrorCode::kNone || error == ErrorCode::kInvalidProducerEpoch;
 }
@@ -113,7 +113,7 @@ Task<void> MarkerSender::send_waiting(MarkerSender* self, NodeId node) {
     Destination& destination = self->destinations_[node];
     while (!destination.waiting.empty() && !self->stopping_.is_raised()) {
         Markers markers;
-        while (!destination.waiting.empty() && markers.size() < kMarkersMost) {
+        while (!destination.waiting.empty() && markers.size() < kMarkersMax) {
             markers.push_back(std::move(destination.waiting.front()));
             destination.waiting.pop_front();
         }
@@ -141,7 +141,7 @@ Task<std::vector<ErrorCode>> MarkerSender::send(NodeId node, const Markers* mark
     if (node == core_.config.node_id) {
         return write_markers(&core_, std::move(all), deadline);
     }
-    return ask_to_mark(&core_, node, std::move(all), deadline);
+    return send_markers_call(&core_, node, std::move(all), deadline);
 }
 
 Task<void> MarkerSender::stop() {

@@ -1,11 +1,10 @@
-/// Has the end markers of transactions written, wherever their partitions are led.
+/// Sends transaction markers to the leaders of their partitions.
 #pragma once
 
 #include <cstddef>
 #include <deque>
 #include <map>
 #include <memory>
-#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -19,21 +18,22 @@
 
 namespace dlog::coordinators {
 
-/// Told when each partition of a transaction has its marker.
+/// Notified when all markers of a transaction are written.
 class MarkerListener {
   public:
     virtual void marked(const LedPartition& led,
                         const coordination::transaction::Ended& transaction) = 0;
-    /// False once another coordinator, or a later one here, sends these markers.
+    /// Returns false once this coordinator has been replaced, on this node or another, and its
+    /// successor must write the markers.
     [[nodiscard]] virtual bool is_coordinated(const LedPartition& led) const = 0;
 
   protected:
     ~MarkerListener() = default;
 };
 
-/// Lives on one core and works for its transaction coordinators. Markers for one node go there
-/// together, one call at a time. A marker that fails is sent again until it succeeds, or its topic
-/// or its coordinator is gone.
+/// Runs on one core and serves its transaction coordinators. Markers are batched per node, with one
+/// RPC in flight. A failed marker is retried until it succeeds, its topic is deleted or its
+/// coordinator stops.
 class MarkerSender {
   public:
     MarkerSender(node::Core& core, MarkerListener& listener) : core_(core), listener_(listener) {}
@@ -44,7 +44,7 @@ class MarkerSender {
     [[nodiscard]] port::Task<void> stop();
 
   private:
-    /// A transaction that lacks markers.
+    /// A transaction with unwritten markers.
     struct Marking {
         LedPartition led;
         coordination::transaction::Ended ended;
@@ -53,7 +53,7 @@ class MarkerSender {
     };
     struct Marker {
         std::shared_ptr<Marking> of;
-        std::string_view topic_name;  ///< lives in `of`
+        std::string_view topic_name;  ///< points into `of`
         PartitionId partition;
         TopicId topic;  ///< zero while this core does not know the topic
     };
@@ -63,13 +63,13 @@ class MarkerSender {
         bool is_sending = false;
     };
 
-    /// Finds the leaders, and sends.
+    /// Looks up the partition leaders and queues the markers for them.
     static port::Task<void> place(MarkerSender* self, Markers markers, Duration pause);
     static port::Task<void> send_waiting(MarkerSender* self, NodeId node);
     [[nodiscard]] port::Task<std::vector<protocol::ErrorCode>> send(NodeId node,
                                                                     const Markers* markers);
     void finish(const Marker& marker);
-    /// Looks the topic up. False when it is gone, and needs no marker.
+    /// Resolves the marker's topic. Returns false if it was deleted and needs no marker.
     [[nodiscard]] bool is_needed(Marker& marker) const;
 
     node::Core& core_;

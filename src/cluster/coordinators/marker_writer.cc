@@ -1,20 +1,18 @@
 #include "coordinators/marker_writer.h"
 
-#include <algorithm>
 #include <cstddef>
 #include <map>
-#include <utility>
 
 #include "coordination/transaction/input.h"
 #include "coordinators/groups.h"
 #include "coordinators/transactions.h"
 #include "node/core.h"
-#include "node/errors.h"
 #include "node/cross_core.h"
+#include "node/errors.h"
 #include "port/spawn.h"
 #include "port/sync.h"
 #include "port/time_slice.h"
-#include "replicas/owner.h"
+#include "replicas/partition_owner.h"
 
 namespace dlog::coordinators {
 
@@ -28,27 +26,26 @@ struct Written {
     ErrorCode* error = nullptr;
 };
 
-/// Since each end of a transaction raises the epoch (KIP-890), data with the marker's own epoch
-/// belong to a later transaction: the marker has been written before, and comes again.
+/// Detects a duplicate marker. Every commit or abort bumps the epoch (KIP-890), so data with the
+/// marker's own epoch belongs to a later transaction.
 bool is_late(const partition::Partition& log, const PlacedMarker& one) {
-    return one.version >= coordination::transaction::kRaisingVersion &&
+    return one.version >= coordination::transaction::kEpochBumpVersion &&
            log.has_open_transaction(one.marker.producer_id, one.marker.producer_epoch);
 }
 
-/// The group coordinator writes the marker: the offsets that it keeps for the transaction count
-/// then.
+/// The group coordinator writes this marker, and applies or drops the transaction's offsets.
 Task<ErrorCode> end_offsets(node::Core* owner, const PlacedMarker* one) {
-    const GroupAnswer answer = co_await owner->part<Groups>().ask(
+    const GroupResult answer = co_await owner->part<Groups>().ask(
         one->partition,
         coordination::EndTransaction{.end = {.producer = {.id = one->marker.producer_id,
                                                           .epoch = one->marker.producer_epoch},
                                              .coordinator_epoch = one->marker.coordinator_epoch,
                                              .is_commit = one->marker.is_commit}});
-    // Kafka's transaction coordinator knows no group coordinator that is not ready.
+    // Kafka's transaction coordinator does not expect group coordinator errors.
     co_return answer ? ErrorCode::kNone : ErrorCode::kNotLeaderOrFollower;
 }
 
-/// On the partition's core.
+/// Runs on the partition's core.
 Task<ErrorCode> write_marker(node::Core* owner, const PlacedMarker* one, Instant deadline) {
     const node::TopicView* const topic = owner->view->find(one->topic);
     const auto log = owner->shard.find(one->topic, one->partition);
@@ -71,7 +68,7 @@ Task<void> write_one(node::Core* owner, Written one, Instant deadline, port::Gat
     *one.error = co_await write_marker(owner, one.marker, deadline);
 }
 
-/// All markers of one core.
+/// Writes all markers for one core.
 Task<void> write_all(node::Core* owner, const std::vector<Written>* markers, Instant deadline) {
     port::Gate writes;
     port::TimeSlice slice;

@@ -1,4 +1,4 @@
-/// Writing end markers into partitions that this node leads.
+/// Writes transaction markers to partitions that this node leads.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,7 @@ struct Core;
 
 namespace dlog::coordinators {
 
-/// A marker and the partition that it is for.
+/// A marker and its destination partition.
 struct PlacedMarker {
     TopicId topic;
     PartitionId partition;
@@ -25,9 +25,9 @@ struct PlacedMarker {
     std::int16_t version = 0;
 };
 
-/// Writes all of them at once, each on the core of its partition, and waits until they are
-/// committed, at most until the deadline. One error for each, in their order: kNone also where a
-/// marker came again after its transaction had ended.
+/// Writes all markers concurrently, each on its partition's core, and waits until they commit or
+/// the deadline passes. Returns one error code per marker, in order. A duplicate marker of a
+/// completed transaction returns kNone.
 [[nodiscard]] port::Task<std::vector<protocol::ErrorCode>> write_markers(
     node::Core* home, std::vector<PlacedMarker> markers, Instant deadline);
 

@@ -7,7 +7,7 @@ namespace dlog::coordinators {
 
 namespace {
 
-/// Java's String.hashCode: over the UTF-16 units. Bytes that are not UTF-8 count as U+FFFD.
+/// Java's String.hashCode, computed over UTF-16 code units. Invalid UTF-8 counts as U+FFFD.
 std::int32_t java_hash(std::string_view text) {
     std::uint32_t hash = 0;
     while (!text.empty()) {

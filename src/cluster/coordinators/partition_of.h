@@ -1,4 +1,4 @@
-/// Where the records of a group or of a transactional id lie.
+/// Maps a group id or transactional id to its coordinator partition.
 #pragma once
 
 #include <cstdint>
@@ -6,8 +6,8 @@
 
 namespace dlog::coordinators {
 
-/// The partition of a coordinators' topic with `count` partitions that the records of `id` lie in,
-/// as Kafka has it: by Java's hash of the id.
+/// Returns the partition that stores `id` in a coordinator topic with `count` partitions. Uses
+/// Java's string hash, as Kafka does.
 [[nodiscard]] std::int32_t partition_of(std::string_view id, std::int32_t count);
 
 }  // namespace dlog::coordinators

@@ -17,7 +17,7 @@ TEST_CASE("a group's partition is the one that Java's hash of its id gives") {
 
 TEST_CASE("what is not UTF-8 in a group's id counts as U+FFFD, as in Java") {
     CHECK(partition_of("\xFF", 1000) == 0xFFFD % 1000);
-    // The beginning of a character is one, and each byte of an overlong form.
+    // A truncated sequence counts as one U+FFFD, as does each byte of an overlong encoding.
     CHECK(partition_of("\xE2\x82", 1000) == 0xFFFD % 1000);
     CHECK(partition_of("\xE0\x80\x80", 1000) == 0xFFFD * (31 * 31 + 31 + 1) % 1000);
 }

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "control/controller_calls.h"
-#include "metadata/nodes.h"
 
 namespace dlog::coordinators {
 

@@ -1,4 +1,4 @@
-/// The topic that coordinators of one kind keep their state in.
+/// The internal topic in which one type of coordinator stores its state.
 #pragma once
 
 #include <cstdint>
@@ -21,7 +21,7 @@ struct StateTopic {
     std::string_view compression;
 };
 
-/// Makes the topic when it is not there yet.
+/// Creates the topic if it does not exist.
 [[nodiscard]] port::Task<protocol::ErrorCode> ensure_state_topic(node::Core& home,
                                                                  StateTopic wanted);
 

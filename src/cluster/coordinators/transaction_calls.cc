@@ -20,8 +20,8 @@ using replicas::encode_body;
 
 namespace {
 
-/// The longest that another node may be asked to wait.
-constexpr Duration kWaitMost = seconds(60);
+/// The upper limit on the wait time that an RPC may request.
+constexpr Duration kWaitMax = seconds(60);
 
 peers::Links& links_of(node::Core* core) {
     return core->shared.cluster->at(core->id()).links();
@@ -44,8 +44,9 @@ Task<std::vector<std::optional<NodeId>>> find_leaders(node::Core* core,
     co_return leaders;
 }
 
-Task<std::vector<ErrorCode>> ask_to_mark(node::Core* core, NodeId node,
-                                         std::vector<PlacedMarker> markers, Instant deadline) {
+Task<std::vector<ErrorCode>> send_markers_call(node::Core* core, NodeId node,
+                                               std::vector<PlacedMarker> markers,
+                                               Instant deadline) {
     MarkersCall call;
     call.wait_ms = static_cast<std::int32_t>((deadline - core->ports.clock.now()).ms());
     for (const PlacedMarker& one : markers) {
@@ -61,14 +62,15 @@ Task<std::vector<ErrorCode>> ask_to_mark(node::Core* core, NodeId node,
     const auto reply = co_await links_of(core).call(node, replicas::kMarkersCall,
                                                     encode_body(std::move(call)), deadline);
     const auto answer =
-        reply ? decode_body<MarkersAnswer>(reply->view()) : std::optional<MarkersAnswer>();
+        reply ? decode_body<MarkersReply>(reply->view()) : std::optional<MarkersReply>();
     if (!answer || answer->error_codes.size() != errors.size()) co_return errors;
     std::ranges::transform(answer->error_codes, errors.begin(),
                            [](std::int16_t code) { return static_cast<ErrorCode>(code); });
     co_return errors;
 }
 
-Task<ErrorCode> ask_to_join(node::Core* core, NodeId node, JoinRequest request, Instant deadline) {
+Task<ErrorCode> send_join_call(node::Core* core, NodeId node, JoinRequest request,
+                               Instant deadline) {
     JoinCall call;
     call.transactional_id = std::move(request.transactional_id);
     call.producer_id = request.producer.id.value;
@@ -79,16 +81,16 @@ Task<ErrorCode> ask_to_join(node::Core* core, NodeId node, JoinRequest request, 
     const auto reply = co_await links_of(core).call(node, replicas::kJoinCall,
                                                     encode_body(std::move(call)), deadline);
     if (!reply) co_return ErrorCode::kNetworkException;
-    const auto answer = decode_body<JoinAnswer>(reply->view());
+    const auto answer = decode_body<JoinReply>(reply->view());
     co_return answer ? answer->error_code : ErrorCode::kUnknownServerError;
 }
 
-// Answering. The view is null while this node starts; others may have heard of it already.
+// RPC handlers. Requests can arrive during startup, while the metadata snapshot is still null.
 
 Task<std::optional<Buffer>> answer_join_call(node::Core& core, Buffer question) {
     auto call = decode_body<JoinCall>(question.view());
     if (!call || core.view == nullptr) co_return std::nullopt;
-    JoinAnswer answer;
+    JoinReply answer;
     answer.error_code =
         co_await join_here(&core, {.transactional_id = std::move(call->transactional_id),
                                    .producer = {.id = ProducerId(call->producer_id),
@@ -113,10 +115,10 @@ Task<std::optional<Buffer>> answer_markers_call(node::Core& core, Buffer questio
                                       .is_commit = one.is_commit},
                            .version = one.transaction_version});
     }
-    const Duration wait = std::clamp(milliseconds(call->wait_ms), Duration{}, kWaitMost);
+    const Duration wait = std::clamp(milliseconds(call->wait_ms), Duration{}, kWaitMax);
     const auto errors =
         co_await write_markers(&core, std::move(markers), core.ports.clock.now() + wait);
-    MarkersAnswer answer;
+    MarkersReply answer;
     for (const ErrorCode error : errors) {
         answer.error_codes.push_back(static_cast<std::int16_t>(error));
     }

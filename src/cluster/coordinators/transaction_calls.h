@@ -1,4 +1,4 @@
-/// The calls between nodes about transactions.
+/// RPCs for transactions.
 #pragma once
 
 #include <optional>
@@ -23,22 +23,23 @@ struct LogPlace {
     TopicId topic;
     PartitionId partition;
 };
-/// The leaders of these partitions, as this node knows; nothing where there is no leader.
+/// Returns the known leader of each partition, or nullopt for a partition without one.
 [[nodiscard]] port::Task<std::vector<std::optional<NodeId>>> find_leaders(
     node::Core* core, std::vector<LogPlace> places);
 
-/// Has another node write markers; one error for each. All may have been written after an error.
-[[nodiscard]] port::Task<std::vector<protocol::ErrorCode>> ask_to_mark(
+/// Sends markers to another node. Returns an error code for each; a failed one may still be
+/// written.
+[[nodiscard]] port::Task<std::vector<protocol::ErrorCode>> send_markers_call(
     node::Core* core, NodeId node, std::vector<PlacedMarker> markers, Instant deadline);
 
-/// Asks the coordinator on another node.
-[[nodiscard]] port::Task<protocol::ErrorCode> ask_to_join(node::Core* core, NodeId node,
-                                                          JoinRequest request, Instant deadline);
+/// Verifies a transaction with the coordinator on another node.
+[[nodiscard]] port::Task<protocol::ErrorCode> send_join_call(node::Core* core, NodeId node,
+                                                             JoinRequest request, Instant deadline);
 
-/// The other side of `ask_to_mark`. Returns nothing to refuse.
+/// The RPC handler for `send_markers_call`. Returns nullopt to reject the request.
 [[nodiscard]] port::Task<std::optional<Buffer>> answer_markers_call(node::Core& core,
                                                                     Buffer question);
-/// The other side of `ask_to_join`. Returns nothing to refuse.
+/// The RPC handler for `send_join_call`. Returns nullopt to reject the request.
 [[nodiscard]] port::Task<std::optional<Buffer>> answer_join_call(node::Core& core, Buffer question);
 
 }  // namespace dlog::coordinators

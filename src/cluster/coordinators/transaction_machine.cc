@@ -7,7 +7,7 @@
 
 namespace dlog::coordinators {
 
-/// A record has to fit into a batch, which is no larger than a segment, with room to spare.
+/// A batch cannot exceed a segment, and a record must fit in a batch with room to spare.
 TransactionMachine::TransactionMachine(node::Core& core, const partition::PartitionPtr& log,
                                        const LedPartition& led)
     : core_(core),

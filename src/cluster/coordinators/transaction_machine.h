@@ -1,4 +1,4 @@
-/// The transaction coordinator as the machine of a CoordinatorShard.
+/// Adapts the transaction coordinator to CoordinatorShard.
 #pragma once
 
 #include <expected>
@@ -14,7 +14,8 @@ namespace dlog::coordinators {
 
 inline constexpr std::string_view kTransactionsTopicName = "__transaction_state";
 
-/// Gives each step the core's time, and has the markers of ended transactions written.
+/// Runs the transaction coordinator with the core's current time, and passes prepared transactions
+/// to the MarkerSender.
 class TransactionMachine {
   public:
     using Input = coordination::transaction::Input;
@@ -31,7 +32,7 @@ class TransactionMachine {
     [[nodiscard]] Effects begin() { return coordinator_.begin(now()); }
     [[nodiscard]] Effects step(const Input& input) { return coordinator_.step(now(), input); }
     [[nodiscard]] Effects tick() { return step(coordination::transaction::Tick{}); }
-    /// A topic that is gone needs no marker, which is for `MarkerSender` to see.
+    /// Does nothing, because `MarkerSender` skips the markers of deleted topics.
     [[nodiscard]] Effects topics_changed(const std::vector<coordination::DeletedTopic>& /*gone*/) {
         return {};
     }
@@ -47,6 +48,6 @@ class TransactionMachine {
 };
 
 using TransactionShard = CoordinatorShard<TransactionMachine>;
-using TransactionAnswer = TransactionShard::Answer;
+using TransactionResult = TransactionShard::CallResult;
 
 }  // namespace dlog::coordinators

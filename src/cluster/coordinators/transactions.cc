@@ -12,8 +12,8 @@
 #include "metadata/features.h"
 #include "metadata/nodes.h"
 #include "node/core.h"
-#include "node/metric_sums.h"
 #include "node/cross_core.h"
+#include "node/metric_sums.h"
 #include "port/spawn.h"
 
 namespace dlog::coordinators {
@@ -24,7 +24,7 @@ namespace transaction = coordination::transaction;
 
 namespace {
 
-/// A leader that others may have replaced takes nothing for a moment.
+/// The retry backoff while a leader has no lease and rejects requests.
 constexpr Duration kLeaderRetryPause = milliseconds(20);
 
 }  // namespace
@@ -49,14 +49,12 @@ void Transactions::measure(node::MetricSums& sums) const {
         sum.timed_out += counts.timed_out;
     }
     sums.gauge("dlog_transactional_ids", "Transactional ids that this node coordinates.", sum.ids);
-    sums.gauge("dlog_transactions_open", "Transactions that their producers have not ended yet.",
-               sum.open);
+    sums.gauge("dlog_transactions_open", "Transactions that are currently open.", sum.open);
     sums.counter("dlog_transactions_committed_total", "Transactions that were committed.",
                  sum.committed);
     sums.counter("dlog_transactions_aborted_total", "Transactions that were aborted.", sum.aborted);
     sums.counter("dlog_transactions_timed_out_total",
-                 "Transactions that were aborted since their producers did not end them in time.",
-                 sum.timed_out);
+                 "Transactions that were aborted because they timed out.", sum.timed_out);
     measure_unreadable(sums, shards_.unreadable_records());
 }
 
@@ -69,9 +67,10 @@ void Transactions::marked(const LedPartition& led, const transaction::Ended& end
 Task<void> Transactions::complete(node::Core* core, std::shared_ptr<TransactionShard> shard,
                                   std::string transactional_id, transaction::Producer producer) {
     const port::Gate::Hold hold = core->work.enter();
-    // A shard that is loaded again or deposed has the markers written again.
+    // Do not retry if the coordinator reloads or loses leadership: its successor writes the markers
+    // again.
     while (!shard->is_stopped()) {
-        const TransactionAnswer answer = co_await shard->ask(
+        const TransactionResult answer = co_await shard->ask(
             transaction::Marked{.transactional_id = transactional_id, .producer = producer});
         if (answer || answer.error() != ErrorCode::kNotCoordinator) co_return;
         if (!co_await core->stopping.pause_for(core->ports.clock, kLeaderRetryPause)) co_return;
@@ -86,20 +85,20 @@ bool Transactions::is_coordinated(const LedPartition& led) const {
 
 namespace {
 
-bool wants_producer_id(const TransactionAnswer& answer) {
+bool wants_producer_id(const TransactionResult& answer) {
     return answer && std::holds_alternative<transaction::WantsProducerId>(answer->message);
 }
 
 }  // namespace
 
-Task<TransactionAnswer> ask_transaction(node::Core* home, std::string_view transactional_id,
-                                        transaction::Input input) {
+Task<TransactionResult> call_transaction(node::Core* home, std::string_view transactional_id,
+                                         transaction::Input input) {
     const node::TopicView* const topic = home->view->find(kTransactionsTopicName);
     if (topic == nullptr) co_return std::unexpected(ErrorCode::kNotCoordinator);
     const PartitionId partition(partition_of(transactional_id, topic->partition_count()));
     node::Core* const owner = &home->other(topic->owner(partition.value));
     while (true) {
-        TransactionAnswer answer = co_await node::on(home, owner, [&](node::Core& there) {
+        TransactionResult answer = co_await node::on(home, owner, [&](node::Core& there) {
             return there.part<Transactions>().ask(partition, input);
         });
         if (!wants_producer_id(answer)) co_return answer;
@@ -114,10 +113,10 @@ Task<TransactionAnswer> ask_transaction(node::Core* home, std::string_view trans
 }
 
 Task<ErrorCode> ensure_transactions_topic(node::Core& home) {
-    const std::string fault = metadata::fault_of_level(
+    const std::string fault = metadata::feature_level_error(
         home.view->state(), metadata::kTransactionsLevel, "A transactional producer");
     if (!fault.empty()) {
-        home.ports.log.warn("a producer is refused", {{"reason", fault}});
+        home.ports.log.warn("rejected a transactional producer", {{"reason", fault}});
         co_return ErrorCode::kUnsupportedVersion;
     }
     co_return co_await ensure_state_topic(

@@ -1,5 +1,4 @@
-/// The transaction coordinators of one core, and the way to the one that a transactional id belongs
-/// to.
+/// The transaction coordinators of one core, and request routing by transactional id.
 #pragma once
 
 #include <memory>
@@ -18,8 +17,7 @@
 
 namespace dlog::coordinators {
 
-/// Lives on one core, and has the coordinators of those partitions of __transaction_state that the
-/// core owns.
+/// Runs on one core and holds the coordinators of the __transaction_state partitions that it owns.
 class Transactions final : public node::Part, private MarkerListener {
   public:
     explicit Transactions(node::Core& core) : core_(core), shards_(core), markers_(core, *this) {}
@@ -32,14 +30,14 @@ class Transactions final : public node::Part, private MarkerListener {
     [[nodiscard]] std::vector<node::Call> calls() override;
     void measure(node::MetricSums& sums) const override;
 
-    [[nodiscard]] port::Task<TransactionAnswer> ask(PartitionId partition,
+    [[nodiscard]] port::Task<TransactionResult> ask(PartitionId partition,
                                                     coordination::transaction::Input input) {
         return shards_.ask(partition, std::move(input));
     }
     [[nodiscard]] std::vector<PartitionId> partitions() const { return shards_.partitions(); }
 
     [[nodiscard]] MarkerSender& markers() { return markers_; }
-    /// The joins of the partitions that this core owns.
+    /// The pending transaction verifications of this core's partitions.
     [[nodiscard]] Joins& joins() { return joins_; }
 
   private:
@@ -56,14 +54,13 @@ class Transactions final : public node::Part, private MarkerListener {
     Joins joins_;
 };
 
-/// Asks the coordinator of the id on this node, on whichever core it lives, and comes back; with a
-/// new producer id if it wants one. Objects that `input` refers to live until the answer is there.
-[[nodiscard]] port::Task<TransactionAnswer> ask_transaction(node::Core* home,
-                                                            std::string_view transactional_id,
-                                                            coordination::transaction::Input input);
+/// Runs a request on the local core that coordinates the id, allocating a producer id if needed,
+/// then returns to `home`. Objects that `input` refers to must outlive the call.
+[[nodiscard]] port::Task<TransactionResult> call_transaction(
+    node::Core* home, std::string_view transactional_id, coordination::transaction::Input input);
 
-/// Makes __transaction_state when it is not there yet. kUnsupportedVersion, with a line in the log,
-/// while the cluster has nodes that do not know transactions.
+/// Creates __transaction_state if it does not exist. Logs a warning and returns kUnsupportedVersion
+/// while some nodes do not support transactions.
 [[nodiscard]] port::Task<protocol::ErrorCode> ensure_transactions_topic(node::Core& home);
 
 }  // namespace dlog::coordinators

@@ -23,29 +23,29 @@ std::expected<access::Rule, std::string> check(const CreateAcls::Creation& creat
     return rule;
 }
 
-Refusal refuse_too_many() {
-    return {ErrorCode::kPolicyViolation, "One request changes at most " +
+Rejection reject_too_many() {
+    return {ErrorCode::kPolicyViolation, "A request can change at most " +
                                              std::to_string(kAclsPerRequestMax) +
-                                             " rules: do it in several."};
+                                             " ACLs: split it into several."};
 }
 
 }  // namespace
 
 Decision<CreateAclsReply> decide(const State& state, const CreateAcls& request) {
     Decision<CreateAclsReply> decision;
-    const std::string fault = fault_of_level(state, kAccessLevel, "A rule");
+    const std::string fault = feature_level_error(state, kAccessLevel, "An ACL");
     access::Rules rules = state.rules();
     for (const CreateAcls::Creation& creation : request.creations) {
-        Refusal& refusal = decision.reply.emplace_back();
+        Rejection& rejection = decision.reply.emplace_back();
         const auto rule = check(creation);
         if (!fault.empty()) {
-            refusal = {ErrorCode::kUnsupportedVersion, fault};
+            rejection = {ErrorCode::kUnsupportedVersion, fault};
         } else if (!rule) {
-            refusal = {ErrorCode::kInvalidRequest, rule.error()};
+            rejection = {ErrorCode::kInvalidRequest, rule.error()};
         } else if (rules.contains(*rule)) {
             continue;
         } else if (decision.records.size() == kAclsPerRequestMax) {
-            refusal = refuse_too_many();
+            rejection = reject_too_many();
         } else {
             rules.add(*rule);
             decision.records.emplace_back(acl_record(*rule));
@@ -61,12 +61,12 @@ Decision<DeleteAclsReply> decide(const State& state, const DeleteAcls& request) 
         DeletedAcls& deleted = decision.reply.emplace_back();
         const auto filter = access::make_filter(asked.names, asked.numbers);
         if (!filter) {
-            deleted.refusal = {ErrorCode::kInvalidRequest, filter.error()};
+            deleted.rejection = {ErrorCode::kInvalidRequest, filter.error()};
             continue;
         }
         std::vector<access::Rule> found = state.rules().matching(*filter);
         if (decision.records.size() + found.size() > kAclsPerRequestMax) {
-            deleted.refusal = refuse_too_many();
+            deleted.rejection = reject_too_many();
             continue;
         }
         for (const access::Rule& rule : found) {

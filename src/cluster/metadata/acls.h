@@ -1,4 +1,4 @@
-/// Adding and removing access rules (KIP-140, KIP-290).
+/// Creating and deleting ACLs (KIP-140, KIP-290).
 #pragma once
 
 #include <cstddef>
@@ -7,15 +7,14 @@
 
 #include "access/rule.h"
 #include "metadata/controller.h"
-#include "metadata/records.h"
 
 namespace dlog::metadata {
 
-/// Kafka's limit on what one request changes.
+/// Kafka's limit on the number of ACLs that one request may change.
 inline constexpr std::size_t kAclsPerRequestMax = 10'000;
 
 struct CreateAcls {
-    /// A rule's names, and its numbers as a client sent them.
+    /// The string fields of an ACL, and its numeric codes as sent by the client.
     struct Creation {
         access::Rule names;
         access::RuleNumbers numbers;
@@ -23,8 +22,8 @@ struct CreateAcls {
     std::vector<Creation> creations;
 };
 
-/// One refusal for each rule, in order; kNone also if the rule exists already.
-using CreateAclsReply = std::vector<Refusal>;
+/// One result per ACL, in request order. The code is kNone also if the ACL already exists.
+using CreateAclsReply = std::vector<Rejection>;
 
 [[nodiscard]] Decision<CreateAclsReply> decide(const State& state, const CreateAcls& request);
 
@@ -37,8 +36,8 @@ struct DeleteAcls {
 };
 
 struct DeletedAcls {
-    Refusal refusal = {};
-    /// The rules that match the filter, even if an earlier filter has matched them too.
+    Rejection rejection = {};
+    /// The ACLs that match the filter, including those matched by an earlier filter.
     std::vector<access::Rule> rules = {};
 };
 
@@ -48,7 +47,7 @@ using DeleteAclsReply = std::vector<DeletedAcls>;
 [[nodiscard]] Decision<DeleteAclsReply> decide(const State& state, const DeleteAcls& request);
 
 [[nodiscard]] AclRecord acl_record(const access::Rule& rule, bool is_removed = false);
-/// Returns nothing if the record uses a value that this program does not know.
+/// Returns nullopt if the record uses a value unknown to this version.
 [[nodiscard]] std::optional<access::Rule> rule_of(const AclRecord& record);
 
 }  // namespace dlog::metadata

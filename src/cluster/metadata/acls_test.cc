@@ -33,9 +33,9 @@ TEST_CASE("rules are added once, and each one is answered by itself") {
     const auto creation = decide(
         cluster.state, CreateAcls{{reading("a"), unknown, nameless, reading("a"), reading("b")}});
     std::vector<ErrorCode> codes;
-    for (const Refusal& refusal : creation.reply) {
-        codes.push_back(refusal.code);
-        CHECK(refusal.message.empty() == (refusal.code == ErrorCode::kNone));
+    for (const Rejection& rejection : creation.reply) {
+        codes.push_back(rejection.code);
+        CHECK(rejection.message.empty() == (rejection.code == ErrorCode::kNone));
     }
     using enum ErrorCode;
     CHECK(codes == std::vector{kNone, kInvalidRequest, kInvalidRequest, kNone, kNone});
@@ -57,8 +57,8 @@ TEST_CASE("filters delete what they match, and say what that was") {
     CHECK(deletion.records.size() == 1);
     REQUIRE(deletion.reply.size() == 3);
     CHECK(deletion.reply[0].rules.size() == 1);
-    CHECK(deletion.reply[1].refusal.code == ErrorCode::kInvalidRequest);
-    // Kafka says so to each filter, too.
+    CHECK(deletion.reply[1].rejection.code == ErrorCode::kInvalidRequest);
+    // Kafka also reports the ACL for every filter that matches it.
     CHECK(deletion.reply[2].rules == deletion.reply[0].rules);
     cluster.apply(deletion.records);
     CHECK(cluster.state.rules().size() == 2);
@@ -79,16 +79,16 @@ TEST_CASE("one request changes no more rules than Kafka lets it") {
     CHECK(reply[kAclsPerRequestMax].code == ErrorCode::kPolicyViolation);
     const DeleteAcls all{{{.names = {}, .numbers = kAll}}};
     CHECK(cluster.ask(CreateAcls{{many.creations.back()}})[0].code == ErrorCode::kNone);
-    CHECK(cluster.ask(all)[0].refusal.code == ErrorCode::kPolicyViolation);
+    CHECK(cluster.ask(all)[0].rejection.code == ErrorCode::kPolicyViolation);
     CHECK(cluster.state.rules().size() == kAclsPerRequestMax + 1);
 }
 
 TEST_CASE("a cluster with older nodes takes no rules") {
     TestCluster cluster;
     CHECK(cluster.add_node(1, {}, kAccessLevel - 1).code == ErrorCode::kNone);
-    const Refusal refusal = cluster.ask(CreateAcls{{reading("a")}})[0];
-    CHECK(refusal.code == ErrorCode::kUnsupportedVersion);
-    CHECK(refusal.message.contains("dlog cluster upgrade"));
+    const Rejection rejection = cluster.ask(CreateAcls{{reading("a")}})[0];
+    CHECK(rejection.code == ErrorCode::kUnsupportedVersion);
+    CHECK(rejection.message.contains("dlog cluster upgrade"));
     CHECK(cluster.state.rules().size() == 0);
 }
 

@@ -12,13 +12,13 @@
 #include "base/nearest.h"
 #include "base/trim.h"
 #include "metadata/controller.h"
-#include "metadata/mirror_source.h"
 #include "metadata/copy_origin.h"
 #include "metadata/features.h"
+#include "metadata/gated_settings.h"
 #include "metadata/group_config.h"
 #include "metadata/internal_topics.h"
 #include "metadata/keyed_partitions.h"
-#include "metadata/gated_settings.h"
+#include "metadata/mirror_source.h"
 #include "metadata/nodes.h"
 #include "metadata/relation_names.h"
 #include "metadata/roles.h"
@@ -34,10 +34,11 @@ using protocol::ErrorCode;
 
 namespace {
 
-/// Longer than any value that makes sense; a setting is kept in the memory of every node.
+/// Larger than any reasonable value. The limit exists because every node keeps all settings in
+/// memory.
 constexpr std::size_t kValueBytesMax = 32'767;
 
-/// A setting, as an operation on it needs it.
+/// The properties of a setting that append and subtract operations need.
 struct Setting {
     ConfigType type = ConfigType::kString;
     std::string value_in_effect;
@@ -53,7 +54,7 @@ std::vector<std::string> parts_of(std::string_view list) {
     return parts;
 }
 
-/// `list` with the words of `change` added or taken out.
+/// Returns `list` with the items of `change` appended or removed.
 std::string altered_list(std::string_view list, const ConfigChange& change) {
     std::vector<std::string> words = parts_of(list);
     for (std::string& word : parts_of(*change.value)) {
@@ -72,51 +73,51 @@ std::string altered_list(std::string_view list, const ConfigChange& change) {
     return joined;
 }
 
-/// Checks the changes as far as that is possible without the resource.
-std::expected<void, Refusal> check_changes(const AlteredResource& resource) {
+/// Runs the checks that do not depend on the resource's current state.
+std::expected<void, Rejection> check_changes(const AlteredResource& resource) {
     std::set<std::string_view> names;
     for (const ConfigChange& change : resource.changes) {
         if (change.operation < ConfigOperation::kSet ||
             change.operation > ConfigOperation::kSubtract) {
-            return refuse(ErrorCode::kInvalidRequest,
-                          "Unknown operation " +
-                              std::to_string(static_cast<int>(change.operation)) +
-                              ": 0 sets, 1 deletes, 2 appends and 3 subtracts.");
+            return reject(
+                ErrorCode::kInvalidRequest,
+                "Unknown operation " + std::to_string(static_cast<int>(change.operation)) +
+                    ": valid operations are 0 (set), 1 (delete), 2 (append) and 3 (subtract).");
         }
         if (!names.insert(change.name).second) {
-            return refuse(ErrorCode::kInvalidRequest,
+            return reject(ErrorCode::kInvalidRequest,
                           "Error due to duplicate config keys: " + change.name + ".");
         }
         if (change.operation == ConfigOperation::kDelete) continue;
         if (!change.value) {
-            return refuse(ErrorCode::kInvalidRequest,
+            return reject(ErrorCode::kInvalidRequest,
                           "Null value not supported for : " + change.name + ".");
         }
         if (change.value->size() > kValueBytesMax) {
-            return refuse(ErrorCode::kInvalidRequest,
-                          "The value for " + change.name + " is longer than " +
+            return reject(ErrorCode::kInvalidRequest,
+                          "The value of " + change.name + " is longer than " +
                               std::to_string(kValueBytesMax) + " bytes.");
         }
     }
     return {};
 }
 
-/// The value that a change sets; `find(name)` gives an optional Setting.
+/// Returns the value that a change sets. `find(name)` returns an optional Setting.
 template <class Find>
-std::expected<std::string, Refusal> changed_value(const ConfigChange& change, const Find& find) {
+std::expected<std::string, Rejection> changed_value(const ConfigChange& change, const Find& find) {
     if (change.operation == ConfigOperation::kSet) return *change.value;
     const std::optional<Setting> setting = find(change.name);
     if (!setting || setting->type != ConfigType::kList) {
-        return refuse(ErrorCode::kInvalidConfig, "Can't append to or subtract from " + change.name +
+        return reject(ErrorCode::kInvalidConfig, "Can't append to or subtract from " + change.name +
                                                      " because its type is not LIST.");
     }
     return altered_list(setting->value_in_effect, change);
 }
 
-/// The settings that a resource has after the changes.
+/// Returns the settings of a resource after the changes.
 template <class Find>
-std::expected<ConfigMap, Refusal> changed(ConfigMap configs, const AlteredResource& resource,
-                                          const Find& find) {
+std::expected<ConfigMap, Rejection> changed(ConfigMap configs, const AlteredResource& resource,
+                                            const Find& find) {
     for (const ConfigChange& change : resource.changes) {
         if (change.operation == ConfigOperation::kDelete) {
             configs.erase(change.name);
@@ -129,7 +130,7 @@ std::expected<ConfigMap, Refusal> changed(ConfigMap configs, const AlteredResour
     return configs;
 }
 
-/// Calls `record(name, value)` for everything that makes `now` into `next`.
+/// Calls `record(name, value)` for each difference between `now` and `next`.
 template <class AddRecord>
 void record_difference(const ConfigMap& now, const ConfigMap& next, const AddRecord& record) {
     for (const auto& [name, value] : now) {
@@ -141,7 +142,8 @@ void record_difference(const ConfigMap& now, const ConfigMap& next, const AddRec
     }
 }
 
-/// The smallest replication factor of the partitions as they are and as they are to be.
+/// Returns the smallest replication factor among the current and target assignments of the
+/// partitions.
 std::size_t smallest_factor(const TopicState& topic) {
     std::size_t factor = kReplicationFactorMax;
     for (const PartitionState& partition : topic.partitions) {
@@ -152,7 +154,7 @@ std::size_t smallest_factor(const TopicState& topic) {
     return factor;
 }
 
-/// Decides one request, resource by resource; each sees what the accepted ones before it changed.
+/// Decides one request, resource by resource. Each resource sees the earlier accepted changes.
 class ConfigAlteration {
   public:
     ConfigAlteration(const State& state, const AlterConfigs& request, const BrokerRules& rules)
@@ -162,7 +164,7 @@ class ConfigAlteration {
           rules_(rules),
           broker_(broker_configs(state, rules.node, rules.at_start)) {}
 
-    [[nodiscard]] std::expected<void, Refusal> alter(const AlteredResource& resource) {
+    [[nodiscard]] std::expected<void, Rejection> alter(const AlteredResource& resource) {
         if (auto check = check_changes(resource); !check) return check;
         switch (resource.type) {
             case ConfigResource::kTopic:
@@ -176,16 +178,14 @@ class ConfigAlteration {
             case ConfigResource::kCaller:
                 break;
         }
-        return refuse(
-            ErrorCode::kInvalidRequest,
-            "Unknown resource type " + std::to_string(static_cast<int>(resource.type)) +
-                ": only topics (2), brokers (4) and groups (32) have settings that can be "
-                "altered.");
+        return reject(ErrorCode::kInvalidRequest,
+                      "Unknown resource type " + std::to_string(static_cast<int>(resource.type)) +
+                          ": only topics (2), brokers (4) and groups (32) can be altered.");
     }
     [[nodiscard]] std::vector<Record> take_records() { return std::move(records_); }
 
   private:
-    /// Tools that replace all settings of a topic do not know `mirror.origin`, or repeat its
+    /// Preserves `mirror.origin`. Tools that replace all settings of a topic omit it or send its
     /// default.
     void keep_origin(const ConfigMap& now, ConfigMap& next) const {
         const auto known = now.find(kMirrorOriginSetting);
@@ -194,14 +194,17 @@ class ConfigAlteration {
         if (known == now.end() && given != next.end() && given->second.empty()) next.erase(given);
     }
 
-    /// Always has `sql.authors`, so that only an explicit deletion adopts the definitions.
+    /// Returns the settings that the request's changes apply to. They always contain `sql.authors`,
+    /// so that the requesting user becomes the author of all of the topic's stored SQL only by
+    /// explicitly deleting that setting.
     [[nodiscard]] ConfigMap settings_before_changes(const TopicState& topic) const {
         ConfigMap settings = replaces_all_ ? ConfigMap() : topic.configs;
         settings.try_emplace(std::string(schema::kAuthorsSetting));
         return settings;
     }
 
-    /// Updates the settings that the cluster maintains itself.
+    /// Updates the topic settings that the cluster derives itself, rather than taking them from the
+    /// client.
     std::expected<void, std::string> set_managed(const ConfigMap& now, ConfigMap& next) const {
         std::erase_if(next, [](const auto& entry) {
             return schema::is_empty_live_setting(entry.first, entry.second);
@@ -210,13 +213,13 @@ class ConfigAlteration {
         return record_authors(state_, author_, now, next);
     }
 
-    std::expected<void, Refusal> alter_topic(const AlteredResource& resource) {
+    std::expected<void, Rejection> alter_topic(const AlteredResource& resource) {
         if (auto check = check_topic_name(resource.name); !check) {
-            return refuse(ErrorCode::kInvalidTopicException, std::move(check.error()));
+            return reject(ErrorCode::kInvalidTopicException, std::move(check.error()));
         }
         const TopicPtr topic = state_.topic(resource.name);
         if (topic == nullptr) {
-            return refuse(ErrorCode::kUnknownTopicOrPartition,
+            return reject(ErrorCode::kUnknownTopicOrPartition,
                           "There is no topic named '" + resource.name + "'.");
         }
         const auto find = [&](std::string_view name) -> std::optional<Setting> {
@@ -228,42 +231,45 @@ class ConfigAlteration {
         auto next = changed(settings_before_changes(*topic), resource, find);
         if (!next) return std::unexpected(std::move(next.error()));
         if (auto check = set_managed(topic->configs, *next); !check) {
-            return refuse(ErrorCode::kInvalidConfig, std::move(check.error()));
+            return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
         }
         if (auto check = check_topic_configs(*next, broker_.effective()); !check) {
-            return refuse(ErrorCode::kInvalidConfig, std::move(check.error()));
+            return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
         }
         if (auto check = check_replication(*next, smallest_factor(*topic), rules_.is_clustered);
             !check) {
-            return refuse(ErrorCode::kInvalidConfig, std::move(check.error()));
+            return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
         }
         if (auto check = check_new_quorum(topic->configs, *next, smallest_factor(*topic)); !check) {
-            return refuse(ErrorCode::kInvalidConfig, std::move(check.error()));
+            return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
         }
         if (sets_unclean_election(*next)) {
-            std::string fault = fault_of_level(state_, kCopiesLevel, "An unclean leader election");
-            if (!fault.empty()) return refuse(ErrorCode::kInvalidConfig, std::move(fault));
+            std::string fault =
+                feature_level_error(state_, kCopiesLevel, "An unclean leader election");
+            if (!fault.empty()) return reject(ErrorCode::kInvalidConfig, std::move(fault));
         }
         if (auto check = check_internal_topic(topic->name, *next, broker_.effective()); !check) {
-            return refuse(ErrorCode::kInvalidConfig, std::move(check.error()));
+            return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
         }
-        if (auto check = check_mode_stays(topic->configs, *next); !check) {
-            return refuse(ErrorCode::kInvalidConfig, std::move(check.error()));
+        if (auto check = check_immutable(topic->configs, *next); !check) {
+            return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
         }
         if (!mirror_source_of(*next).empty()) {
-            std::string fault = fault_of_level(state_, kCopiesLevel, "Configuration mirror.source");
-            if (!fault.empty()) return refuse(ErrorCode::kInvalidConfig, std::move(fault));
+            std::string fault =
+                feature_level_error(state_, kCopiesLevel, "Configuration mirror.source");
+            if (!fault.empty()) return reject(ErrorCode::kInvalidConfig, std::move(fault));
         }
         std::string reason = fault_of_new_settings(state_, topic->configs, *next);
         if (reason.empty()) {
             reason =
                 fault_of_keyed_partitions(state_, topic->configs, *next, topic->partitions.size());
         }
-        if (!reason.empty()) return refuse(ErrorCode::kInvalidConfig, std::move(reason));
-        // Tables of earlier versions may have such names. They must not become views.
+        if (!reason.empty()) return reject(ErrorCode::kInvalidConfig, std::move(reason));
+        // Tables created by earlier versions may have conflicting names. They are tolerated, but
+        // must not become views.
         if (is_relation(*next) && (next->contains("view") || !is_relation(topic->configs))) {
             if (auto check = RelationNames(state_).check(topic->name, *next); !check) {
-                return refuse(ErrorCode::kInvalidConfig, std::move(check.error()));
+                return reject(ErrorCode::kInvalidConfig, std::move(check.error()));
             }
         }
         record_difference(topic->configs, *next, [&](const std::string& name, auto value) {
@@ -276,7 +282,7 @@ class ConfigAlteration {
         return {};
     }
 
-    std::expected<void, Refusal> alter_broker(const AlteredResource& resource) {
+    std::expected<void, Rejection> alter_broker(const AlteredResource& resource) {
         auto target = target_node(resource.name);
         if (!target) return std::unexpected(std::move(target.error()));
         const ConfigMap now = state_.broker_configs(*target);
@@ -290,9 +296,9 @@ class ConfigAlteration {
         };
         auto next = changed(replaces_all_ ? ConfigMap() : now, resource, find);
         if (!next) return std::unexpected(std::move(next.error()));
-        // Kafka answers INVALID_REQUEST, not INVALID_CONFIG, for a broker's settings (KAFKA-13609).
+        // Kafka returns INVALID_REQUEST, not INVALID_CONFIG, for broker settings (KAFKA-13609).
         const auto check = check_broker(*target, *next);
-        if (!check) return refuse(ErrorCode::kInvalidRequest, check.error());
+        if (!check) return reject(ErrorCode::kInvalidRequest, check.error());
         record_difference(now, *next, [&](const std::string& name, auto value) {
             BrokerConfigRecord record;
             record.node_id = target->value;
@@ -303,9 +309,9 @@ class ConfigAlteration {
         return {};
     }
 
-    std::expected<void, Refusal> alter_group(const AlteredResource& resource) {
+    std::expected<void, Rejection> alter_group(const AlteredResource& resource) {
         if (resource.name.empty()) {
-            return refuse(ErrorCode::kInvalidRequest, "Default group resources are not allowed.");
+            return reject(ErrorCode::kInvalidRequest, "Default group resources are not allowed.");
         }
         const ConfigMap now = state_.group_configs(resource.name);
         const auto find = [](std::string_view name) -> std::optional<Setting> {
@@ -316,7 +322,7 @@ class ConfigAlteration {
         auto next = changed(replaces_all_ ? ConfigMap() : now, resource, find);
         if (!next) return std::unexpected(std::move(next.error()));
         const auto check = check_group_configs(*next, broker_.effective(), rules_.settings);
-        if (!check) return refuse(ErrorCode::kInvalidConfig, check.error());
+        if (!check) return reject(ErrorCode::kInvalidConfig, check.error());
         record_difference(now, *next, [&](const std::string& name, auto value) {
             GroupConfigRecord record;
             record.group_id = resource.name;
@@ -327,17 +333,18 @@ class ConfigAlteration {
         return {};
     }
 
-    std::expected<void, Refusal> alter_role(const AlteredResource& resource) {
+    std::expected<void, Rejection> alter_role(const AlteredResource& resource) {
         if (replaces_all_ || resource.changes.size() != 1 ||
             resource.changes.front().name != kMembersSetting) {
-            return refuse(ErrorCode::kInvalidRequest,
-                          "Of a role the members are altered, by one change at a time.");
+            return reject(ErrorCode::kInvalidRequest,
+                          "Only a role's members can be altered, one change at a time.");
         }
         const ConfigChange& change = resource.changes.front();
         const bool is_of_member = change.operation == ConfigOperation::kAppend ||
                                   change.operation == ConfigOperation::kSubtract;
         if (!is_of_member && !change.value.value_or("").empty()) {
-            return refuse(ErrorCode::kInvalidRequest, "Members are appended one by one.");
+            return reject(ErrorCode::kInvalidRequest,
+                          "Role members must be added one at a time, with APPEND.");
         }
         auto decision =
             decide(state_, AlterRole{.change = static_cast<RoleChange>(change.operation),
@@ -350,30 +357,30 @@ class ConfigAlteration {
         return {};
     }
 
-    [[nodiscard]] std::expected<NodeId, Refusal> target_node(const std::string& name) const {
+    [[nodiscard]] std::expected<NodeId, Rejection> target_node(const std::string& name) const {
         if (name.empty()) return kEveryNode;
         const auto number = parse_integer(name);
         if (!number || std::to_string(*number) != name) {
-            return refuse(ErrorCode::kInvalidRequest,
+            return reject(ErrorCode::kInvalidRequest,
                           "Node id must be an integer, but it is: " + name.substr(0, 128));
         }
         const NodeId node(static_cast<std::int32_t>(*number));
         if (rules_.is_clustered && state_.nodes().contains(node)) return node;
         if (*number != rules_.node.value) {
-            return refuse(ErrorCode::kInvalidRequest, "Unexpected broker id, expected " +
+            return reject(ErrorCode::kInvalidRequest, "Unexpected broker id, expected " +
                                                           std::to_string(rules_.node.value) +
                                                           " or empty string, but received " + name);
         }
         return rules_.node;
     }
 
-    /// Takes `next` as the settings of `target` over when nothing speaks against it.
+    /// Validates `next` as the settings of `target`, and adopts them if they are valid.
     std::expected<void, std::string> check_broker(NodeId target, const ConfigMap& next) {
         std::string fixed;
         for (const auto& [name, value] : next) {
             const BrokerSetting* setting = find_setting(rules_.settings, name);
             if (setting == nullptr) {
-                // Kafka keeps any other setting too: tools set those of its plugins.
+                // Kafka accepts unknown settings too, because tools set plugin settings.
                 if (is_slip(name)) return std::unexpected(unknown_text(name));
                 continue;
             }
@@ -384,9 +391,8 @@ class ConfigAlteration {
             if (auto check = check_config(setting->definition, value); !check) return check;
         }
         if (!fixed.empty()) {
-            return std::unexpected(
-                "Cannot update these configs dynamically: " + fixed +
-                ". They are given in the configuration file, at the next start.");
+            return std::unexpected("Cannot update these configs dynamically: " + fixed +
+                                   ". Set them in the configuration file and restart the node.");
         }
         const bool is_another = target != kEveryNode && target != rules_.node;
         BrokerConfigs candidate =
@@ -396,14 +402,16 @@ class ConfigAlteration {
         if (auto check = check_topic_configs({}, effective); !check) return check;
         for (const auto& [name, topic] : state_.topics()) {
             if (auto check = check_topic_configs(topic->configs, effective); !check) {
-                return std::unexpected("Topic '" + name + "' rules it out: " + check.error());
+                return std::unexpected(
+                    "Topic '" + name +
+                    "' conflicts with the new broker settings: " + check.error());
             }
         }
         if (!is_another) broker_ = std::move(candidate);
         return {};
     }
 
-    /// True for a name that is one or two letters from that of a setting.
+    /// Returns true for a likely typo: a name within two edits of a dynamic setting.
     [[nodiscard]] bool is_slip(std::string_view name) const {
         constexpr int kLettersMax = 2;
         return std::ranges::any_of(rules_.settings, [&](const BrokerSetting& setting) {
@@ -452,7 +460,7 @@ Decision<AlterConfigsReply> decide(const State& state, const AlterConfigs& reque
             continue;
         }
         auto outcome = alteration.alter(resource);
-        decision.reply.push_back(outcome ? Refusal{} : std::move(outcome.error()));
+        decision.reply.push_back(outcome ? Rejection{} : std::move(outcome.error()));
     }
     if (!request.validate_only) decision.records = alteration.take_records();
     DLOG_ASSERT(decision.reply.size() == request.resources.size(), decision.reply.size());

@@ -1,5 +1,5 @@
-/// Changing the settings of topics, nodes and groups while they work (AlterConfigs; KIP-339,
-/// KIP-226, KIP-848).
+/// Dynamic changes to the settings of topics, nodes and groups (AlterConfigs; KIP-339, KIP-226,
+/// KIP-848).
 #pragma once
 
 #include <cstdint>
@@ -14,12 +14,13 @@
 
 namespace dlog::metadata {
 
-/// The numbers are those of IncrementalAlterConfigs' config_operation field.
+/// The values match the config_operation field of IncrementalAlterConfigs.
 enum class ConfigOperation : std::int8_t { kSet = 0, kDelete = 1, kAppend = 2, kSubtract = 3 };
 
-/// Kafka's ConfigResource types that have settings here, and two of ours. A role's only setting is
-/// kMembersSetting: whoever alters it changes what others may do, and needs the right to that. The
-/// settings of kCaller cannot be altered: they tell the client whom the node takes it for.
+/// The Kafka ConfigResource types that have settings here, plus two DLog extensions: roles and the
+/// caller. A role's only setting is kMembersSetting; altering it changes other users' privileges
+/// and needs the matching privilege. The settings of kCaller are read-only and report the client's
+/// authenticated identity.
 enum class ConfigResource : std::int8_t {
     kTopic = 2,
     kBroker = 4,
@@ -30,43 +31,43 @@ enum class ConfigResource : std::int8_t {
 
 struct ConfigChange {
     std::string name;
-    ConfigOperation operation = ConfigOperation::kSet;  ///< As the client sent it: any number.
-    std::optional<std::string> value = {};              ///< Must be set except for kDelete.
+    ConfigOperation operation = ConfigOperation::kSet;  ///< Not yet validated.
+    std::optional<std::string> value = {};              ///< Required except for kDelete.
 };
 
-/// The changes to one topic, node or group. A node is named by its number; "" means all nodes. The
+/// The changes to one topic, node or group. A node is identified by its id; "" means all nodes. The
 /// group need not exist.
 struct AlteredResource {
-    ConfigResource type = ConfigResource::kTopic;  ///< As the client sent it: any number.
+    ConfigResource type = ConfigResource::kTopic;  ///< Not yet validated.
     std::string name;
     std::vector<ConfigChange> changes;
 };
 
 struct AlterConfigs {
     std::vector<AlteredResource> resources;
-    /// Settings that are not named are taken back (AlterConfigs); else only what is named changes
-    /// (IncrementalAlterConfigs).
+    /// If true, settings missing from the request are reset (AlterConfigs). If false, only the
+    /// listed settings change (IncrementalAlterConfigs).
     bool replaces_all = false;
     bool validate_only = false;
     Author author = {};
 };
 
-/// The node that decides: its settings, and the definition of each setting.
+/// The controller node's startup settings, and the definitions of all broker settings.
 struct BrokerRules {
     NodeId node;
     const ConfigMap& at_start;
     std::span<const BrokerSetting> settings;
-    bool is_clustered = false;  ///< See Defaults::is_clustered.
+    bool is_clustered = false;  ///< True if partitions are replicated (see Defaults::is_clustered).
 };
 
-/// One refusal for each resource, in order; kNone if the resource was altered.
-using AlterConfigsReply = std::vector<Refusal>;
+/// One result per resource, in request order; kNone if the resource was altered.
+using AlterConfigsReply = std::vector<Rejection>;
 
 /// Each resource is altered completely or not at all, independently of the others.
 [[nodiscard]] Decision<AlterConfigsReply> decide(const State& state, const AlterConfigs& request,
                                                  const BrokerRules& rules);
 
-/// The settings of `node`, which was started with `at_start`.
+/// Returns the settings of `node`, given its startup settings `at_start`.
 [[nodiscard]] BrokerConfigs broker_configs(const State& state, NodeId node,
                                            const ConfigMap& at_start);
 

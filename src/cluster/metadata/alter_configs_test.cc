@@ -2,8 +2,6 @@
 
 #include <doctest/doctest.h>
 
-#include <algorithm>
-
 #include "metadata/features.h"
 #include "metadata/state.h"
 #include "metadata/topic_config.h"
@@ -16,7 +14,7 @@ using enum ConfigOperation;
 
 const ConfigMap kAtStart = {{"log.retention.hours", "24"}, {"num.partitions", "2"}};
 
-/// A node, number 1, with the topic "orders".
+/// A single node with id 1 and the topic "orders".
 struct Cluster {
     Cluster() {
         NodeRecord node;
@@ -36,20 +34,20 @@ struct Cluster {
                                 {.node = NodeId(1), .at_start = kAtStart, .settings = settings});
     }
 
-    /// Alters one resource and returns what it was answered.
-    Refusal alter(ConfigResource type, std::string name, std::vector<ConfigChange> changes,
-                  bool replaces_all = false) {
+    /// Alters one resource and returns its result.
+    Rejection alter(ConfigResource type, std::string name, std::vector<ConfigChange> changes,
+                    bool replaces_all = false) {
         const auto decision = decide({.resources = {{type, std::move(name), std::move(changes)}},
                                       .replaces_all = replaces_all});
         apply(decision.records);
-        const Refusal refusal = decision.reply.at(0);
-        if (refusal.code != ErrorCode::kNone) CHECK(decision.records.empty());
-        return refusal;
+        const Rejection rejection = decision.reply.at(0);
+        if (rejection.code != ErrorCode::kNone) CHECK(decision.records.empty());
+        return rejection;
     }
-    Refusal alter_topic(std::vector<ConfigChange> changes) {
+    Rejection alter_topic(std::vector<ConfigChange> changes) {
         return alter(ConfigResource::kTopic, "orders", std::move(changes));
     }
-    Refusal alter_broker(std::string name, std::vector<ConfigChange> changes) {
+    Rejection alter_broker(std::string name, std::vector<ConfigChange> changes) {
         return alter(ConfigResource::kBroker, std::move(name), std::move(changes));
     }
     [[nodiscard]] const ConfigMap& topic_configs() const { return state.topic("orders")->configs; }
@@ -211,10 +209,10 @@ TEST_CASE("a node's own setting beats that of every node, and that beats the sta
 
 TEST_CASE("a setting that is read at the start only is not altered (KIP-226)") {
     Cluster cluster;
-    const Refusal refusal = cluster.alter_broker(
+    const Rejection rejection = cluster.alter_broker(
         "1", {{"num.partitions", kSet, "9"}, {"log.retention.hours", kSet, "9"}});
-    CHECK(refusal.code == ErrorCode::kInvalidRequest);
-    CHECK(refusal.message.starts_with(
+    CHECK(rejection.code == ErrorCode::kInvalidRequest);
+    CHECK(rejection.message.starts_with(
         "Cannot update these configs dynamically: log.retention.hours, num.partitions."));
     CHECK(cluster.alter_broker("1", {{"log.retention.mss", kSet, "9"}}).message ==
           "Unknown broker configuration: log.retention.mss. Did you mean log.retention.ms?");
@@ -247,9 +245,9 @@ TEST_CASE("a value that groups have from the node may be given to one of them") 
 TEST_CASE("a broker's setting is refused when it does not go with those of a topic") {
     Cluster cluster;
     (void)cluster.alter_topic({{"segment.ms", kSet, "100"}});
-    const Refusal refusal = cluster.alter_broker("", {{"log.roll.jitter.ms", kSet, "101"}});
-    CHECK(refusal.code == ErrorCode::kInvalidRequest);
-    CHECK(refusal.message.find("orders") != std::string::npos);
+    const Rejection rejection = cluster.alter_broker("", {{"log.roll.jitter.ms", kSet, "101"}});
+    CHECK(rejection.code == ErrorCode::kInvalidRequest);
+    CHECK(rejection.message.find("orders") != std::string::npos);
     CHECK(cluster.alter_broker("", {{"log.roll.jitter.ms", kSet, "100"}}).code == ErrorCode::kNone);
 }
 

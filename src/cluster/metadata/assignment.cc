@@ -14,8 +14,8 @@ using protocol::ErrorCode;
 
 namespace {
 
-std::unexpected<Refusal> refuse_assignment(std::string message) {
-    return std::unexpected(Refusal{ErrorCode::kInvalidReplicaAssignment, std::move(message)});
+std::unexpected<Rejection> reject_assignment(std::string message) {
+    return std::unexpected(Rejection{ErrorCode::kInvalidReplicaAssignment, std::move(message)});
 }
 
 std::vector<std::int32_t> numbers_of(std::span<const NodeId> nodes) {
@@ -27,13 +27,13 @@ std::vector<std::int32_t> numbers_of(std::span<const NodeId> nodes) {
 
 }  // namespace
 
-std::expected<void, Refusal> check_replicas(const State& state, std::span<const NodeId> nodes,
-                                            std::span<const NodeId> held) {
+std::expected<void, Rejection> check_replicas(const State& state, std::span<const NodeId> nodes,
+                                              std::span<const NodeId> held) {
     if (nodes.empty()) {
-        return refuse_assignment("A manual assignment names at least one node for each partition.");
+        return reject_assignment("A manual assignment needs at least one node for each partition.");
     }
     if (nodes.size() > kReplicationFactorMax) {
-        return refuse_assignment("A manual assignment names " + std::to_string(nodes.size()) +
+        return reject_assignment("The manual assignment lists " + std::to_string(nodes.size()) +
                                  " nodes for one partition; a partition has at most " +
                                  std::to_string(kReplicationFactorMax) + " replicas.");
     }
@@ -41,45 +41,44 @@ std::expected<void, Refusal> check_replicas(const State& state, std::span<const 
     for (const NodeId node : nodes) {
         const auto found = state.nodes().find(node);
         if (found == state.nodes().end()) {
-            return refuse_assignment("The manual assignment includes node " +
+            return reject_assignment("The manual assignment includes node " +
                                      std::to_string(node.value) +
                                      ", but no such node is registered.");
         }
         if (!seen.insert(node).second) {
-            return refuse_assignment("The manual assignment names node " +
+            return reject_assignment("The manual assignment lists node " +
                                      std::to_string(node.value) + " twice for one partition.");
         }
         if (found->second.status != NodeStatus::kActive &&
             std::ranges::find(held, node) == held.end()) {
-            return refuse_assignment("The manual assignment includes node " +
+            return reject_assignment("The manual assignment includes node " +
                                      std::to_string(node.value) + ", which is being drained.");
         }
     }
     return {};
 }
 
-std::expected<void, Refusal> check_same_count(std::size_t count, std::size_t factor) {
+std::expected<void, Rejection> check_same_count(std::size_t count, std::size_t factor) {
     if (count == factor) return {};
-    return refuse_assignment("The manual assignment includes a partition with " +
+    return reject_assignment("The manual assignment includes a partition with " +
                              std::to_string(count) + " replicas, but the others have " +
                              std::to_string(factor) + ".");
 }
 
-std::expected<void, Refusal> check_factor(const Placer& placer, std::size_t factor) {
-    const auto refuse = [&](const std::string& reason) {
-        return std::unexpected(Refusal{
+std::expected<void, Rejection> check_factor(const Placer& placer, std::size_t factor) {
+    const auto reject = [&](const std::string& reason) {
+        return std::unexpected(Rejection{
             ErrorCode::kInvalidReplicationFactor,
             "The replication factor " + std::to_string(factor) + " is larger than " + reason});
     };
     if (factor > placer.node_count()) {
         const bool is_one = placer.node_count() == 1;
-        return refuse(
+        return reject(
             "the " + std::to_string(placer.node_count()) +
             (is_one ? " node that can hold replicas." : " nodes that can hold replicas."));
     }
     if (factor > kReplicationFactorMax) {
-        return refuse(std::to_string(kReplicationFactorMax) +
-                      ", the most that a partition can have.");
+        return reject(std::to_string(kReplicationFactorMax) + ", the maximum for a partition.");
     }
     return {};
 }

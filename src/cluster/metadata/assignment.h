@@ -1,4 +1,4 @@
-/// Checks on the replicas of a partition, and the record that states them.
+/// Validation of replica assignments, and the records that store them.
 #pragma once
 
 #include <algorithm>
@@ -22,19 +22,22 @@ using Nodes = std::vector<NodeId>;
     return std::ranges::find(nodes, node) != nodes.end();
 }
 
-/// The nodes of one partition as a client named them: kInvalidReplicaAssignment unless they are
-/// registered, distinct, and active; of `held`, which hold it already, they may be draining.
-[[nodiscard]] std::expected<void, Refusal> check_replicas(const State& state,
-                                                          std::span<const NodeId> nodes,
-                                                          std::span<const NodeId> held = {});
-/// kInvalidReplicaAssignment unless a partition has as many replicas as the others of its topic.
-[[nodiscard]] std::expected<void, Refusal> check_same_count(std::size_t count, std::size_t factor);
-/// kInvalidReplicationFactor unless so many replicas can be placed.
-[[nodiscard]] std::expected<void, Refusal> check_factor(const Placer& placer, std::size_t factor);
+/// Validates a client's assignment for one partition. Fails with kInvalidReplicaAssignment unless
+/// the nodes are registered, distinct and active. Nodes in `held` already have a replica and may be
+/// draining.
+[[nodiscard]] std::expected<void, Rejection> check_replicas(const State& state,
+                                                            std::span<const NodeId> nodes,
+                                                            std::span<const NodeId> held = {});
+/// Fails with kInvalidReplicaAssignment unless the partition has as many replicas as the topic's
+/// other partitions.
+[[nodiscard]] std::expected<void, Rejection> check_same_count(std::size_t count,
+                                                              std::size_t factor);
+/// Fails with kInvalidReplicationFactor unless `factor` replicas can be placed.
+[[nodiscard]] std::expected<void, Rejection> check_factor(const Placer& placer, std::size_t factor);
 
 [[nodiscard]] PartitionRecord partition_record(TopicId topic, std::int32_t number,
                                                const PartitionState& partition);
-/// The topic with its partitions and settings.
+/// Appends the records for a topic, its partitions and its settings.
 void record_topic(std::vector<Record>& records, const TopicState& topic);
 
 }  // namespace dlog::metadata

@@ -32,7 +32,8 @@ std::string_view principal_in(std::string_view user) {
     return user.substr(0, user.find(' '));
 }
 
-/// Returns the authors of a definition that a request writes. It names `named` as the authors.
+/// Returns the authors to record for a stored SQL definition that `writer` submits and attributes
+/// to `named`.
 schema::Authors written_by(const Author& writer, schema::Authors named) {
     if (writer.is_super && !named.empty()) return named;
     if (!writer.may_add_others) {
@@ -67,8 +68,8 @@ std::expected<void, std::string> record_authors(const State& state, const Author
     std::string text = list.text();
     if (text.size() > kAuthorsBytesMax)
         return std::unexpected(
-            "Configuration sql.authors would exceed 32767 bytes: the topic has too many defaults, "
-            "or their authors are in too many groups.");
+            "Configuration sql.authors would exceed 32767 bytes: the topic has too many column "
+            "defaults, or their authors are in too many groups.");
     next.erase(name);
     if (!text.empty() && state.feature_level() >= kAuthorsLevel) next[name] = std::move(text);
     return {};

@@ -1,4 +1,5 @@
-/// Maintains the topic setting `sql.authors` (schema/authors.h), so that no client can forge it.
+/// Maintains the topic setting `sql.authors` (schema/authors.h), which records who wrote the SQL
+/// stored in a topic's settings, so that no client can forge it.
 #pragma once
 
 #include <expected>
@@ -12,26 +13,29 @@ class State;
 
 /// The user who changes a topic's settings.
 struct Author {
-    /// As written by `access::caller_text`. If empty, new definitions have no author.
+    /// The user, in the format of `access::caller_text`. If empty, newly stored SQL has no author.
     std::string user = {};
-    /// Copies name their original authors. That only restricts a definition, but it reveals those
-    /// users' privileges. Without this, such a definition gets `schema::kUnknownAuthor`.
+    /// Allows the request to name other users as authors of stored SQL, as is needed to create
+    /// mirror and restored topics. Extra authors can only reduce the privileges that the SQL runs
+    /// with, but this reveals those users' privileges. If false, such SQL gets
+    /// `schema::kUnknownAuthor`.
     bool may_add_others = false;
-    /// The named authors replace this one.
+    /// If true, the authors that the request names are recorded instead of the requesting user.
     bool is_super = false;
 };
 
-/// Sets `sql.authors` in `next`. Unchanged definitions keep their authors, so an administrator who
-/// alters a table lends no privileges to its defaults. A definition that the request attributes to
-/// another user never has the writer as its only author. If `next` lacks the setting, the writer
-/// adopts all definitions.
+/// Sets `sql.authors` in `next`: who wrote each stored SQL definition, such as a column default.
+/// Unchanged definitions keep their authors, so they do not gain the privileges of an administrator
+/// who alters the table. A definition that the request attributes to another user never has the
+/// requesting user as its only author. If `next` lacks the setting, the requesting user becomes the
+/// author of all definitions.
 [[nodiscard]] std::expected<void, std::string> record_authors(const State& state,
                                                               const Author& author,
                                                               const ConfigMap& present,
                                                               ConfigMap& next);
 
-/// Returns the `sql.authors` for a copy of the topic. It names every definition, so that the user
-/// who writes the copy adopts none.
+/// Returns `sql.authors` for a mirror or restored topic. It lists the authors of every stored SQL
+/// definition, so that the user who creates that topic does not become the author of any.
 [[nodiscard]] std::string authors_of_copy(const ConfigMap& topic);
 
 }  // namespace dlog::metadata

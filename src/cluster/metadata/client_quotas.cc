@@ -15,8 +15,8 @@ namespace {
 
 constexpr std::string_view kTypeNames[] = {"user", "client-id", "ip"};
 
-std::unexpected<Refusal> invalid_quota(std::string message) {
-    return std::unexpected(Refusal{ErrorCode::kInvalidRequest, std::move(message)});
+std::unexpected<Rejection> invalid_quota(std::string message) {
+    return std::unexpected(Rejection{ErrorCode::kInvalidRequest, std::move(message)});
 }
 
 }  // namespace
@@ -47,8 +47,6 @@ std::string entity_text(const QuotaEntity& entity) {
     }
     return text;
 }
-
-// ---- the table ----
 
 void ClientQuotas::set(const QuotaEntity& entity, const std::string& key, double value) {
     DLOG_ASSERT(!entity.empty());
@@ -121,11 +119,9 @@ std::vector<std::pair<QuotaEntity, QuotaValues>> ClientQuotas::matching(
     return found;
 }
 
-// ---- altering it ----
-
 namespace {
 
-std::expected<QuotaEntity, Refusal> check_entity(const NamedEntity& named) {
+std::expected<QuotaEntity, Rejection> check_entity(const NamedEntity& named) {
     if (named.empty()) return invalid_quota("Invalid empty client quota entity.");
     QuotaEntity entity;
     for (const auto& [type_name, name] : named) {
@@ -139,7 +135,7 @@ std::expected<QuotaEntity, Refusal> check_entity(const NamedEntity& named) {
     }
     if (entity.contains(QuotaEntityType::kIp) && entity.size() > 1) {
         return invalid_quota(
-            "Invalid quota entity combination: an ip is not combined with a user or client-id.");
+            "Invalid quota entity combination: ip cannot be combined with user or client-id.");
     }
     return entity;
 }
@@ -152,8 +148,8 @@ bool is_key_of(const QuotaEntity& entity, std::string_view key) {
            key == kControllerMutationRate;
 }
 
-std::expected<void, Refusal> check_value(const QuotaEntity& entity, const std::string& key,
-                                         double value) {
+std::expected<void, Rejection> check_value(const QuotaEntity& entity, const std::string& key,
+                                           double value) {
     if (!is_key_of(entity, key)) return invalid_quota("Invalid configuration key " + key + ".");
     if (!std::isfinite(value) || value <= 0) {
         return invalid_quota("Quota " + key + " must be greater than 0.");
@@ -167,8 +163,8 @@ std::expected<void, Refusal> check_value(const QuotaEntity& entity, const std::s
     return {};
 }
 
-/// The records of one entity; a refusal leaves it as it is.
-std::expected<std::vector<Record>, Refusal> decide_entity(
+/// Returns the records for one entity. On an error the entity is left unchanged.
+std::expected<std::vector<Record>, Rejection> decide_entity(
     const ClientQuotas* quotas, const QuotaEntity& entity,
     const std::vector<QuotaOperation>& operations) {
     const QuotaValues* current = quotas == nullptr ? nullptr : quotas->values_of(entity);
@@ -197,7 +193,7 @@ std::expected<std::vector<Record>, Refusal> decide_entity(
 
 Decision<AlterClientQuotasReply> decide(const State& state, const AlterClientQuotas& request) {
     Decision<AlterClientQuotasReply> decision;
-    std::map<QuotaEntity, std::size_t> places;  // in the reply
+    std::map<QuotaEntity, std::size_t> places;  // Indexes in the reply.
     for (const QuotaAlteration& alteration : request.alterations) {
         const auto entity = check_entity(alteration.entity);
         if (!entity) {
@@ -212,15 +208,15 @@ Decision<AlterClientQuotasReply> decide(const State& state, const AlterClientQuo
             continue;
         }
         auto records = decide_entity(state.client_quotas().get(), *entity, alteration.operations);
-        decision.reply.emplace_back(alteration.entity, records ? Refusal{} : records.error());
+        decision.reply.emplace_back(alteration.entity, records ? Rejection{} : records.error());
         if (!records || request.validate_only) continue;
         std::ranges::move(*records, std::back_inserter(decision.records));
     }
     return decision;
 }
 
-std::expected<QuotaFilter, Refusal> make_filter(const std::vector<QuotaCondition>& conditions,
-                                                bool is_strict) {
+std::expected<QuotaFilter, Rejection> make_filter(const std::vector<QuotaCondition>& conditions,
+                                                  bool is_strict) {
     enum MatchType : std::int8_t { kExact = 0, kDefault = 1, kAny = 2 };
     QuotaFilter filter{.exact = {}, .any = {}, .is_strict = is_strict};
     std::set<QuotaEntityType> seen;
@@ -229,8 +225,8 @@ std::expected<QuotaFilter, Refusal> make_filter(const std::vector<QuotaCondition
         const auto type = parse_entity_type(condition.entity_type);
         if (!type) {
             return std::unexpected(
-                Refusal{ErrorCode::kUnsupportedVersion,
-                        "Unsupported entity type " + condition.entity_type + "."});
+                Rejection{ErrorCode::kUnsupportedVersion,
+                          "Unsupported entity type " + condition.entity_type + "."});
         }
         if (!seen.insert(*type).second) {
             return invalid_quota("Entity type " + condition.entity_type +
@@ -241,7 +237,7 @@ std::expected<QuotaFilter, Refusal> make_filter(const std::vector<QuotaCondition
                                  ".");
         }
         if ((condition.match_type == kExact) != condition.match.has_value()) {
-            return invalid_quota(condition.match ? "Only an exact match has a match string."
+            return invalid_quota(condition.match ? "Only an exact match takes a match string."
                                                  : "An exact match needs a match string.");
         }
         if (condition.match_type == kAny) {
@@ -252,7 +248,8 @@ std::expected<QuotaFilter, Refusal> make_filter(const std::vector<QuotaCondition
     }
     if (seen.contains(QuotaEntityType::kIp) && seen.size() > 1) {
         return invalid_quota(
-            "Invalid entity filter component combination: ip is not used with user or client-id.");
+            "Invalid entity filter component combination: ip cannot be used with user or "
+            "client-id.");
     }
     return filter;
 }

@@ -1,4 +1,4 @@
-/// The quotas that were set, and which of them holds for a client (KIP-55, KIP-546, KIP-599).
+/// Client quotas, and the lookup of the quota that applies to a client (KIP-55, KIP-546, KIP-599).
 #pragma once
 
 #include <compare>
@@ -14,7 +14,6 @@
 #include <vector>
 
 #include "metadata/controller.h"
-#include "metadata/records.h"
 
 namespace dlog::metadata {
 
@@ -32,11 +31,11 @@ enum class QuotaEntityType : std::uint8_t { kUser, kClientId, kIp };
 [[nodiscard]] std::string_view entity_type_name(QuotaEntityType type);
 [[nodiscard]] std::optional<QuotaEntityType> parse_entity_type(std::string_view name);
 
-/// Whom a quota is for: a user, a client id, both together, or an address. A part without a name is
-/// the default of its type: everybody who has no quota of their own.
+/// The subject of a quota: a user, a client id, both together, or an IP address. A part without a
+/// name is the default for its type, and applies to all that have no quota of their own.
 using QuotaEntity = std::map<QuotaEntityType, std::optional<std::string>>;
 
-/// "user 'alice', default client-id", for messages.
+/// Formats an entity for messages, for example "user 'alice', default client-id".
 [[nodiscard]] std::string entity_text(const QuotaEntity& entity);
 
 /// Values by key, such as producer_byte_rate.
@@ -45,9 +44,9 @@ using QuotaValues = std::map<std::string, double, std::less<>>;
 /// A quota that applies to a client, and whether other clients share it.
 struct QuotaMatch {
     double value = 0;
-    /// Each user has this quota alone.
+    /// The quota is tracked separately for each user.
     bool is_per_user = false;
-    /// Each client id has this quota alone.
+    /// The quota is tracked separately for each client id.
     bool is_per_client = false;
 
     bool operator==(const QuotaMatch&) const = default;
@@ -55,11 +54,11 @@ struct QuotaMatch {
 
 /// The filter of DescribeClientQuotas.
 struct QuotaFilter {
-    /// Exactly this name, or exactly the default.
+    /// These parts must match exactly: either the given name or the default.
     QuotaEntity exact;
     /// These types match any name, and the default.
     std::set<QuotaEntityType> any;
-    /// Entities with further parts do not match.
+    /// If true, entities with additional parts do not match.
     bool is_strict = false;
 };
 
@@ -70,11 +69,11 @@ class ClientQuotas {
     void remove(const QuotaEntity& entity, const std::string& key);
     [[nodiscard]] bool is_empty() const { return entries_.empty(); }
 
-    /// The most specific quota with this key, in KIP-55's order: of the user and the client id
-    /// together, then of the user, then of the client id; at each step, names come before defaults.
+    /// Returns the most specific quota for `key`, in KIP-55 order: user with client id, then user,
+    /// then client id. At each step, names take precedence over defaults.
     [[nodiscard]] std::optional<QuotaMatch> find(std::string_view key, const std::string& user,
                                                  const std::string& client_id) const;
-    /// The quota with this key of an address: its own, or the default one.
+    /// Returns the quota for `key` of an IP address: its own if set, else the default.
     [[nodiscard]] std::optional<double> find_of_address(std::string_view key,
                                                         const std::string& ip) const;
     /// Returns null if the entity has no quota.
@@ -108,28 +107,28 @@ struct AlterClientQuotas {
     bool validate_only = false;
 };
 
-/// One for each entity of the request, in order. An entity that was given twice has one answer, a
-/// refusal.
-using AlterClientQuotasReply = std::vector<std::pair<NamedEntity, Refusal>>;
+/// One result per entity, in request order. A duplicated entity gets a single error result.
+using AlterClientQuotasReply = std::vector<std::pair<NamedEntity, Rejection>>;
 
 [[nodiscard]] Decision<AlterClientQuotasReply> decide(const State& state,
                                                       const AlterClientQuotas& request);
 
-/// One condition of DescribeClientQuotas, unchecked. `match_type`: 0 exactly `match`, 1 the
-/// default, 2 any.
+/// One unvalidated filter component of DescribeClientQuotas. `match_type` is 0 for exactly `match`,
+/// 1 for the default, 2 for any.
 struct QuotaCondition {
     std::string entity_type;
     std::int8_t match_type = 0;
     std::optional<std::string> match;
 };
 
-[[nodiscard]] std::expected<QuotaFilter, Refusal> make_filter(
+[[nodiscard]] std::expected<QuotaFilter, Rejection> make_filter(
     const std::vector<QuotaCondition>& conditions, bool is_strict);
 
-/// The record that sets `key` of `entity`, or removes it.
+/// Returns the record that sets or removes `key` for `entity`.
 [[nodiscard]] ClientQuotaRecord quota_record(const QuotaEntity& entity, const std::string& key,
                                              std::optional<double> value);
-/// The entity that a record names; empty when this program does not know one of its parts.
+/// Returns the entity of a record, or an empty entity if one of its types is unknown to this
+/// version.
 [[nodiscard]] QuotaEntity entity_of(const ClientQuotaRecord& record);
 
 }  // namespace dlog::metadata

@@ -19,7 +19,7 @@ QuotaAlteration alteration(NamedEntity entity, std::string key, std::optional<do
     return {.entity = std::move(entity), .operations = {{std::move(key), value}}};
 }
 
-/// Decides, and folds what was decided through its bytes.
+/// Decides the request, then applies the records after an encode/decode round trip.
 AlterClientQuotasReply alter(State& state, std::vector<QuotaAlteration> alterations,
                              bool validate_only = false) {
     auto decision = decide(state, AlterClientQuotas{.alterations = std::move(alterations),
@@ -134,7 +134,7 @@ TEST_CASE("a request changes each entity wholly or not at all, and names each on
     REQUIRE(reply.size() == 4);
     CHECK(reply[0].second.code == ErrorCode::kInvalidRequest);
     CHECK(reply[1].second.code == ErrorCode::kInvalidRequest);
-    CHECK(reply[2].second.code == ErrorCode::kInvalidRequest);  // was given twice
+    CHECK(reply[2].second.code == ErrorCode::kInvalidRequest);  // duplicate entity
     CHECK(reply[3].second.code == ErrorCode::kNone);
     const ClientQuotas& quotas = *state.client_quotas();
     CHECK(quotas.values_of({{kUser, "u"}}) == nullptr);

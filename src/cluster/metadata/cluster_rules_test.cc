@@ -161,13 +161,13 @@ TEST_CASE("whether a topic's values are encrypted is chosen when it is made") {
             .code;
     };
     CHECK(create("t", {{"encryption", "per-topic"}}).code == ErrorCode::kInvalidConfig);
-    const Refusal both = create("t", {{"encryption", "per-key"}, {"replication.mode", "record"}});
+    const Rejection both = create("t", {{"encryption", "per-key"}, {"replication.mode", "record"}});
     CHECK(both.message.contains("encryption=per-key needs replication.mode=partition"));
-    const Refusal facts = create("t", {{"encryption", "per-key"},
-                                       {"model", "facts"},
-                                       {"cleanup.policy", "compact"},
-                                       {"schema", "subject VARCHAR PRIMARY KEY"}});
-    CHECK(facts.message.contains("encryption=per-key protects no facts"));
+    const Rejection facts = create("t", {{"encryption", "per-key"},
+                                         {"model", "facts"},
+                                         {"cleanup.policy", "compact"},
+                                         {"schema", "subject VARCHAR PRIMARY KEY"}});
+    CHECK(facts.message.contains("encryption=per-key cannot protect RDF triples"));
     TestCluster old;
     CHECK(old.add_node(1, {}, kTransactionsLevel).code == ErrorCode::kNone);
     CHECK(old.create({.name = "t", .configs = {{"encryption", "per-key"}}}).code ==
@@ -198,7 +198,7 @@ TEST_CASE("copysets lose data less often than random placement; what is certain 
     REQUIRE(report.lines.size() == 5);
     CHECK(report.lines[0].placed == 0);
     CHECK(report.lines[1].random == 0);
-    // Of the C(12, 3) triples as many lose data as are copysets.
+    // Of the C(12, 3) triples, exactly the copysets lose data.
     CHECK(report.lines[2].placed ==
           doctest::Approx(static_cast<double>(report.replica_sets) / 220.0));
     // 1 - (1 - 1 / 220)^500
@@ -229,7 +229,8 @@ TEST_CASE("spread records are lost with as many replicas as have them") {
     const LossReport report = loss_report(cluster.state);
     CHECK(report.replica_sets == 10);
     CHECK(report.lines[0].placed == 0);
-    // C(5, 2) of C(12, 2) pairs; of C(12, 3) triples those with two or three of the five.
+    // C(5, 2) of the C(12, 2) pairs lose data, as do the triples with two or three of the five
+    // nodes.
     CHECK(report.lines[1].placed == doctest::Approx(10.0 / 66.0));
     CHECK(report.lines[1].random == doctest::Approx(10.0 / 66.0));
     CHECK(report.lines[2].placed == doctest::Approx(80.0 / 220.0));

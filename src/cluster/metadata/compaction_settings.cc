@@ -23,23 +23,23 @@ std::string_view setting_of(const ConfigMap& topic, std::string_view name) {
 
 std::string_view strategy_fault(const ConfigMap& topic, const CompactionStrategy& strategy) {
     if (setting_of(topic, kStrategyHeaderSetting).empty() == (strategy.kind == Kind::kHeader)) {
-        return "compaction.strategy=header and compaction.strategy.header need each other.";
+        return "compaction.strategy=header and compaction.strategy.header must be set together.";
     }
     if (!setting_of(topic, kStrategyFieldSetting).empty() && strategy.kind != Kind::kValue) {
         return "compaction.strategy.field needs compaction.strategy=value.";
     }
     if (!strategy.is_ranked()) return {};
     if (strategy.source.size() > kSourceBytesMax) {
-        return "compaction.strategy takes a header or field whose name has at most 255 bytes.";
+        return "compaction.strategy needs a header or field name of at most 255 bytes.";
     }
     if (strategy.kind == Kind::kHeader && strategy.source.starts_with("dlog-")) {
-        return "compaction.strategy.header cannot begin with dlog-: such headers are DLog's own.";
+        return "compaction.strategy.header cannot begin with dlog-: that prefix is reserved.";
     }
-    // The nodes' default does not count, since it can change.
+    // Ignore the broker-level default, because it can change.
     const TopicConfig config = effective_topic_config(topic, {});
     if (!config.cleanup_compact || config.cleanup_delete) {
         return "compaction.strategy needs cleanup.policy=compact: if retention deleted a key's "
-               "winner, readers would disagree about the next one.";
+               "winning record, readers would disagree on its value.";
     }
     if (strategy.kind == Kind::kValue && config.encrypts_values) {
         return "compaction.strategy=value needs encryption=none: compaction cannot read encrypted "
@@ -49,7 +49,8 @@ std::string_view strategy_fault(const ConfigMap& topic, const CompactionStrategy
     if (model == "facts" || model == "graph" ||
         !setting_of(topic, schema::kLiveQuerySetting).empty() ||
         !setting_of(topic, schema::kSequenceSetting).empty()) {
-        return "compaction.strategy must be offset for facts, graphs, live views and sequences.";
+        return "compaction.strategy must be offset for RDF topics, graphs, live views and "
+               "sequences.";
     }
     return {};
 }

@@ -1,4 +1,4 @@
-/// The settings `compaction.strategy*` of a topic, and the other settings that they exclude.
+/// The `compaction.strategy*` topic settings, and their conflicts with other settings.
 #pragma once
 
 #include <expected>
@@ -11,7 +11,7 @@ namespace dlog::metadata {
 
 [[nodiscard]] CompactionStrategy strategy_of(const ConfigMap& topic);
 
-/// Returns the reason in words if the strategy does not go with the topic's other settings.
+/// Returns an error message if the strategy conflicts with the topic's other settings.
 [[nodiscard]] std::expected<void, std::string> check_strategy(const ConfigMap& topic);
 
 }  // namespace dlog::metadata

@@ -1,10 +1,10 @@
 #include "metadata/config_definition.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "base/ascii.h"
 #include "base/assert.h"
+#include "base/parse_number.h"
 #include "base/trim.h"
 
 namespace dlog::metadata {
@@ -13,7 +13,7 @@ namespace {
 
 using Check = std::expected<void, std::string>;
 
-/// Begins the reason of a number's limits in `ConfigDefinition::refused`.
+/// The prefix in `ConfigDefinition::refused` of the reason for rejecting out-of-range numbers.
 constexpr std::string_view kAnyOther = "*=";
 
 std::string invalid(const ConfigDefinition& definition, std::string_view value,
@@ -22,7 +22,7 @@ std::string invalid(const ConfigDefinition& definition, std::string_view value,
            std::string(definition.name) + ": " + std::string(why);
 }
 
-/// Takes the part of `rest` before `separator` off its front.
+/// Removes and returns the part of `rest` before `separator`.
 std::string_view take_part(std::string_view& rest, char separator) {
     const std::size_t end = rest.find(separator);
     const std::string_view part = rest.substr(0, end);
@@ -66,9 +66,9 @@ Check check_integer(const ConfigDefinition& definition, std::string_view value) 
     const bool fits = number && (!is_int || (*number >= std::numeric_limits<std::int32_t>::min() &&
                                              *number <= std::numeric_limits<std::int32_t>::max()));
     if (!fits) {
-        return std::unexpected(invalid(definition, value,
-                                       is_int ? "it must be a whole number of 32 bits"
-                                              : "it must be a whole number of 64 bits"));
+        return std::unexpected(
+            invalid(definition, value,
+                    is_int ? "it must be a 32-bit integer" : "it must be a 64-bit integer"));
     }
     const std::string_view refused = definition.refused;
     const bool is_outside = *number < definition.minimum || *number > definition.maximum;
@@ -127,10 +127,7 @@ std::vector<DescribedSynonym> BrokerConfigs::places_of(std::string_view name) co
 std::optional<std::int64_t> parse_integer(std::string_view text) {
     text = trim(text);
     if (text.starts_with('+')) text.remove_prefix(1);
-    std::int64_t number = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-    if (error != std::errc{} || end != text.data() + text.size()) return std::nullopt;
-    return number;
+    return parse_as<std::int64_t>(text);
 }
 
 std::optional<bool> parse_boolean(std::string_view text) {
@@ -141,11 +138,7 @@ std::optional<bool> parse_boolean(std::string_view text) {
 }
 
 std::optional<double> parse_number(std::string_view text) {
-    text = trim(text);
-    double number = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-    if (error != std::errc{} || end != text.data() + text.size()) return std::nullopt;
-    return number;
+    return parse_as<double>(trim(text));
 }
 
 const BrokerSetting* find_setting(std::span<const BrokerSetting> settings, std::string_view name) {

@@ -1,5 +1,5 @@
-/// One named setting: its type, default, limits and text, and how a value given as text is checked
-/// and read. The tables of topic and broker settings are made of these.
+/// The definition of a setting (type, default, limits, description), and the validation and parsing
+/// of its value. The tables of topic and broker settings consist of these definitions.
 #pragma once
 
 #include <cstdint>
@@ -14,10 +14,11 @@
 
 namespace dlog::metadata {
 
-/// Settings by name, as text. Ordered, so that everything derived from it is deterministic.
+/// Setting values by name, as strings. Ordered, so that everything derived from it is
+/// deterministic.
 using ConfigMap = std::map<std::string, std::string, std::less<>>;
 
-/// The numbers are those of DescribeConfigs' config_type field.
+/// The values match the config_type field of DescribeConfigs.
 enum class ConfigType : std::uint8_t {
     kBoolean = 1,
     kString = 2,
@@ -32,17 +33,17 @@ struct ConfigDefinition {
     ConfigType type = ConfigType::kString;
     std::string_view default_value;
     std::string_view documentation;
-    /// Limits of a number, both included.
+    /// Inclusive limits for numeric settings.
     std::int64_t minimum = std::numeric_limits<std::int64_t>::min();
     std::int64_t maximum = std::numeric_limits<std::int64_t>::max();
-    /// For text and lists: the words allowed, "a|b|c"; empty allows any.
+    /// For strings and lists: the allowed values, as "a|b|c". Empty allows any value.
     std::string_view allowed = {};
-    /// Values that Kafka accepts and this node refuses: "word=reason" for one word, "*=reason" for
+    /// Values that Kafka accepts but DLog rejects: "value=reason" for one value, or "*=reason" for
     /// every number outside the limits.
     std::string_view refused = {};
 };
 
-/// The source of a value; the numbers are those of DescribeConfigs' config_source field.
+/// The source of a value. The numbers match the config_source field of DescribeConfigs.
 enum class ConfigSource : std::uint8_t {
     kTopic = 1,
     kDynamicBroker = 2,
@@ -52,7 +53,7 @@ enum class ConfigSource : std::uint8_t {
     kGroup = 8,
 };
 
-/// A place that gives a setting its value, or would if no earlier one did.
+/// One source of a setting's value, which a source of higher precedence may override.
 struct DescribedSynonym {
     std::string name;
     std::string value;
@@ -61,14 +62,14 @@ struct DescribedSynonym {
     bool operator==(const DescribedSynonym&) const = default;
 };
 
-/// The settings of one node, by where they were given (KIP-226). Earlier members win.
+/// The settings of one node, by source (KIP-226). Earlier members take precedence.
 struct BrokerConfigs {
-    ConfigMap own;         ///< Given to this node while it ran.
-    ConfigMap every_node;  ///< Given to every node while it ran.
-    ConfigMap at_start;    ///< Given by file, environment and flags.
+    ConfigMap own;         ///< Set dynamically for this node.
+    ConfigMap every_node;  ///< Set dynamically for all nodes.
+    ConfigMap at_start;    ///< Set by file, environment or flags.
 
     [[nodiscard]] ConfigMap effective() const;
-    /// Every place that gives `name` a value, in order of precedence.
+    /// Returns every source that sets `name`, in order of precedence.
     [[nodiscard]] std::vector<DescribedSynonym> places_of(std::string_view name) const;
 };
 
@@ -85,11 +86,11 @@ struct BrokerSetting {
 [[nodiscard]] const BrokerSetting* find_setting(std::span<const BrokerSetting> settings,
                                                 std::string_view name);
 
-/// Returns the reason in words if `definition` does not allow `value`.
+/// Returns an error message if `definition` does not allow `value`.
 [[nodiscard]] std::expected<void, std::string> check_config(const ConfigDefinition& definition,
                                                             std::string_view value);
 
-/// Readers of a value's text. Blanks around it are ignored, as in Kafka.
+/// Parsers for setting values. Surrounding whitespace is ignored, as in Kafka.
 [[nodiscard]] std::optional<std::int64_t> parse_integer(std::string_view text);
 [[nodiscard]] std::optional<bool> parse_boolean(std::string_view text);
 [[nodiscard]] std::optional<double> parse_number(std::string_view text);

@@ -1,5 +1,6 @@
-/// The controller's decisions: a state and a request give the records to append, and the reply to
-/// send once they are committed. Time and randomness are arguments; nothing here keeps state.
+/// The controller's decision functions: each maps a state and a request to the records to append
+/// and the reply to send once they are committed. Time and randomness are arguments; the functions
+/// are pure.
 #pragma once
 
 #include <cstdint>
@@ -21,21 +22,22 @@ namespace dlog::metadata {
 
 class State;
 
-/// Kafka's limit on the partitions that one request makes.
+/// Kafka's limit on the number of partitions that one request may create.
 inline constexpr std::int32_t kPartitionsPerRequestMax = 10'000;
 
-/// The most replicas of a partition: a Raft group has no more voters.
-inline constexpr std::size_t kReplicationFactorMax = consensus::kVotersMost;
+/// The maximum replication factor, which is the maximum number of voters in a Raft group.
+inline constexpr std::size_t kReplicationFactorMax = consensus::kVotersMax;
 
 /// Default values for settings that a request leaves out.
 struct Defaults {
     std::int32_t num_partitions = 1;
     std::int16_t replication_factor = 1;  ///< default.replication.factor
-    /// The least number of other nodes that a node shares data with; 0: as few as copysets need.
+    /// The minimum number of other nodes that a node shares partitions with; 0 selects the default,
+    /// 2 * (replication factor - 1).
     std::size_t scatter_width = 0;
-    /// True if partitions are replicated. If false, requests that need replication are refused.
+    /// True if partitions are replicated. If false, requests that need replication are rejected.
     bool is_clustered = false;
-    /// The broker's settings, which topics fall back on.
+    /// The broker settings, from which topics inherit defaults.
     const ConfigMap& broker;
 };
 
@@ -45,27 +47,27 @@ struct Decision {
     Reply reply;
 };
 
-/// A refusal: Kafka's error code and a message of ours.
-struct Refusal {
+/// The result of a request: a Kafka error code and a DLog error message.
+struct Rejection {
     protocol::ErrorCode code = protocol::ErrorCode::kNone;
     std::string message;
 };
 
-[[nodiscard]] inline std::unexpected<Refusal> refuse(protocol::ErrorCode code,
-                                                     std::string message) {
-    return std::unexpected(Refusal{code, std::move(message)});
+[[nodiscard]] inline std::unexpected<Rejection> reject(protocol::ErrorCode code,
+                                                       std::string message) {
+    return std::unexpected(Rejection{code, std::move(message)});
 }
 
 /// A decision that writes no records.
-[[nodiscard]] inline Decision<Refusal> rejection(protocol::ErrorCode code, std::string message) {
+[[nodiscard]] inline Decision<Rejection> rejection(protocol::ErrorCode code, std::string message) {
     return {.records = {}, .reply = {code, std::move(message)}};
 }
 
 struct NewTopic {
     std::string name;
-    std::int32_t partition_count = -1;     ///< -1: the default
-    std::int16_t replication_factor = -1;  ///< -1: the default
-    /// By partition number; when given, the two counts above must be -1.
+    std::int32_t partition_count = -1;     ///< -1 selects the default.
+    std::int16_t replication_factor = -1;  ///< -1 selects the default.
+    /// Manual assignments by partition number. If given, the two counts above must be -1.
     std::vector<std::pair<std::int32_t, std::vector<NodeId>>> assignments;
     std::vector<std::pair<std::string, std::optional<std::string>>> configs;
 };
@@ -78,23 +80,24 @@ struct CreateTopics {
 
 struct CreatedTopic {
     std::string name;
-    TopicId id;  ///< Zero when only validated.
+    TopicId id;  ///< Zero for a validate-only request.
     std::int32_t partition_count = 0;
     std::int16_t replication_factor = 0;
     ConfigMap configs;
 };
 
 /// One result for each topic in the request, in order.
-using CreateTopicsReply = std::vector<std::pair<std::string, std::expected<CreatedTopic, Refusal>>>;
+using CreateTopicsReply =
+    std::vector<std::pair<std::string, std::expected<CreatedTopic, Rejection>>>;
 
 /// `ids` has one random id for each topic in the request.
 [[nodiscard]] Decision<CreateTopicsReply> decide(const State& state, const CreateTopics& request,
                                                  const Defaults& defaults,
                                                  std::span<const TopicId> ids);
 
-/// A topic by its name or by its id.
+/// Identifies a topic by name or by id.
 struct TopicReference {
-    std::string name;  ///< Empty if the topic is named by its id.
+    std::string name;  ///< Empty if the topic is identified by id.
     TopicId id;
 };
 
@@ -105,7 +108,7 @@ struct DeleteTopics {
 struct DeletedTopic {
     std::string name;
     TopicId id;
-    Refusal refusal;  ///< kNone if the topic was deleted.
+    Rejection rejection;  ///< kNone if the topic was deleted.
 };
 
 using DeleteTopicsReply = std::vector<DeletedTopic>;
@@ -124,7 +127,7 @@ struct CreatePartitions {
 };
 
 /// One result for each topic in the request, in order.
-using CreatePartitionsReply = std::vector<std::pair<std::string, Refusal>>;
+using CreatePartitionsReply = std::vector<std::pair<std::string, Rejection>>;
 
 [[nodiscard]] Decision<CreatePartitionsReply> decide(const State& state,
                                                      const CreatePartitions& request,

@@ -40,7 +40,7 @@ Decision<CreateTopicsReply> create(const State& state, std::vector<NewTopic> top
 }
 
 /// The error for one new topic; kNone if it is accepted.
-ErrorCode refusal_of(const State& state, NewTopic topic) {
+ErrorCode rejection_of(const State& state, NewTopic topic) {
     const auto decision = create(state, {std::move(topic)});
     const auto& outcome = decision.reply.at(0).second;
     CHECK(outcome.has_value() == !decision.records.empty());
@@ -79,8 +79,8 @@ TEST_CASE("the topic of groups is compacted, also when a client makes it") {
     start_node(state);
     apply_all(state, create(state, {{.name = "__consumer_offsets"}}).records);
     CHECK(state.topic("__consumer_offsets")->configs == ConfigMap{{"cleanup.policy", "compact"}});
-    CHECK(refusal_of(state,
-                     {.name = "__transaction_state", .configs = {{"cleanup.policy", "delete"}}}) ==
+    CHECK(rejection_of(
+              state, {.name = "__transaction_state", .configs = {{"cleanup.policy", "delete"}}}) ==
           ErrorCode::kInvalidConfig);
 }
 
@@ -97,25 +97,27 @@ TEST_CASE("each rule on a new topic has Kafka's error code") {
     State state;
     start_node(state);
     apply_all(state, create(state, {{.name = "a.b"}}).records);
-    CHECK(refusal_of(state, {.name = "fine"}) == ErrorCode::kNone);
-    CHECK(refusal_of(state, {.name = "a.b"}) == ErrorCode::kTopicAlreadyExists);
-    CHECK(refusal_of(state, {.name = "a_b"}) == ErrorCode::kInvalidTopicException);
-    CHECK(refusal_of(state, {.name = "no/slash"}) == ErrorCode::kInvalidTopicException);
-    CHECK(refusal_of(state, {.name = "t", .partition_count = 0}) == ErrorCode::kInvalidPartitions);
-    CHECK(refusal_of(state, {.name = "t", .partition_count = -2}) == ErrorCode::kInvalidPartitions);
-    CHECK(refusal_of(state, {.name = "t", .partition_count = 10'001}) ==
+    CHECK(rejection_of(state, {.name = "fine"}) == ErrorCode::kNone);
+    CHECK(rejection_of(state, {.name = "a.b"}) == ErrorCode::kTopicAlreadyExists);
+    CHECK(rejection_of(state, {.name = "a_b"}) == ErrorCode::kInvalidTopicException);
+    CHECK(rejection_of(state, {.name = "no/slash"}) == ErrorCode::kInvalidTopicException);
+    CHECK(rejection_of(state, {.name = "t", .partition_count = 0}) ==
+          ErrorCode::kInvalidPartitions);
+    CHECK(rejection_of(state, {.name = "t", .partition_count = -2}) ==
+          ErrorCode::kInvalidPartitions);
+    CHECK(rejection_of(state, {.name = "t", .partition_count = 10'001}) ==
           ErrorCode::kPolicyViolation);
-    CHECK(refusal_of(state, {.name = "t", .partition_count = INT32_MAX}) ==
+    CHECK(rejection_of(state, {.name = "t", .partition_count = INT32_MAX}) ==
           ErrorCode::kPolicyViolation);
-    CHECK(refusal_of(state, {.name = "t", .replication_factor = 2}) ==
+    CHECK(rejection_of(state, {.name = "t", .replication_factor = 2}) ==
           ErrorCode::kInvalidReplicationFactor);
-    CHECK(refusal_of(state, {.name = "t", .replication_factor = 0}) ==
+    CHECK(rejection_of(state, {.name = "t", .replication_factor = 0}) ==
           ErrorCode::kInvalidReplicationFactor);
-    CHECK(refusal_of(state, {.name = "t", .configs = {{"no.such", "1"}}}) ==
+    CHECK(rejection_of(state, {.name = "t", .configs = {{"no.such", "1"}}}) ==
           ErrorCode::kInvalidConfig);
-    CHECK(refusal_of(state, {.name = "t", .configs = {{"retention.ms", std::nullopt}}}) ==
+    CHECK(rejection_of(state, {.name = "t", .configs = {{"retention.ms", std::nullopt}}}) ==
           ErrorCode::kInvalidConfig);
-    CHECK(refusal_of(state, {.name = "t", .configs = {{"cleanup.policy", "compress"}}}) ==
+    CHECK(rejection_of(state, {.name = "t", .configs = {{"cleanup.policy", "compress"}}}) ==
           ErrorCode::kInvalidConfig);
 }
 
@@ -123,19 +125,19 @@ TEST_CASE("a manual assignment is taken when it is whole and names known nodes")
     State state;
     start_node(state);
     const NodeId one(1);
-    CHECK(refusal_of(state, {.name = "t", .assignments = {{1, {one}}, {0, {one}}}}) ==
+    CHECK(rejection_of(state, {.name = "t", .assignments = {{1, {one}}, {0, {one}}}}) ==
           ErrorCode::kNone);
-    CHECK(refusal_of(state, {.name = "t", .assignments = {{1, {one}}}}) ==
+    CHECK(rejection_of(state, {.name = "t", .assignments = {{1, {one}}}}) ==
           ErrorCode::kInvalidReplicaAssignment);
-    CHECK(refusal_of(state, {.name = "t", .assignments = {{0, {one}}, {0, {one}}}}) ==
+    CHECK(rejection_of(state, {.name = "t", .assignments = {{0, {one}}, {0, {one}}}}) ==
           ErrorCode::kInvalidReplicaAssignment);
-    CHECK(refusal_of(state, {.name = "t", .assignments = {{0, {}}}}) ==
+    CHECK(rejection_of(state, {.name = "t", .assignments = {{0, {}}}}) ==
           ErrorCode::kInvalidReplicaAssignment);
-    CHECK(refusal_of(state, {.name = "t", .assignments = {{0, {NodeId(9)}}}}) ==
+    CHECK(rejection_of(state, {.name = "t", .assignments = {{0, {NodeId(9)}}}}) ==
           ErrorCode::kInvalidReplicaAssignment);
-    CHECK(refusal_of(state, {.name = "t", .assignments = {{0, {one, one}}}}) ==
+    CHECK(rejection_of(state, {.name = "t", .assignments = {{0, {one, one}}}}) ==
           ErrorCode::kInvalidReplicaAssignment);
-    CHECK(refusal_of(state, {.name = "t", .partition_count = 1, .assignments = {{0, {one}}}}) ==
+    CHECK(rejection_of(state, {.name = "t", .partition_count = 1, .assignments = {{0, {one}}}}) ==
           ErrorCode::kInvalidRequest);
 }
 
@@ -187,18 +189,18 @@ TEST_CASE("a topic is deleted by name or id, and its name is free again") {
                                                       {.id = TopicId{9, 9}},
                                                       {},
                                                       {.name = "c", .id = TopicId{7, 101}}}});
-    CHECK(decision.reply[0].refusal.code == ErrorCode::kNone);
+    CHECK(decision.reply[0].rejection.code == ErrorCode::kNone);
     CHECK(decision.reply[0].id == TopicId{7, 100});
-    CHECK(decision.reply[1].refusal.code == ErrorCode::kNone);
+    CHECK(decision.reply[1].rejection.code == ErrorCode::kNone);
     CHECK(decision.reply[1].name == "c");
-    CHECK(decision.reply[2].refusal.code == ErrorCode::kUnknownTopicOrPartition);
-    CHECK(decision.reply[3].refusal.code == ErrorCode::kUnknownTopicId);
-    CHECK(decision.reply[4].refusal.code == ErrorCode::kInvalidRequest);
-    CHECK(decision.reply[5].refusal.code == ErrorCode::kInvalidRequest);
+    CHECK(decision.reply[2].rejection.code == ErrorCode::kUnknownTopicOrPartition);
+    CHECK(decision.reply[3].rejection.code == ErrorCode::kUnknownTopicId);
+    CHECK(decision.reply[4].rejection.code == ErrorCode::kInvalidRequest);
+    CHECK(decision.reply[5].rejection.code == ErrorCode::kInvalidRequest);
     apply_all(state, decision.records);
     CHECK(state.topics().empty());
     CHECK(state.partition_count() == 0);
-    CHECK(refusal_of(state, {.name = "a_b"}) == ErrorCode::kNone);
+    CHECK(rejection_of(state, {.name = "a_b"}) == ErrorCode::kNone);
 }
 
 TEST_CASE("deleting a topic twice in one request deletes nothing") {
@@ -207,7 +209,7 @@ TEST_CASE("deleting a topic twice in one request deletes nothing") {
     apply_all(state, create(state, {{.name = "t"}}).records);
     const auto decision = decide(state, DeleteTopics{{{.name = "t"}, {.id = TopicId{7, 100}}}});
     CHECK(decision.records.empty());
-    CHECK(decision.reply[0].refusal.code == ErrorCode::kInvalidRequest);
+    CHECK(decision.reply[0].rejection.code == ErrorCode::kInvalidRequest);
 }
 
 TEST_CASE("partitions are added, never taken away") {

@@ -1,5 +1,6 @@
-/// The setting that names the first topic in a line of copies. Unlike `mirror.source` it stays when
-/// a copy is promoted. Live views find their progress by it, and checkpoints their log's name.
+/// The setting `mirror.origin`, which identifies the original topic of a chain of mirror or
+/// restored topics. Unlike `mirror.source`, it is kept when the mirror becomes a regular topic.
+/// Live views use it to find their progress, and signed checkpoints to find the name of their log.
 #pragma once
 
 #include <optional>
@@ -12,7 +13,7 @@
 namespace dlog::metadata {
 
 inline constexpr std::string_view kMirrorOriginSetting = "mirror.origin";
-/// The only transactional id that may write to a copy that is being filled.
+/// The only transactional id that may write to a mirror or restored topic while it is being filled.
 inline constexpr std::string_view kMirrorWriterSetting = "mirror.writer";
 
 struct CopyOrigin {
@@ -20,18 +21,18 @@ struct CopyOrigin {
     std::string topic;
     TopicId topic_id;
 
-    /// `CLUSTER/TOPIC/ID`, with the id as 32 hexadecimal digits.
+    /// Returns `CLUSTER/TOPIC/ID`, with the id as 32 hexadecimal digits.
     [[nodiscard]] std::string text() const;
     [[nodiscard]] static std::optional<CopyOrigin> parse(std::string_view text);
     bool operator==(const CopyOrigin&) const = default;
 };
 
-/// Returns nothing unless the setting names a topic called `name`. A copy under another name may
-/// live beside its original, and must not be taken for it.
+/// Returns nullopt unless the origin topic is also called `name`. A copy with a different name may
+/// coexist with its original, and must not be mistaken for it.
 [[nodiscard]] std::optional<CopyOrigin> copy_origin_of(std::string_view name,
                                                        const ConfigMap& configs);
 
-/// 32 hexadecimal digits.
+/// Formats a topic id as 32 hexadecimal digits.
 [[nodiscard]] std::string topic_id_hex(TopicId id);
 [[nodiscard]] std::optional<TopicId> parse_topic_id_hex(std::string_view text);
 

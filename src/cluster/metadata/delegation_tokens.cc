@@ -37,40 +37,40 @@ DelegationTokenRecord token_removal(std::string_view id) {
     return record;
 }
 
-/// `period_ms` from now, but not behind `last`.
+/// Returns `now` plus `period_ms`, capped at `last`.
 Timestamp after(Timestamp now, std::int64_t period_ms, Timestamp last) {
     DLOG_ASSERT(period_ms >= 0, period_ms);
     return period_ms >= last.ms - now.ms ? last : Timestamp{now.ms + period_ms};
 }
 
-/// The shorter of what a client asks for, if it does, and the most that it may have.
+/// Returns the requested duration capped at `most`, or `most` if the client requested none.
 std::int64_t bounded_ms(std::int64_t asked_ms, Duration most) {
     return asked_ms > 0 ? std::min(asked_ms, most.ms()) : most.ms();
 }
 
-std::optional<Refusal> token_request_fault(const CreateToken& request) {
+std::optional<Rejection> token_request_fault(const CreateToken& request) {
     if (request.renewers.size() > kRenewersMax) {
-        return Refusal{ErrorCode::kInvalidRequest,
-                       "A token has at most " + std::to_string(kRenewersMax) + " renewers."};
+        return Rejection{ErrorCode::kInvalidRequest,
+                         "A token can have at most " + std::to_string(kRenewersMax) + " renewers."};
     }
     std::vector<std::string> all = request.renewers;
     all.push_back(request.owner);
     for (const std::string& name : all) {
         const auto principal = access::parse_principal(name);
         if (!principal || principal->type != access::kUserType) {
-            return Refusal{ErrorCode::kInvalidPrincipalType,
-                           "Tokens are for users, and users renew them."};
+            return Rejection{ErrorCode::kInvalidPrincipalType,
+                             "Token owners and renewers must be User principals."};
         }
         if (name.size() > access::kNameBytesMax) {
-            return Refusal{ErrorCode::kInvalidRequest, "The name of a user has at most " +
-                                                           std::to_string(access::kNameBytesMax) +
-                                                           " bytes."};
+            return Rejection{ErrorCode::kInvalidRequest, "A user name can have at most " +
+                                                             std::to_string(access::kNameBytesMax) +
+                                                             " bytes."};
         }
     }
     return std::nullopt;
 }
 
-/// The token that a password is of, with its id.
+/// Returns the id and the token that match a password.
 std::optional<std::pair<std::string, DelegationToken>> find(const State& state,
                                                             std::string_view password) {
     if (password.size() != kPasswordBytes || state.secret().empty()) return std::nullopt;
@@ -85,10 +85,10 @@ std::optional<std::pair<std::string, DelegationToken>> find(const State& state,
 Decision<TokenReply> reject_unknown_token() {
     return reject_token(ErrorCode::kDelegationTokenNotFound, "There is no such delegation token.");
 }
-Decision<TokenReply> refuse_expired() {
+Decision<TokenReply> reject_expired() {
     return reject_token(ErrorCode::kDelegationTokenExpired, "The delegation token has expired.");
 }
-Decision<TokenReply> refuse_stranger() {
+Decision<TokenReply> reject_stranger() {
     return reject_token(ErrorCode::kDelegationTokenOwnerMismatch,
                         "Only the owner and the renewers of a delegation token may change it.");
 }
@@ -104,14 +104,14 @@ bool DelegationToken::is_renewed_by(std::string_view principal) const {
 }
 
 Decision<TokenReply> decide(const State& state, const CreateToken& request) {
-    if (std::string fault = fault_of_level(state, kTokensLevel, "A delegation token");
+    if (std::string fault = feature_level_error(state, kTokensLevel, "A delegation token");
         !fault.empty() || state.secret().empty()) {
         return reject_token(ErrorCode::kUnsupportedVersion, std::move(fault));
     }
     if (auto fault = token_request_fault(request))
         return reject_token(fault->code, std::move(fault->message));
     DLOG_ASSERT(state.delegation_tokens().find(request.id) == nullptr, request.id);
-    // Tokens that have expired are removed when others come.
+    // Expired tokens are removed lazily, when a new token is created.
     std::vector<Record> removals;
     std::size_t living = 0;
     state.delegation_tokens().visit_all([&](std::string_view id, const DelegationToken& token) {
@@ -123,9 +123,9 @@ Decision<TokenReply> decide(const State& state, const CreateToken& request) {
         return removals.size() < kTokensPerOwnerMax;
     });
     if (living >= kTokensPerOwnerMax) {
-        return reject_token(
-            ErrorCode::kPolicyViolation,
-            "A user has at most " + std::to_string(kTokensPerOwnerMax) + " delegation tokens.");
+        return reject_token(ErrorCode::kPolicyViolation, "A user can have at most " +
+                                                             std::to_string(kTokensPerOwnerMax) +
+                                                             " delegation tokens.");
     }
     const Timestamp ends{request.now.ms + bounded_ms(request.lifetime_ms, request.times.most)};
     Decision<TokenReply> decision =
@@ -143,8 +143,8 @@ Decision<TokenReply> decide(const State& state, const RenewToken& request) {
     auto found = find(state, request.claim.password);
     if (!found) return reject_unknown_token();
     auto& [id, token] = *found;
-    if (!token.is_good(request.now)) return refuse_expired();
-    if (!may_change(request.claim, token)) return refuse_stranger();
+    if (!token.is_good(request.now)) return reject_expired();
+    if (!may_change(request.claim, token)) return reject_stranger();
     token.expires =
         after(request.now, bounded_ms(request.period_ms, request.times.renewal), token.ends);
     return put(std::move(id), std::move(token));
@@ -154,12 +154,12 @@ Decision<TokenReply> decide(const State& state, const ExpireToken& request) {
     auto found = find(state, request.claim.password);
     if (!found) return reject_unknown_token();
     auto& [id, token] = *found;
-    if (!may_change(request.claim, token)) return refuse_stranger();
+    if (!may_change(request.claim, token)) return reject_stranger();
     if (request.period_ms < 0) {
         token.expires = request.now;
         return {.records = {Record(token_removal(id))}, .reply = {token, {}}};
     }
-    if (!token.is_good(request.now)) return refuse_expired();
+    if (!token.is_good(request.now)) return reject_expired();
     token.expires = after(request.now, request.period_ms, token.ends);
     return put(std::move(id), std::move(token));
 }

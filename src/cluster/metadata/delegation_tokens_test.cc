@@ -41,7 +41,7 @@ struct TokensFixture {
                                        .lifetime_ms = lifetime_ms,
                                        .now = now});
     }
-    /// The claim of the token that was made last.
+    /// Returns a claim for the most recently created token.
     [[nodiscard]] TokenClaim claim(std::string requester) const {
         std::vector<std::uint8_t> random(16, 7);
         random[0] = tokens_made;
@@ -56,8 +56,8 @@ struct TokensFixture {
 };
 
 TEST_CASE_FIXTURE(TokensFixture, "a token is good for a day, and a week if it is renewed") {
-    const auto [token, refusal] = create("User:ann", {"User:loader"});
-    CHECK(refusal.code == ErrorCode::kNone);
+    const auto [token, rejection] = create("User:ann", {"User:loader"});
+    CHECK(rejection.code == ErrorCode::kNone);
     CHECK(token.expires.ms == now.ms + kDayMs);
     CHECK(token.ends.ms == now.ms + 7 * kDayMs);
     for (int day = 1; day <= 8; ++day) {

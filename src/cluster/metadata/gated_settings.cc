@@ -12,10 +12,10 @@ namespace {
 
 struct NewSetting {
     std::string_view name;
-    std::int16_t level;  ///< Every program of this level knows the setting.
+    std::int16_t level;  ///< The first level at which every node supports the setting.
 };
 
-/// The other settings of a live view come only with live.query.
+/// The other live view settings are not listed because they require live.query.
 constexpr NewSetting kNewSettings[] = {
     {"clustering.columns", kCopiesLevel},
     {"columns", kCopiesLevel},
@@ -37,7 +37,7 @@ std::string fault_of_new_settings(const State& state, const ConfigMap& present,
     for (const auto& [name, level] : kNewSettings) {
         if (state.feature_level() >= level || present.contains(name)) continue;
         if (!next.contains(name)) continue;
-        return fault_of_level(state, level, "Configuration " + std::string(name));
+        return feature_level_error(state, level, "Configuration " + std::string(name));
     }
     return {};
 }

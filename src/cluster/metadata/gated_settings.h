@@ -1,8 +1,8 @@
-/// Settings of topics that older versions do not know. They are refused until the upgrade.
+/// Topic settings unknown to older versions. They are rejected until the feature level is raised.
 ///
-/// An older node keeps such a setting and ignores it: it would accept rows that break a constraint,
-/// and leave a live view as it is. As the controller it would refuse every later change of the
-/// other settings beside it.
+/// An older node would store such a setting but ignore it: it would accept rows that violate a
+/// constraint, and not update a live view. As the controller it would reject every later change to
+/// the topic's other settings.
 #pragma once
 
 #include <string>
@@ -11,8 +11,9 @@
 
 namespace dlog::metadata {
 
-/// Says which setting of a topic needs a higher feature level; empty if none does. Only
-/// settings that `next` adds count: earlier versions stored some of them without asking.
+/// Returns an error message if a topic setting needs a higher feature level, else an empty string.
+/// Only settings that `next` adds are checked, because earlier versions stored some without this
+/// check.
 [[nodiscard]] std::string fault_of_new_settings(const State& state, const ConfigMap& present,
                                                 const ConfigMap& next);
 

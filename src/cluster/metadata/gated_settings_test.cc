@@ -12,14 +12,14 @@ namespace {
 
 using protocol::ErrorCode;
 
-/// Its only node runs this version, and the version before it has founded the cluster.
+/// A cluster created by the previous version, whose only node now runs this version.
 struct OlderCluster : TestCluster {
     OlderCluster() {
         add_node(1, "", kLogKeysLevel);
         add_node(1);
         REQUIRE(create("orders", 1, 1).code == ErrorCode::kNone);
     }
-    Refusal set(std::string name, std::string value) {
+    Rejection set(std::string name, std::string value) {
         const AlteredResource orders{.name = "orders", .changes = {{.name = name, .value = value}}};
         const BrokerRules rules{.node = NodeId(1), .at_start = kNothingSetForTests};
         return ask(AlterConfigs{.resources = {orders}}, rules).at(0);
@@ -30,9 +30,9 @@ TEST_CASE("a setting that older nodes do not know is refused until the cluster i
     OlderCluster cluster;
     const NewTopic topic{.name = "sales", .configs = {{"columns", "always"}}};
     CHECK(cluster.create(topic).code == ErrorCode::kInvalidConfig);
-    const Refusal refusal = cluster.set("columns", "never");
-    CHECK(refusal.code == ErrorCode::kInvalidConfig);
-    CHECK(refusal.message.contains("columns needs feature level 8"));
+    const Rejection rejection = cluster.set("columns", "never");
+    CHECK(rejection.code == ErrorCode::kInvalidConfig);
+    CHECK(rejection.message.contains("columns needs feature level 8"));
     CHECK(cluster.set("retention.ms", "1000").code == ErrorCode::kNone);
 
     REQUIRE(cluster.ask(UpgradeFeature{.level = kLatestFeatureLevel}).code == ErrorCode::kNone);

@@ -13,12 +13,12 @@ namespace {
 
 constexpr GroupConfigDefinition kGroupConfigTable[] = {
     {.definition = {kGroupHeartbeatInterval, ConfigType::kInt, "",
-                    "How often members are told to send a heartbeat.", 1},
+                    "The heartbeat interval given to group members.", 1},
      .node_setting = "group.consumer.heartbeat.interval.ms",
      .node_minimum = "group.consumer.min.heartbeat.interval.ms",
      .node_maximum = "group.consumer.max.heartbeat.interval.ms"},
     {.definition = {kGroupSessionTimeout, ConfigType::kInt, "",
-                    "A member is taken out after this time without a heartbeat.", 1},
+                    "A member is removed from the group after this time without a heartbeat.", 1},
      .node_setting = "group.consumer.session.timeout.ms",
      .node_minimum = "group.consumer.min.session.timeout.ms",
      .node_maximum = "group.consumer.max.session.timeout.ms"},
@@ -59,7 +59,7 @@ std::expected<void, std::string> check_group_configs(const ConfigMap& configs,
             return std::unexpected(unknown_config_text("group", name, known));
         }
         ConfigDefinition definition = entry->definition;
-        // The value that groups have without a setting of their own is always allowed.
+        // The value inherited from the broker is always allowed, even outside the limits.
         const std::int64_t inherited = number_of_node(node, settings, entry->node_setting);
         definition.minimum =
             std::min(inherited, number_of_node(node, settings, entry->node_minimum));

@@ -1,4 +1,4 @@
-/// The settings of single consumer groups (KIP-848). They override those of the nodes.
+/// Per-group settings of consumer groups (KIP-848). They override the broker settings.
 #pragma once
 
 #include <expected>
@@ -13,9 +13,9 @@ namespace dlog::metadata {
 inline constexpr std::string_view kGroupHeartbeatInterval = "consumer.heartbeat.interval.ms";
 inline constexpr std::string_view kGroupSessionTimeout = "consumer.session.timeout.ms";
 
-/// A setting of a group. Its default and its limits are settings of the node.
+/// A group setting. Its default and its limits come from broker settings.
 struct GroupConfigDefinition {
-    ConfigDefinition definition;  ///< Without default and limits.
+    ConfigDefinition definition;  ///< Has no default or limits.
     std::string_view node_setting;
     std::string_view node_minimum;
     std::string_view node_maximum;
@@ -26,7 +26,7 @@ struct GroupConfigDefinition {
 /// Returns null if no group setting has this name.
 [[nodiscard]] const GroupConfigDefinition* find_group_config(std::string_view name);
 
-/// Returns the reason in words if a group may not have `configs` on a node with these settings.
+/// Returns an error message if `configs` is invalid for a group on a node with the given settings.
 [[nodiscard]] std::expected<void, std::string> check_group_configs(
     const ConfigMap& configs, const ConfigMap& node, std::span<const BrokerSetting> node_settings);
 

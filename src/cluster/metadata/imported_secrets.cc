@@ -17,7 +17,7 @@ using sasl::ScramMechanism;
 
 namespace {
 
-/// The size of a mechanism's keys; 0 if there is no such mechanism.
+/// Returns the key size of a SCRAM mechanism, or 0 for an unknown mechanism.
 std::size_t key_bytes_of(std::int8_t mechanism) {
     if (mechanism == std::to_underlying(ScramMechanism::kSha256)) return 32;
     return mechanism == std::to_underlying(ScramMechanism::kSha512) ? 64 : 0;
@@ -38,13 +38,14 @@ bool is_acceptable(const ScramCredentialRecord& one) {
            std::cmp_less_equal(one.iterations, sasl::kScramIterationsMax);
 }
 
-Refusal add_credential(const State& state, const ScramCredentialRecord& one,
-                       std::vector<Record>& records) {
+Rejection add_credential(const State& state, const ScramCredentialRecord& one,
+                         std::vector<Record>& records) {
     if (!is_acceptable(one)) {
         return {ErrorCode::kUnacceptableCredential,
-                "Its name, mechanism, iterations, salt or keys cannot be."};
+                "Invalid user name, mechanism, iterations, salt or keys."};
     }
-    std::string fault = fault_of_level(state, kSaslprepLevel, "A password that SASLprep changes");
+    std::string fault =
+        feature_level_error(state, kSaslprepLevel, "A password that SASLprep changes");
     if (is_dual(one) && !fault.empty()) return {ErrorCode::kUnsupportedVersion, std::move(fault)};
     const ScramCredentials* const known = state.scram_users().find(one.user);
     const ScramUsers changed = with_record(state.scram_users(), one);
@@ -52,18 +53,18 @@ Refusal add_credential(const State& state, const ScramCredentialRecord& one,
     return {};
 }
 
-/// Returns true if the shorter list of notes is the beginning of the longer one.
+/// Returns true if the shorter of two key rotation histories is a prefix of the longer one.
 bool agree(const std::vector<std::string>& one, const std::vector<std::string>& other) {
     const auto [left, right] = std::ranges::mismatch(one, other);
     return left == one.end() || right == other.end();
 }
 
-Refusal parted() {
+Rejection parted() {
     return {ErrorCode::kPolicyViolation,
-            "The key was changed both here and at its source, so the one here stays."};
+            "The key was rotated both here and at its source; the local key is kept."};
 }
 
-Refusal add_own_key(const State& state, const LogKeys& keys, std::vector<Record>& records) {
+Rejection add_own_key(const State& state, const LogKeys& keys, std::vector<Record>& records) {
     const LogKeys known = state.log_keys() == nullptr ? LogKeys{} : *state.log_keys();
     if (!agree(known.notes, keys.notes)) return parted();
     for (std::size_t i = known.notes.size(); i < keys.notes.size(); ++i) {
@@ -76,15 +77,16 @@ Refusal add_own_key(const State& state, const LogKeys& keys, std::vector<Record>
     return {};
 }
 
-/// `count` is the number of adopted keys, with those of this request so far.
-Refusal add_other_key(const State& state, const ImportedKey& one, std::size_t& count,
-                      std::vector<Record>& records) {
+/// `count` is the number of other clusters' signing keys that are stored, including those added so
+/// far by this request.
+Rejection add_other_key(const State& state, const ImportedKey& one, std::size_t& count,
+                        std::vector<Record>& records) {
     const auto found = state.adopted_keys().find(one.cluster_id);
     if (found == state.adopted_keys().end()) {
         if (count >= kAdoptedKeysMax) {
-            return {ErrorCode::kPolicyViolation, "The cluster has the keys of " +
+            return {ErrorCode::kPolicyViolation, "The cluster already has the keys of " +
                                                      std::to_string(kAdoptedKeysMax) +
-                                                     " others, which is the most."};
+                                                     " other clusters, the maximum."};
         }
         ++count;
     } else {
@@ -100,9 +102,9 @@ Refusal add_other_key(const State& state, const ImportedKey& one, std::size_t& c
 
 }  // namespace
 
-Decision<std::vector<Refusal>> decide(const State& state, const ImportSecrets& request) {
-    Decision<std::vector<Refusal>> decision;
-    if (std::string fault = fault_of_level(state, kCopiesLevel, "An import of secrets");
+Decision<std::vector<Rejection>> decide(const State& state, const ImportSecrets& request) {
+    Decision<std::vector<Rejection>> decision;
+    if (std::string fault = feature_level_error(state, kCopiesLevel, "Importing secrets");
         !fault.empty()) {
         decision.reply.assign(request.credentials.size() + request.keys.size(),
                               {ErrorCode::kUnsupportedVersion, std::move(fault)});
@@ -116,7 +118,7 @@ Decision<std::vector<Refusal>> decide(const State& state, const ImportSecrets& r
     for (const ImportedKey& one : request.keys) {
         if (!clusters.insert(one.cluster_id).second) {
             decision.reply.push_back(
-                {ErrorCode::kDuplicateResource, "The request has two keys of that cluster."});
+                {ErrorCode::kDuplicateResource, "The request has two keys for the same cluster."});
         } else if (one.cluster_id.empty()) {
             decision.reply.push_back(add_own_key(state, one.key.keys, decision.records));
         } else {

@@ -6,17 +6,19 @@
 #include <vector>
 
 #include "metadata/controller.h"
-#include "metadata/log_keys.h"
-#include "metadata/records.h"
+#include "metadata/signing_keys.h"
 
 namespace dlog::metadata {
 
-/// Each key goes into every snapshot, with all its notes.
+/// The maximum number of signing keys imported from other clusters. Every metadata snapshot
+/// contains each key with its whole rotation history.
 inline constexpr std::size_t kAdoptedKeysMax = 64;
 
-/// The caller has checked the signatures of the notes, and that the seed is the newest key's.
+/// A log signing key to import. The caller must have verified its signed rotation statements
+/// (notes), and that the seed belongs to the newest key.
 struct ImportedKey {
-    /// Empty for this cluster's own key, which another cluster may have changed meanwhile.
+    /// The cluster that the key belongs to. Empty for this cluster's own key, which another cluster
+    /// may have rotated in the meantime.
     std::string cluster_id;
     AdoptedKey key;
 };
@@ -26,12 +28,12 @@ struct ImportSecrets {
     std::vector<ImportedKey> keys = {};
 };
 
-/// One refusal for each credential, and then one for each key. kNone also if the cluster has it
-/// already, or has a later key of the same chain. kUnacceptableCredential; kPolicyViolation for a
-/// key whose chain has parted from the known one, and for one too many; kDuplicateResource;
-/// kUnsupportedVersion.
-[[nodiscard]] Decision<std::vector<Refusal>> decide(const State& state,
-                                                    const ImportSecrets& request);
+/// Returns one result per credential, then one per signing key. The code is kNone also if the
+/// cluster already has the item or a later rotation of the key. Errors: kUnacceptableCredential;
+/// kPolicyViolation if a key's rotation history conflicts with the known one or there are too many
+/// keys; kDuplicateResource; kUnsupportedVersion.
+[[nodiscard]] Decision<std::vector<Rejection>> decide(const State& state,
+                                                      const ImportSecrets& request);
 
 [[nodiscard]] AdoptedKeyRecord adopted_key_record(std::string cluster_id, const AdoptedKey& key);
 

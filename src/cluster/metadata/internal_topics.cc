@@ -19,9 +19,9 @@ std::expected<void, std::string> check_internal_topic(std::string_view name, con
     if (!must_be_compacted(name) || effective_topic_config(topic, broker).cleanup_compact) {
         return {};
     }
-    return std::unexpected("The topic " + std::string(name) +
-                           " needs cleanup.policy=compact: the latest record of a key counts, "
-                           "however old it is.");
+    return std::unexpected(
+        "The topic " + std::string(name) +
+        " needs cleanup.policy=compact: the latest record of each key must never expire.");
 }
 
 }  // namespace dlog::metadata

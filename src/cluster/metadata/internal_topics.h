@@ -1,4 +1,4 @@
-/// Rules for the topics that brokers keep for themselves.
+/// Rules for the settings of internal topics.
 #pragma once
 
 #include <expected>
@@ -9,11 +9,11 @@
 
 namespace dlog::metadata {
 
-/// Returns true for internal topics where the latest record of each key counts, however old it is.
+/// Returns true for internal topics that must retain the latest record of each key indefinitely.
 [[nodiscard]] bool must_be_compacted(std::string_view name);
 
-/// Returns the reason in words if an internal topic may not have these settings: without
-/// compaction, retention would delete the offsets that groups have committed.
+/// Returns an error message if the settings are invalid for an internal topic. For example, without
+/// compaction, retention would delete committed group offsets.
 [[nodiscard]] std::expected<void, std::string> check_internal_topic(std::string_view name,
                                                                     const ConfigMap& topic,
                                                                     const ConfigMap& broker);

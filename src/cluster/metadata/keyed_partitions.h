@@ -1,5 +1,5 @@
-/// How many partitions a topic with a PRIMARY KEY may have. A row is looked for only in the
-/// partition that its key belongs in (base/key_partition.h), so their number must not change.
+/// Limits on the partition count of a topic with a PRIMARY KEY. A row is looked up only in the
+/// partition that its key maps to (base/key_partition.h), so the count must not change.
 #pragma once
 
 #include <cstddef>
@@ -11,13 +11,14 @@ namespace dlog::metadata {
 
 inline constexpr std::size_t kKeyedPartitionsMax = 128;
 
-/// Says why a topic with so many partitions cannot get the settings `next`; empty if it can. A
-/// topic that has a key already passes: earlier versions stored it without asking.
+/// Returns an error message if a topic with `partition_count` partitions cannot have the settings
+/// `next`, else an empty string. A topic that already has a key passes, because earlier versions
+/// did not check this.
 [[nodiscard]] std::string fault_of_keyed_partitions(const State& state, const ConfigMap& present,
                                                     const ConfigMap& next,
                                                     std::size_t partition_count);
 
-/// Says why the topic cannot grow to `count` partitions; empty if it can.
+/// Returns an error message if the topic cannot grow to `count` partitions, else an empty string.
 [[nodiscard]] std::string fault_of_more_partitions(const TopicState& topic, std::size_t count);
 
 }  // namespace dlog::metadata

@@ -25,7 +25,7 @@ struct KeyedCluster : TestCluster {
                                .partition_count = partitions,
                                .configs = {{"cleanup.policy", "compact"}, {"schema", kSchema}}});
     }
-    Refusal add_key(std::string name) {
+    Rejection add_key(std::string name) {
         const AlteredResource topic{.name = name,
                                     .changes = {{.name = "cleanup.policy", .value = "compact"},
                                                 {.name = "schema", .value = kSchema}}};

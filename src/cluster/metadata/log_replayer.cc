@@ -7,7 +7,7 @@
 
 namespace dlog::metadata {
 
-LogFold::Folded LogFold::fold(const Record& record, Offset at, std::size_t size_bytes) {
+LogReplayer::Replayed LogReplayer::fold(const Record& record, Offset at, std::size_t size_bytes) {
     if (const auto* snapshot = std::get_if<SnapshotRecord>(&record)) {
         snapshot_at_ = at;
         snapshot_left_ = snapshot->records;
@@ -15,11 +15,11 @@ LogFold::Folded LogFold::fold(const Record& record, Offset at, std::size_t size_
         before_ = is_whole_ ? nullptr : state_.image();
         if (before_ == nullptr) return {};
         state_.apply(record);
-        return snapshot_left_ == 0 ? end_snapshot() : Folded{};
+        return snapshot_left_ == 0 ? end_snapshot() : Replayed{};
     }
     const bool is_of_snapshot = snapshot_left_ > 0;
     const bool is_news = is_of_snapshot ? before_ != nullptr : is_whole_;
-    Folded folded{.is_news = is_news};
+    Replayed folded{.is_news = is_news};
     if (const auto* removal = std::get_if<RemoveTopicRecord>(&record); removal && is_news) {
         TopicPtr topic = state_.topic(removal->topic_id);
         if (topic != nullptr) folded.deleted.push_back(std::move(topic));
@@ -33,8 +33,8 @@ LogFold::Folded LogFold::fold(const Record& record, Offset at, std::size_t size_
     return folded;
 }
 
-LogFold::Folded LogFold::end_snapshot() {
-    Folded folded{.is_news = true};
+LogReplayer::Replayed LogReplayer::end_snapshot() {
+    Replayed folded{.is_news = true};
     for (const auto& [name, topic] : before_->topics()) {
         if (state_.topic(topic->id) == nullptr) folded.deleted.push_back(topic);
     }
@@ -43,13 +43,13 @@ LogFold::Folded LogFold::end_snapshot() {
     return folded;
 }
 
-void LogFold::skip() {
+void LogReplayer::skip() {
     is_whole_ = false;
     snapshot_left_ = 0;
     before_.reset();
 }
 
-bool LogFold::is_snapshot_due(std::uint64_t bytes_max) const {
+bool LogReplayer::is_snapshot_due(std::uint64_t bytes_max) const {
     return news_bytes_ > bytes_max && state_.feature_level() >= kSnapshotsLevel;
 }
 

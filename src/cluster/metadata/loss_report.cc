@@ -18,17 +18,18 @@ namespace dlog::metadata {
 namespace {
 
 constexpr std::size_t kFailedMax = 5;
-/// Sets that are looked at in all samples together: a fraction of a second.
+/// The total number of sets examined across all samples. This takes a fraction of a second.
 constexpr std::size_t kLooksMax = 20'000'000;
 constexpr std::size_t kSamplesMin = 1'000;
 constexpr std::size_t kSamplesMax = 200'000;
-/// Below this the bound on a union is as good as its probability, and better than samples.
+/// Below this loss probability, summing the probabilities of all replica sets (the union bound) is
+/// more accurate than sampling.
 constexpr double kRare = 0.01;
 
-/// How a partition keeps its records.
+/// The redundancy of a partition.
 struct Keeping {
     std::size_t replicas = 0;
-    /// Nodes that have any one record.
+    /// The number of nodes that store each record.
     std::size_t copies = 0;
 
     auto operator<=>(const Keeping&) const = default;
@@ -40,7 +41,8 @@ Keeping keeping_of(const TopicConfig& config, std::size_t replicas) {
     return {.replicas = replicas, .copies = quorum == 0 ? replicas / 2 + 1 : quorum};
 }
 
-/// The probability that `failed` out of `nodes` contain `copies` or more of the replicas.
+/// Returns the probability that `failed` of `nodes` nodes include at least `copies` of the
+/// replicas.
 double loss_of(std::size_t nodes, std::size_t failed, const Keeping& keeping) {
     double losing = 0;
     for (std::size_t hit = keeping.copies; hit <= std::min(keeping.replicas, failed); ++hit) {
@@ -50,7 +52,7 @@ double loss_of(std::size_t nodes, std::size_t failed, const Keeping& keeping) {
     return losing / consensus::combinations(nodes, failed);
 }
 
-/// How many partitions, by how they keep their records.
+/// The number of partitions for each combination of replica count and copies per record.
 using Partitions = std::map<Keeping, std::size_t>;
 
 double random_loss(std::size_t nodes, std::size_t failed, const Partitions& partitions) {
@@ -61,7 +63,7 @@ double random_loss(std::size_t nodes, std::size_t failed, const Partitions& part
     return std::abs(std::expm1(log_survival));
 }
 
-/// Adds every choice of `copies` of the replicas, which are sorted.
+/// Adds every subset of size `copies` of `replicas`, which must be sorted.
 void add_sets(std::set<consensus::Copyset>& sets, const consensus::Copyset& replicas,
               std::size_t copies) {
     std::vector<bool> chosen(replicas.size());

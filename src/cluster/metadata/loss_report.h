@@ -1,4 +1,4 @@
-/// Estimates how likely a failure of several nodes at once is to lose data.
+/// Estimates the probability of data loss when several nodes fail at once.
 #pragma once
 
 #include <cstddef>
@@ -8,22 +8,23 @@
 
 namespace dlog::metadata {
 
-/// `failed` nodes, any with the same probability, fail at once and for good.
+/// The risk when `failed` nodes, chosen uniformly at random, fail permanently at the same time.
 struct LossLine {
     std::size_t failed = 0;
-    /// The probability that some record is lost, with the partitions as they are placed.
+    /// The probability that some record is lost, given the actual replica placement.
     double placed = 0;
     /// The probability that some record is lost, if each partition were placed on random nodes.
     double random = 0;
 };
 
-/// Each replica counts as though it held all records: with a write quorum below the number of
-/// replicas the newest lie on fewer. Of a topic that spreads its records (replication.mode=record)
-/// any `write.quorum` of the replicas may be all that hold one.
+/// The data loss risk of a cluster. It assumes that each replica holds all records, although the
+/// newest records may be on only a write quorum. With record-level replication
+/// (replication.mode=record), it assumes that any `write.quorum` replicas may be the only ones that
+/// hold a record.
 struct LossReport {
     std::size_t nodes = 0;
     std::size_t partitions = 0;
-    /// The number of sets of nodes that may be the only ones to hold a record.
+    /// The number of distinct node sets that may be the only holders of a record.
     std::size_t replica_sets = 0;
     /// One line for each number of failed nodes from 1 to min(nodes, 5).
     std::vector<LossLine> lines;

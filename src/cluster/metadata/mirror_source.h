@@ -1,4 +1,4 @@
-/// The setting that makes a topic the copy of another log.
+/// The setting that makes a topic a mirror of another log.
 #pragma once
 
 #include <string_view>
@@ -9,7 +9,7 @@ namespace dlog::metadata {
 
 inline constexpr std::string_view kMirrorSourceSetting = "mirror.source";
 
-/// Empty if the topic is no copy.
+/// Returns an empty string if the topic is not a mirror.
 [[nodiscard]] inline std::string_view mirror_source_of(const ConfigMap& topic) {
     const auto found = topic.find(kMirrorSourceSetting);
     return found == topic.end() ? std::string_view() : std::string_view(found->second);

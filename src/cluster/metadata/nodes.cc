@@ -15,7 +15,7 @@ using protocol::ErrorCode;
 
 namespace {
 
-/// DNS allows 253; a rack is a name of somebody's.
+/// DNS names have at most 253 bytes; rack names are user-defined.
 constexpr std::size_t kNameBytesMax = 255;
 constexpr std::size_t kListenersMax = 32;
 
@@ -23,7 +23,7 @@ std::string name_of(NodeId node) {
     return "Node " + std::to_string(node.value);
 }
 
-Decision<Refusal> reject_unknown_node(NodeId node) {
+Decision<Rejection> reject_unknown_node(NodeId node) {
     return rejection(ErrorCode::kBrokerIdNotRegistered, name_of(node) + " is not registered.");
 }
 
@@ -31,43 +31,44 @@ bool is_port(std::int32_t port) {
     return port >= 0 && port <= std::numeric_limits<std::uint16_t>::max();
 }
 
-/// Checks a registration without the state. Returns an empty text if all is well.
+/// Validates a registration without consulting the state. Returns an empty string if it is valid.
 std::string registration_fault(const RegisterNode& request) {
     if (request.node.value < 0 || request.epoch.value < 0 || request.feature_level < 0) {
-        return "Neither a node's id nor its epoch nor its feature level is negative.";
+        return "A node's id, epoch and feature level must not be negative.";
     }
     if (!is_port(request.port) || !is_port(request.peer_port)) {
-        return "A node's ports are between 0 and 65535.";
+        return "A node's ports must be between 0 and 65535.";
     }
     for (const std::string* name : {&request.host, &request.rack, &request.peer_host}) {
         if (name->size() > kNameBytesMax) {
-            return "The names of a node's hosts and rack have at most " +
+            return "A node's host and rack names can have at most " +
                    std::to_string(kNameBytesMax) + " bytes.";
         }
     }
     if (request.listeners.size() > kListenersMax) {
-        return "A node has at most " + std::to_string(kListenersMax) + " listeners.";
+        return "A node can have at most " + std::to_string(kListenersMax) + " listeners.";
     }
     for (const NodeListener& listener : request.listeners) {
         if (listener.name.empty() || listener.name.size() > kNameBytesMax ||
             listener.host.size() > kNameBytesMax || !is_port(listener.port)) {
-            return "A node's listener has a name, a host and a port.";
+            return "A listener needs a valid name, host and port.";
         }
     }
     if (request.peer_host.empty() != (request.peer_port == 0)) {
-        return "A node's endpoint for other nodes has a host and a port, or neither.";
+        return "A node's peer endpoint needs both a host and a port, or neither.";
     }
     return {};
 }
 
-/// Whether the remaining nodes could hold what the drained ones do, `node` among these.
+/// Returns an error message if the active nodes cannot hold the replicas of `node` and the other
+/// draining nodes.
 std::string fault_of_draining(const State& state, NodeId node) {
     std::set<NodeId> drained{node};
     for (const auto& [id, other] : state.nodes()) {
         if (other.status != NodeStatus::kActive) drained.insert(id);
     }
     const std::size_t active = state.nodes().size() - drained.size();
-    if (active == 0) return name_of(node) + " is the last one that takes replicas.";
+    if (active == 0) return name_of(node) + " is the last node that accepts replicas.";
     const auto is_drained = [&](NodeId id) { return drained.contains(id); };
     for (const auto& [name, topic] : state.topics()) {
         for (const PartitionState& partition : topic->partitions) {
@@ -78,16 +79,16 @@ std::string fault_of_draining(const State& state, NodeId node) {
             return "Topic '" + name + "' has a replication factor of " +
                    std::to_string(partition.wanted().size()) + ", but without node " +
                    std::to_string(node.value) + " only " + std::to_string(active) +
-                   (active == 1 ? " node takes" : " nodes take") +
-                   " replicas. Add a node first, or move the topic to fewer replicas. "
-                   "A new node can join only while all controllers are up: give the replacement of "
-                   "a dead controller that node's number and address instead.";
+                   (active == 1 ? " node accepts" : " nodes accept") +
+                   " replicas. Add a node first, or lower the topic's replication factor. A new "
+                   "node can join only while all controllers are up: to replace a dead controller, "
+                   "reuse its node id and address instead.";
         }
     }
     return {};
 }
 
-/// From kTokensLevel on every cluster has a secret.
+/// Sets the feature level. From kTokensLevel on, also creates the cluster secret if it is missing.
 void add_level(std::vector<Record>& records, const State& state, std::int16_t level,
                const std::string& new_secret) {
     FeatureLevelRecord feature;
@@ -99,7 +100,7 @@ void add_level(std::vector<Record>& records, const State& state, std::int16_t le
     records.emplace_back(std::move(secret));
 }
 
-Decision<Refusal> change_status(NodeId id, const NodeState& node, NodeStatus status) {
+Decision<Rejection> change_status(NodeId id, const NodeState& node, NodeStatus status) {
     DLOG_ASSERT(node.status != status, id);
     NodeState changed = node;
     changed.status = status;
@@ -138,7 +139,7 @@ NodeListener listener_for(const NodeState& node, std::string_view name,
     return {.host = node.host, .port = node.port};
 }
 
-Decision<Refusal> decide(const State& state, const RegisterNode& request) {
+Decision<Rejection> decide(const State& state, const RegisterNode& request) {
     if (std::string fault = registration_fault(request); !fault.empty()) {
         return rejection(ErrorCode::kInvalidRegistration, std::move(fault));
     }
@@ -146,14 +147,14 @@ Decision<Refusal> decide(const State& state, const RegisterNode& request) {
     if (!is_new_cluster && request.cluster_id != state.cluster_id()) {
         return rejection(ErrorCode::kInconsistentClusterId,
                          name_of(request.node) + " belongs to the cluster '" + request.cluster_id +
-                             "', this one is '" + state.cluster_id() + "'.");
+                             "', but this cluster is '" + state.cluster_id() + "'.");
     }
     if (request.feature_level < state.feature_level()) {
         return rejection(ErrorCode::kUnsupportedVersion,
                          "The cluster has feature level " + std::to_string(state.feature_level()) +
-                             ", but the program of node " + std::to_string(request.node.value) +
-                             " understands only " + std::to_string(request.feature_level) +
-                             ": it is to be upgraded.");
+                             ", but node " + std::to_string(request.node.value) +
+                             " supports only level " + std::to_string(request.feature_level) +
+                             ": upgrade the node.");
     }
     NodeState node{.epoch = request.epoch,
                    .host = request.host,
@@ -165,10 +166,10 @@ Decision<Refusal> decide(const State& state, const RegisterNode& request) {
                    .listeners = request.listeners};
     if (const auto known = state.nodes().find(request.node); known != state.nodes().end()) {
         node.status = known->second.status;
-        if (known->second == node) return {};  // The answer to the first attempt was lost.
+        if (known->second == node) return {};  // A retry after a lost response.
         if (request.epoch < known->second.epoch) {
             return rejection(ErrorCode::kStaleBrokerEpoch,
-                             name_of(request.node) + " has started since, in a later epoch.");
+                             name_of(request.node) + " has since restarted with a later epoch.");
         }
         if (request.epoch == known->second.epoch) {
             return rejection(ErrorCode::kDuplicateBrokerRegistration,
@@ -177,7 +178,7 @@ Decision<Refusal> decide(const State& state, const RegisterNode& request) {
                                  ".");
         }
     }
-    Decision<Refusal> decision;
+    Decision<Rejection> decision;
     if (is_new_cluster) {
         ClusterRecord cluster;
         cluster.cluster_id = request.cluster_id;
@@ -190,7 +191,7 @@ Decision<Refusal> decide(const State& state, const RegisterNode& request) {
     return decision;
 }
 
-Decision<Refusal> decide(const State& state, const DrainNode& request) {
+Decision<Rejection> decide(const State& state, const DrainNode& request) {
     const auto found = state.nodes().find(request.node);
     if (found == state.nodes().end()) return reject_unknown_node(request.node);
     if (found->second.status == NodeStatus::kDraining) return {};
@@ -200,19 +201,19 @@ Decision<Refusal> decide(const State& state, const DrainNode& request) {
     return change_status(request.node, found->second, NodeStatus::kDraining);
 }
 
-Decision<Refusal> decide(const State& state, const ResumeNode& request) {
+Decision<Rejection> decide(const State& state, const ResumeNode& request) {
     const auto found = state.nodes().find(request.node);
     if (found == state.nodes().end()) return reject_unknown_node(request.node);
     if (found->second.status == NodeStatus::kActive) return {};
     return change_status(request.node, found->second, NodeStatus::kActive);
 }
 
-Decision<Refusal> decide(const State& state, const RemoveNode& request) {
+Decision<Rejection> decide(const State& state, const RemoveNode& request) {
     const auto found = state.nodes().find(request.node);
     if (found == state.nodes().end()) return reject_unknown_node(request.node);
     if (state.nodes().size() == 1) {
         return rejection(ErrorCode::kPolicyViolation,
-                         name_of(request.node) + " is the last one of the cluster.");
+                         name_of(request.node) + " is the last node of the cluster.");
     }
     if (const std::size_t held = state.load_of(request.node).replicas; held > 0) {
         const bool is_draining = found->second.status == NodeStatus::kDraining;
@@ -220,7 +221,7 @@ Decision<Refusal> decide(const State& state, const RemoveNode& request) {
             ErrorCode::kPolicyViolation,
             name_of(request.node) + " holds " + std::to_string(held) +
                 (held == 1 ? " replica" : " replicas") +
-                (is_draining ? " yet: wait until they have moved away."
+                (is_draining ? " and is still draining: wait until they have moved."
                              : ": drain it first, and wait until they have moved away."));
     }
     return change_status(request.node, found->second, NodeStatus::kRemoved);
@@ -228,7 +229,7 @@ Decision<Refusal> decide(const State& state, const RemoveNode& request) {
 
 namespace {
 
-/// One more than an odd number survives no more failures.
+/// Prefers odd counts, because one extra controller tolerates no additional failure.
 std::size_t controllers_of(std::size_t nodes) {
     return nodes >= 5 ? 5 : std::min<std::size_t>(nodes, 3);
 }
@@ -244,7 +245,7 @@ std::vector<NodeId> first_controllers(std::span<const NodeId> nodes) {
 
 std::vector<NodeId> choose_controllers(const State& state, std::span<const NodeId> present,
                                        std::span<const NodeId> absent) {
-    // A node that never came is still awaited.
+    // A node that has never registered does not count as removed.
     const auto is_removed = [&](NodeId node) {
         return !state.nodes().contains(node) &&
                std::ranges::find(state.membership(), node, &MembershipChange::node) !=
@@ -262,7 +263,7 @@ std::vector<NodeId> choose_controllers(const State& state, std::span<const NodeI
     return chosen;
 }
 
-Decision<Refusal> decide(const State& state, const UpgradeFeature& request) {
+Decision<Rejection> decide(const State& state, const UpgradeFeature& request) {
     if (request.level < state.feature_level()) {
         return rejection(ErrorCode::kInvalidUpdateVersion,
                          "The cluster has feature level " + std::to_string(state.feature_level()) +
@@ -271,21 +272,21 @@ Decision<Refusal> decide(const State& state, const UpgradeFeature& request) {
     for (const auto& [id, node] : state.nodes()) {
         if (node.feature_level >= request.level) continue;
         return rejection(ErrorCode::kInvalidUpdateVersion, name_of(id) +
-                                                               " understands feature level " +
+                                                               " supports feature level " +
                                                                std::to_string(node.feature_level) +
                                                                " at most: upgrade or remove it.");
     }
     if (request.level == state.feature_level()) return {};
-    Decision<Refusal> decision;
+    Decision<Rejection> decision;
     add_level(decision.records, state, request.level, request.new_secret);
     return decision;
 }
 
-std::string fault_of_level(const State& state, std::int16_t level, std::string_view what) {
+std::string feature_level_error(const State& state, std::int16_t level, std::string_view what) {
     if (state.feature_level() >= level) return {};
     return std::string(what) + " needs feature level " + std::to_string(level) +
            ", and the cluster has " + std::to_string(state.feature_level()) +
-           ". Once all nodes are of this version: dlog cluster upgrade.";
+           ". Once all nodes run this version, run: dlog cluster upgrade.";
 }
 
 std::int16_t common_feature_level(const State& state) {

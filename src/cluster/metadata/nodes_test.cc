@@ -46,7 +46,7 @@ TEST_CASE("a client is told the address of the listener that it came in by") {
     NodeState node = cluster.state.nodes().at(NodeId(1));
     CHECK(node.listeners == request.listeners);
     CHECK(listener_for(node, "FAR", SecurityProtocol::kSsl).host == "far");
-    // Another node may name its listeners otherwise.
+    // Another node may use different listener names.
     CHECK(listener_for(node, "SSL", SecurityProtocol::kSsl).host == "out");
     CHECK(listener_for(node, "SASL_SSL", SecurityProtocol::kSaslSsl).host == "host");
     node.listeners.clear();
@@ -77,10 +77,10 @@ TEST_CASE("a node of another cluster, an older program and what makes no sense a
     const auto refused = [&](auto change) {
         RegisterNode request = registration(2, 1);
         change(request);
-        const Refusal refusal = cluster.ask(request);
-        CHECK(!refusal.message.empty());
+        const Rejection rejection = cluster.ask(request);
+        CHECK(!rejection.message.empty());
         CHECK(!cluster.state.nodes().contains(NodeId(2)));
-        return refusal.code;
+        return rejection.code;
     };
     CHECK(refused([](auto& r) { r.cluster_id = "x"; }) == ErrorCode::kInconsistentClusterId);
     CHECK(refused([](auto& r) { r.feature_level = 1; }) == ErrorCode::kUnsupportedVersion);
@@ -115,16 +115,16 @@ TEST_CASE("a node is not drained when the others are too few for what it holds")
     TestCluster cluster;
     cluster.add_nodes(1, 3);
     CHECK(cluster.create("t", 1, 3).code == ErrorCode::kNone);
-    const Refusal refusal = cluster.ask(DrainNode{NodeId(1)});
-    CHECK(refusal.code == ErrorCode::kPolicyViolation);
-    CHECK(refusal.message ==
-          "Topic 't' has a replication factor of 3, but without node 1 only 2 nodes take replicas. "
-          "Add a node first, or move the topic to fewer replicas. "
-          "A new node can join only while all controllers are up: give the replacement of a dead "
-          "controller that node's number and address instead.");
+    const Rejection rejection = cluster.ask(DrainNode{NodeId(1)});
+    CHECK(rejection.code == ErrorCode::kPolicyViolation);
+    CHECK(rejection.message ==
+          "Topic 't' has a replication factor of 3, but without node 1 only 2 nodes accept "
+          "replicas. Add a node first, or lower the topic's replication factor. "
+          "A new node can join only while all controllers are up: to replace a dead "
+          "controller, reuse its node id and address instead.");
     cluster.add_nodes(4, 4);
     CHECK(cluster.ask(DrainNode{NodeId(1)}).code == ErrorCode::kNone);
-    // Node 4 holds nothing, but what node 1 holds needs it.
+    // Node 4 has no replicas, but is needed to take over those of node 1.
     CHECK(cluster.ask(DrainNode{NodeId(4)}).code == ErrorCode::kPolicyViolation);
     CHECK(cluster.ask(DrainNode{NodeId(9)}).code == ErrorCode::kBrokerIdNotRegistered);
 }
@@ -142,11 +142,11 @@ TEST_CASE("a node goes when it holds nothing any more, and may come back") {
     TestCluster cluster;
     cluster.add_nodes(1, 2);
     CHECK(cluster.create_on("t", nodes_of({2})).code == ErrorCode::kNone);
-    Refusal refusal = cluster.ask(RemoveNode{NodeId(2)});
-    CHECK(refusal.code == ErrorCode::kPolicyViolation);
-    CHECK(refusal.message ==
+    Rejection rejection = cluster.ask(RemoveNode{NodeId(2)});
+    CHECK(rejection.code == ErrorCode::kPolicyViolation);
+    CHECK(rejection.message ==
           "Node 2 holds 1 replica: drain it first, and wait until they have moved away.");
-    CHECK(cluster.ask(DeleteTopics{{{.name = "t"}}})[0].refusal.code == ErrorCode::kNone);
+    CHECK(cluster.ask(DeleteTopics{{{.name = "t"}}})[0].rejection.code == ErrorCode::kNone);
     CHECK(cluster.ask(RemoveNode{NodeId(2)}).code == ErrorCode::kNone);
     CHECK(cluster.ask(RemoveNode{NodeId(2)}).code == ErrorCode::kBrokerIdNotRegistered);
     CHECK(cluster.ask(ResumeNode{NodeId(2)}).code == ErrorCode::kBrokerIdNotRegistered);
@@ -163,7 +163,7 @@ TEST_CASE(
 
     TestCluster cluster;
     CHECK(cluster.ask(registration(1, 1)).code == ErrorCode::kNone);
-    // The others of a new cluster are on their way.
+    // The other nodes of a new cluster have not registered yet.
     CHECK(choose_controllers(cluster.state, nodes_of({1, 2, 3})) == nodes_of({1, 2, 3}));
     for (const std::int32_t node : {2, 3, 4}) {
         CHECK(cluster.ask(registration(node, 1)).code == ErrorCode::kNone);

@@ -6,18 +6,16 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "metadata/assignment.h"
 
 namespace dlog::metadata {
 
 namespace {
 
-bool has(std::span<const NodeId> nodes, NodeId node) {
-    return std::ranges::find(nodes, node) != nodes.end();
-}
-
-/// The copysets that the comings and goings of nodes lead to: as few as the scatter width allows
-/// for the nodes that were there before any topic, and then as little new as each change needs.
-/// Nothing while there are fewer nodes than replicas.
+/// Derives the copysets (the node combinations that may hold a partition) from the history of nodes
+/// joining and leaving. It builds as few copysets as the scatter width allows for the nodes that
+/// predate all topics, and then makes the smallest change for each later event. Returns nullopt
+/// while there are fewer nodes than replicas.
 std::optional<consensus::Copysets> replay(const State& state, consensus::CopysetRules rules,
                                           Random& random) {
     std::optional<consensus::Copysets> copysets;
@@ -47,7 +45,7 @@ std::optional<consensus::Copysets> replay(const State& state, consensus::Copyset
 }  // namespace
 
 std::uint64_t placement_seed(const State& state) {
-    // FNV-1a.
+    // Hash the cluster id with FNV-1a.
     std::uint64_t hash = 0xcbf29ce484222325ULL;
     for (const char c : state.cluster_id()) {
         hash = (hash ^ static_cast<unsigned char>(c)) * 0x100000001b3ULL;
@@ -99,18 +97,18 @@ std::vector<NodeId> Placer::place(std::size_t factor) {
     return replicas;
 }
 
-/// The copyset, with the node `with` if given, in which the fewest nodes have to get a copy. Of
-/// several it is the one whose nodes hold the least, so that the fullest nodes give some away.
+/// Returns the copyset (containing `with`, if given) that needs the fewest new replicas. Ties go to
+/// the least loaded copyset, so that the most loaded nodes shed replicas.
 const consensus::Copyset& Placer::nearest(std::span<const NodeId> replicas,
                                           std::optional<NodeId> with) {
     const auto cost = [&](const consensus::Copyset& set) {
         std::size_t copied = 0;
         std::size_t load = 0;
         for (const NodeId node : set) {
-            if (!has(replicas, node)) ++copied;
+            if (!contains(replicas, node)) ++copied;
             load += held_.at(node);
         }
-        return std::tuple{with && !has(set, *with), copied, load};
+        return std::tuple{with && !contains(set, *with), copied, load};
     };
     return *std::ranges::min_element(copysets(replicas.size()), {}, cost);
 }
@@ -118,10 +116,10 @@ const consensus::Copyset& Placer::nearest(std::span<const NodeId> replicas,
 std::vector<NodeId> Placer::move_into(const consensus::Copyset& set,
                                       std::span<const NodeId> replicas) {
     std::vector<NodeId> moved(replicas.begin(), replicas.end());
-    const auto stays = [&](NodeId node) { return has(set, node); };
+    const auto stays = [&](NodeId node) { return contains(set, node); };
     const bool is_leader_gone = !stays(moved.front());
     for (const NodeId node : set) {
-        if (has(moved, node)) continue;
+        if (contains(moved, node)) continue;
         *std::ranges::find_if_not(moved, stays) = node;
     }
     if (is_leader_gone) lead_first(moved);
@@ -147,25 +145,25 @@ std::size_t Placer::share() const {
 
 std::optional<std::vector<NodeId>> Placer::move_to(NodeId node, std::span<const NodeId> replicas,
                                                    std::size_t copies) {
-    DLOG_ASSERT(held_.contains(node) && !has(replicas, node), node);
+    DLOG_ASSERT(held_.contains(node) && !contains(replicas, node), node);
     const consensus::Copyset& set = nearest(replicas, node);
-    DLOG_ASSERT(has(set, node), node);
+    DLOG_ASSERT(contains(set, node), node);
     std::size_t copied = 0;
     std::size_t held_by_takers = 0;
     for (const NodeId taker : set) {
-        if (has(replicas, taker)) continue;
+        if (contains(replicas, taker)) continue;
         ++copied;
         held_by_takers += held_.at(taker);
     }
     if (copied != copies) return std::nullopt;
     std::size_t held_by_givers = 0;
     for (const NodeId giver : replicas) {
-        if (has(set, giver)) continue;
+        if (contains(set, giver)) continue;
         const auto held = held_.find(giver);
         if (held == held_.end()) return std::nullopt;
         held_by_givers += held->second;
     }
-    // The sum of the squares falls.
+    // Move only if it lowers the sum of the squared node loads.
     if (held_by_givers <= held_by_takers + copies) return std::nullopt;
     return move_into(set, replicas);
 }

@@ -1,4 +1,5 @@
-/// Places new replicas into copysets (consensus/quorum/copysets.h) of the active nodes.
+/// Places new replicas on the active nodes, using copysets: a small number of fixed node
+/// combinations (consensus/quorum/copysets.h).
 #pragma once
 
 #include <cstddef>
@@ -15,31 +16,35 @@
 
 namespace dlog::metadata {
 
-/// The seed of everything random about a cluster.
+/// Returns the seed for all of a cluster's random placement decisions.
 [[nodiscard]] std::uint64_t placement_seed(const State& state);
 
-/// Places the partitions of one request. The copysets are a function of the state: of the cluster's
-/// id and of the order in which nodes came and went; a node that comes changes none of those that
-/// are. Earlier replicas count as load when later ones are placed.
+/// Places the partitions of one request. The copysets are a function of the cluster id and of the
+/// order in which nodes joined and left; a joining node changes no existing copyset. Replicas
+/// placed earlier count as load for later ones.
 class Placer {
   public:
-    /// `scatter_width` 0: 2 * (factor - 1), the least that copysets need.
+    /// `scatter_width` is the minimum number of other nodes that a node shares partitions with; 0
+    /// selects 2 * (replication factor - 1).
     Placer(const State& state, std::size_t scatter_width);
 
     /// The number of nodes that may hold new replicas.
     [[nodiscard]] std::size_t node_count() const { return held_.size(); }
-    /// The replicas of a new partition, the preferred leader first. 1 <= `factor` <= node_count().
+    /// Returns the replicas of a new partition, preferred leader first. Requires 1 <= `factor` <=
+    /// node_count().
     [[nodiscard]] std::vector<NodeId> place(std::size_t factor);
-    /// Moves replicas into the copyset that shares the most nodes with them; if several do, into
-    /// one that holds little. Nodes that stay keep their position. The number of replicas stays.
+    /// Moves the replicas into the copyset that shares the most nodes with them; ties go to the
+    /// least loaded copyset. Remaining nodes keep their position, and the replica count is
+    /// unchanged.
     [[nodiscard]] std::vector<NodeId> move(std::span<const NodeId> replicas);
-    /// Like `move`, but into a copyset with `node`, which has none of `replicas` yet. Returns
-    /// nothing unless that copies just `copies` replicas and evens out the load of the nodes.
+    /// Like `move`, but into a copyset that contains `node`, which must not be in `replicas`.
+    /// Returns nullopt unless the move copies exactly `copies` replicas and improves the load
+    /// balance.
     [[nodiscard]] std::optional<std::vector<NodeId>> move_to(NodeId node,
                                                              std::span<const NodeId> replicas,
                                                              std::size_t copies);
     [[nodiscard]] std::size_t held_by(NodeId node) const { return held_.at(node); }
-    /// The number of replicas for each active node if all held equally many, rounded down.
+    /// Returns the average number of replicas per active node, rounded down.
     [[nodiscard]] std::size_t share() const;
     [[nodiscard]] const std::vector<consensus::Copyset>& copysets(std::size_t factor);
 
@@ -49,7 +54,7 @@ class Placer {
                                                     std::optional<NodeId> with);
     [[nodiscard]] std::vector<NodeId> move_into(const consensus::Copyset& set,
                                                 std::span<const NodeId> replicas);
-    /// Puts the node that is preferred by the fewest partitions in front.
+    /// Moves the node that is the preferred leader of the fewest partitions to the front.
     void lead_first(std::vector<NodeId>& replicas) const;
     void count(std::span<const NodeId> replicas);
 
@@ -59,7 +64,7 @@ class Placer {
     /// How many replicas each active node holds, and how many partitions prefer it as leader.
     std::map<NodeId, std::size_t> held_;
     std::map<NodeId, std::size_t> leads_;
-    /// By replication factor.
+    /// The copysets for each replication factor.
     std::map<std::size_t, consensus::Copysets> copysets_;
 };
 

@@ -67,7 +67,7 @@ TEST_CASE("the same history gives the same copysets, and a new node leaves those
     other.add_nodes(1, 7);
     const auto before = copysets_of(one, 3);
     CHECK(before == copysets_of(other, 3));
-    // The nodes' replicas and the numbers of their starts make no difference.
+    // The nodes' load and start epochs do not affect the copysets.
     CHECK(one.create("t", 20, 3).code == ErrorCode::kNone);
     one.add_nodes(2, 5);
     CHECK(copysets_of(one, 3) == before);
@@ -87,7 +87,7 @@ TEST_CASE("nodes that came before any topic make no more copysets than their sca
     CHECK(cluster.create("t", 4, 3).code == ErrorCode::kNone);
     cluster.add_nodes(13, 15);
     CHECK(count() == 7);
-    // No replica lies on them any more.
+    // No replica uses these copysets any more.
     cluster.state.apply(RemoveTopicRecord{.topic_id = cluster.state.topic("t")->id});
     CHECK(count() == 5);
 }
@@ -142,9 +142,9 @@ TEST_CASE("a wider scatter makes more copysets") {
 TEST_CASE("a replication factor beyond the nodes or beyond a group's voters is refused") {
     TestCluster cluster;
     cluster.add_nodes(1, 2);
-    const Refusal refusal = cluster.create("t", 1, 3);
-    CHECK(refusal.code == ErrorCode::kInvalidReplicationFactor);
-    CHECK(refusal.message ==
+    const Rejection rejection = cluster.create("t", 1, 3);
+    CHECK(rejection.code == ErrorCode::kInvalidReplicationFactor);
+    CHECK(rejection.message ==
           "The replication factor 3 is larger than the 2 nodes that can hold replicas.");
     cluster.add_nodes(3, 17);
     CHECK(cluster.create("t", 1, 16).code == ErrorCode::kNone);

@@ -1,4 +1,4 @@
-/// Decides when a node that was away may lead its preferred partitions again.
+/// Decides when a returning node may lead its preferred partitions again.
 #pragma once
 
 #include <cstddef>
@@ -10,36 +10,36 @@
 
 namespace dlog::metadata {
 
-/// After a node was lost, clients may wait this long before they try to connect to it again
-/// (librdkafka: reconnect.backoff.max.ms, 10 s, from its last try). Until then they cannot reach
-/// the partitions that such a node leads.
+/// After a node fails, clients may wait this long before they reconnect to it (librdkafka:
+/// reconnect.backoff.max.ms, 10 s from the last attempt). Until then they cannot reach the
+/// partitions that the node leads.
 inline constexpr Duration kClientBackoff = seconds(12);
 
-/// A node gets its partitions back once clients can follow. A node that is lost again and again
-/// waits longer each time, like a route that flaps (RFC 2439).
-class LeaderReturn {
+/// A node regains leadership only once clients can reconnect to it. A node that fails repeatedly
+/// waits longer each time, as in route flap damping (RFC 2439).
+class PreferredLeaderDelay {
   public:
-    /// No node waits longer than `wait_most` after it was lost.
-    explicit LeaderReturn(Duration wait_most) : wait_most_(wait_most) {}
+    /// No node waits longer than `wait_max` after a failure.
+    explicit PreferredLeaderDelay(Duration wait_max) : wait_max_(wait_max) {}
 
-    // Only changes count: a repeated call changes nothing.
-    /// The node serves clients.
+    // The next two methods are idempotent: only state changes count.
+    /// Records that the node has started serving clients.
     void serves(NodeId node, Instant now);
-    /// The node no longer serves clients: it shuts down in order, or it was lost.
+    /// Records that the node has stopped serving clients, through a graceful shutdown or a failure.
     void leaves(NodeId node, bool is_in_order, Instant now);
-    /// The time from which the node may lead; kNever while it serves no clients.
+    /// Returns the time from which the node may lead, or kNever while it is not serving clients.
     [[nodiscard]] Instant due(NodeId node) const;
 
   private:
     struct Node {
         Instant due = kNever;
         Instant rests_until;
-        /// The times at which the node left, within the last minutes.
+        /// The times at which the node went down during the last few minutes.
         std::vector<Instant> absences;
     };
     [[nodiscard]] Duration rest_after(std::size_t absences) const;
 
-    Duration wait_most_;
+    Duration wait_max_;
     std::map<NodeId, Node> nodes_;
 };
 

@@ -6,14 +6,15 @@ namespace dlog::metadata {
 namespace {
 
 constexpr NodeId kNode{2};
-constexpr Duration kMost = seconds(300);
+constexpr Duration kMax = seconds(300);
 
 struct Fixture {
-    LeaderReturn returns{kMost};
+    PreferredLeaderDelay returns{kMax};
     Instant now{1};
 
     Fixture() { returns.serves(kNode, now); }
-    /// The node is away for three seconds; how long after it left it may lead again.
+    /// Takes the node down for three seconds, and returns the time from its failure until it may
+    /// lead again.
     Duration wait_after_absence(bool is_in_order) {
         const Instant left = now = now + seconds(10);
         returns.leaves(kNode, is_in_order, now);
@@ -44,11 +45,11 @@ TEST_CASE("a node that is lost again and again waits longer each time, up to the
     for (int loss = 0; loss < 20; ++loss) {
         const Duration next = one.wait_after_absence(false);
         CHECK(next >= wait);
-        CHECK(next <= kMost);
+        CHECK(next <= kMax);
         wait = next;
     }
-    CHECK(wait == kMost);
-    // Losses of long ago count no more.
+    CHECK(wait == kMax);
+    // Old failures no longer count.
     one.now = one.now + seconds(3'600);
     CHECK(one.wait_after_absence(false) == kClientBackoff);
 }

@@ -19,7 +19,7 @@ using protocol::ErrorCode;
 
 namespace {
 
-/// The nodes of `nodes` that `others` lacks.
+/// Returns the nodes in `nodes` that are not in `others`.
 Nodes without(std::span<const NodeId> nodes, std::span<const NodeId> others) {
     Nodes left;
     for (const NodeId node : nodes) {
@@ -38,54 +38,55 @@ const PartitionState* find_partition(const TopicState* topic, std::int32_t numbe
     return index < topic->partitions.size() ? &topic->partitions[index] : nullptr;
 }
 
-/// A new replica takes the records of one that leaves: with fewer replicas some would be left with
-/// too few. That begins as soon as there may be more replicas.
-std::expected<void, Refusal> check_spread(const TopicState& topic, const PartitionState& partition,
-                                          std::size_t factor) {
+/// With record-level replication, a new replica takes over the records of a departing one, so
+/// lowering the replica count would leave some records under-replicated. This applies as soon as a
+/// larger target has been set.
+std::expected<void, Rejection> check_spread(const TopicState& topic,
+                                            const PartitionState& partition, std::size_t factor) {
     const std::size_t most = std::max(partition.replicas.size(), partition.target_replicas.size());
     if (factor >= most || !effective_topic_config(topic.configs, {}).spreads_records) return {};
-    return refuse(ErrorCode::kInvalidReplicaAssignment,
-                  "The topic has replication.mode=record: its partitions keep " +
-                      std::to_string(most) + " replicas or more.");
+    return reject(ErrorCode::kInvalidReplicaAssignment,
+                  "The topic has replication.mode=record: its partitions need at least " +
+                      std::to_string(most) + " replicas.");
 }
 
-/// More replicas must not turn the write quorum into a minority. A partition of an earlier version
-/// that already has such a quorum can still move.
-std::expected<void, Refusal> check_quorum_stays_majority(const TopicState& topic,
-                                                         const PartitionState& partition,
-                                                         std::size_t factor) {
+/// Rejects a reassignment that adds so many replicas that write.quorum would no longer be a
+/// majority. A partition that already has such a quorum, from an earlier version, can still move.
+std::expected<void, Rejection> check_quorum_stays_majority(const TopicState& topic,
+                                                           const PartitionState& partition,
+                                                           std::size_t factor) {
     const auto is_valid_for = [&](std::size_t replicas) {
         return check_new_quorum({}, topic.configs, replicas).has_value();
     };
     const std::size_t present = std::max(partition.replicas.size(), partition.full_replicas.size());
     if (is_valid_for(factor) || !is_valid_for(present)) return {};
-    return refuse(ErrorCode::kInvalidReplicaAssignment,
+    return reject(ErrorCode::kInvalidReplicaAssignment,
                   "The topic's write.quorum would be below the majority of " +
                       std::to_string(factor) + " replicas: set write.quorum=majority first.");
 }
 
-std::expected<void, Refusal> check_target(const State& state, const TopicState& topic,
-                                          const PartitionState& partition, const Nodes& target) {
+std::expected<void, Rejection> check_target(const State& state, const TopicState& topic,
+                                            const PartitionState& partition, const Nodes& target) {
     if (auto check = check_replicas(state, target, partition.holders()); !check) return check;
-    // A cluster has set it: elsewhere it is refused.
+    // Pass is_clustered as true: a standalone node would have rejected the setting.
     if (auto check = check_replication(topic.configs, target.size(), true); !check) {
-        return refuse(ErrorCode::kInvalidReplicaAssignment, std::move(check.error()));
+        return reject(ErrorCode::kInvalidReplicaAssignment, std::move(check.error()));
     }
     DLOG_TRY(check_quorum_stays_majority(topic, partition, target.size()));
     return check_spread(topic, partition, target.size());
 }
 
-std::expected<PartitionState, Refusal> altered(const State& state, const Reassignment& asked,
-                                               const TopicPtr& topic, bool may_change_factor) {
+std::expected<PartitionState, Rejection> altered(const State& state, const Reassignment& asked,
+                                                 const TopicPtr& topic, bool may_change_factor) {
     const PartitionState* partition = find_partition(topic.get(), asked.partition);
     if (partition == nullptr) {
-        return refuse(ErrorCode::kUnknownTopicOrPartition,
+        return reject(ErrorCode::kUnknownTopicOrPartition,
                       topic == nullptr ? "There is no topic with this name."
                                        : "The topic has no such partition.");
     }
     if (!asked.replicas) {
         if (partition->target_replicas.empty()) {
-            return refuse(ErrorCode::kNoReassignmentInProgress,
+            return reject(ErrorCode::kNoReassignmentInProgress,
                           "The partition is not being reassigned.");
         }
         if (auto check = check_spread(*topic, *partition, partition->replicas.size()); !check) {
@@ -97,13 +98,14 @@ std::expected<PartitionState, Refusal> altered(const State& state, const Reassig
         return std::unexpected(std::move(check.error()));
     }
     if (!may_change_factor && asked.replicas->size() != partition->assigned().size()) {
-        return refuse(ErrorCode::kInvalidReplicationFactor,
+        return reject(ErrorCode::kInvalidReplicationFactor,
                       "The replication factor is changed from " +
                           std::to_string(partition->assigned().size()) + " to " +
                           std::to_string(asked.replicas->size()) + ".");
     }
     PartitionState next = retargeted(*partition, *asked.replicas);
-    // These replace the replicas that were awaited after a rescue.
+    // An explicit reassignment cancels the automatic restoration of replicas after an unclean
+    // recovery.
     next.full_replicas.clear();
     return next;
 }
@@ -150,9 +152,9 @@ Decision<AlterPartitionReassignmentsReply> decide(const State& state,
     return decision;
 }
 
-Decision<Refusal> decide(const State& state, const FinishReassignment& request) {
+Decision<Rejection> decide(const State& state, const FinishReassignment& request) {
     const auto refused = [](ErrorCode code, std::string message) {
-        return Decision<Refusal>{.records = {}, .reply = {code, std::move(message)}};
+        return Decision<Rejection>{.records = {}, .reply = {code, std::move(message)}};
     };
     const TopicPtr topic = state.topic(request.topic);
     if (topic == nullptr) {
@@ -163,13 +165,12 @@ Decision<Refusal> decide(const State& state, const FinishReassignment& request) 
         return refused(ErrorCode::kUnknownTopicOrPartition, "The topic has no such partition.");
     }
     if (!is_same_set(request.replicas, partition->wanted())) {
-        return refused(ErrorCode::kInvalidReplicaAssignment,
-                       "These are not the replicas that are wanted.");
+        return refused(ErrorCode::kInvalidReplicaAssignment, "These are not the target replicas.");
     }
     if (!partition->is_moving()) return {};
     if (request.revision != partition->revision) {
         return refused(ErrorCode::kInvalidUpdateVersion,
-                       "The partition is in revision " + std::to_string(partition->revision) +
+                       "The partition is at revision " + std::to_string(partition->revision) +
                            ", not " + std::to_string(request.revision) + ".");
     }
     PartitionState finished{.replicas = partition->wanted(),

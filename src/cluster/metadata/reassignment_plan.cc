@@ -17,6 +17,7 @@ DrainPlan plan_drain(const State& state, NodeId node, std::size_t scatter_width,
         for (std::size_t i = 0; i < topic->partitions.size(); ++i) {
             const std::vector<NodeId>& wanted = topic->partitions[i].wanted();
             if (std::ranges::find(wanted, node) == wanted.end()) continue;
+            // Skip partitions that are regaining replicas after an unclean recovery:
             // RestoreReplicas replaces the node there.
             if (topic->partitions[i].awaits_replicas()) continue;
             const auto number = static_cast<std::int32_t>(i);
@@ -38,11 +39,12 @@ namespace {
 struct Candidate {
     std::string_view topic;
     std::int32_t partition = 0;
-    /// Null once it is to move.
+    /// Null once a move has been planned.
     const std::vector<NodeId>* replicas = nullptr;
 };
 
-/// Replicas that the node might get, in any order: it is to have some of every topic.
+/// Returns the partitions that could move to the node, shuffled so that it gets some of every
+/// topic.
 std::vector<Candidate> candidates_for(const State& state, NodeId node, std::size_t node_count) {
     std::vector<Candidate> candidates;
     for (const auto& [name, topic] : state.topics()) {
@@ -80,17 +82,6 @@ std::vector<Reassignment> plan_fill(const State& state, NodeId node, std::size_t
         }
     }
     return moves;
-}
-
-std::map<NodeId, std::vector<PartitionName>> preferred_leaders(const State& state) {
-    std::map<NodeId, std::vector<PartitionName>> preferred;
-    for (const auto& [name, topic] : state.topics()) {
-        for (std::size_t i = 0; i < topic->partitions.size(); ++i) {
-            preferred[topic->partitions[i].preferred_leader()].emplace_back(
-                name, static_cast<std::int32_t>(i));
-        }
-    }
-    return preferred;
 }
 
 }  // namespace dlog::metadata

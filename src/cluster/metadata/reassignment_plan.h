@@ -1,9 +1,8 @@
-/// Plans which partitions should move to which nodes. The plans decide nothing by themselves.
+/// Plans which partitions should move to which nodes. Planning does not change any state.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <string>
 #include <utility>
 #include <vector>
@@ -14,7 +13,7 @@
 
 namespace dlog::metadata {
 
-/// A topic's name and the partition's number.
+/// A topic name and a partition number.
 using PartitionName = std::pair<std::string, std::int32_t>;
 
 struct DrainPlan {
@@ -22,24 +21,21 @@ struct DrainPlan {
     std::vector<Reassignment> moves;
     /// Partitions that should move but cannot: they have more replicas than there are active nodes.
     std::vector<PartitionName> stuck;
-    /// Replicas that the node holds and that neither move yet nor are in `moves`, because of
-    /// `moves_max`.
+    /// The number of the node's replicas that are not moving yet and were left out of `moves`
+    /// because of `moves_max`.
     std::size_t left = 0;
 };
 
-/// Moves every replica of `node`, which is being drained, into copysets of the active nodes, at
-/// most `moves_max` of them. Partitions that move away from it already are left alone.
-/// `scatter_width` as in Defaults.
+/// Plans up to `moves_max` moves of replicas from the draining `node` into copysets of the active
+/// nodes. Partitions that are already moving off the node are skipped. For `scatter_width`, see
+/// Defaults.
 [[nodiscard]] DrainPlan plan_drain(const State& state, NodeId node, std::size_t scatter_width,
                                    std::size_t moves_max);
 
-/// Moves replicas to `node`, which is active, until it holds as many as the others do on average or
-/// no move makes that more even: at most `moves_max`, those first that copy the least. Partitions
-/// that move already are left alone.
+/// Plans up to `moves_max` moves of replicas to the active `node`, until it holds the average
+/// number of replicas or no move improves the balance. Moves that copy the fewest replicas come
+/// first. Partitions that are already moving are skipped.
 [[nodiscard]] std::vector<Reassignment> plan_fill(const State& state, NodeId node,
                                                   std::size_t scatter_width, std::size_t moves_max);
-
-/// The partitions that prefer each node as their leader.
-[[nodiscard]] std::map<NodeId, std::vector<PartitionName>> preferred_leaders(const State& state);
 
 }  // namespace dlog::metadata

@@ -59,7 +59,7 @@ TEST_CASE("a move names who is wanted, and is finished when the group has them")
                                                    .first_quorum = kNoFirstQuorum});
     CHECK(cluster.list().empty());
     CHECK(cluster.state.load_of(NodeId(3)) == NodeLoad{});
-    // The report comes again.
+    // The leader repeats its report.
     CHECK(cluster.finish({1, 4, 5}, 1) == ErrorCode::kNone);
     CHECK(cluster.partition("t").revision == 2);
 }
@@ -196,7 +196,7 @@ TEST_CASE("a partition whose records are spread never has fewer replicas than it
     CHECK(move({1, 4}) == ErrorCode::kInvalidReplicaAssignment);
     CHECK(move({1, 4, 5}) == ErrorCode::kNone);
     CHECK(move({1, 2, 4, 5}) == ErrorCode::kNone);
-    // The group may have had all four by now.
+    // The Raft group may already have had all four voters.
     CHECK(move({1, 2, 3}) == ErrorCode::kInvalidReplicaAssignment);
     const AlterPartitionReassignments undo{{{.topic = "q", .replicas = std::nullopt}}};
     CHECK(cluster.ask(undo)[0].code == ErrorCode::kInvalidReplicaAssignment);
@@ -214,10 +214,10 @@ TEST_CASE("listing leaves out what is unknown and what does not move") {
     CHECK(list_reassignments(cluster.state, std::vector<ListedTopic>{}).empty());
 }
 
-/// Carries the plan out, as the groups would.
+/// Executes the plan, as the Raft groups would.
 void carry_out(TestCluster& cluster, const std::vector<Reassignment>& moves) {
-    for (const Refusal& refusal : cluster.ask(AlterPartitionReassignments{moves})) {
-        CHECK(refusal.code == ErrorCode::kNone);
+    for (const Rejection& rejection : cluster.ask(AlterPartitionReassignments{moves})) {
+        CHECK(rejection.code == ErrorCode::kNone);
     }
     for (const Reassignment& move : moves) {
         const TopicPtr topic = cluster.state.topic(move.topic);
@@ -339,14 +339,6 @@ TEST_CASE("what has nowhere to go is named") {
     CHECK(plan.stuck == std::vector<PartitionName>{{"t", 0}});
     REQUIRE(plan.moves.size() == 1);
     CHECK(plan.moves[0].topic == "small");
-}
-
-TEST_CASE("preferred leaders are listed by node") {
-    MovingCluster cluster;
-    CHECK(cluster.create_on("u", nodes_of({2})).code == ErrorCode::kNone);
-    CHECK(cluster.move_to({2, 3, 4}) == ErrorCode::kNone);
-    CHECK(preferred_leaders(cluster.state) ==
-          std::map<NodeId, std::vector<PartitionName>>{{NodeId(2), {{"t", 0}, {"u", 0}}}});
 }
 
 }  // namespace

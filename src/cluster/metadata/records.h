@@ -1,5 +1,5 @@
-/// The records that the controller's state is folded from, and their bytes in the metadata log. The
-/// structs are generated from schema/metadata_records.kafka.
+/// The records from which the controller's state is replayed, and their encoding in the metadata
+/// log. The structs are generated from schema/metadata_records.kafka.
 #pragma once
 
 #include <string>
@@ -19,11 +19,11 @@ using Record =
                  ScramCredentialRecord, RoleRecord, RoleMemberRecord, SecretRecord,
                  DelegationTokenRecord, LogKeyRecord, AdoptedKeyRecord>;
 
-/// The value of a record in the log: the record's id and version as unsigned varints, then its
+/// Encodes a record value for the log: the record's id and version as unsigned varints, then its
 /// fields.
 [[nodiscard]] protocol::Result<Buffer> encode_record(const Record& record);
 
-/// kUnsupportedVersion for a record that this program does not know.
+/// Fails with kUnsupportedVersion for a record unknown to this version.
 [[nodiscard]] protocol::Result<Record> decode_record(ByteView bytes);
 
 }  // namespace dlog::metadata

@@ -40,8 +40,8 @@ std::expected<void, std::string> RelationNames::check(std::string_view name,
                               : relations().contains(small);
     if (!has_twin) return {};
     return std::unexpected("The name '" + std::string(name) +
-                           "' differs only in capitals from that of another topic, and one of the "
-                           "two is a table or view: SQL could not tell them apart.");
+                           "' differs only in case from that of another topic, and one of the two "
+                           "is a table or view: SQL cannot distinguish them.");
 }
 
 void RelationNames::add(std::string_view name, const ConfigMap& configs) {

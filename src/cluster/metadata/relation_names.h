@@ -1,5 +1,5 @@
-/// Names are case-insensitive in SQL, and case-sensitive in Kafka. So that no topic receives the
-/// statements for a table or view, no other topic has its name in another case.
+/// Names are case-insensitive in SQL but case-sensitive in Kafka. To keep SQL statements from
+/// reaching the wrong topic, no topic name may differ only in case from that of a table or view.
 #pragma once
 
 #include <expected>
@@ -16,15 +16,15 @@ namespace dlog::metadata {
 /// Returns true for a view, and for a topic with declared columns.
 [[nodiscard]] bool is_relation(const ConfigMap& topic);
 
-/// Judges the names of one request. `state` outlives it.
+/// Validates the topic names of one request. `state` must outlive this object.
 class RelationNames {
   public:
     explicit RelationNames(const State& state) : state_(state) {}
 
-    /// Returns the reason in words if a topic with these settings may not have the name.
+    /// Returns an error message if a topic with these settings may not have this name.
     [[nodiscard]] std::expected<void, std::string> check(std::string_view name,
                                                          const ConfigMap& configs);
-    /// The request has made this topic, which `state` does not have yet.
+    /// Records a topic that the request has created and that is not in `state` yet.
     void add(std::string_view name, const ConfigMap& configs);
 
   private:
@@ -32,7 +32,7 @@ class RelationNames {
     [[nodiscard]] const std::multiset<std::string>& topics();
 
     const State& state_;
-    // All are in lower case.
+    // All names are stored in lowercase.
     std::optional<std::multiset<std::string>> topics_;
     std::optional<std::set<std::string>> relations_;
     std::set<std::string> added_;

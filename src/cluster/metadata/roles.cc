@@ -17,13 +17,13 @@ using protocol::ErrorCode;
 
 namespace {
 
-/// The length at which `Role:NAME` is still a principal that rules can have.
+/// The maximum length for which `Role:NAME` is still a valid ACL principal.
 constexpr std::size_t kRoleNameBytesMax = 1'000;
 
 std::string fault_of_role(const std::string& role) {
-    if (role.empty()) return "The name of a role is empty.";
+    if (role.empty()) return "A role name cannot be empty.";
     if (role.size() > kRoleNameBytesMax) {
-        return "The name of a role has at most " + std::to_string(kRoleNameBytesMax) + " bytes.";
+        return "A role name can have at most " + std::to_string(kRoleNameBytesMax) + " bytes.";
     }
     if (printable(role) != role || role == access::kWildcard) {
         return "A role cannot be called '" + printable(role) + "'.";
@@ -37,17 +37,17 @@ std::string fault_of_member(const std::string& member) {
                                         principal->type == access::kGroupType);
     if (!is_known || principal->name == access::kWildcard ||
         member.size() > access::kNameBytesMax || printable(member) != member) {
-        return "Members of a role are users and groups, as User:ann or Group:ops; '" +
+        return "Role members must be users or groups, such as User:ann or Group:ops; '" +
                printable(member) + "' is neither.";
     }
     return {};
 }
 
-Decision<Refusal> create_or_delete(const access::NameSet* members, const AlterRole& request) {
+Decision<Rejection> create_or_delete(const access::NameSet* members, const AlterRole& request) {
     const bool is_deleted = request.change == RoleChange::kDelete;
     if (!is_deleted && members != nullptr) {
         return rejection(ErrorCode::kDuplicateResource,
-                         "There is a role '" + request.role + "' already.");
+                         "Role '" + request.role + "' already exists.");
     }
     RoleRecord record;
     record.role = request.role;
@@ -55,7 +55,7 @@ Decision<Refusal> create_or_delete(const access::NameSet* members, const AlterRo
     return {.records = {Record(std::move(record))}, .reply = {}};
 }
 
-Decision<Refusal> grant_or_revoke(const access::NameSet& members, const AlterRole& request) {
+Decision<Rejection> grant_or_revoke(const access::NameSet& members, const AlterRole& request) {
     const bool is_revoked = request.change == RoleChange::kRevoke;
     const bool is_member = members.find(request.member) != nullptr;
     if (is_revoked && !is_member) {
@@ -72,14 +72,14 @@ Decision<Refusal> grant_or_revoke(const access::NameSet& members, const AlterRol
 
 }  // namespace
 
-Decision<Refusal> decide(const State& state, const AlterRole& request) {
+Decision<Rejection> decide(const State& state, const AlterRole& request) {
     if (request.change < RoleChange::kCreate || request.change > RoleChange::kRevoke) {
-        return rejection(ErrorCode::kInvalidRequest, "There is no such change of a role.");
+        return rejection(ErrorCode::kInvalidRequest, "Unknown role operation.");
     }
     if (std::string fault = fault_of_role(request.role); !fault.empty()) {
         return rejection(ErrorCode::kInvalidRequest, std::move(fault));
     }
-    if (std::string fault = fault_of_level(state, kAccessLevel, "A role"); !fault.empty()) {
+    if (std::string fault = feature_level_error(state, kAccessLevel, "A role"); !fault.empty()) {
         return rejection(ErrorCode::kUnsupportedVersion, std::move(fault));
     }
     const access::NameSet* const members = state.rules().roles().find(request.role);

@@ -1,5 +1,6 @@
-/// Roles: names for sets of rules, which users and groups get and lose. Kafka has none, so clients
-/// alter them as settings (IncrementalAlterConfigs), which any node passes on to the controller.
+/// Roles: named sets of ACLs that are granted to and revoked from users and groups. Kafka has no
+/// roles, so clients alter them as settings (IncrementalAlterConfigs), which any node forwards to
+/// the controller.
 #pragma once
 
 #include <cstdint>
@@ -10,27 +11,28 @@
 
 namespace dlog::metadata {
 
-/// The setting of a role, one member a line. To set it to nothing creates the role, to delete it
-/// ends the role; a member is appended or subtracted.
+/// A role's only setting, with one member per line. Setting it to an empty value creates the role,
+/// and deleting it drops the role. Members are added with append and removed with subtract.
 inline constexpr std::string_view kMembersSetting = "members";
 
-/// The numbers are those of the ConfigOperation that asks for it.
+/// The values match the ConfigOperation that requests each change.
 enum class RoleChange : std::int8_t {
     kCreate = 0,
-    kDelete = 1,  ///< The role's rules are deleted too.
+    kDelete = 1,  ///< The role's ACLs are deleted too.
     kGrant = 2,
     kRevoke = 3,
 };
 
-/// Replies: kNone, also for a member that has the role; kInvalidRequest for names that cannot be;
-/// kDuplicateResource for a role that is there; kResourceNotFound for a role or member that is not;
+/// Replies: kNone, also if the member already has the role; kInvalidRequest for an invalid name;
+/// kDuplicateResource if the role exists; kResourceNotFound for a missing role or member;
 /// kUnsupportedVersion.
 struct AlterRole {
-    RoleChange change = RoleChange::kCreate;  ///< As the client sent it: any number.
+    RoleChange change = RoleChange::kCreate;  ///< Not yet validated.
     std::string role;
-    /// To grant or revoke: `User:ann`, or `Group:ops` for all whose token or directory says so.
+    /// The grantee: `User:ann`, or `Group:ops` for all users whose token or directory entry lists
+    /// that group.
     std::string member = {};
 };
-[[nodiscard]] Decision<Refusal> decide(const State& state, const AlterRole& request);
+[[nodiscard]] Decision<Rejection> decide(const State& state, const AlterRole& request);
 
 }  // namespace dlog::metadata

@@ -18,10 +18,10 @@ struct RolesFixture {
     RolesFixture() { cluster.add_nodes(1, 1); }
 
     ErrorCode alter(RoleChange change, std::string role, std::string member = {}) {
-        const Refusal refusal = cluster.ask(
+        const Rejection rejection = cluster.ask(
             AlterRole{.change = change, .role = std::move(role), .member = std::move(member)});
-        CHECK(refusal.message.empty() == (refusal.code == ErrorCode::kNone));
-        return refusal.code;
+        CHECK(rejection.message.empty() == (rejection.code == ErrorCode::kNone));
+        return rejection.code;
     }
     [[nodiscard]] bool may_read(const access::Caller& caller) const {
         return cluster.state.rules().may({}, caller, access::Operation::kRead,

@@ -38,18 +38,18 @@ digest::Bytes bytes_of(std::string_view text) {
 
 /// The changes of one user.
 struct UserAlteration {
-    Refusal refusal = {};
+    Rejection rejection = {};
     std::set<std::int8_t> mechanisms = {};
     std::vector<Record> records = {};
 };
 
-Refusal check_user_and_mechanism(const std::string& user, std::int8_t mechanism) {
+Rejection check_user_and_mechanism(const std::string& user, std::int8_t mechanism) {
     if (user.empty()) {
         return {ErrorCode::kUnacceptableCredential, "Username must not be empty"};
     }
     if (user.size() > kUserNameBytesMax) {
         return {ErrorCode::kUnacceptableCredential,
-                "A username has at most " + std::to_string(kUserNameBytesMax) + " bytes."};
+                "A username can have at most " + std::to_string(kUserNameBytesMax) + " bytes."};
     }
     if (!mechanism_of(mechanism)) {
         return {ErrorCode::kUnsupportedSaslMechanism, "Unknown SCRAM mechanism"};
@@ -57,27 +57,27 @@ Refusal check_user_and_mechanism(const std::string& user, std::int8_t mechanism)
     return {};
 }
 
-Refusal check_credential_deletion(const State& state, const ScramDeletion& deletion) {
+Rejection check_credential_deletion(const State& state, const ScramDeletion& deletion) {
     const ScramCredentials* const there = state.scram_users().find(deletion.user);
     if (there != nullptr && there->contains(*mechanism_of(deletion.mechanism))) return {};
     return {ErrorCode::kResourceNotFound,
             "Attempt to delete a user credential that does not exist"};
 }
 
-Refusal check_upsertion(const ScramUpsertion& upsertion) {
-    const auto refuse = [](std::string message) {
-        return Refusal{ErrorCode::kUnacceptableCredential, std::move(message)};
+Rejection check_upsertion(const ScramUpsertion& upsertion) {
+    const auto reject = [](std::string message) {
+        return Rejection{ErrorCode::kUnacceptableCredential, std::move(message)};
     };
     if (upsertion.iterations < static_cast<std::int32_t>(sasl::kScramIterationsMin)) {
-        return refuse("Too few iterations");
+        return reject("Too few iterations");
     }
     if (upsertion.iterations > static_cast<std::int32_t>(sasl::kScramIterationsMax)) {
-        return refuse("Too many iterations");
+        return reject("Too many iterations");
     }
     if (upsertion.salt.empty() || upsertion.salt.size() > kSaltBytesMax) {
-        return refuse("A salt has 1 to " + std::to_string(kSaltBytesMax) + " bytes.");
+        return reject("A salt must have 1 to " + std::to_string(kSaltBytesMax) + " bytes.");
     }
-    if (upsertion.salted_password.empty()) return refuse("The salted password is empty.");
+    if (upsertion.salted_password.empty()) return reject("The salted password is empty.");
     return {};
 }
 
@@ -98,8 +98,9 @@ ScramCredentialRecord record_of(const ScramUpsertion& upsertion) {
                                               static_cast<std::uint32_t>(upsertion.iterations)));
 }
 
-Refusal check_dual_upsertion(const State& state, const ScramUpsertion& upsertion) {
-    std::string fault = fault_of_level(state, kSaslprepLevel, "A password that SASLprep changes");
+Rejection check_dual_upsertion(const State& state, const ScramUpsertion& upsertion) {
+    std::string fault =
+        feature_level_error(state, kSaslprepLevel, "A password that SASLprep changes");
     if (!fault.empty()) return {ErrorCode::kUnsupportedVersion, std::move(fault)};
     if (upsertion.salted_password.size() != sasl::kDualKeyBytes)
         return {ErrorCode::kUnacceptableCredential, "Two salted passwords must have 64 bytes."};
@@ -117,35 +118,36 @@ ScramCredentialRecord dual_record_of(const ScramUpsertion& upsertion) {
 class Alterations {
   public:
     explicit Alterations(const State& state)
-        : fault_(fault_of_level(state, kAccessLevel, "A user's password")) {}
+        : fault_(feature_level_error(state, kAccessLevel, "A user's password")) {}
 
-    /// `check` says what is wrong with a change whose names are right, `make` is its record.
+    /// Once the user and mechanism are valid, `check` validates the rest of the change and `make`
+    /// builds its record.
     template <class Change, class Check, class Make>
     void add(const Change& change, Check check, Make make) {
         const auto [place, is_new] = places_.emplace(change.user, all_.size());
         if (is_new) all_.emplace_back(change.user, UserAlteration());
         UserAlteration& user = all_[place->second].second;
-        if (user.refusal.code != ErrorCode::kNone) return;
-        user.refusal = check_user_and_mechanism(change.user, change.mechanism);
-        if (user.refusal.code != ErrorCode::kNone) return;
+        if (user.rejection.code != ErrorCode::kNone) return;
+        user.rejection = check_user_and_mechanism(change.user, change.mechanism);
+        if (user.rejection.code != ErrorCode::kNone) return;
         if (!fault_.empty()) {
-            user.refusal = {ErrorCode::kUnsupportedVersion, fault_};
+            user.rejection = {ErrorCode::kUnsupportedVersion, fault_};
         } else if (!user.mechanisms.insert(change.mechanism).second) {
-            user.refusal = {ErrorCode::kDuplicateResource,
-                            "A user credential cannot be altered twice in the same request"};
+            user.rejection = {ErrorCode::kDuplicateResource,
+                              "A user credential cannot be altered twice in the same request"};
         } else {
-            user.refusal = check(change);
+            user.rejection = check(change);
         }
-        if (user.refusal.code == ErrorCode::kNone) user.records.emplace_back(make(change));
+        if (user.rejection.code == ErrorCode::kNone) user.records.emplace_back(make(change));
     }
 
     [[nodiscard]] Decision<AlterUserScramCredentialsReply> decision() && {
         Decision<AlterUserScramCredentialsReply> decision;
         for (auto& [name, user] : all_) {
-            if (user.refusal.code == ErrorCode::kNone) {
+            if (user.rejection.code == ErrorCode::kNone) {
                 std::ranges::move(user.records, std::back_inserter(decision.records));
             }
-            decision.reply.emplace_back(std::move(name), std::move(user.refusal));
+            decision.reply.emplace_back(std::move(name), std::move(user.rejection));
         }
         return decision;
     }

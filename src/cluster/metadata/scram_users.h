@@ -1,4 +1,4 @@
-/// Users with a password, as SCRAM keeps it (KIP-554, RFC 5802).
+/// Users and their SCRAM credentials (KIP-554, RFC 5802).
 #pragma once
 
 #include <cstddef>
@@ -10,12 +10,11 @@
 
 #include "access/prefix_map.h"
 #include "metadata/controller.h"
-#include "metadata/records.h"
 #include "sasl/scram_credential.h"
 
 namespace dlog::metadata {
 
-/// The most bytes of a user's name, and of a salt.
+/// The maximum sizes of a user name and of a salt.
 inline constexpr std::size_t kUserNameBytesMax = 1'000;
 inline constexpr std::size_t kSaltBytesMax = 1'000;
 
@@ -25,12 +24,12 @@ using ScramUsers = access::PrefixMap<ScramCredentials>;
 
 struct ScramDeletion {
     std::string user;
-    std::int8_t mechanism = 0;  ///< As the client sent it: any number.
+    std::int8_t mechanism = 0;  ///< Not yet validated.
 };
 
 struct ScramUpsertion {
     std::string user;
-    std::int8_t mechanism = 0;  ///< As the client sent it: any number.
+    std::int8_t mechanism = 0;  ///< Not yet validated.
     std::int32_t iterations = 0;
     std::string salt;
     /// The password after PBKDF2.
@@ -42,10 +41,10 @@ struct AlterUserScramCredentials {
     std::vector<ScramUpsertion> upsertions;
 };
 
-/// One error for each user, in the order in which they were named first. A user is altered whole or
-/// not at all. Kafka's codes: kDuplicateResource for a mechanism that is named twice,
-/// kUnsupportedSaslMechanism, kUnacceptableCredential, kResourceNotFound for a deletion.
-using AlterUserScramCredentialsReply = std::vector<std::pair<std::string, Refusal>>;
+/// One result per user, in order of first appearance. The changes to a user are atomic. Kafka's
+/// codes: kDuplicateResource for a duplicate mechanism, kUnsupportedSaslMechanism,
+/// kUnacceptableCredential, kResourceNotFound for a deletion.
+using AlterUserScramCredentialsReply = std::vector<std::pair<std::string, Rejection>>;
 
 [[nodiscard]] Decision<AlterUserScramCredentialsReply> decide(
     const State& state, const AlterUserScramCredentials& request);

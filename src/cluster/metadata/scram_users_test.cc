@@ -37,9 +37,9 @@ struct UsersFixture {
 
     Codes alter(const AlterUserScramCredentials& request) {
         Codes codes;
-        for (const auto& [user, refusal] : cluster.ask(request)) {
-            CHECK(refusal.message.empty() == (refusal.code == ErrorCode::kNone));
-            codes.emplace_back(user, refusal.code);
+        for (const auto& [user, rejection] : cluster.ask(request)) {
+            CHECK(rejection.message.empty() == (rejection.code == ErrorCode::kNone));
+            codes.emplace_back(user, rejection.code);
         }
         return codes;
     }

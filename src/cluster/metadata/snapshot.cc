@@ -1,6 +1,5 @@
 #include "metadata/snapshot.h"
 
-#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -40,7 +39,7 @@ void add_cluster(std::vector<Record>& records, const State& state) {
     }
 }
 
-/// Comings and goings of nodes.
+/// Adds the history of nodes joining and leaving.
 void add_membership(std::vector<Record>& records, std::span<const MembershipChange> changes) {
     for (const MembershipChange& change : changes) {
         const NodeStatus status = change.joins ? NodeStatus::kActive : NodeStatus::kDraining;
@@ -48,7 +47,7 @@ void add_membership(std::vector<Record>& records, std::span<const MembershipChan
     }
 }
 
-/// The present nodes, if it is known how they came and went.
+/// Adds the current nodes. Must follow the membership history.
 void add_nodes(std::vector<Record>& records, const State& state) {
     std::set<NodeId> gone;
     for (const MembershipChange& change : state.membership()) {
@@ -136,7 +135,7 @@ void add_access(std::vector<Record>& records, const State& state) {
 
 /// The lengths, deltas and attributes of a record in a batch.
 constexpr std::int64_t kRecordFramingBytes = 12;
-/// With the type, version, topic id and field lengths of a record about a topic.
+/// The framing plus the type, version, topic id and field lengths of a topic-related record.
 constexpr std::int64_t kTopicRecordBytes = kRecordFramingBytes + 24;
 
 std::int64_t stored_bytes(const Record& record) {
@@ -190,7 +189,8 @@ struct Growth {
         is_by_tenant = true;
         bytes += stored_bytes(record);
     }
-    /// Users, roles, rules and quotas count. The remaining records are the cluster's own.
+    /// Users, roles, ACLs and quotas count towards the size limit. The remaining record types are
+    /// written by the cluster itself and are exempt.
     template <class Other>
     void operator()(const Other& record) {
         if constexpr (requires { record.is_removed; }) {
@@ -211,12 +211,13 @@ std::int64_t snapshot_bytes(const State& state) {
     add_access(records, state);
     std::int64_t bytes = 0;
     for (const Record& record : records) bytes += stored_bytes(record);
-    // Topics are most of the state, so they are not copied and encoded.
+    // Topics make up most of the state, so their size is estimated without copying and encoding
+    // them.
     for (const auto& [name, topic] : state.topics()) {
         bytes += kTopicRecordBytes + std::ssize(name);
         for (const auto& [key, value] : topic->configs) bytes += setting_bytes(key, value);
         for (const PartitionState& partition : topic->partitions) {
-            // Its number, revision and quorum, and the node ids.
+            // The partition number, revision and quorum, plus the node ids.
             const auto fields =
                 3 + std::ssize(partition.replicas) + std::ssize(partition.target_replicas);
             bytes += kTopicRecordBytes + 4 * fields;
@@ -244,7 +245,8 @@ std::expected<void, std::string> check_growth(const State& state, std::span<cons
 std::vector<Record> snapshot_records(const State& state) {
     std::vector<Record> records(1, Record(SnapshotRecord{}));
     add_cluster(records, state);
-    // After the topics, a default cleanup policy would raise their cleanup generations.
+    // Settings must precede topics: a default cleanup.policy applied later would count as a policy
+    // change and increment each topic's `cleanup_generation`.
     add_configs(records, state);
     const std::span changes(state.membership());
     add_membership(records, changes.first(state.founding_changes()));

@@ -1,4 +1,5 @@
-/// The state as the shortest history that leads to it, with which a metadata log may begin.
+/// Snapshots: the state as the shortest sequence of records that reproduces it. A metadata log may
+/// start with one.
 #pragma once
 
 #include <cstdint>
@@ -12,8 +13,8 @@
 
 namespace dlog::metadata {
 
-/// A SnapshotRecord and those that belong to it. Folded into any State, they give one that equals
-/// `state` in all that can be asked of it.
+/// Returns a SnapshotRecord followed by its contents. Applied to any State, the records give one
+/// that is observably equal to `state`.
 [[nodiscard]] std::vector<Record> snapshot_records(const State& state);
 
 /// A close estimate of the size of a batch of `snapshot_records`.
@@ -24,7 +25,7 @@ namespace dlog::metadata {
     return snapshot_bytes_max / 4 * 3;
 }
 
-/// Rejects a change that brings a snapshot too close to `snapshot_bytes_max`. Users, rules, quotas
+/// Rejects a change that brings a snapshot too close to `snapshot_bytes_max`. Users, ACLs, quotas
 /// and internal topics have a higher limit than `tenant_bytes_max`, so that an administrator can
 /// still act. Deletions and the cluster's own changes always pass.
 [[nodiscard]] std::expected<void, std::string> check_growth(const State& state,

@@ -99,7 +99,7 @@ class History {
         }
         (void)cluster.ask(AlterPartitionReassignments{{std::move(asked)}});
     }
-    /// Some of the groups have the voters that are wanted.
+    /// Finishes some of the ongoing reassignments.
     void finish() {
         const Image now = cluster.state.image();
         for (const auto& [name, topic] : now->topics()) {
@@ -110,12 +110,12 @@ class History {
     }
     void finish(const TopicState& topic, std::size_t number) {
         const PartitionState& partition = topic.partitions[number];
-        const Refusal refusal =
+        const Rejection rejection =
             cluster.ask(FinishReassignment{.topic = topic.id,
                                            .partition = static_cast<std::int32_t>(number),
                                            .replicas = partition.wanted(),
                                            .revision = partition.revision});
-        CHECK(refusal.code == ErrorCode::kNone);
+        CHECK(rejection.code == ErrorCode::kNone);
         if (partition.is_moving()) ++finished;
     }
     void set() {
@@ -256,7 +256,7 @@ TEST_CASE("a snapshot, written and read, folds to the same state, and goes on in
         const std::uint64_t steps = seed % 200;
         for (std::uint64_t i = 0; i < steps; ++i) history.step();
         const State& state = history.cluster.state;
-        // The earlier state makes no difference.
+        // The result does not depend on the previous state.
         TestCluster copy;
         copy.add_nodes(1, 9);
         CHECK(copy.create("old", 2, 1).code == ErrorCode::kNone);
@@ -289,7 +289,7 @@ TEST_CASE("a snapshot, written and read, folds to the same state, and goes on in
             removed += state.nodes().contains(change.node) ? 0U : 1U;
         }
     }
-    // The histories had in them what snapshots are hard for.
+    // Check that the histories covered the cases that are hard for snapshots.
     CHECK(moving > 20);
     CHECK(finished > 20);
     CHECK(removed > 20);
@@ -319,8 +319,8 @@ struct Log {
             }
         }
     }
-    /// Folds up to `end`; returns the names of topics that went.
-    std::set<std::string> fold(LogFold& into, std::size_t from, std::size_t end) const {
+    /// Replays up to `end`, and returns the names of the deleted topics.
+    std::set<std::string> fold(LogReplayer& into, std::size_t from, std::size_t end) const {
         std::set<std::string> deleted;
         for (std::size_t at = from; at < end; ++at) {
             const auto folded = into.fold(records[at], Offset(static_cast<std::int64_t>(at)), 10);
@@ -334,7 +334,7 @@ TEST_CASE("whoever missed records that went knows all again from the next snapsh
     std::size_t deleted = 0;
     for (std::uint64_t seed = 1; seed <= 100; ++seed) {
         const Log log(seed);
-        LogFold whole;
+        LogReplayer whole;
         (void)log.fold(whole, 0, log.records.size());
         REQUIRE(whole.is_whole());
         if (log.snapshots.empty()) continue;
@@ -342,7 +342,7 @@ TEST_CASE("whoever missed records that went knows all again from the next snapsh
         Random random(seed);
         const std::size_t read = random.below(log.snapshots.back());
         const std::size_t next = read + random.below(log.snapshots.back() - read + 1);
-        LogFold late;
+        LogReplayer late;
         (void)log.fold(late, 0, read);
         late.skip();
         const Image before = late.image();
@@ -359,7 +359,7 @@ TEST_CASE("whoever missed records that went knows all again from the next snapsh
 }
 
 TEST_CASE("a snapshot is due when enough has come since the last, and all nodes understand it") {
-    LogFold fold;
+    LogReplayer fold;
     FeatureLevelRecord level;
     level.level = kSnapshotsLevel - 1;
     (void)fold.fold(level, Offset(0), 100);

@@ -13,7 +13,7 @@ namespace {
 
 const ConfigMap kNothingSet;
 
-/// Sets what the record sets, or takes it back.
+/// Sets or removes the setting named in the record.
 template <class ConfigRecord>
 void set_config(ConfigMap& settings, const ConfigRecord& record) {
     if (record.value) {
@@ -23,7 +23,8 @@ void set_config(ConfigMap& settings, const ConfigRecord& record) {
     }
 }
 
-/// A status of a later program is no reason to send anything there.
+/// An unknown status from a newer version is treated as draining, so that the node gets no new
+/// replicas.
 NodeStatus status_of(const NodeRecord& record) {
     const auto status = static_cast<NodeStatus>(record.status);
     return status == NodeStatus::kActive || status == NodeStatus::kRemoved ? status
@@ -37,12 +38,13 @@ std::vector<NodeId> nodes_from(const std::vector<std::int32_t>& numbers) {
     return nodes;
 }
 
-consensus::raft::Rescue rescue_in(const PartitionRecord& record) {
-    consensus::raft::Rescue rescue{.id = consensus::raft::RescueId(record.rescue.id),
-                                   .previous = consensus::raft::RescueId(record.rescue.previous),
-                                   .survivor = NodeId(record.rescue.survivor),
-                                   .term = LeaderEpoch(record.rescue.term),
-                                   .end = Offset(record.rescue.end)};
+consensus::raft::UncleanRecovery rescue_in(const PartitionRecord& record) {
+    consensus::raft::UncleanRecovery rescue{
+        .id = consensus::raft::RecoveryId(record.rescue.id),
+        .previous = consensus::raft::RecoveryId(record.rescue.previous),
+        .survivor = NodeId(record.rescue.survivor),
+        .term = LeaderEpoch(record.rescue.term),
+        .end = Offset(record.rescue.end)};
     for (const auto& epoch : record.rescue.epochs) {
         rescue.epochs.push_back({LeaderEpoch(epoch.term), Offset(epoch.start)});
     }
@@ -144,7 +146,7 @@ void State::fold(const NodeRecord& record) {
                     .status = status_of(record),
                     .feature_level = record.feature_level};
     for (const auto& listener : record.listeners) {
-        // A newer program may know more protocols.
+        // Skip protocols that only a newer version knows.
         const auto protocol = protocol::security_protocol_of(listener.protocol);
         if (!protocol) continue;
         after.listeners.push_back({.name = listener.name,
@@ -190,7 +192,7 @@ void State::fold(const PartitionRecord& record) {
     TopicState* const topic = change(record.topic_id);
     if (topic == nullptr || record.partition < 0 || record.replicas.empty()) return;
     const auto index = static_cast<std::size_t>(record.partition);
-    // Partitions are recorded in order; one beyond the next is not a record of ours.
+    // Partitions are recorded in order, so a record that skips a number is invalid.
     if (index > topic->partitions.size()) return;
     if (index == topic->partitions.size()) {
         topic->partitions.emplace_back();
@@ -226,7 +228,8 @@ void State::subtract_load(const PartitionState& partition) {
 void State::fold(const TopicConfigRecord& record) {
     TopicState* const topic = change(record.topic_id);
     if (topic == nullptr) return;
-    // Only a replaced value counts, so that loading a snapshot counts nothing.
+    // Increment the generation only when an existing policy is replaced, so that loading a snapshot
+    // does not increment it.
     if (record.name == "cleanup.policy") {
         const auto old = topic->configs.find(record.name);
         if (old != topic->configs.end() && old->second != record.value) ++topic->cleanup_generation;
@@ -281,7 +284,7 @@ void State::fold(const ClientQuotaRecord& record) {
         client_quotas_ = std::make_shared<ClientQuotas>(*client_quotas_);
     }
     has_shared_quotas_ = false;
-    // It was made as a non-const object, and this State alone holds it.
+    // The cast is safe: the object was created non-const, and only this State holds it.
     auto& quotas = const_cast<ClientQuotas&>(*client_quotas_);
     if (record.is_removed) {
         quotas.remove(entity, record.key);
@@ -347,7 +350,7 @@ TopicState* State::change(TopicId id) {
     if (name == names_.end()) return nullptr;
     const auto found = topics_.find(name->second);
     DLOG_ASSERT(found != topics_.end(), name->second);
-    // It was made as a non-const object, and this State alone holds it.
+    // The cast is safe: the object was created non-const, and only this State holds it.
     if (!unshared_.insert(id).second) return const_cast<TopicState*>(found->second.get());
     auto copy = std::make_shared<TopicState>(*found->second);
     TopicState* const changed = copy.get();

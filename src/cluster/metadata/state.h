@@ -1,4 +1,4 @@
-/// The controller's state of the cluster, folded from the records of the metadata log.
+/// The controller's state of the cluster, replayed from the records of the metadata log.
 #pragma once
 
 #include <cstdint>
@@ -16,9 +16,9 @@
 #include "metadata/client_quotas.h"
 #include "metadata/config_definition.h"
 #include "metadata/delegation_tokens.h"
-#include "metadata/log_keys.h"
 #include "metadata/records.h"
 #include "metadata/scram_users.h"
+#include "metadata/signing_keys.h"
 #include "protocol/security_protocol.h"
 
 namespace dlog::metadata {
@@ -26,16 +26,16 @@ namespace dlog::metadata {
 /// The settings under this id apply to every node that has no value of its own.
 inline constexpr NodeId kEveryNode{-1};
 
-/// The numbers are those of NodeRecord's status field.
+/// The values match the status field of NodeRecord.
 enum class NodeStatus : std::int8_t {
-    kActive = 0,    ///< Takes new replicas.
-    kDraining = 1,  ///< Takes no new replicas; its present ones are to move away.
+    kActive = 0,    ///< Accepts new replicas.
+    kDraining = 1,  ///< Accepts no new replicas; existing ones are moved away.
     kRemoved = 2,   ///< Occurs only in records: the state drops the node.
 };
 
 /// An address at which clients reach a node, and the security protocol there.
 struct NodeListener {
-    std::string name;  ///< "SSL"
+    std::string name;  ///< For example "SSL".
     protocol::SecurityProtocol protocol = protocol::SecurityProtocol::kPlaintext;
     std::string host;
     std::int32_t port = 0;
@@ -48,21 +48,21 @@ struct NodeState {
     LeaderEpoch epoch;
     std::string host;
     std::int32_t port = 0;
-    /// Nodes of one rack fail together. Empty: the node has a rack of its own.
+    /// Nodes in the same rack can fail together. If empty, the node counts as its own rack.
     std::string rack = {};
-    /// The address for other nodes. Empty and 0 for a node that was registered alone.
+    /// The address for other nodes. Empty and 0 for a standalone node.
     std::string peer_host = {};
     std::int32_t peer_port = 0;
     NodeStatus status = NodeStatus::kActive;
-    /// The highest feature level that the node understands.
+    /// The highest feature level that the node supports.
     std::int16_t feature_level = 0;
-    /// The first listener is that of `host` and `port`. Empty if the node reported none.
+    /// The first listener is the one at `host` and `port`. Empty if the node reported none.
     std::vector<NodeListener> listeners = {};
 
     bool operator==(const NodeState&) const = default;
 };
 
-/// A node begins or ceases to take new replicas.
+/// An event in which a node starts or stops accepting new replicas.
 struct MembershipChange {
     NodeId node;
     std::string rack;
@@ -80,43 +80,48 @@ struct NodeLoad {
     bool operator==(const NodeLoad&) const = default;
 };
 
-/// The value of `first_quorum` once the partition's first replicas were replaced by others.
+/// The value of `first_quorum` once the partition's initial replicas have been replaced.
 inline constexpr std::int16_t kNoFirstQuorum = -1;
 
-/// The nodes that hold a partition. They elect its leader themselves, in their Raft group.
+/// The replica assignment of a partition. The replicas elect the leader themselves, in their Raft
+/// group.
 struct PartitionState {
-    /// Never empty. During a move, these are the old replicas.
+    /// Never empty. During a reassignment, these are the old replicas.
     std::vector<NodeId> replicas;
-    /// The replicas after the move; empty if the partition does not move.
+    /// The replicas after the reassignment; empty if none is in progress.
     std::vector<NodeId> target_replicas = {};
-    /// Nodes of a cancelled move. They may vote until the group has the wanted voters.
+    /// The target nodes of a cancelled reassignment. They may vote until the group has the desired
+    /// voters.
     std::vector<NodeId> leaving_replicas = {};
-    /// Counts the changes of the members above.
+    /// Incremented on each change to the fields above.
     std::int32_t revision = 0;
-    /// The quorum of `replicas` in the group's first epoch; 0 for the majority. A node that opens
-    /// its replica late must begin with the same one, or two leaders could be elected.
-    /// kNoFirstQuorum: only the group's leader knows the voters.
+    /// The write quorum with which the Raft group of `replicas` was created; 0 for the majority. A
+    /// node that opens its replica late must start with the same value, or two leaders could be
+    /// elected. kNoFirstQuorum means that the initial replicas were replaced, and only the leader
+    /// knows the voters.
     std::int16_t first_quorum = 0;
-    /// The last rescue; its id is 0 if there was none.
-    consensus::raft::Rescue rescue = {};
-    /// After a rescue, the replicas that the partition is to have again; empty once it has them.
-    /// The ones that are no holders yet keep their files, and join as soon as they are up.
+    /// The last unclean recovery; its id is 0 if there was none.
+    consensus::raft::UncleanRecovery rescue = {};
+    /// After an unclean recovery, the replicas to restore; empty once they are restored. Those that
+    /// have not rejoined yet keep their files, and rejoin as soon as their nodes are up.
     std::vector<NodeId> full_replicas = {};
 
-    /// The voters that the partition's group is to have, the preferred leader first.
+    /// Returns the desired voters of the partition's Raft group, preferred leader first.
     [[nodiscard]] const std::vector<NodeId>& wanted() const {
         return target_replicas.empty() ? replicas : target_replicas;
     }
     [[nodiscard]] NodeId preferred_leader() const { return wanted().front(); }
-    /// The group may have other voters than are wanted.
+    /// Returns true if the group's voters may differ from the desired ones.
     [[nodiscard]] bool is_moving() const {
         return !target_replicas.empty() || !leaving_replicas.empty();
     }
-    /// Every node that may vote now or later, each once: the wanted ones first, in their order.
+    /// Returns every node that may vote now or later, without duplicates. The desired voters come
+    /// first, in order.
     [[nodiscard]] std::vector<NodeId> holders() const;
     [[nodiscard]] bool is_held_by(NodeId node) const;
     [[nodiscard]] bool awaits_replicas() const { return !full_replicas.empty(); }
-    /// The replicas as clients are told them: with those that are awaited.
+    /// Returns the replicas as reported to clients, including those still to be restored after an
+    /// unclean recovery.
     [[nodiscard]] std::vector<NodeId> assigned() const;
 
     bool operator==(const PartitionState&) const = default;
@@ -129,44 +134,46 @@ struct TopicState {
     std::vector<PartitionState> partitions;
     /// Only settings that were set on the topic itself.
     ConfigMap configs;
-    /// Has grown if compaction was turned on and off again, which the settings no longer show.
+    /// Incremented on each change of cleanup.policy, so that readers can detect that compaction was
+    /// turned on and off again.
     std::int64_t cleanup_generation = 0;
 
     bool operator==(const TopicState&) const = default;
 };
 using TopicPtr = std::shared_ptr<const TopicState>;
-/// By name.
+/// Keyed by topic name.
 using TopicMap = SharedMap<std::string, TopicPtr>;
 
 class State;
-/// A copy of the state that every core reads. It never changes; each change publishes a new one.
+/// An immutable copy of the state that every core reads. Each change publishes a new one.
 using Image = std::shared_ptr<const State>;
 
-/// The controller's state, owned by its core. Images share its topics, which are copied before they
-/// change again.
+/// The controller's state, owned by the controller core. Topics are shared with its immutable
+/// copies (images) and copied on write.
 class State {
   public:
     State() = default;
     State& operator=(const State&) = delete;
 
-    /// The state as it is now, for others to read.
+    /// Returns an immutable image of the current state.
     [[nodiscard]] Image image();
 
-    /// Folds one record in. A record about a thing that does not exist (any more) changes nothing.
+    /// Applies one record. A record about an object that does not exist is ignored.
     void apply(const Record& record);
 
     [[nodiscard]] const std::string& cluster_id() const { return cluster_id_; }
-    /// Without removed nodes.
+    /// Excludes removed nodes.
     [[nodiscard]] const std::map<NodeId, NodeState>& nodes() const { return nodes_; }
-    /// All changes since the cluster's beginning, in order: copysets are derived from them.
+    /// All membership changes since the cluster was created, in order. Copysets are derived from
+    /// them.
     [[nodiscard]] const std::vector<MembershipChange>& membership() const { return membership_; }
-    /// The number of membership changes before there was any topic: no partition lies on copysets
-    /// that these nodes would have made one by one.
+    /// Returns the number of membership changes that predate all topics. No partition's placement
+    /// depends on their order, so replica placement treats these nodes as having joined together.
     [[nodiscard]] std::size_t founding_changes() const {
         return topics_.empty() ? membership_.size() : founding_changes_;
     }
     [[nodiscard]] NodeLoad load_of(NodeId node) const;
-    /// The feature level of the cluster: every node understands it, and records may use it.
+    /// The cluster's feature level. Every node supports it, so records may use its features.
     [[nodiscard]] std::int16_t feature_level() const { return feature_level_; }
     [[nodiscard]] const TopicMap& topics() const { return topics_; }
     /// Returns null if there is no such topic.
@@ -174,9 +181,9 @@ class State {
     [[nodiscard]] TopicPtr topic(TopicId id) const;
     /// Returns the name of a topic that `name` collides with, or an empty string.
     [[nodiscard]] std::string_view collision_of(std::string_view name) const;
-    /// kNoEpoch for a node that never registered.
+    /// Returns kNoEpoch for a node that never registered.
     [[nodiscard]] LeaderEpoch epoch_of(NodeId node) const;
-    /// The settings that were set on a node while it ran; kEveryNode has those for all nodes.
+    /// Returns the dynamic settings of a node; kEveryNode gives the cluster-wide ones.
     [[nodiscard]] const ConfigMap& broker_configs(NodeId node) const;
     [[nodiscard]] const ConfigMap& group_configs(std::string_view group_id) const;
     [[nodiscard]] const std::map<NodeId, ConfigMap>& all_broker_configs() const {
@@ -187,15 +194,15 @@ class State {
     }
     /// Null when no quota is set.
     [[nodiscard]] const ClientQuotasPtr& client_quotas() const { return client_quotas_; }
-    /// The access rules and roles.
+    /// The ACLs and roles.
     [[nodiscard]] const access::Rules& rules() const { return rules_; }
     /// Users with a password in this cluster, by name.
     [[nodiscard]] const ScramUsers& scram_users() const { return scram_users_; }
-    /// Random bytes that clients never see; empty below kTokensLevel.
+    /// The cluster secret: random bytes never exposed to clients. Empty below kTokensLevel.
     [[nodiscard]] const std::string& secret() const { return secret_; }
     [[nodiscard]] const LogKeysPtr& log_keys() const { return log_keys_; }
     [[nodiscard]] const AdoptedKeys& adopted_keys() const { return adopted_keys_; }
-    /// By id; expired tokens are included.
+    /// Keyed by token id. Includes expired tokens.
     [[nodiscard]] const DelegationTokens& delegation_tokens() const { return delegation_tokens_; }
     [[nodiscard]] std::int64_t next_producer_id() const { return next_producer_id_; }
     [[nodiscard]] std::size_t partition_count() const { return partition_count_; }
@@ -228,30 +235,31 @@ class State {
     void note_membership(NodeId node, const NodeState* before, const NodeState* after);
     void add_load(const PartitionState& partition);
     void subtract_load(const PartitionState& partition);
-    /// The topic, ready to be changed: it is copied first if an image may share it. Null if there
-    /// is no such topic.
+    /// Returns the topic for modification, copying it first if an image may share it. Returns null
+    /// if there is no such topic.
     [[nodiscard]] TopicState* change(TopicId id);
 
     std::string cluster_id_;
     std::map<NodeId, NodeState> nodes_;
     std::vector<MembershipChange> membership_;
-    std::size_t founding_changes_ = 0;  ///< while there are topics
+    std::size_t founding_changes_ = 0;  ///< Valid only while topics exist.
     /// Has no entries for nodes without replicas.
     std::map<NodeId, NodeLoad> loads_;
     std::int16_t feature_level_ = 0;
     TopicMap topics_;
     SharedMap<TopicId, std::string> names_;
-    /// The names that could collide, by their collision key.
+    /// The topic names that contain '.' or '_', keyed by the name with every '.' replaced by '_'.
     SharedMap<std::string, std::string> collisions_;
-    /// Has no entries for empty maps.
+    /// Nodes without dynamic settings have no entry.
     std::map<NodeId, ConfigMap> broker_configs_;
     SharedMap<std::string, ConfigMap> group_configs_;
     std::int64_t next_producer_id_ = 0;
     std::size_t partition_count_ = 0;
-    /// Topics that no image shares, so they can be changed in place.
+    /// Topics that no published copy of the state refers to, so they can be changed in place.
     std::unordered_set<TopicId, IdHash> unshared_;
     ClientQuotasPtr client_quotas_;
-    /// True if an image shares the quotas: they must be copied before they change.
+    /// True if a published copy of the state refers to the quotas, so they must be copied before
+    /// they change.
     bool has_shared_quotas_ = false;
     access::Rules rules_;
     ScramUsers scram_users_;

@@ -34,8 +34,8 @@ struct TestCluster {
         apply(decision.records);
         return std::move(decision.reply);
     }
-    Refusal add_node(std::int32_t id, std::string rack = {},
-                     std::int16_t feature_level = kLatestFeatureLevel) {
+    Rejection add_node(std::int32_t id, std::string rack = {},
+                       std::int16_t feature_level = kLatestFeatureLevel) {
         const NodeId node(id);
         return ask(RegisterNode{.node = node,
                                 .epoch = state.epoch_of(node) + 1,
@@ -52,18 +52,18 @@ struct TestCluster {
             CHECK(add_node(id).code == protocol::ErrorCode::kNone);
         }
     }
-    /// Creates a topic. Returns the refusal, or kNone if the topic was created.
-    Refusal create(NewTopic topic) {
+    /// Creates a topic and returns the result, which is kNone on success.
+    Rejection create(NewTopic topic) {
         const TopicId id{7, 100 + topics_made++};
         const auto reply = ask(CreateTopics{{std::move(topic)}}, defaults, std::vector{id});
-        return reply[0].second ? Refusal{} : reply[0].second.error();
+        return reply[0].second ? Rejection{} : reply[0].second.error();
     }
-    Refusal create(std::string name, std::int32_t partitions, std::int16_t factor) {
+    Rejection create(std::string name, std::int32_t partitions, std::int16_t factor) {
         return create(
             {.name = std::move(name), .partition_count = partitions, .replication_factor = factor});
     }
     /// Creates a topic with one partition on these nodes.
-    Refusal create_on(std::string name, std::vector<NodeId> nodes) {
+    Rejection create_on(std::string name, std::vector<NodeId> nodes) {
         return create({.name = std::move(name), .assignments = {{0, std::move(nodes)}}});
     }
     [[nodiscard]] const PartitionState& partition(std::string_view topic,

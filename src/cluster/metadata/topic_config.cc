@@ -1,14 +1,13 @@
 #include "metadata/topic_config.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "base/assert.h"
 #include "base/nearest.h"
 #include "base/trim.h"
 #include "metadata/compaction_settings.h"
-#include "metadata/mirror_source.h"
 #include "metadata/copy_origin.h"
+#include "metadata/mirror_source.h"
 #include "metadata/value_rules.h"
 #include "schema/columns.h"
 #include "schema/comments.h"
@@ -24,13 +23,13 @@ namespace {
 std::string scaled(std::string_view value, std::int64_t factor) {
     if (factor == 1) return std::string(value);
     const std::int64_t number = parse_integer(value).value_or(0);
-    // Hours and minutes of -1 mean "no limit", as they do in Kafka.
+    // A negative number of hours or minutes means "no limit", as in Kafka.
     if (number < 0) return "-1";
     if (number > INT64_MAX / factor) return std::to_string(INT64_MAX);
     return std::to_string(number * factor);
 }
 
-/// A setting's value as text: the topic's, else the broker's, else the default.
+/// Returns a setting's value as a string: the topic's, else the broker's, else the default.
 std::string value_of(const TopicConfigDefinition& entry, const ConfigMap& topic,
                      const ConfigMap& broker) {
     if (const auto own = topic.find(entry.definition.name); own != topic.end()) return own->second;
@@ -42,7 +41,7 @@ std::string value_of(const TopicConfigDefinition& entry, const ConfigMap& topic,
     return std::string(entry.definition.default_value);
 }
 
-/// Reads typed values out of the two maps.
+/// Reads typed values from the topic and broker settings.
 class Values {
   public:
     Values(const ConfigMap& topic, const ConfigMap& broker) : topic_(topic), broker_(broker) {}
@@ -120,17 +119,18 @@ bool has_primary_key(const ConfigMap& topic) {
     return schema::has_key(columns_of(topic));
 }
 
-/// The reason in words when SQL could not find a table's rows in the topic.
+/// Returns an error message if the settings conflict with the topic's SQL data model.
 std::expected<void, std::string> check_model(const ConfigMap& topic, const TopicConfig& config) {
     const auto columns = columns_of(topic);
     const bool has_key = schema::has_key(columns);
     if (model_of(topic) == "document" &&
         std::ranges::count(columns, false, &schema::Column::is_key) != 1) {
         return std::unexpected(
-            "Configuration model=document needs one column beside the PRIMARY KEY in schema.");
+            "Configuration model=document needs a schema with exactly one column besides the "
+            "PRIMARY KEY.");
     }
     const std::string_view model = model_of(topic);
-    // The rows of a materialized view are told apart by their records' keys alone.
+    // The rows of a materialized view are identified by their record keys alone.
     const bool is_materialized = model == "table" && topic.contains(schema::kLiveQuerySetting);
     if ((model != "log") != has_key && !is_materialized) {
         return std::unexpected(
@@ -139,7 +139,7 @@ std::expected<void, std::string> check_model(const ConfigMap& topic, const Topic
     }
     const auto indexes = topic.find(schema::kIndexesSetting);
     if (columns.empty() && indexes != topic.end() && !trim(indexes->second).empty()) {
-        return std::unexpected("Configuration indexes needs columns in schema.");
+        return std::unexpected("Configuration indexes needs a schema that declares columns.");
     }
     if (topic.contains(schema::kLiveQuerySetting) &&
         (!config.cleanup_compact || config.cleanup_delete)) {
@@ -152,7 +152,7 @@ std::expected<void, std::string> check_model(const ConfigMap& topic, const Topic
     return {};
 }
 
-/// Judges the settings that are written in SQL's words. Takes any value of other settings.
+/// Validates the settings whose values use SQL syntax. Accepts any value for other settings.
 std::expected<void, std::string> check_sql_setting(std::string_view name, std::string_view value) {
     const auto verdict = [](const auto& parsed) -> std::expected<void, std::string> {
         if (!parsed) return std::unexpected(parsed.error());
@@ -170,13 +170,13 @@ std::expected<void, std::string> check_unclean_election(const ConfigMap& topic) 
     if (!sets_unclean_election(topic)) return {};
     if (is_verified(topic)) {
         return std::unexpected(
-            "Configuration verification=true needs unclean.leader.election.enable=false: "
-            "only a person may give up records that were proven, by dlog cluster rescue.");
+            "Configuration verification=true needs unclean.leader.election.enable=false: only an "
+            "operator may discard records that have proofs, with dlog cluster recover.");
     }
     if (spreads_records(topic)) {
         return std::unexpected(
-            "Configuration replication.mode=record needs unclean.leader.election.enable=false: "
-            "no replica has all records to go on alone.");
+            "Configuration replication.mode=record needs unclean.leader.election.enable=false: no "
+            "single replica has all records.");
     }
     return {};
 }
@@ -206,8 +206,9 @@ std::string unknown_config_text(std::string_view kind, std::string_view name,
 
 std::string unknown_topic_config_text(std::string_view name) {
     if (name == "partitions") {
-        return "The number of partitions is no setting. `dlog topic alter --partitions` raises it, "
-               "and `dlog topic repartition` copies a table with a PRIMARY KEY to another number.";
+        return "The partition count is not a setting. `dlog topic alter --partitions` raises it, "
+               "and `dlog topic repartition` copies a table with a PRIMARY KEY to a different "
+               "count.";
     }
     std::vector<std::string> known;
     for (const TopicConfigDefinition& entry : topic_config_table()) {
@@ -256,13 +257,13 @@ std::expected<void, std::string> check_topic_configs(const ConfigMap& topic,
     }
     if (config.verification && config.spreads_records) {
         return std::unexpected(
-            "Configuration verification=true needs replication.mode=partition: "
-            "only who has all records can prove them.");
+            "Configuration verification=true needs replication.mode=partition: proofs need a "
+            "replica that has all records.");
     }
     if (config.verification && config.write_caching) {
         return std::unexpected(
-            "Configuration verification=true needs write.caching=false: "
-            "what was proven may not be lost with the power.");
+            "Configuration verification=true needs write.caching=false: records that have proofs "
+            "must survive a power failure.");
     }
     if (config.encrypts_values && config.spreads_records) {
         return std::unexpected(
@@ -271,22 +272,22 @@ std::expected<void, std::string> check_topic_configs(const ConfigMap& topic,
     }
     if (config.encrypts_values && model_of(topic) == "facts") {
         return std::unexpected(
-            "Configuration encryption=per-key protects no facts: they are the records' keys, "
-            "and only values are encrypted.");
+            "Configuration encryption=per-key cannot protect RDF triples: they are stored in "
+            "record keys, and only values are encrypted.");
     }
     if (config.spreads_records && config.write_caching) {
         return std::unexpected(
-            "Configuration replication.mode=record needs write.caching=false: "
-            "there are too few copies of a record to lose one with the power.");
+            "Configuration replication.mode=record needs write.caching=false: a record has too few "
+            "copies to lose one in a power failure.");
     }
     return {};
 }
 
-std::expected<void, std::string> check_mode_stays(const ConfigMap& present, const ConfigMap& next) {
+std::expected<void, std::string> check_immutable(const ConfigMap& present, const ConfigMap& next) {
     if (strategy_of(present) != strategy_of(next)) {
         return std::unexpected(
-            "Configuration compaction.strategy is chosen when a topic is made and stays. Create a "
-            "new topic, and copy the records into it.");
+            "Configuration compaction.strategy can only be set at topic creation. Create a new "
+            "topic, and copy the records into it.");
     }
     std::string_view changed;
     if (spreads_records(present) != spreads_records(next)) changed = kReplicationMode;
@@ -302,7 +303,7 @@ std::expected<void, std::string> check_mode_stays(const ConfigMap& present, cons
     }
     if (changed.empty()) return {};
     return std::unexpected("Configuration " + std::string(changed) +
-                           " is chosen when a topic is made and stays.");
+                           " can only be set at topic creation.");
 }
 
 std::expected<void, std::string> check_replication(const ConfigMap& topic, std::size_t replicas,
@@ -333,8 +334,8 @@ std::expected<void, std::string> check_new_quorum(const ConfigMap& present, cons
         "Invalid value " + std::to_string(quorum) +
         " for configuration write.quorum: a new leader would need the votes of " +
         std::to_string(replicas - quorum + 1) + " of the " + std::to_string(replicas) +
-        " replicas, so the topic would be less available. For the fastest answers, produce with "
-        "acks=1. To go on when most replicas are lost, set unclean.leader.election.enable=true.");
+        " replicas, so the topic would be less available. For the lowest latency, produce with "
+        "acks=1. To survive losing most replicas, set unclean.leader.election.enable=true.");
 }
 
 bool sets_unclean_election(const ConfigMap& topic) {
@@ -413,8 +414,9 @@ DescribedConfig describe_topic_config(const TopicConfigDefinition& definition,
         ++names;
         std::ranges::move(broker.places_of(synonym.name), std::back_inserter(described.synonyms));
     }
-    // Kafka names the default only if the broker has one setting for it: that of retention.ms is
-    // in log.retention.hours (its ConfigHelper.configSynonyms).
+    // Kafka lists the default only if the topic setting has a single broker synonym. The default of
+    // retention.ms, for example, belongs to log.retention.hours (see Kafka's
+    // ConfigHelper.configSynonyms).
     if (names == 1) {
         described.synonyms.push_back({std::string(definition.synonyms[0].name),
                                       std::string(definition.definition.default_value),

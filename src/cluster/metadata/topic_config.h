@@ -1,5 +1,5 @@
-/// The settings of a topic: Kafka's names, types and defaults, the broker settings that they fall
-/// back on, and the typed values that the partitions work with.
+/// Topic settings: Kafka's names, types and defaults, the broker settings that provide their
+/// defaults, and the typed values that partitions use.
 #pragma once
 
 #include <cstdint>
@@ -14,8 +14,8 @@
 
 namespace dlog::metadata {
 
-/// A broker setting that gives a topic setting its default; its value times `factor` is the
-/// topic's.
+/// A broker setting that provides the default of a topic setting. The topic's value is the broker's
+/// value times `factor`.
 struct BrokerSynonym {
     std::string_view name;
     std::int64_t factor = 1;
@@ -27,10 +27,10 @@ struct TopicConfigDefinition {
     ConfigDefinition definition;
     /// In order of precedence; the last name gives the default if none of them is set.
     BrokerSynonym synonyms[kSynonymsMax] = {};
-    /// The default as the last synonym states it, when that is in another unit; else the
-    /// definition's.
+    /// The default in the unit of the last synonym, if that unit differs. If empty, the
+    /// definition's default applies.
     std::string_view broker_default = {};
-    /// Kafka's settings for tests: settable, but not described.
+    /// True for Kafka's internal test settings, which can be set but are not described.
     bool is_hidden = false;
 };
 
@@ -39,38 +39,39 @@ struct TopicConfigDefinition {
 /// Null when no topic setting has this name.
 [[nodiscard]] const TopicConfigDefinition* find_topic_config(std::string_view name);
 
-/// "Unknown <kind> configuration: <name>.", with the name that was probably meant.
+/// Returns "Unknown <kind> configuration: <name>.", with a suggestion if a known name is similar.
 [[nodiscard]] std::string unknown_config_text(std::string_view kind, std::string_view name,
                                               std::span<const std::string> known);
 [[nodiscard]] std::string unknown_topic_config_text(std::string_view name);
 
-/// The reason in words when a topic may not have this setting or this value.
+/// Returns an error message if the name or the value is invalid for a topic.
 [[nodiscard]] std::expected<void, std::string> check_topic_config(std::string_view name,
                                                                   std::string_view value);
 
-/// Like `check_topic_config` for a whole set, with the rules between settings; `broker` gives the
-/// values that `topic` does not set.
+/// Validates a whole set of topic settings, including the constraints between them. `broker`
+/// provides the values that `topic` does not set.
 [[nodiscard]] std::expected<void, std::string> check_topic_configs(const ConfigMap& topic,
                                                                    const ConfigMap& broker);
 
-/// The model in which SQL reads the topic's records: the setting `model`, or that of its schema.
+/// Returns the data model in which SQL reads the topic: the `model` setting, or the one implied by
+/// its schema.
 [[nodiscard]] std::string_view model_of(const ConfigMap& topic);
 
-/// The reason in words when a topic of so many replicas may not have the write quorum or the
-/// replication mode that is set on it.
+/// Returns an error message if the topic's write quorum or replication mode is invalid for this
+/// number of replicas.
 [[nodiscard]] std::expected<void, std::string> check_replication(const ConfigMap& topic,
                                                                  std::size_t replicas,
                                                                  bool is_clustered);
-/// Returns the reason in words if `next` sets a write quorum below the majority of `replicas` that
-/// `present` does not have. Topics that have one already go on with it.
+/// Returns an error message if `next` introduces a write quorum below the majority of `replicas`.
+/// Topics that already have such a quorum in `present` keep it.
 [[nodiscard]] std::expected<void, std::string> check_new_quorum(const ConfigMap& present,
                                                                 const ConfigMap& next,
                                                                 std::size_t replicas);
 /// Whether the topic itself has unclean.leader.election.enable=true.
 [[nodiscard]] bool sets_unclean_election(const ConfigMap& topic);
-/// Returns the reason in words if `next` would change how the topic's existing records are stored.
-[[nodiscard]] std::expected<void, std::string> check_mode_stays(const ConfigMap& present,
-                                                                const ConfigMap& next);
+/// Returns an error message if `next` would change how the topic's existing records are stored.
+[[nodiscard]] std::expected<void, std::string> check_immutable(const ConfigMap& present,
+                                                               const ConfigMap& next);
 
 struct TopicConfig;
 /// The number of `replicas` that must hold a record before it is committed: write.quorum, but at
@@ -80,11 +81,11 @@ struct TopicConfig;
 enum class CompressionType : std::uint8_t { kProducer, kUncompressed, kGzip, kSnappy, kLz4, kZstd };
 enum class TimestampType : std::uint8_t { kCreateTime, kLogAppendTime };
 
-/// A topic's settings in effect. Members bear Kafka's names; -1 or INT64_MAX mean "no limit" as in
-/// Kafka.
+/// The effective settings of a topic. Members use Kafka's names; -1 or INT64_MAX means "no limit",
+/// as in Kafka.
 struct TopicConfig {
-    bool cleanup_compact = false;  ///< cleanup.policy names "compact"
-    bool cleanup_delete = true;    ///< cleanup.policy names "delete"
+    bool cleanup_compact = false;  ///< cleanup.policy contains "compact"
+    bool cleanup_delete = true;    ///< cleanup.policy contains "delete"
     CompressionType compression_type = CompressionType::kProducer;
     std::int32_t compression_gzip_level = -1;
     std::int32_t compression_lz4_level = 9;
@@ -110,7 +111,7 @@ struct TopicConfig {
     std::int32_t segment_index_bytes = 10'485'760;
     std::int64_t segment_jitter_ms = 0;
     std::int64_t segment_ms = 604'800'000;
-    /// Never true for a topic that is verified or spreads its records.
+    /// Never true for a topic that is verified or uses record-level replication.
     bool unclean_leader_election = false;
     bool verification = false;
     bool write_caching = false;
@@ -122,15 +123,15 @@ struct TopicConfig {
     bool operator==(const TopicConfig&) const = default;
 };
 
-/// The values in effect for a topic with `topic` set on it, on a node with `broker` set. Both have
-/// been checked.
+/// Returns the effective settings, given the topic's own settings and the broker's. Both must have
+/// been validated.
 [[nodiscard]] TopicConfig effective_topic_config(const ConfigMap& topic, const ConfigMap& broker);
 
 struct DescribedConfig {
     const TopicConfigDefinition* definition = nullptr;
     std::string value;
     ConfigSource source = ConfigSource::kDefault;
-    /// Every place that could give the value, in order of precedence.
+    /// Every source that could provide the value, in order of precedence.
     std::vector<DescribedSynonym> synonyms;
 };
 

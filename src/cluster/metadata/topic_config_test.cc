@@ -39,7 +39,7 @@ TEST_CASE("an unknown setting is refused with the nearest name") {
 
 TEST_CASE("a value that is no number, too small or too large is refused with the rule") {
     CHECK(check_topic_config("retention.ms", "abc").error() ==
-          "Invalid value abc for configuration retention.ms: it must be a whole number of 64 bits");
+          "Invalid value abc for configuration retention.ms: it must be a 64-bit integer");
     CHECK(check_topic_config("retention.ms", "-2").error() ==
           "Invalid value -2 for configuration retention.ms: it must be at least -1");
     CHECK(check_topic_config("compression.lz4.level", "18").error() ==
@@ -98,16 +98,18 @@ TEST_CASE("the jitter of a segment's age may not exceed the age") {
         !check_topic_configs({{"segment.jitter.ms", "101"}}, {{"log.roll.ms", "100"}}).has_value());
 }
 
-TEST_CASE("documents are one column beside the key") {
+TEST_CASE("documents are one column besides the key") {
     const auto check = [](const char* schema) {
         return check_topic_configs(
             {{"model", "document"}, {"cleanup.policy", "compact"}, {"schema", schema}}, {});
     };
     CHECK(check("id VARCHAR PRIMARY KEY, doc JSON").has_value());
     CHECK(check("id VARCHAR PRIMARY KEY, doc JSON, note VARCHAR").error() ==
-          "Configuration model=document needs one column beside the PRIMARY KEY in schema.");
+          "Configuration model=document needs a schema with exactly one column besides the "
+          "PRIMARY KEY.");
     CHECK(check("id VARCHAR, doc JSON").error() ==
-          "Configuration model=document needs one column beside the PRIMARY KEY in schema.");
+          "Configuration model=document needs a schema with exactly one column besides the "
+          "PRIMARY KEY.");
     CHECK(check("doc JSON").error() ==
           "Configuration model=document needs a PRIMARY KEY in schema.");
 }
@@ -177,12 +179,13 @@ TEST_CASE("a default is a synonym if the broker has one setting for it, as in Ka
 
 TEST_CASE("settings of Kafka that have one value here are refused with the reason for others") {
     CHECK(check_topic_config("preallocate", "False").has_value());
-    CHECK(check_topic_config("preallocate", "true").error() ==
-          "Invalid value true for configuration preallocate: segments grow with what is written");
+    CHECK(
+        check_topic_config("preallocate", "true").error() ==
+        "Invalid value true for configuration preallocate: segment preallocation is not supported");
     CHECK(check_topic_config("local.retention.ms", " -2 ").has_value());
     CHECK(check_topic_config("local.retention.ms", "1000").error() ==
-          "Invalid value 1000 for configuration local.retention.ms: all records are kept on the "
-          "nodes and none in remote storage");
+          "Invalid value 1000 for configuration local.retention.ms: all records are stored on the "
+          "nodes; there is no remote storage");
     CHECK(!check_topic_config("remote.storage.enable", "yes").has_value());
     CHECK(check_topic_config("remote.log.copy.disable", "true").has_value());
 }
@@ -193,10 +196,10 @@ TEST_CASE("indexes need columns, but may name a column that is gone") {
             {{"cleanup.policy", "compact"}, {"schema", schema}, {"indexes", indexes}}, {});
     };
     CHECK(check("id BIGINT PRIMARY KEY", "a btree (id)\nb hash (gone)"));
-    CHECK(check("id BIGINT PRIMARY KEY", "a gin (id)").error().contains("of the kind gin"));
+    CHECK(check("id BIGINT PRIMARY KEY", "a gin (id)").error().contains("unknown kind gin"));
     CHECK(check("id BIGINT", "a btree (id)"));
     CHECK(check_topic_configs({{"indexes", "a btree (id)"}}, {}).error() ==
-          "Configuration indexes needs columns in schema.");
+          "Configuration indexes needs a schema that declares columns.");
 }
 
 TEST_CASE("a compaction strategy needs compaction alone and its own settings, and stays") {
@@ -212,8 +215,8 @@ TEST_CASE("a compaction strategy needs compaction alone and its own settings, an
     CHECK_FALSE(fits({{name, "first"}, {name + ".field", "n"}}));
     CHECK_FALSE(fits({{name, "first"}, {"cleanup.policy", "compact,delete"}}));
     CHECK_FALSE(fits({{name, "value"}, {"encryption", "per-key"}}));
-    CHECK(check_mode_stays({}, {{name, "offset"}}));
-    CHECK_FALSE(check_mode_stays({}, {{name, "first"}}));
+    CHECK(check_immutable({}, {{name, "offset"}}));
+    CHECK_FALSE(check_immutable({}, {{name, "first"}}));
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/ascii.h"
 #include "base/assert.h"
 
 namespace dlog::metadata {
@@ -9,8 +10,7 @@ namespace dlog::metadata {
 namespace {
 
 bool is_legal(char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||
-           c == '_' || c == '-';
+    return is_alphanumeric(c) || c == '.' || c == '_' || c == '-';
 }
 
 }  // namespace
@@ -21,21 +21,23 @@ std::expected<void, std::string> check_topic_name(std::string_view name) {
         return std::unexpected("A topic name cannot be \".\" or \"..\".");
     }
     if (name.size() > kTopicNameLengthMax) {
-        return std::unexpected("A topic name has at most " + std::to_string(kTopicNameLengthMax) +
-                               " characters; this one has " + std::to_string(name.size()) + ".");
+        return std::unexpected("A topic name can have at most " +
+                               std::to_string(kTopicNameLengthMax) + " characters; this one has " +
+                               std::to_string(name.size()) + ".");
     }
     if (!std::ranges::all_of(name, is_legal)) {
         return std::unexpected(
-            "A topic name has only ASCII letters, digits, '.', '_' and '-'; this one has others.");
+            "A topic name can contain only ASCII letters, digits, '.', '_' and '-'.");
     }
     if (name == kMetadataTopicName) {
-        return std::unexpected("The name " + std::string(name) + " is the controller's own.");
+        return std::unexpected("The name " + std::string(name) +
+                               " is reserved for the controller.");
     }
-    // The brokers could not make theirs beside it.
+    // Such a topic would prevent the brokers from creating the internal one.
     if (const std::string key = collision_key(name);
         key != name && (is_internal_topic(key) || is_for_super_users(key))) {
         return std::unexpected("The name " + std::string(name) + " collides with " + key +
-                               ", which is the brokers' own.");
+                               ", which is an internal topic.");
     }
     return {};
 }

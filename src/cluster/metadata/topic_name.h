@@ -13,29 +13,29 @@ inline constexpr std::size_t kTopicNameLengthMax = 249;
 /// The topic that holds the controller's own records.
 inline constexpr std::string_view kMetadataTopicName = "__cluster_metadata";
 
-/// The audit log: only super users read it, and no client writes to it or deletes from it.
+/// The audit log. Only super users can read it, and no client can write to it or delete from it.
 inline constexpr std::string_view kAuditTopicName = "__audit";
 
-/// The log of what the cluster has signed for its verified topics, which only nodes write.
+/// The log of signed checkpoints of verified topics. Only nodes write to it.
 inline constexpr std::string_view kCheckpointsTopicName = "__checkpoints";
 
-/// Spans that wait for tail sampling. Only super users see them, and only nodes write them.
+/// Trace spans awaiting tail sampling. Only super users can read them, and only nodes write them.
 inline constexpr std::string_view kPendingSpansTopicName = "__pending_spans";
 
-/// Returns the reason in words if `name` is not a legal topic name.
+/// Returns an error message if `name` is not a legal topic name.
 [[nodiscard]] std::expected<void, std::string> check_topic_name(std::string_view name);
 
 /// True when `name` has a '.' or a '_', which metric names cannot tell apart.
 [[nodiscard]] bool may_collide(std::string_view name);
 
-/// The name with every '.' replaced by '_': two topics with equal collision keys may not exist
-/// together.
+/// Returns the name with every '.' replaced by '_'. Two topics with the same collision key cannot
+/// coexist.
 [[nodiscard]] std::string collision_key(std::string_view name);
 
-/// Topics that brokers keep for themselves; clients see them marked as internal.
+/// Returns true for topics that are marked as internal in responses to clients.
 [[nodiscard]] bool is_internal_topic(std::string_view name);
 
-/// Topics that are for super users alone, whatever the access rules say.
+/// Returns true for topics restricted to super users, regardless of ACLs.
 [[nodiscard]] bool is_for_super_users(std::string_view name);
 
 }  // namespace dlog::metadata

@@ -24,7 +24,8 @@ const PartitionState* find_partition_by_id(const State& state, TopicId id, std::
     return is_there ? &topic->partitions[static_cast<std::size_t>(number)] : nullptr;
 }
 
-PartitionState rescued(const PartitionState& partition, const consensus::raft::Rescue& rescue) {
+PartitionState rescued(const PartitionState& partition,
+                       const consensus::raft::UncleanRecovery& rescue) {
     Nodes full = partition.full_replicas;
     if (full.empty()) {
         full =
@@ -39,7 +40,7 @@ PartitionState rescued(const PartitionState& partition, const consensus::raft::R
             .full_replicas = std::move(full)};
 }
 
-/// Works out the next replicas of rescued partitions, and spreads the new ones over the nodes.
+/// Computes the next replicas of recovered partitions, and spreads the new ones over the nodes.
 class Restorer {
   public:
     Restorer(const State& state, const std::set<NodeId>& up) : state_(state), up_(up) {}
@@ -65,7 +66,8 @@ class Restorer {
         return found != state_.nodes().end() && found->second.status == NodeStatus::kActive;
     }
 
-    /// The node with the fewest replicas, in a rack of its own if there is one.
+    /// Returns the node with the fewest replicas, preferring a rack that the partition does not use
+    /// yet.
     std::optional<NodeId> take_substitute(const Nodes& full) {
         std::optional<std::tuple<bool, std::size_t, NodeId>> best;
         for (const NodeId node : up_) {
@@ -89,7 +91,7 @@ class Restorer {
 
 }  // namespace
 
-std::vector<NodeId> rescue_candidates(const PartitionState& partition) {
+std::vector<NodeId> recovery_candidates(const PartitionState& partition) {
     Nodes nodes = partition.assigned();
     for (const NodeId node : partition.holders()) {
         if (!contains(nodes, node)) nodes.push_back(node);
@@ -97,15 +99,15 @@ std::vector<NodeId> rescue_candidates(const PartitionState& partition) {
     return nodes;
 }
 
-Decision<std::vector<Refusal>> decide(const State& state, const RescuePartitions& request) {
-    Decision<std::vector<Refusal>> decision;
-    const std::string too_old = fault_of_level(state, kCopiesLevel, "A rescue");
+Decision<std::vector<Rejection>> decide(const State& state, const RescuePartitions& request) {
+    Decision<std::vector<Rejection>> decision;
+    const std::string too_old = feature_level_error(state, kCopiesLevel, "Unclean recovery");
     std::set<std::pair<TopicId, std::int32_t>> named;
-    for (const PartitionRescue& asked : request.partitions) {
-        DLOG_ASSERT(asked.rescue.id != consensus::raft::RescueId{}, asked.partition);
+    for (const PartitionRecovery& asked : request.partitions) {
+        DLOG_ASSERT(asked.rescue.id != consensus::raft::RecoveryId{}, asked.partition);
         const PartitionState* const partition =
             find_partition_by_id(state, asked.topic, asked.partition);
-        Refusal& reply = decision.reply.emplace_back();
+        Rejection& reply = decision.reply.emplace_back();
         if (partition == nullptr) {
             reply = {ErrorCode::kUnknownTopicOrPartition, "There is no such partition."};
         } else if (!too_old.empty()) {
@@ -114,7 +116,7 @@ Decision<std::vector<Refusal>> decide(const State& state, const RescuePartitions
                    state.epoch_of(asked.rescue.survivor) != asked.survivor_epoch ||
                    !named.emplace(asked.topic, asked.partition).second) {
             reply = {ErrorCode::kInvalidUpdateVersion,
-                     "Its replicas have changed meanwhile; try again."};
+                     "The partition's replicas changed; try again."};
         } else {
             decision.records.emplace_back(
                 partition_record(asked.topic, asked.partition, rescued(*partition, asked.rescue)));
@@ -123,8 +125,8 @@ Decision<std::vector<Refusal>> decide(const State& state, const RescuePartitions
     return decision;
 }
 
-Decision<Refusal> decide(const State& state, const RestoreReplicas& request) {
-    Decision<Refusal> decision;
+Decision<Rejection> decide(const State& state, const RestoreReplicas& request) {
+    Decision<Rejection> decision;
     Restorer restorer(state, request.up);
     for (const auto& [topic, number] : request.partitions) {
         const PartitionState* const partition = find_partition_by_id(state, topic, number);

@@ -1,5 +1,6 @@
-/// Decisions on partitions that have lost their quorum (consensus/raft/unclean_recovery.h). A rescue leaves a
-/// partition with one replica. It gets the others back by ordinary moves, as their nodes come up.
+/// Controller decisions for partitions that have lost their quorum
+/// (consensus/raft/unclean_recovery.h). An unclean recovery leaves a partition with one replica.
+/// Ordinary reassignments restore the others as their nodes come back.
 #pragma once
 
 #include <cstdint>
@@ -14,34 +15,34 @@
 
 namespace dlog::metadata {
 
-/// Every node that may have records of the partition, each once.
-[[nodiscard]] std::vector<NodeId> rescue_candidates(const PartitionState& partition);
+/// Returns every node that may have records of the partition, without duplicates.
+[[nodiscard]] std::vector<NodeId> recovery_candidates(const PartitionState& partition);
 
-struct PartitionRescue {
+struct PartitionRecovery {
     TopicId topic;
     std::int32_t partition = 0;
-    /// The partition's revision and the survivor's start when the replicas were asked. A survivor
-    /// that has started since may have another disk.
+    /// The version of the partition's assignment and the surviving node's start counter, as of when
+    /// the replicas were queried. If that node has restarted since, it may have a different disk.
     std::int32_t revision = 0;
     LeaderEpoch survivor_epoch;
-    consensus::raft::Rescue rescue;
+    consensus::raft::UncleanRecovery rescue;
 };
 /// Replies for each partition, in order: kNone; kUnknownTopicOrPartition; kInvalidUpdateVersion if
 /// the partition or the survivor has changed meanwhile, or the feature level is too low.
 struct RescuePartitions {
-    std::vector<PartitionRescue> partitions;
+    std::vector<PartitionRecovery> partitions;
 };
-[[nodiscard]] Decision<std::vector<Refusal>> decide(const State& state,
-                                                    const RescuePartitions& request);
+[[nodiscard]] Decision<std::vector<Rejection>> decide(const State& state,
+                                                      const RescuePartitions& request);
 
-/// Moves rescued partitions towards their full replicas: it adds those whose nodes are `up`, and
-/// replaces those whose nodes were removed or are being drained. Replies kNone.
+/// Moves recovered partitions towards their full replica set: adds replicas whose nodes are `up`,
+/// and replaces those whose nodes were removed or are draining. Always replies kNone.
 struct RestoreReplicas {
-    /// Only partitions that have a leader since their rescue: a replica that is added gives up the
-    /// records which that leader lacks.
+    /// Must list only partitions that have elected a leader since their unclean recovery, because a
+    /// restored replica discards the records that this leader lacks.
     std::vector<std::pair<TopicId, std::int32_t>> partitions;
     std::set<NodeId> up;
 };
-[[nodiscard]] Decision<Refusal> decide(const State& state, const RestoreReplicas& request);
+[[nodiscard]] Decision<Rejection> decide(const State& state, const RestoreReplicas& request);
 
 }  // namespace dlog::metadata

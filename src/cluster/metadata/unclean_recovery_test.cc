@@ -18,17 +18,17 @@ struct StuckCluster : TestCluster {
         for (std::int32_t id = 1; id <= 4; ++id) add_node(id, {}, level);
         CHECK(create_on("t", nodes_of({1, 2, 3})).code == ErrorCode::kNone);
     }
-    [[nodiscard]] PartitionRescue by_node_2() const {
+    [[nodiscard]] PartitionRecovery by_node_2() const {
         return {.topic = state.topic("t")->id,
                 .revision = partition("t").revision,
                 .survivor_epoch = state.epoch_of(NodeId(2)),
-                .rescue = {.id = consensus::raft::RescueId(7),
+                .rescue = {.id = consensus::raft::RecoveryId(7),
                            .survivor = NodeId(2),
                            .term = LeaderEpoch(200'000),
                            .epochs = {{LeaderEpoch(3), Offset(0)}},
                            .end = Offset(9)}};
     }
-    ErrorCode rescue(PartitionRescue wanted) {
+    ErrorCode rescue(PartitionRecovery wanted) {
         return ask(RescuePartitions{{std::move(wanted)}}).at(0).code;
     }
     void restore(std::set<NodeId> up) {
@@ -38,7 +38,7 @@ struct StuckCluster : TestCluster {
                                      .replicas = partition("t").wanted(),
                                      .revision = partition("t").revision});
     }
-    Refusal create_with(std::string setting, std::string value) {
+    Rejection create_with(std::string setting, std::string value) {
         NewTopic topic{.name = "u" + value, .partition_count = 1, .replication_factor = 3};
         topic.configs.push_back({std::move(setting), std::move(value)});
         return create(std::move(topic));
@@ -47,7 +47,7 @@ struct StuckCluster : TestCluster {
 
 TEST_CASE("a rescued partition has one replica, and gets the others back as their nodes come up") {
     StuckCluster cluster;
-    const PartitionRescue wanted = cluster.by_node_2();
+    const PartitionRecovery wanted = cluster.by_node_2();
     CHECK(cluster.rescue(wanted) == ErrorCode::kNone);
     CHECK(cluster.partition("t").replicas == nodes_of({2}));
     CHECK(cluster.partition("t").assigned() == nodes_of({1, 2, 3}));
@@ -67,10 +67,10 @@ TEST_CASE("a rescued partition has one replica, and gets the others back as thei
 
 TEST_CASE("a rescue is refused if the partition or its survivor has changed since the survey") {
     StuckCluster cluster;
-    const PartitionRescue before_restart = cluster.by_node_2();
+    const PartitionRecovery before_restart = cluster.by_node_2();
     cluster.add_node(2);
     CHECK(cluster.rescue(before_restart) == ErrorCode::kInvalidUpdateVersion);
-    const PartitionRescue wanted = cluster.by_node_2();
+    const PartitionRecovery wanted = cluster.by_node_2();
     CHECK(cluster.rescue(wanted) == ErrorCode::kNone);
     CHECK(cluster.rescue(wanted) == ErrorCode::kInvalidUpdateVersion);
 }
@@ -86,10 +86,10 @@ TEST_CASE("while older nodes may run, there is no rescue and no topic that allow
 
 TEST_CASE("a write quorum below the majority is refused with a hint, unless the topic has it") {
     StuckCluster cluster;
-    const Refusal refusal = cluster.create_with("write.quorum", "1");
-    CHECK(refusal.code == ErrorCode::kInvalidConfig);
-    CHECK(refusal.message.contains("acks=1"));
-    CHECK(refusal.message.contains("unclean.leader.election.enable=true"));
+    const Rejection rejection = cluster.create_with("write.quorum", "1");
+    CHECK(rejection.code == ErrorCode::kInvalidConfig);
+    CHECK(rejection.message.contains("acks=1"));
+    CHECK(rejection.message.contains("unclean.leader.election.enable=true"));
     CHECK(cluster.create_with("write.quorum", "2").code == ErrorCode::kNone);
     const ConfigMap one{{"write.quorum", "1"}};
     CHECK(check_new_quorum(one, one, 3).has_value());

@@ -22,8 +22,8 @@ std::expected<std::optional<schema::ValueRules>, std::string> value_rules_of(
     if (text == topic.end()) return {};
     if (model_of(topic) == "document") {
         return std::unexpected(
-            "Invalid value true for configuration schema.validation: the values of model=document "
-            "have no columns in them.");
+            "Invalid value true for configuration schema.validation: with model=document, values "
+            "have no columns to validate.");
     }
     const auto columns = schema::parse_columns(text->second);
     if (!columns || columns->empty()) return {};

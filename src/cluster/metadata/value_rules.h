@@ -1,4 +1,4 @@
-/// The rules that a topic's settings make for the values of its records.
+/// The validation rules for record values that follow from a topic's settings.
 #pragma once
 
 #include <expected>
@@ -10,8 +10,8 @@
 
 namespace dlog::metadata {
 
-/// Empty without schema.validation, or without a schema. The error is the reason in words if the
-/// settings of the topic cannot go together.
+/// Returns no rules unless the topic has both schema.validation and a schema. Returns an error
+/// message if the topic's settings conflict.
 [[nodiscard]] std::expected<std::optional<schema::ValueRules>, std::string> value_rules_of(
     const ConfigMap& topic);
 

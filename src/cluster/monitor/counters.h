@@ -1,4 +1,4 @@
-/// The counters of one node, and how they have grown between two looks.
+/// The counters of one node, and their increase between two snapshots.
 #pragma once
 
 #include <optional>
@@ -7,10 +7,10 @@
 
 namespace dlog::monitor {
 
-/// The number of values up to `limit`.
+/// A histogram bucket: the number of values up to `limit`.
 struct Bucket {
-    double limit = 0;  ///< +inf for the last
-    double count = 0;  ///< including those of the buckets before
+    double limit = 0;  ///< +inf for the last bucket.
+    double count = 0;  ///< Cumulative: includes all earlier buckets.
 
     bool operator==(const Bucket&) const = default;
 };
@@ -18,31 +18,30 @@ struct Bucket {
 struct RequestCounts {
     std::string api;
     double count = 0;
-    /// In seconds, ascending. Empty if no request was answered.
+    /// The latency histogram in seconds, ascending. Empty if no request has completed.
     std::vector<Bucket> latencies = {};
 };
 
-/// All count from the node's start.
+/// All counters are cumulative since the node started.
 struct Counters {
-    double bytes_in = 0;   ///< of record batches
-    double bytes_out = 0;  ///< of record batches
+    double bytes_in = 0;   ///< Bytes of record batches received.
+    double bytes_out = 0;  ///< Bytes of record batches sent.
     double cpu_seconds = 0;
     std::vector<RequestCounts> requests = {};
 };
 
-/// By how much a counter grew. If it is lower than before, its node has restarted and it counts
+/// Returns the increase of a counter. A lower value means that the node restarted, so it counts
 /// from 0.
 [[nodiscard]] double growth(double before, double now);
-/// The new counts of a histogram. If `before` is empty, these are all that it has counted.
+/// Returns the increase of each histogram bucket. If `before` is empty, returns `now`.
 [[nodiscard]] std::vector<Bucket> growth(const std::vector<Bucket>& before,
                                          std::vector<Bucket> now);
 
 /// Adds the counts of another node. Does nothing if the limits differ.
 void merge(std::vector<Bucket>& into, const std::vector<Bucket>& more);
 
-/// The value that the share `q` (0 to 1) of what was counted does not exceed, supposing that a
-/// bucket's values are spread evenly in it; nothing when nothing was counted. Beyond the last
-/// finite limit it is that limit.
+/// Estimates the `q` quantile (0 to 1), assuming that values are evenly distributed within a
+/// bucket. Returns nullopt for an empty histogram. The result is capped at the last finite limit.
 [[nodiscard]] std::optional<double> quantile(const std::vector<Bucket>& buckets, double q);
 
 }  // namespace dlog::monitor

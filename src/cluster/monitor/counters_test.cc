@@ -19,7 +19,8 @@ TEST_CASE("a counter that fell began anew with its node") {
 }
 
 TEST_CASE("quantiles are those of what was counted between two looks") {
-    // Before: 1000 slow ones, which are no longer of interest. Since: 10 in (1, 2], 90 in (2, 4].
+    // The 1000 earlier slow requests must be ignored. New since then: 10 in (1, 2] and 90 in (2,
+    // 4].
     const auto buckets = growth(histogram(0, 0, 1000, 1000), histogram(0, 10, 1100, 1100));
     CHECK(buckets == histogram(0, 10, 100, 100));
     CHECK(*quantile(buckets, 0.05) == doctest::Approx(1.5));

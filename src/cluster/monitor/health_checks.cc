@@ -4,6 +4,7 @@
 #include <iterator>
 #include <string_view>
 
+#include "base/ascii.h"
 #include "base/decimal.h"
 #include "base/text.h"
 #include "schema/live.h"
@@ -14,22 +15,18 @@ namespace {
 
 using Level = Problem::Level;
 
-constexpr std::size_t kGroupsMost = 3;
-/// The free shares of a disk below which it is a problem.
+constexpr std::size_t kGroupsMax = 3;
+/// The fractions of free disk space below which a warning and a fault are reported.
 constexpr double kLittleRoom = 0.10;
 constexpr double kNoRoom = 0.02;
 constexpr std::string_view kStatus = "dlog cluster status";
 
-std::string counted(std::size_t count, std::string_view one) {
-    return std::to_string(count) + ' ' + std::string(one) + (count == 1 ? "" : "s");
-}
-
-/// The name as the argument of a command. Anybody who may read can name a group.
+/// Quotes a name as a shell argument. Group names are untrusted: any user with read access can
+/// choose one.
 std::string argument(std::string_view name) {
     const std::string shown = printable(name);
     const auto is_plain = [](char c) {
-        return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-               c == '.' || c == '_' || c == '-';
+        return is_alphanumeric(c) || c == '.' || c == '_' || c == '-';
     };
     const std::string before = name.starts_with('-') ? "-- " : "";
     if (!shown.empty() && std::ranges::all_of(shown, is_plain)) return before + shown;
@@ -40,18 +37,18 @@ std::string argument(std::string_view name) {
     return before + quoted + '\'';
 }
 
-void check_node(const NodeLook& node, bool sees_disk, std::vector<Problem>& problems) {
+void check_node(const NodeSnapshot& node, bool sees_disk, std::vector<Problem>& problems) {
     const std::string id = std::to_string(node.id.value);
     const auto add = [&](Level level, std::string text) {
         problems.push_back({level, std::move(text), std::string(kStatus)});
     };
     if (node.is_heard == false)
-        add(Level::kFault, "Node " + id + " at " + node.address + " cannot be heard.");
+        add(Level::kFault, "Node " + id + " at " + node.address + " is unreachable.");
     if (!sees_disk) return;
-    if (node.damaged_ranges > 0) {
-        add(Level::kWarning, "Node " + id + " has found damage on its disk, in " +
-                                 counted(static_cast<std::size_t>(node.damaged_ranges), "place") +
-                                 " since its start. Its log says where.");
+    if (node.corrupt_ranges > 0) {
+        add(Level::kWarning, "Node " + id + " has found disk corruption in " +
+                                 plural(static_cast<std::size_t>(node.corrupt_ranges), "place") +
+                                 " since startup. See its log for details.");
     }
     if (node.total_bytes <= 0 || node.free_bytes < 0) return;
     const double free =
@@ -61,23 +58,22 @@ void check_node(const NodeLook& node, bool sees_disk, std::vector<Problem>& prob
         "The disk of node " + id + " is " + decimal(100 - free * 100, 0) + " % full.");
 }
 
-/// One problem stands for all partitions that are affected. The texts end its sentence.
+/// One problem covers all affected partitions. The two strings are the singular and plural endings
+/// of its message.
 struct PartitionCheck {
     Level level;
-    bool (*is_affected)(const PartitionLook&);
+    bool (*is_affected)(const PartitionSnapshot&);
     std::string_view of_one;
     std::string_view of_several;
 };
 
 constexpr PartitionCheck kPartitionChecks[] = {
-    {Level::kFault, [](const PartitionLook& one) { return one.leader == kNoLeader; },
-     "has no leader: nobody can write or read it.",
-     "have no leader: nobody can write or read them."},
-    {Level::kWarning, [](const PartitionLook& one) { return one.lacks_replicas; },
-     "has fewer replicas in sync than it should.",
-     "have fewer replicas in sync than they should."}};
+    {Level::kFault, [](const PartitionSnapshot& one) { return one.leader == kNoLeader; },
+     "has no leader and is offline.", "have no leader and are offline."},
+    {Level::kWarning, [](const PartitionSnapshot& one) { return one.lacks_replicas; },
+     "is under-replicated.", "are under-replicated."}};
 
-void check_partitions(const Look& look, const std::vector<bool>& is_seen,
+void check_partitions(const Snapshot& look, const std::vector<bool>& is_seen,
                       const PartitionCheck& check, std::vector<Problem>& problems) {
     if (std::ranges::none_of(*look.partitions, check.is_affected)) return;
     const Topic* first = nullptr;
@@ -92,14 +88,14 @@ void check_partitions(const Look& look, const std::vector<bool>& is_seen,
         partitions += static_cast<std::size_t>(count);
     }
     if (first == nullptr) return;
-    const std::string others = topics == 1 ? "" : " and " + counted(topics - 1, "other topic");
+    const std::string others = topics == 1 ? "" : " and " + plural(topics - 1, "other topic");
     problems.push_back({check.level,
-                        counted(partitions, "partition") + " of " + first->name + others + ' ' +
+                        plural(partitions, "partition") + " of " + first->name + others + ' ' +
                             std::string(partitions == 1 ? check.of_one : check.of_several),
                         "dlog topic describe " + argument(first->name)});
 }
 
-void check_views(const Look& look, const std::vector<bool>& is_seen,
+void check_views(const Snapshot& look, const std::vector<bool>& is_seen,
                  std::vector<Problem>& problems) {
     const Topic* first = nullptr;
     std::size_t count = 0;
@@ -110,8 +106,7 @@ void check_views(const Look& look, const std::vector<bool>& is_seen,
             first = &topic;
     }
     if (first == nullptr) return;
-    const std::string others =
-        count == 1 ? " has" : " and " + counted(count - 1, "other") + " have";
+    const std::string others = count == 1 ? " has" : " and " + plural(count - 1, "other") + " have";
     problems.push_back({Level::kFault, "The live view " + first->name + others + " stopped.",
                         "dlog view describe " + argument(first->name)});
 }
@@ -120,34 +115,35 @@ void check_groups(const Report& report, std::vector<Problem>& problems) {
     std::vector<GroupRow> behind;
     std::ranges::copy_if(report.groups, std::back_inserter(behind), &GroupRow::falls_behind);
     sort_by_lag(behind);
-    for (std::size_t i = 0; i < std::min(behind.size(), kGroupsMost); ++i) {
+    for (std::size_t i = 0; i < std::min(behind.size(), kGroupsMax); ++i) {
         const GroupRow& group = behind[i];
         const std::string pace = group.records_out > 0
-                                     ? "it reads " + decimal(group.records_out, 0) + " of " +
+                                     ? "it consumes " + decimal(group.records_out, 0) + " of " +
                                            decimal(group.records_out + group.lag_change, 0) +
-                                           " records a second."
-                                     : "it has members, but commits nothing.";
+                                           " records per second."
+                                     : "it has members but commits no offsets.";
         problems.push_back(
             {Level::kWarning,
-             "The group " + printable(group.id.substr(0, 200)) + " falls behind: " + pace,
+             "Consumer group " + printable(group.id.substr(0, 200)) + " is falling behind: " + pace,
              "dlog group describe " + argument(group.id)});
     }
-    if (behind.size() <= kGroupsMost) return;
+    if (behind.size() <= kGroupsMax) return;
     problems.push_back({Level::kWarning,
-                        "In all, " + counted(behind.size(), "group") + " fall behind.",
+                        "In total, " + plural(behind.size(), "group") + " are falling behind.",
                         "dlog top"});
 }
 
 }  // namespace
 
-std::vector<Problem> find_problems(const Look& look, const Report& report, Sight& sight) {
+std::vector<Problem> find_problems(const Snapshot& look, const Report& report,
+                                   VisibleScope& scope) {
     std::vector<Problem> problems;
-    for (const NodeLook& node : look.nodes) check_node(node, sight.sees_nodes(), problems);
+    for (const NodeSnapshot& node : look.nodes) check_node(node, scope.sees_nodes(), problems);
     for (const PartitionCheck& check : kPartitionChecks)
-        check_partitions(look, sight.topics_of(look), check, problems);
+        check_partitions(look, scope.topics_of(look), check, problems);
     for (const std::string& complaint : look.complaints)
         problems.push_back({Level::kWarning, complaint, std::string(kStatus)});
-    check_views(look, sight.topics_of(look), problems);
+    check_views(look, scope.topics_of(look), problems);
     check_groups(report, problems);
     std::vector<Problem> sorted;
     for (const Level level : {Level::kFault, Level::kWarning}) {

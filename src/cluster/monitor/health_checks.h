@@ -1,12 +1,12 @@
-/// What somebody should look at, in words that stand alone.
+/// Health checks: problems that need an operator's attention, as self-contained messages.
 #pragma once
 
 #include <cstdint>
 #include <string>
 #include <vector>
 
-#include "monitor/snapshot.h"
 #include "monitor/report.h"
+#include "monitor/snapshot.h"
 #include "monitor/visible_scope.h"
 
 namespace dlog::monitor {
@@ -15,14 +15,14 @@ struct Problem {
     enum class Level : std::uint8_t { kWarning, kFault };
     Level level = Level::kWarning;
     std::string text;
-    /// A command for the shell that says more. Names in it are quoted.
+    /// A shell command that shows more detail. Names in it are quoted.
     std::string command;
 
     bool operator==(const Problem&) const = default;
 };
 
-/// Returns the faults first. `report` is that of the look, with the same sight.
-[[nodiscard]] std::vector<Problem> find_problems(const Look& look, const Report& report,
-                                                 Sight& sight);
+/// Returns the problems, faults first. `report` must be computed from the same snapshot and scope.
+[[nodiscard]] std::vector<Problem> find_problems(const Snapshot& look, const Report& report,
+                                                 VisibleScope& scope);
 
 }  // namespace dlog::monitor

@@ -1,4 +1,4 @@
-/// The looks of the last hour.
+/// The cluster snapshots of the last hour.
 #pragma once
 
 #include <cstddef>
@@ -6,46 +6,46 @@
 #include <vector>
 
 #include "base/time.h"
-#include "monitor/snapshot.h"
 #include "monitor/report.h"
+#include "monitor/snapshot.h"
 
 namespace dlog::monitor {
 
-/// Lets the look share the topics, partitions and groups of `last` that are equal to its own. So
-/// the history of a cluster at rest takes next to no memory.
-void share_equal_parts(Look& look, const Look& last);
+/// Makes the snapshot share the topics, partitions and groups of `last` where they are equal, so
+/// that the history of an idle cluster takes almost no memory.
+void share_equal_parts(Snapshot& look, const Snapshot& last);
 
-/// A value: a copy shares the looks, and may go to another thread.
+/// A value type: a copy shares the snapshots, and can be passed to another thread.
 class History {
   public:
     static constexpr Duration kSpan = seconds(3'600);
-    /// Groups are compared with a look of this age, if there is one.
+    /// The progress of consumer groups is measured against a snapshot of this age, if there is one.
     static constexpr Duration kGroupSpan = seconds(30);
 
     explicit History(std::size_t bytes_max) : bytes_max_(bytes_max) {}
 
-    /// Adds the newest look. Drops those that are older than kSpan, and as many from between the
-    /// others as it takes to stay within the bound. Two looks stay in any case.
-    void add(LookPtr look);
+    /// Adds the newest snapshot. Drops those older than kSpan, and thins out the rest to stay
+    /// within the memory limit. Thinning always leaves two snapshots.
+    void add(SnapshotPtr look);
 
-    /// From the oldest to the newest.
-    [[nodiscard]] const std::vector<LookPtr>& looks() const { return looks_; }
-    /// The memory that the looks take, roughly.
+    /// Ordered from oldest to newest.
+    [[nodiscard]] const std::vector<SnapshotPtr>& looks() const { return looks_; }
+    /// Returns the approximate memory used by the snapshots.
     [[nodiscard]] std::size_t size_bytes() const;
 
-    /// Returns the looks for a report of `now`, which is not older than the last one here.
-    /// `before` may be null: then it is the last one that is older than `now`.
-    [[nodiscard]] Looks looks_for(const LookPtr& now, LookPtr before) const;
-    /// Returns the looks for a report of that time, or nothing if all looks are younger.
-    [[nodiscard]] std::optional<Looks> looks_at(Timestamp time) const;
+    /// Returns the snapshots for a report of `now`, which must not be older than the newest stored
+    /// one. If `before` is null, the last snapshot older than `now` is used.
+    [[nodiscard]] Snapshots snapshots_for(const SnapshotPtr& now, SnapshotPtr before) const;
+    /// Returns the snapshots for a report at `time`, or nullopt if all snapshots are newer.
+    [[nodiscard]] std::optional<Snapshots> snapshots_at(Timestamp time) const;
 
   private:
-    /// The last look that was taken by that time. If there is none, the oldest.
-    [[nodiscard]] const LookPtr& last_by(Instant time) const;
+    /// Returns the last snapshot taken at or before `time`, or the oldest if there is none.
+    [[nodiscard]] const SnapshotPtr& last_by(Instant time) const;
     void drop_densest();
 
     std::size_t bytes_max_;
-    std::vector<LookPtr> looks_;
+    std::vector<SnapshotPtr> looks_;
 };
 
 }  // namespace dlog::monitor

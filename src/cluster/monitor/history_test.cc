@@ -18,9 +18,9 @@ using testing::shop;
 constexpr std::size_t kRoomy = 1 << 30;
 
 void add(History& history, const Scene& scene, std::int64_t second) {
-    Look look = scene.look_at(second);
+    Snapshot look = scene.look_at(second);
     if (!history.looks().empty()) share_equal_parts(look, *history.looks().back());
-    history.add(std::make_shared<const Look>(std::move(look)));
+    history.add(std::make_shared<const Snapshot>(std::move(look)));
 }
 
 TEST_CASE("the history has an hour, and the look before it") {
@@ -28,8 +28,8 @@ TEST_CASE("the history has an hour, and the look before it") {
     for (std::int64_t second = 0; second <= 5'000; second += 100)
         add(history, shop(second, 0), second);
     CHECK(history.looks().front()->wall.ms == 1'400'000);
-    CHECK_FALSE(history.looks_at(Timestamp{1'399'999}));
-    const auto looks = history.looks_at(Timestamp{2'099'999});
+    CHECK_FALSE(history.snapshots_at(Timestamp{1'399'999}));
+    const auto looks = history.snapshots_at(Timestamp{2'099'999});
     REQUIRE(looks);
     CHECK(looks->now->wall.ms == 2'000'000);
     CHECK(looks->before->wall.ms == 1'900'000);
@@ -62,19 +62,19 @@ TEST_CASE("a group is compared with half a minute ago, or with its first commits
         if (second >= 50) scene.groups["late"] = {.committed = {{"orders", second}}};
         add(history, scene, second);
     }
-    Sight everything;
-    const Report report = compare(*history.looks_at(Timestamp{60'000}), everything);
+    VisibleScope everything;
+    const Report report = compare(*history.snapshots_at(Timestamp{60'000}), everything);
     CHECK(report.groups.at(0).records_out == doctest::Approx((60 * 60 - 30 * 30) / 30));
     CHECK(report.groups.at(1).records_out == doctest::Approx(1));
     CHECK_FALSE(report.groups.at(1).is_new);
-    CHECK(compare(*history.looks_at(Timestamp{50'000}), everything).groups.at(1).is_new);
+    CHECK(compare(*history.snapshots_at(Timestamp{50'000}), everything).groups.at(1).is_new);
 }
 
 TEST_CASE("curves have no value before the first look, and none is taken over from a busy time") {
     History history(kRoomy);
     const std::int64_t records[] = {0, 0, 100, 100, 100, 100, 100, 100, 100, 300};
     for (std::int64_t i = 0; i < 10; ++i) add(history, shop(records[i], 0), 100 + i * 10);
-    Sight everything;
+    VisibleScope everything;
     const Series series = make_series(
         history, {.until = Timestamp{190'000}, .step = seconds(10), .step_count = 11}, everything);
     CHECK(series.from.ms == 90'000);

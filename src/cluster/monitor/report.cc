@@ -11,22 +11,23 @@ namespace dlog::monitor {
 
 namespace {
 
-/// Clients commit every five seconds by default. A group is behind if it lacks three times that.
+/// Clients commit every five seconds by default. A group counts as behind if its lag exceeds three
+/// such intervals.
 constexpr double kBehindSeconds = 15;
 constexpr Duration kNewFor = seconds(10);
 
-double seconds_between(const Look& before, const Look& now) {
+double seconds_between(const Snapshot& before, const Snapshot& now) {
     return std::max((now.at - before.at).seconds(), 1e-9);
 }
 
 class Comparison {
   public:
-    Comparison(const Looks& looks, Sight& sight)
+    Comparison(const Snapshots& looks, VisibleScope& scope)
         : earlier_(looks.earlier),
           before_(*looks.before),
           now_(*looks.now),
-          sight_(sight),
-          is_seen_(sight.topics_of(now_)),
+          scope_(scope),
+          is_seen_(scope.topics_of(now_)),
           seconds_(seconds_between(before_, now_)),
           read_(is_seen_.size()),
           report_{.span = now_.at - before_.at, .wall = now_.wall, .complaints = now_.complaints} {
@@ -35,7 +36,7 @@ class Comparison {
     }
 
     Report make(TopicRows rows) && {
-        for (const NodeLook& node : now_.nodes) add_node(node);
+        for (const NodeSnapshot& node : now_.nodes) add_node(node);
         add_groups();
         const std::vector<const Topic*> earlier = now_.topics->match(*before_.topics);
         for (std::size_t i = 0; i < earlier.size(); ++i) {
@@ -46,13 +47,13 @@ class Comparison {
     }
 
   private:
-    void add_node(const NodeLook& node) {
+    void add_node(const NodeSnapshot& node) {
         NodeRow& row = report_.nodes.emplace_back(node.id, node.address, node.is_heard);
-        if (!sight_.sees_nodes()) return;
+        if (!scope_.sees_nodes()) return;
         row.size_bytes = node.size_bytes;
         row.free_bytes = node.free_bytes;
         report_.has_metrics = report_.has_metrics || node.counters;
-        const auto earlier = std::ranges::find(before_.nodes, node.id, &NodeLook::id);
+        const auto earlier = std::ranges::find(before_.nodes, node.id, &NodeSnapshot::id);
         if (earlier == before_.nodes.end() || !earlier->counters || !node.counters) return;
         const Counters& before = *earlier->counters;
         const Counters& now = *node.counters;
@@ -80,14 +81,14 @@ class Comparison {
     }
 
     void add_groups() {
-        for (const GroupLook& group : *now_.groups) {
-            if (!sight_.sees_group(group.id)) continue;
+        for (const GroupSnapshot& group : *now_.groups) {
+            if (!scope_.sees_group(group.id)) continue;
             GroupRow& row = report_.groups.emplace_back(group.id, group.state, group.members);
             for (const Commit& commit : group.commits) {
                 if (is_seen_[commit.topic]) row.lag += now_.lag_of(commit).value_or(0);
             }
-            for (const LookPtr& look : earlier_) {
-                const GroupLook* const old = look->find_group(group.id);
+            for (const SnapshotPtr& look : earlier_) {
+                const GroupSnapshot* const old = look->find_group(group.id);
                 if (old == nullptr || old->commits.empty()) continue;
                 add_progress(row, group, *look, *old);
                 break;
@@ -96,15 +97,15 @@ class Comparison {
         }
     }
 
-    /// `old` is the group as the look `older` has it.
-    void add_progress(GroupRow& row, const GroupLook& group, const Look& older,
-                      const GroupLook& old) {
+    /// `old` is the group in the snapshot `older`.
+    void add_progress(GroupRow& row, const GroupSnapshot& group, const Snapshot& older,
+                      const GroupSnapshot& old) {
         row.is_new = now_.at - older.at < kNewFor;
         const double seconds = seconds_between(older, now_);
         for (const Commit& commit : group.commits) {
             const Commit* const was =
                 is_seen_[commit.topic] ? find_commit(older, old, commit) : nullptr;
-            // A reset is no progress, and neither is it falling behind.
+            // An offset reset counts neither as progress nor as falling behind.
             if (was == nullptr || commit.offset < was->offset) continue;
             const double rate = static_cast<double>(commit.offset.since(was->offset)) / seconds;
             row.records_out += rate;
@@ -116,7 +117,8 @@ class Comparison {
     }
 
     /// Returns the earlier commit for the same partition, or null.
-    const Commit* find_commit(const Look& older, const GroupLook& old, const Commit& commit) const {
+    const Commit* find_commit(const Snapshot& older, const GroupSnapshot& old,
+                              const Commit& commit) const {
         Commit least{.topic = commit.topic, .partition = commit.partition, .offset = Offset{0}};
         if (older.topics != now_.topics) {
             const Topic& topic = now_.topics->all()[commit.topic];
@@ -132,12 +134,12 @@ class Comparison {
 
     void add_topic(std::size_t place, const Topic* earlier, TopicRows rows) {
         const Topic& topic = now_.topics->all()[place];
-        const std::span<const PartitionLook> partitions = now_.partitions_of(topic);
-        std::span<const PartitionLook> before;
+        const std::span<const PartitionSnapshot> partitions = now_.partitions_of(topic);
+        std::span<const PartitionSnapshot> before;
         if (earlier != nullptr) before = before_.partitions_of(*earlier);
         TopicRow row{.name = {}, .partitions = partitions.size(), .records_out = read_[place]};
-        // All that a new partition has was written since the look before.
-        const PartitionLook empty{.end = Offset{0}};
+        // All records of a new partition were written since the previous snapshot.
+        const PartitionSnapshot empty{.end = Offset{0}};
         for (std::size_t i = 0; i < partitions.size(); ++i)
             add_partition(row, i < before.size() ? before[i] : empty, partitions[i]);
         report_.records_in += row.records_in;
@@ -148,7 +150,8 @@ class Comparison {
         report_.topics.push_back(std::move(row));
     }
 
-    void add_partition(TopicRow& row, const PartitionLook& before, const PartitionLook& now) {
+    void add_partition(TopicRow& row, const PartitionSnapshot& before,
+                       const PartitionSnapshot& now) {
         if (now.first != kNoOffset && now.end != kNoOffset) row.records += now.end.since(now.first);
         const bool has_grown = before.end != kNoOffset && now.end > before.end;
         const double written =
@@ -159,22 +162,22 @@ class Comparison {
             ++leader->leads;
             leader->records_in += written;
         }
-        if (!sight_.sees_nodes() || now.size_bytes < 0) return;
+        if (!scope_.sees_nodes() || now.size_bytes < 0) return;
         row.size_bytes = std::max<std::int64_t>(row.size_bytes, 0) + now.size_bytes;
-        // Retention and compaction take away; that is nothing that was written.
+        // Ignore shrinking files: that is caused by retention or compaction, not by writes.
         if (before.leader == now.leader && before.leader_bytes >= 0 &&
             now.leader_bytes > before.leader_bytes) {
             row.bytes_in += static_cast<double>(now.leader_bytes - before.leader_bytes) / seconds_;
         }
     }
 
-    const std::vector<LookPtr>& earlier_;
-    const Look& before_;
-    const Look& now_;
-    const Sight& sight_;
-    const std::vector<bool>& is_seen_;  ///< by topic
+    const std::vector<SnapshotPtr>& earlier_;
+    const Snapshot& before_;
+    const Snapshot& now_;
+    const VisibleScope& scope_;
+    const std::vector<bool>& is_seen_;  ///< Indexed by topic.
     const double seconds_;
-    std::vector<double> read_;  ///< by topic, all groups
+    std::vector<double> read_;  ///< Consume rate by topic, summed over all groups.
     std::map<std::string, RequestCounts> requests_;
     Report report_;
 };
@@ -193,12 +196,12 @@ void sort_by_lag(std::vector<GroupRow>& groups) {
     });
 }
 
-Report compare(const Looks& looks, Sight& sight, TopicRows rows) {
-    return Comparison(looks, sight).make(rows);
+Report compare(const Snapshots& looks, VisibleScope& scope, TopicRows rows) {
+    return Comparison(looks, scope).make(rows);
 }
 
-Report compare(const LookPtr& before, const LookPtr& now) {
-    Sight everything;
+Report compare(const SnapshotPtr& before, const SnapshotPtr& now) {
+    VisibleScope everything;
     return compare({.earlier = {before}, .before = before, .now = now}, everything);
 }
 

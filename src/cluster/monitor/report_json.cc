@@ -32,7 +32,8 @@ std::string node_json(const NodeRow& row) {
     return json;
 }
 
-// There may be ten thousand topics or groups, so these two make no text twice.
+// There may be ten thousand topics or groups, so these two functions append in place to avoid
+// copies.
 
 void append_topic(std::string& json, const TopicRow& row) {
     append_json_text(json.append(R"({"name":")"), row.name);

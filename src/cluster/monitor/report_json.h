@@ -9,14 +9,14 @@
 
 namespace dlog::monitor {
 
-// Each of these returns an array.
+// Each of these functions returns a JSON array.
 [[nodiscard]] std::string nodes_json(const Report& report);
 [[nodiscard]] std::string topics_json(const Report& report);
 [[nodiscard]] std::string groups_json(const Report& report);
 [[nodiscard]] std::string requests_json(const Report& report);
 [[nodiscard]] std::string problems_json(const std::vector<Problem>& problems);
 
-/// One object with the time, the nodes, the topics, the groups and the requests.
+/// Returns one object with the time, nodes, topics, groups and requests.
 [[nodiscard]] std::string report_json(const Report& report);
 
 }  // namespace dlog::monitor

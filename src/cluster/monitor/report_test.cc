@@ -42,9 +42,9 @@ TEST_CASE("a report holds what happened a second between two looks") {
 
 TEST_CASE("what is gone, deleted by retention or without a leader makes no rates") {
     Scene before = shop(100, 50);
-    Scene now = shop(100, 20);  // a reset has moved the group back
+    Scene now = shop(100, 20);  // An offset reset moved the group back.
     now.topics["orders"][0].leader_bytes = 7;
-    now.topics["new"] = {PartitionLook()};
+    now.topics["new"] = {PartitionSnapshot()};
     before.topics["gone"] = {led(0, 9)};
     now.groups["other"] = {.members = 0, .committed = {{"gone", 3}, {"new", 1}}};
     const Report report = compare(before.at(0), now.at(1));
@@ -98,7 +98,7 @@ TEST_CASE("with counters a report has bytes, cpu and latencies of the requests t
 TEST_CASE("no sum has a topic or a group that the user may not see") {
     const auto scene = [](std::int64_t records) {
         Scene all = shop(records, records / 2);
-        all.topics["secret"] = {led(0, records * 1'000), PartitionLook()};
+        all.topics["secret"] = {led(0, records * 1'000), PartitionSnapshot()};
         all.groups["billing"].committed["secret"] = records;
         all.groups["secret"] = {.committed = {{"orders", records}}};
         all.node.counters = counters(static_cast<double>(records), 0);
@@ -106,10 +106,10 @@ TEST_CASE("no sum has a topic or a group that the user may not see") {
         return all;
     };
     const auto is_open = [](std::string_view name) { return name != "secret"; };
-    Sight sight([&](const Topic& topic) { return is_open(topic.name); }, is_open, false);
-    const LookPtr before = scene(0).at(0);
-    const LookPtr now = scene(100).at(1);
-    const Report report = compare({.earlier = {before}, .before = before, .now = now}, sight);
+    VisibleScope scope([&](const Topic& topic) { return is_open(topic.name); }, is_open, false);
+    const SnapshotPtr before = scene(0).at(0);
+    const SnapshotPtr now = scene(100).at(1);
+    const Report report = compare({.earlier = {before}, .before = before, .now = now}, scope);
     CHECK(report.records_in == 100);
     CHECK(report.records_out == 50);
     CHECK(report.nodes[0].leads == 2);
@@ -120,22 +120,23 @@ TEST_CASE("no sum has a topic or a group that the user may not see") {
     CHECK(report.groups.at(0).lag == 50);
     CHECK(report.requests.empty());
     CHECK_FALSE(report_json(report).contains("secret"));
-    CHECK(find_problems(*now, report, sight).empty());
+    CHECK(find_problems(*now, report, scope).empty());
 }
 
 std::vector<Problem> problems_of(const Scene& before, const Scene& now, std::int64_t second = 30) {
-    Sight everything;
+    VisibleScope everything;
     return find_problems(now.look_at(second), compare(before.at(0), now.at(second)), everything);
 }
 
 TEST_CASE("a group falls behind only if it lacks more than its next commits bring") {
-    // It commits every five seconds, and the second look came just before a commit.
+    // The group commits every five seconds, and the second snapshot was taken just before a commit.
     CHECK(problems_of(shop(1'000, 1'000), shop(4'000, 3'500)).empty());
-    CHECK(problems_of(shop(1'000, 1'000), shop(4'000, 1'600)) ==
-          std::vector<Problem>{
-              {Problem::Level::kWarning,
-               "The group billing falls behind: it reads 20 of 100 records a second.",
-               "dlog group describe billing"}});
+    CHECK(
+        problems_of(shop(1'000, 1'000), shop(4'000, 1'600)) ==
+        std::vector<Problem>{
+            {Problem::Level::kWarning,
+             "Consumer group billing is falling behind: it consumes 20 of 100 records per second.",
+             "dlog group describe billing"}});
     CHECK(problems_of(shop(9'000, 0), shop(9'200, 0), 2).empty());
     Scene stopped = shop(4'000, 1'000);
     stopped.groups["billing"].members = 0;
@@ -151,17 +152,16 @@ TEST_CASE("the name of a group cannot end the quotes of its command, nor be an o
 }
 
 TEST_CASE("faults come first, and one problem stands for all partitions") {
-    Scene scene{
-        .topics = {{"a", {PartitionLook(), PartitionLook()}}, {"b", {PartitionLook(), led(0, 1)}}}};
+    Scene scene{.topics = {{"a", {PartitionSnapshot(), PartitionSnapshot()}},
+                           {"b", {PartitionSnapshot(), led(0, 1)}}}};
     scene.topics["b"][1].lacks_replicas = true;
     scene.node.free_bytes = 70;
     std::vector<std::string> texts;
     for (const Problem& problem : problems_of(scene, scene)) texts.push_back(problem.text);
-    CHECK(texts ==
-          std::vector<std::string>{
-              "3 partitions of a and 1 other topic have no leader: nobody can write or read them.",
-              "The disk of node 1 is 93 % full.",
-              "1 partition of b has fewer replicas in sync than it should."});
+    CHECK(texts == std::vector<std::string>{
+                       "3 partitions of a and 1 other topic have no leader and are offline.",
+                       "The disk of node 1 is 93 % full.",
+                       "1 partition of b is under-replicated."});
 }
 
 }  // namespace

@@ -13,18 +13,19 @@ namespace dlog::monitor {
 
 namespace {
 
-std::vector<std::string> groups_that_lag_most(std::vector<GroupRow> groups) {
+std::vector<std::string> most_lagging_groups(std::vector<GroupRow> groups) {
     sort_by_lag(groups);
-    groups.resize(std::min(groups.size(), Series::kGroupsMost));
+    groups.resize(std::min(groups.size(), Series::kGroupsMax));
     std::vector<std::string> ids;
     for (GroupRow& group : groups) ids.push_back(std::move(group.id));
     return ids;
 }
 
-/// Whether reports of both have the same records and lags: the cluster was at rest all the time.
-bool is_at_rest(const Looks& sooner, const Looks& later) {
-    const auto is_same = [&](const LookPtr& look) {
-        const Look& last = *later.now;
+/// Returns true if the cluster was idle throughout, so that both reports would have the same record
+/// counts and lags.
+bool is_at_rest(const Snapshots& sooner, const Snapshots& later) {
+    const auto is_same = [&](const SnapshotPtr& look) {
+        const Snapshot& last = *later.now;
         return look->topics == last.topics && look->partitions == last.partitions &&
                look->groups == last.groups;
     };
@@ -40,7 +41,7 @@ std::string curve_json(const Curve& curve, int digits) {
 
 }  // namespace
 
-Series make_series(const History& history, const SeriesQuestion& question, Sight& sight) {
+Series make_series(const History& history, const SeriesQuery& question, VisibleScope& scope) {
     const std::size_t count = question.step_count;
     DLOG_ASSERT(count > 0 && question.step.ms() > 0, count, question.step.ns);
     const auto time_of = [&](std::size_t i) {
@@ -51,22 +52,22 @@ Series make_series(const History& history, const SeriesQuestion& question, Sight
                   .step = question.step,
                   .records_in = Curve(count),
                   .records_out = Curve(count)};
-    std::optional<Looks> later;
+    std::optional<Snapshots> later;
     Report report;
     for (std::size_t i = count; i-- > 0;) {
-        const std::optional<Looks> looks = history.looks_at(time_of(i));
+        const std::optional<Snapshots> looks = history.snapshots_at(time_of(i));
         if (!looks) break;
         if (!later || (looks->now != later->now && !is_at_rest(*looks, *later))) {
-            report = compare(*looks, sight, TopicRows::kNone);
+            report = compare(*looks, scope, TopicRows::kNone);
         }
         if (!later) {
             for (const std::string& id : question.group ? std::vector{*question.group}
-                                                        : groups_that_lag_most(report.groups)) {
+                                                        : most_lagging_groups(report.groups)) {
                 series.lag[id].resize(count);
             }
         }
         later = looks;
-        // The first look has nothing to be compared with.
+        // The first snapshot has no predecessor, so it has no rates.
         if (looks->before != looks->now) {
             series.records_in[i] = report.records_in;
             series.records_out[i] = report.records_out;

@@ -1,4 +1,4 @@
-/// Curves of a cluster's history: one number for each step.
+/// Time series over a cluster's history, with one value per step.
 #pragma once
 
 #include <cstddef>
@@ -14,31 +14,32 @@
 
 namespace dlog::monitor {
 
-/// A step for which the history has no look has no value.
+/// One value per time step; unset for a step at which the history has no snapshot.
 using Curve = std::vector<std::optional<double>>;
 
-struct SeriesQuestion {
-    Timestamp until;  ///< the time of the last step
+struct SeriesQuery {
+    Timestamp until;  ///< The time of the last step.
     Duration step;
     std::size_t step_count = 0;
-    /// If it is not set, the lag of the kGroupsMost groups that lag most at the end.
+    /// The consumer group to report. If unset, the kGroupsMax groups with the highest lag at the
+    /// last step are reported.
     std::optional<std::string> group = {};
 };
 
 struct Series {
-    static constexpr std::size_t kGroupsMost = 100;
+    static constexpr std::size_t kGroupsMax = 100;
 
-    Timestamp from;  ///< the time of the first step
+    Timestamp from;  ///< The time of the first step.
     Duration step;
-    /// A second: written to all topics, and committed by all groups.
+    /// Records per second: written to all topics, and committed by all groups.
     Curve records_in = {};
     Curve records_out = {};
     std::map<std::string, Curve> lag = {};
 };
 
-/// Takes about as long as one report for each look that differs from the one before.
-[[nodiscard]] Series make_series(const History& history, const SeriesQuestion& question,
-                                 Sight& sight);
+/// Costs about one report for each snapshot that differs from the previous one.
+[[nodiscard]] Series make_series(const History& history, const SeriesQuery& question,
+                                 VisibleScope& scope);
 [[nodiscard]] std::string series_json(const Series& series);
 
 }  // namespace dlog::monitor

@@ -36,34 +36,34 @@ std::vector<const Topic*> Topics::match(const Topics& earlier) const {
     return same;
 }
 
-void PartitionLook::add_size(NodeId node, std::int64_t bytes) {
+void PartitionSnapshot::add_size(NodeId node, std::int64_t bytes) {
     size_bytes = std::max<std::int64_t>(size_bytes, 0) + bytes;
     if (node == leader) leader_bytes = bytes;
 }
 
-void GroupLook::add(const Topics& topics, std::string_view topic, std::int32_t partition,
-                    Offset offset) {
+void GroupSnapshot::add(const Topics& topics, std::string_view topic, std::int32_t partition,
+                        Offset offset) {
     const auto place = topics.find(topic);
     if (!place || partition < 0 || offset < Offset{0}) return;
     if (std::cmp_greater_equal(partition, topics.all()[*place].partition_count)) return;
     commits.push_back({static_cast<std::uint32_t>(*place), partition, offset});
 }
 
-const GroupLook* Look::find_group(std::string_view id) const {
-    const auto found = std::ranges::lower_bound(*groups, id, std::less(), &GroupLook::id);
+const GroupSnapshot* Snapshot::find_group(std::string_view id) const {
+    const auto found = std::ranges::lower_bound(*groups, id, std::less(), &GroupSnapshot::id);
     return found == groups->end() || found->id != id ? nullptr : &*found;
 }
 
-std::optional<std::int64_t> Look::lag_of(const Commit& commit) const {
+std::optional<std::int64_t> Snapshot::lag_of(const Commit& commit) const {
     const Topic& topic = topics->all()[commit.topic];
     const Offset end = partitions_of(topic)[static_cast<std::size_t>(commit.partition)].end;
     if (end == kNoOffset) return std::nullopt;
     return std::max<std::int64_t>(0, end.since(commit.offset));
 }
 
-std::size_t Look::entry_count() const {
+std::size_t Snapshot::entry_count() const {
     std::size_t count = partitions->size() + groups->size();
-    for (const GroupLook& group : *groups) count += group.commits.size() + group.id.size() / 64;
+    for (const GroupSnapshot& group : *groups) count += group.commits.size() + group.id.size() / 64;
     return count;
 }
 

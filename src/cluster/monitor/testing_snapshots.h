@@ -1,4 +1,4 @@
-/// For this room's tests: looks at a cluster of one node.
+/// Test helpers that build snapshots of a single-node cluster.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +14,7 @@ namespace dlog::monitor::testing {
 
 inline constexpr NodeId kNode{1};
 
-inline PartitionLook led(std::int64_t first, std::int64_t end, std::int64_t bytes = -1) {
+inline PartitionSnapshot led(std::int64_t first, std::int64_t end, std::int64_t bytes = -1) {
     return {.leader = kNode,
             .first = Offset{first},
             .end = Offset{end},
@@ -28,44 +28,44 @@ struct Scene {
         /// For partition 0 of each topic.
         std::map<std::string, std::int64_t> committed = {};
     };
-    std::map<std::string, std::vector<PartitionLook>> topics = {};
+    std::map<std::string, std::vector<PartitionSnapshot>> topics = {};
     std::map<std::string, Group> groups = {};
-    NodeLook node = {.id = kNode,
-                     .address = "n1:9092",
-                     .is_heard = true,
-                     .free_bytes = 500,
-                     .total_bytes = 1'000};
-    /// Topics of the same name are others if this differs.
+    NodeSnapshot node = {.id = kNode,
+                         .address = "n1:9092",
+                         .is_heard = true,
+                         .free_bytes = 500,
+                         .total_bytes = 1'000};
+    /// Changing this simulates recreating the topics under the same names.
     std::uint64_t generation = 1;
 
-    /// Both clocks show the same.
-    [[nodiscard]] Look look_at(std::int64_t second) const {
+    /// The monotonic clock and the wall clock have the same value.
+    [[nodiscard]] Snapshot look_at(std::int64_t second) const {
         Topics all;
-        std::vector<PartitionLook> partitions;
+        std::vector<PartitionSnapshot> partitions;
         for (const auto& [name, own] : topics) {
             all.add({.name = name, .id = {generation, 0}, .partition_count = own.size()});
             partitions.insert(partitions.end(), own.begin(), own.end());
         }
-        std::vector<GroupLook> looks;
+        std::vector<GroupSnapshot> looks;
         for (const auto& [id, group] : groups) {
-            GroupLook& look = looks.emplace_back(id, "Stable", group.members);
+            GroupSnapshot& look = looks.emplace_back(id, "Stable", group.members);
             for (const auto& [topic, offset] : group.committed)
                 look.add(all, topic, 0, Offset{offset});
         }
-        return {
-            .at = Instant{} + seconds(second),
-            .wall = Timestamp{second * 1'000},
-            .nodes = {node},
-            .topics = std::make_shared<const Topics>(std::move(all)),
-            .partitions = std::make_shared<const std::vector<PartitionLook>>(std::move(partitions)),
-            .groups = std::make_shared<const std::vector<GroupLook>>(std::move(looks))};
+        return {.at = Instant{} + seconds(second),
+                .wall = Timestamp{second * 1'000},
+                .nodes = {node},
+                .topics = std::make_shared<const Topics>(std::move(all)),
+                .partitions =
+                    std::make_shared<const std::vector<PartitionSnapshot>>(std::move(partitions)),
+                .groups = std::make_shared<const std::vector<GroupSnapshot>>(std::move(looks))};
     }
-    [[nodiscard]] LookPtr at(std::int64_t second) const {
-        return std::make_shared<const Look>(look_at(second));
+    [[nodiscard]] SnapshotPtr at(std::int64_t second) const {
+        return std::make_shared<const Snapshot>(look_at(second));
     }
 };
 
-/// The topic `orders` with so many records, of which the group `billing` has read some.
+/// The topic `orders` with `records` records, of which the group `billing` has consumed `read`.
 inline Scene shop(std::int64_t records, std::int64_t read) {
     return {.topics = {{"orders", {led(0, records, records * 20), led(5, 10, 100)}}},
             .groups = {{"billing", {.members = 2, .committed = {{"orders", read}}}}}};

@@ -11,16 +11,16 @@
 
 namespace dlog::monitor {
 
-/// For one thread at a time. A copy may go to another.
-class Sight {
+/// Not thread-safe, but a copy can be passed to another thread.
+class VisibleScope {
   public:
     using TopicTest = std::function<bool(const Topic&)>;
     using GroupTest = std::function<bool(std::string_view id)>;
 
-    /// Sees everything.
-    Sight() = default;
-    /// `sees_nodes`: the load and the disks of the nodes, and the sizes of logs.
-    Sight(TopicTest sees_topic, GroupTest sees_group, bool sees_nodes)
+    /// Creates a scope in which everything is visible.
+    VisibleScope() = default;
+    /// `sees_nodes` allows seeing node load, disk usage and log sizes.
+    VisibleScope(TopicTest sees_topic, GroupTest sees_group, bool sees_nodes)
         : sees_topic_(std::move(sees_topic)),
           sees_group_(std::move(sees_group)),
           sees_nodes_(sees_nodes) {}
@@ -32,8 +32,9 @@ class Sight {
     [[nodiscard]] bool sees_topic(const Topic& topic) const {
         return !sees_topic_ || sees_topic_(topic);
     }
-    /// One answer for each of the look's topics. It is valid until a call with other topics.
-    [[nodiscard]] const std::vector<bool>& topics_of(const Look& look) {
+    /// Returns the visibility of each topic in the snapshot. The result is valid until a call with
+    /// different topics.
+    [[nodiscard]] const std::vector<bool>& topics_of(const Snapshot& look) {
         if (look.topics == topics_) return seen_;
         topics_ = look.topics;
         seen_.clear();
@@ -46,7 +47,7 @@ class Sight {
     GroupTest sees_group_;
     bool sees_nodes_ = true;
     std::shared_ptr<const Topics> topics_;
-    std::vector<bool> seen_;  ///< by the place in `topics_`
+    std::vector<bool> seen_;  ///< Indexed like `topics_`.
 };
 
 }  // namespace dlog::monitor

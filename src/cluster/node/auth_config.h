@@ -1,4 +1,4 @@
-/// How clients may say who they are, where a listener asks for it.
+/// Client authentication settings, for listeners that require authentication.
 #pragma once
 
 #include <memory>
@@ -10,22 +10,21 @@
 
 namespace dlog::node {
 
-class TokenTrust;
+class TokenIssuers;
 class UserDirectory;
 
 /// Comments give Kafka's name of each setting where it has one.
-struct SignInConfig {
-    /// sasl.enabled.mechanisms. Empty: SCRAM, and on connections that nobody can
-    /// listen to also those that say a secret.
+struct AuthConfig {
+    /// sasl.enabled.mechanisms. If empty: SCRAM, plus mechanisms that transmit a secret on
+    /// connections that are safe from eavesdropping.
     std::vector<sasl::Mechanism> mechanisms = {};
-    /// How long a sign-in is good for, connections.max.reauth.ms; zero: as long
-    /// as the connection.
+    /// The session lifetime, connections.max.reauth.ms. Zero means no re-authentication.
     Duration session_max = {};
-    /// Within which a client has to sign in.
+    /// The time within which a client must authenticate.
     Duration limit = seconds(10);
-    /// Null where no token lets a client in.
-    std::shared_ptr<TokenTrust> tokens = nullptr;
-    /// Knows the users that the cluster does not; null where there is none.
+    /// Null if token authentication is disabled.
+    std::shared_ptr<TokenIssuers> tokens = nullptr;
+    /// An external directory for users unknown to the cluster; null if there is none.
     std::shared_ptr<UserDirectory> directory = nullptr;
     /// For delegation tokens: delegation.token.max.lifetime.ms, delegation.token.expiry.time.ms.
     metadata::TokenTimes token_times = {};

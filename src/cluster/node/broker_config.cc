@@ -18,165 +18,162 @@ using metadata::ConfigType;
 
 constexpr ConfigDefinition kNodeSettings[] = {
     {"auto.create.topics.enable", ConfigType::kBoolean, "true",
-     "Whether asking for the metadata of a topic that does not exist makes it."},
+     "Whether a metadata request for a nonexistent topic creates it."},
     {"auto.leader.rebalance.enable", ConfigType::kBoolean, "true",
-     "Whether partitions go back to their preferred leaders by themselves."},
+     "Whether leadership moves back to the preferred leaders automatically."},
     {"connections.max.idle.ms", ConfigType::kLong, "600000",
-     "A connection without requests is closed after this time.", 1},
+     "Idle connections are closed after this time.", 1},
     {"default.replication.factor", ConfigType::kInt, "1",
-     "The number of replicas of a topic that is made without saying. In a cluster 3, or as many as "
-     "there are nodes.",
+     "The default replication factor of new topics. In a cluster it defaults to 3, or to the "
+     "number of nodes if that is lower.",
      1, INT16_MAX},
     {"delete.topic.enable", ConfigType::kBoolean, "true", "Whether topics can be deleted."},
-    {"fetch.max.bytes", ConfigType::kInt, "57671680", "The most that one fetch is answered with.",
-     1024, INT32_MAX},
+    {"fetch.max.bytes", ConfigType::kInt, "57671680", "The maximum size of a fetch response.", 1024,
+     INT32_MAX},
     {kFollowerCatchUpSetting, ConfigType::kLong, "9223372036854775807",
-     "Taken for the sake of kafka-reassign-partitions, which sets it beside "
-     "leader.replication.throttled.rate: that one is what limits.",
+     "Accepted because kafka-reassign-partitions sets it, but ignored: only "
+     "leader.replication.throttled.rate applies.",
      1},
     {"group.consumer.heartbeat.interval.ms", ConfigType::kInt, "5000",
-     "How often members of the new consumer protocol are told to send a heartbeat.", 1, INT32_MAX},
+     "The heartbeat interval given to members of the new consumer protocol.", 1, INT32_MAX},
     {"group.consumer.max.heartbeat.interval.ms", ConfigType::kInt, "15000",
-     "The longest interval that a group may be given as its own.", 1, INT32_MAX},
+     "The maximum per-group heartbeat interval.", 1, INT32_MAX},
     {"group.consumer.max.session.timeout.ms", ConfigType::kInt, "60000",
-     "The longest session timeout that a group may be given as its own.", 1, INT32_MAX},
+     "The maximum per-group session timeout.", 1, INT32_MAX},
     {"group.consumer.max.size", ConfigType::kInt, "2147483647",
-     "The most members that a group of the new consumer protocol may have.", 1, INT32_MAX},
+     "The maximum number of members in a group of the new consumer protocol.", 1, INT32_MAX},
     {"group.consumer.migration.policy", ConfigType::kString, "bidirectional",
-     "Which groups change their protocol while they have members: classic groups that a member of "
-     "the new consumer protocol joins (upgrade), and groups that only classic members are left in "
-     "(downgrade).",
+     "Which online protocol migrations are allowed: upgrade, when a member of the new consumer "
+     "protocol joins a classic group, and downgrade, when only classic members remain.",
      0, 0, "bidirectional|upgrade|downgrade|disabled"},
     {"group.consumer.min.heartbeat.interval.ms", ConfigType::kInt, "5000",
-     "The shortest interval that a group may be given as its own.", 1, INT32_MAX},
+     "The minimum per-group heartbeat interval.", 1, INT32_MAX},
     {"group.consumer.min.session.timeout.ms", ConfigType::kInt, "45000",
-     "The shortest session timeout that a group may be given as its own.", 1, INT32_MAX},
+     "The minimum per-group session timeout.", 1, INT32_MAX},
     {"group.consumer.session.timeout.ms", ConfigType::kInt, "45000",
-     "A member of the new consumer protocol is taken out after this time without a heartbeat.", 1,
+     "A member of the new consumer protocol is removed after this time without a heartbeat.", 1,
      INT32_MAX},
     {"group.initial.rebalance.delay.ms", ConfigType::kInt, "3000",
      "How long a new group waits for more members before its first rebalance.", 0, INT32_MAX},
     {"group.max.session.timeout.ms", ConfigType::kInt, "1800000",
-     "The longest session timeout that a member may ask for.", 1, INT32_MAX},
-    {"group.max.size", ConfigType::kInt, "2147483647", "The most members that a group may have.", 1,
-     INT32_MAX},
+     "The maximum session timeout that a member may request.", 1, INT32_MAX},
+    {"group.max.size", ConfigType::kInt, "2147483647", "The maximum number of members in a group.",
+     1, INT32_MAX},
     {"group.min.session.timeout.ms", ConfigType::kInt, "6000",
-     "The shortest session timeout that a member may ask for.", 1, INT32_MAX},
+     "The minimum session timeout that a member may request.", 1, INT32_MAX},
     {"leader.imbalance.check.interval.seconds", ConfigType::kLong, "300",
-     "The longest time after which a node that was lost, perhaps again and again, leads the "
-     "partitions that prefer it.",
+     "The maximum delay before a node that failed, even repeatedly, leads its preferred partitions "
+     "again.",
      1, INT32_MAX},
     {kCatchUpSetting, ConfigType::kLong, "9223372036854775807",
-     "The most bytes a second that the leaders of this node send to replicas that catch up: those "
-     "of partitions that move, of new disks, and of nodes that were away.",
+     "The maximum bytes per second that this node's leaders send to replicas that are catching up "
+     "after a reassignment, a disk replacement or an outage.",
      1},
     {"log.cleaner.backoff.ms", ConfigType::kLong, "15000",
-     "How long compaction rests when no partition needs it.", 0},
+     "How long compaction sleeps when no partition needs it.", 0},
     {"log.cleaner.dedupe.buffer.size", ConfigType::kLong, "134217728",
-     "Memory for the keys of the partitions being compacted, all cores together; 24 bytes hold a "
-     "key. A partition with more keys is compacted in several rounds.",
+     "The total memory of all cores for deduplicating keys during compaction, at 24 bytes per key. "
+     "A partition with more keys is compacted in several rounds.",
      1'048'576},
     {"log.cleaner.enable", ConfigType::kBoolean, "true",
      "Whether topics with cleanup.policy=compact are compacted."},
     {"log.cleaner.io.max.bytes.per.second", ConfigType::kDouble, "1.7976931348623157E308",
-     "The most that compaction reads and writes, all cores together.", 1},
+     "The I/O limit of compaction: reads plus writes of all cores.", 1},
     {"log.flush.offset.checkpoint.interval.ms", ConfigType::kInt, "5000",
-     "How often the point from which a start must recover is written down.", 1, INT32_MAX},
+     "How often the log recovery point is written to disk.", 1, INT32_MAX},
     {"log.retention.check.interval.ms", ConfigType::kLong, "300000",
-     "How often segments are looked at for removal.", 1},
+     "How often segments are checked against the retention limits.", 1},
     {"log.scrub.interval.ms", ConfigType::kLong, "604800000",
-     "Everything on disk is read once in this time to look for damage, which is mended from other "
-     "replicas; 0 for never.",
+     "All data on disk is read once per interval to detect corruption, which is repaired from "
+     "other replicas; 0 disables this.",
      0},
     {"max.connection.creation.rate", ConfigType::kInt, "2147483647",
-     "Connections taken in a second; further ones wait. The largest number is no limit.", 1,
-     INT32_MAX},
+     "The maximum new connections per second; further ones wait. The largest value means no limit.",
+     1, INT32_MAX},
     {"max.connections", ConfigType::kInt, "2147483647",
-     "Connections open at a time; further ones are closed. Where these and the segment files are "
-     "more "
-     "than the descriptors of the process, three quarters of those.",
+     "The maximum number of open connections; further ones are closed. If connections plus segment "
+     "files would exceed the file descriptor limit, three quarters of that limit applies.",
      1, INT32_MAX},
     {"max.connections.per.ip", ConfigType::kInt, "2147483647",
-     "Connections of one address open at a time; further ones are closed. The largest number is no "
-     "limit.",
+     "The maximum number of open connections per IP address; further ones are closed. The largest "
+     "value means no limit.",
      0, INT32_MAX},
     {"max.connections.per.ip.overrides", ConfigType::kString, "",
-     "Addresses with a number of their own, as in `192.0.2.1:100,2001:db8::1:50`."},
+     "Per-address connection limits, such as `192.0.2.1:100,2001:db8::1:50`."},
     {"max.incremental.fetch.session.cache.slots", ConfigType::kInt, "1000",
-     "Incremental fetch sessions of each core.", 0, INT32_MAX},
+     "The maximum incremental fetch sessions per core.", 0, INT32_MAX},
     {"metadata.log.max.record.bytes.between.snapshots", ConfigType::kLong, "20971520",
-     "After so many bytes of changes the cluster's metadata begins anew with a snapshot.", 1},
+     "The bytes of metadata changes after which a new snapshot is taken.", 1},
     {"metadata.log.segment.bytes", ConfigType::kInt, "134217728",
-     "The segment size of the cluster's metadata. A snapshot is no larger.", 1'048'576, INT32_MAX},
+     "The segment size of the metadata log, and the maximum snapshot size.", 1'048'576, INT32_MAX},
     {kDrainingSetting, ConfigType::kBoolean, "false",
-     "true: the node takes no new replicas, and those that it has move to other nodes."},
+     "true: the node accepts no new replicas, and its existing ones move to other nodes."},
     {kFillingSetting, ConfigType::kBoolean, "false",
-     "true: replicas of others move to the node until it has its share; then it is false again."},
-    {"num.partitions", ConfigType::kInt, "1",
-     "The number of partitions of a topic that is made without saying.", 1, INT32_MAX},
+     "true: replicas move to this node until it has its share; the setting then resets to false."},
+    {"num.partitions", ConfigType::kInt, "1", "The default number of partitions of new topics.", 1,
+     INT32_MAX},
     {"offset.metadata.max.bytes", ConfigType::kInt, "4096",
-     "The most text that may be committed with an offset.", 0, INT32_MAX},
+     "The maximum size of the metadata of an offset commit.", 0, INT32_MAX},
     {"offsets.retention.check.interval.ms", ConfigType::kLong, "600000",
-     "How often committed offsets are looked at for removal.", 1},
+     "How often committed offsets are checked for expiry.", 1},
     {"offsets.retention.minutes", ConfigType::kInt, "10080",
-     "Committed offsets of a group without members are forgotten after this time.", 1, INT32_MAX},
+     "Committed offsets of a group without members expire after this time.", 1, INT32_MAX},
     {"offsets.topic.num.partitions", ConfigType::kInt, "50",
-     "The partitions of __consumer_offsets when it is made.", 1, 10'000},
+     "The partition count of __consumer_offsets at creation.", 1, 10'000},
     {"offsets.topic.replication.factor", ConfigType::kInt, "1",
-     "The replicas of __consumer_offsets when it is made. In a cluster 3, or as many as there are "
-     "nodes.",
+     "The replication factor of __consumer_offsets at creation. In a cluster it defaults to 3, or "
+     "to the number of nodes if that is lower.",
      1, INT16_MAX},
     {"offsets.topic.segment.bytes", ConfigType::kInt, "104857600",
-     "The segment size of __consumer_offsets when it is made.", 1'048'576, INT32_MAX},
+     "The segment size of __consumer_offsets at creation.", 1'048'576, INT32_MAX},
     {kScatterWidthSetting, ConfigType::kInt, "0",
-     "With how many other nodes a node shares partitions, for new ones; 0 for twice as many as a "
-     "partition's other replicas. More: a lost node's data is copied sooner. Fewer: nodes that "
-     "fail together are less likely to take all replicas of a partition with them, and nodes "
-     "send each other fewer, larger messages.",
+     "The number of other nodes that a node shares new partitions with; 0 means twice the "
+     "replication factor minus 2. Higher values re-replicate a lost node's data faster. Lower "
+     "values make it less likely that simultaneous failures lose all replicas of a partition, and "
+     "nodes exchange fewer, larger messages.",
      0, 1000},
     {"queued.max.request.bytes", ConfigType::kLong, "536870912",
-     "Memory for large request frames, for each core.", 1},
+     "The memory per core for large request frames.", 1},
     {"socket.request.max.bytes", ConfigType::kInt, "104857600",
-     "The largest request; a larger one closes its connection.", 1, INT32_MAX},
+     "The maximum request size; a larger request closes its connection.", 1, INT32_MAX},
     {"super.users", ConfigType::kString, "",
-     "Who may do everything, whatever the rules say, as in `User:ann;User:bob`."},
+     "Users who have all privileges regardless of ACLs, such as `User:ann;User:bob`."},
     {"transaction.abort.timed.out.transaction.cleanup.interval.ms", ConfigType::kInt, "10000",
-     "How often open transactions are looked at for those that have timed out, which are aborted.",
-     1, INT32_MAX},
+     "How often open transactions are checked, and aborted if they have timed out.", 1, INT32_MAX},
     {"transaction.max.timeout.ms", ConfigType::kInt, "900000",
-     "The longest transaction.timeout.ms that a producer may ask for.", 1, INT32_MAX},
+     "The maximum transaction.timeout.ms that a producer may request.", 1, INT32_MAX},
     {"transaction.remove.expired.transaction.cleanup.interval.ms", ConfigType::kInt, "3600000",
-     "How often transactional ids are looked at for removal.", 1, INT32_MAX},
+     "How often transactional ids are checked for expiry.", 1, INT32_MAX},
     {"transaction.state.log.num.partitions", ConfigType::kInt, "50",
-     "The partitions of __transaction_state when it is made.", 1, 10'000},
+     "The partition count of __transaction_state at creation.", 1, 10'000},
     {"transaction.state.log.replication.factor", ConfigType::kInt, "1",
-     "The replicas of __transaction_state when it is made. In a cluster 3, or as many as there are "
-     "nodes.",
+     "The replication factor of __transaction_state at creation. In a cluster it defaults to 3, or "
+     "to the number of nodes if that is lower.",
      1, INT16_MAX},
     {"transaction.state.log.segment.bytes", ConfigType::kInt, "104857600",
-     "The segment size of __transaction_state when it is made.", 1'048'576, INT32_MAX},
+     "The segment size of __transaction_state at creation.", 1'048'576, INT32_MAX},
     {"transactional.id.expiration.ms", ConfigType::kInt, "604800000",
-     "A transactional id is forgotten when it has not been used for this time.", 1, INT32_MAX},
+     "A transactional id expires after it has been unused for this time.", 1, INT32_MAX},
 };
 
-/// A read-only setting under Kafka's name, for tools. Another key of the configuration sets it.
+/// Defines a read-only setting under its Kafka name, for tools. Its value comes from a different
+/// configuration key.
 constexpr BrokerSetting told(std::string_view name, ConfigType type,
                              std::string_view documentation) {
     return {.definition = {.name = name,
                            .type = type,
                            .default_value = "",
                            .documentation = documentation,
-                           .refused = "*=another key of the configuration says it"},
+                           .refused = "*=it is set by another configuration key"},
             .has_default = false};
 }
 constexpr BrokerSetting kToldSettings[] = {
-    told("advertised.listeners", ConfigType::kString,
-         "The address that clients are told to come back to."),
-    told("broker.id", ConfigType::kInt, "The node's number."),
-    told("broker.rack", ConfigType::kString, "What the node shares with others that fail with it."),
-    told("listeners", ConfigType::kString, "Where the node listens for clients."),
-    told("log.dirs", ConfigType::kString, "The folder that holds the logs."),
-    told("node.id", ConfigType::kInt, "The node's number."),
+    told("advertised.listeners", ConfigType::kString, "The addresses advertised to clients."),
+    told("broker.id", ConfigType::kInt, "The node id."),
+    told("broker.rack", ConfigType::kString, "The rack (failure domain) of the node."),
+    told("listeners", ConfigType::kString, "The addresses on which the node listens."),
+    told("log.dirs", ConfigType::kString, "The data directory."),
+    told("node.id", ConfigType::kInt, "The node id."),
 };
 
 std::string_view last_synonym(const metadata::TopicConfigDefinition& entry) {
@@ -192,7 +189,8 @@ BrokerSetting synonym_setting(const metadata::TopicConfigDefinition& entry,
     BrokerSetting setting{.definition = entry.definition};
     setting.definition.name = synonym.name;
     setting.has_default = synonym.name == last_synonym(entry);
-    // KIP-226: the others of a setting, such as log.retention.hours, are read at the start.
+    // KIP-226: only the first synonym is dynamic. Others, such as log.retention.hours, are read at
+    // startup.
     setting.is_dynamic = synonym.name == entry.synonyms[0].name;
     if (!entry.broker_default.empty()) setting.definition.default_value = entry.broker_default;
     if (synonym.factor != 1 && setting.definition.minimum > 0) setting.definition.minimum = 1;
@@ -269,7 +267,8 @@ void read_transaction_settings(const ConfigMap& settings, NodeConfig& config) {
     read(settings, "transaction.state.log.segment.bytes", config.transactions_topic_segment_bytes);
 }
 
-/// "192.0.2.1:100,2001:db8::1:50": an address, and behind its last colon a number.
+/// Parses a list such as "192.0.2.1:100,2001:db8::1:50". In each entry, the limit follows the last
+/// colon.
 std::expected<void, std::string> read_ip_overrides(NodeConfig& config) {
     constexpr std::string_view kName = "max.connections.per.ip.overrides";
     const auto found = config.settings.find(kName);
@@ -290,13 +289,13 @@ std::expected<void, std::string> read_ip_overrides(NodeConfig& config) {
     }
     if (config.connections_per_ip_max == 0 && config.connections_per_ip_overrides.empty()) {
         return std::unexpected(
-            "max.connections.per.ip is 0 and no address has a number of its "
-            "own: nobody could connect.");
+            "max.connections.per.ip is 0 and there are no overrides: no client could connect.");
     }
     return {};
 }
 
-/// "User:ann;User:bob", as Kafka has it: names from certificates have commas in them.
+/// Parses a list such as "User:ann;User:bob". As in Kafka, the separator is a semicolon because
+/// certificate names contain commas.
 std::expected<void, std::string> read_super_users(NodeConfig& config) {
     const auto found = config.settings.find("super.users");
     std::string_view rest = found == config.settings.end() ? std::string_view{} : found->second;

@@ -1,5 +1,5 @@
-/// The broker settings by Kafka's names: what a configuration file may set beside the places and
-/// addresses, and what DescribeConfigs tells of a broker.
+/// The broker settings under their Kafka names: everything a configuration file can set besides
+/// paths and addresses, and everything DescribeConfigs reports for a broker.
 #pragma once
 
 #include <cstdint>
@@ -16,25 +16,26 @@ namespace dlog::node {
 
 using metadata::BrokerSetting;
 
-// Settings of a node that are given while it runs.
+// Broker settings that can be changed dynamically.
 inline constexpr std::string_view kDrainingSetting = "node.draining";
 inline constexpr std::string_view kFillingSetting = "node.filling";
 inline constexpr std::string_view kScatterWidthSetting = "placement.scatter.width";
-/// The most that its leaders send replicas that catch up, all together, in bytes a second.
+/// The total rate limit, in bytes per second, at which this node's leaders send to replicas that
+/// are catching up.
 inline constexpr std::string_view kCatchUpSetting = "leader.replication.throttled.rate";
-/// Only for Kafka's tools, which set both.
+/// Accepted only because Kafka's tools set both rates.
 inline constexpr std::string_view kFollowerCatchUpSetting = "follower.replication.throttled.rate";
 
-/// All of them, in order of name: those of the node itself, and for every topic setting those that
-/// give its default, of which the first may change while the node runs.
+/// Returns all broker settings, sorted by name: the node's own, and the broker synonyms of every
+/// topic setting. Only the first synonym of each is dynamic.
 [[nodiscard]] std::span<const BrokerSetting> broker_settings();
 
-/// Reads one of the checked settings; nothing if it is not among them.
+/// Reads an integer from validated settings. Returns nullopt if it is not set.
 [[nodiscard]] std::optional<std::int64_t> integer_setting(const metadata::ConfigMap& settings,
                                                           std::string_view name);
 
-/// Checks `config.settings` and copies those that have a member of their own into it. The reason in
-/// words when a setting is unknown or has a value that is not allowed.
+/// Validates `config.settings` and copies values into their dedicated members of `config`. Returns
+/// an error message for an unknown setting or an invalid value.
 [[nodiscard]] std::expected<void, std::string> apply_settings(NodeConfig& config);
 
 }  // namespace dlog::node

@@ -10,10 +10,10 @@
 #include "base/ids.h"
 #include "metadata/controller.h"
 #include "node/data_directory.h"
+#include "node/metadata_snapshot.h"
 #include "node/metrics.h"
 #include "node/node_config.h"
 #include "node/parts.h"
-#include "node/metadata_snapshot.h"
 #include "partition/byte_rate.h"
 #include "partition/shard.h"
 #include "port/ports.h"
@@ -38,27 +38,28 @@ struct Core;
 
 inline constexpr CoreId kControllerCore{0};
 
-/// Shared by all cores of a node. Everything is fixed before the first connection, but whether the
-/// folder is refilling, and `missed_rescue`, which are core 0's.
+/// State shared by all cores of a node. It is immutable once the node accepts connections, except
+/// for `dir.meta.is_refilling` and `missed_rescue`, which core 0 owns.
 struct NodeShared {
-    DataFolder folder;
-    /// Null for a node that is alone.
+    DataDirectory dir;
+    /// Null for a standalone node.
     replicas::Cluster* cluster = nullptr;
-    /// The nodes that vote on the cluster's metadata, as known at the start; empty if this node's
-    /// own log says so.
+    /// The voters of the metadata log as known at startup; empty if they come from this node's own
+    /// log.
     std::vector<NodeId> controllers;
-    /// A later rescue of the cluster than the folder's. The node joins it at its next start.
-    ClusterRescue missed_rescue;
-    /// With their real ports.
+    /// An unclean recovery of the cluster that happened without this node. The node rejoins the
+    /// recovered cluster at its next start.
+    ControllerRecovery missed_rescue;
+    /// The listeners, with the ports actually bound.
     std::vector<Listener> listeners;
-    control::Controller* controller = nullptr;  ///< Lives on kControllerCore.
+    control::Controller* controller = nullptr;  ///< Owned by kControllerCore.
     std::vector<Core*> cores;
     std::shared_ptr<partition::CleanerBudget> cleaner_budget;
     partition::ByteRate catch_up;
 };
 
-/// Touched on its own core only, except `ports.spawn`, through which a coroutine on its way back
-/// finds home.
+/// Accessed only on its own core, except for `ports.spawn`, which a coroutine uses to hop back to
+/// this core.
 struct Core {
     Core(const port::Ports& core_ports, const NodeConfig& node_config, NodeShared& node_shared)
         : ports(core_ports),
@@ -78,18 +79,20 @@ struct Core {
 
     [[nodiscard]] CoreId id() const { return ports.spawn.core(); }
     [[nodiscard]] Core& other(CoreId core) const { return *shared.cores[core.value]; }
-    /// The part of that type, such as `part<coordinators::Groups>()`.
+    /// Returns this core's component of type `T`, for example `part<coordinators::Groups>()`.
     template <class T>
     [[nodiscard]] T& part() const {
         return parts.get<T>();
     }
-    /// The answer for a partition that the shard does not hold: `gone` when its topic was deleted
-    /// since the request was taken; otherwise it cannot be opened so far, or is elsewhere.
+    /// Returns the error code for a partition that is not open on this core. That is `gone` if its
+    /// topic was deleted after the request arrived; otherwise the partition could not be opened
+    /// yet, or is on other nodes.
     [[nodiscard]] protocol::ErrorCode missing_error(
         TopicId topic,
         protocol::ErrorCode gone = protocol::ErrorCode::kUnknownTopicOrPartition) const {
         if (view == nullptr || view->find(topic) == nullptr) return gone;
-        // In a cluster others hold it, or will lead it when this node is late with its replica.
+        // In a cluster, other nodes hold the partition, or will lead it if this node is slow to
+        // open its replica.
         return shared.cluster == nullptr ? protocol::ErrorCode::kKafkaStorageError
                                          : protocol::ErrorCode::kNotLeaderOrFollower;
     }
@@ -98,25 +101,26 @@ struct Core {
     const NodeConfig& config;
     NodeShared& shared;
     partition::Shard shard;
-    ViewPtr view;
-    /// Null for a node that is alone.
+    MetadataPtr view;
+    /// Null for a standalone node.
     control::ClusterSide* cluster_side = nullptr;
     CoreMetrics metrics;
-    /// Working memory of codecs, for validating and recompressing batches.
+    /// Scratch memory of the codecs, for validating and recompressing batches.
     record::ReaderScratch scratch;
-    /// Producer ids of this core that no client has yet.
+    /// This core's block of unassigned producer ids.
     metadata::ProducerIdBlock producer_ids;
 
     /// Long polls of other cores that watch partitions of this one.
     std::unordered_map<std::uint64_t, port::Notifier*> fetch_watches;
     std::uint64_t next_fetch_watch = 0;
 
-    /// Held by everything that a stop has to wait for: connections, and whatever runs beside them.
+    /// Held by everything that shutdown must wait for: connections and background tasks.
     port::Gate work;
-    /// Raised when the node begins to stop: nobody waits for new records any longer.
+    /// Raised when shutdown begins; ends all waits for new records.
     port::StopSignal stopping;
 
-    /// Last, since they use all of the above until they are destroyed.
+    /// The core's components. Declared last, because they use all the members above until they are
+    /// destroyed.
     Parts parts;
 };
 

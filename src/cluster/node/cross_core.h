@@ -1,8 +1,7 @@
-/// Work on another core, and the way home.
+/// Runs work on another core and returns to the calling core.
 #pragma once
 
 #include <type_traits>
-#include <utility>
 
 #include "node/core.h"
 #include "port/spawn.h"
@@ -25,8 +24,8 @@ struct Awaited<port::Task<T>> {
 
 }  // namespace detail
 
-/// `co_await on(home, there, work)`: calls `work(*there)` on the core of `there`, awaits it when it
-/// is a task, and goes on at `home` with what it returned. `work` lives until then.
+/// `co_await on(home, there, work)` calls `work(*there)` on the core of `there`, awaits the result
+/// if it is a task, and resumes on `home` with the result. `work` is kept alive until then.
 template <class Work>
 auto on(Core* home, Core* there, Work work)
     -> port::Task<typename detail::Awaited<std::invoke_result_t<Work&, Core&>>::Type> {

@@ -1,13 +1,12 @@
 #include "node/data_directory.h"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <string_view>
 #include <utility>
 
-#include "base/assert.h"
 #include "base/hex.h"
+#include "base/parse_number.h"
 #include "base/result.h"
 #include "codec/crc32c.h"
 #include "consensus/raft/group_options.h"
@@ -36,7 +35,7 @@ std::string random_cluster_id(port::Entropy& entropy) {
     return id;
 }
 
-/// Takes the line "name value\n" off the front of `text`.
+/// Removes the line "name value\n" from the front of `text`, and returns the value.
 std::optional<std::string_view> take_line(std::string_view& text, std::string_view name) {
     if (!text.starts_with(name) || text.size() <= name.size() || text[name.size()] != ' ') {
         return std::nullopt;
@@ -48,31 +47,23 @@ std::optional<std::string_view> take_line(std::string_view& text, std::string_vi
     return value;
 }
 
-template <class Number = std::int32_t>
-std::optional<Number> number(std::string_view text) {
-    Number value = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-    if (error != std::errc{} || end != text.data() + text.size()) return std::nullopt;
-    return value;
-}
-
-std::string rescue_text(const ClusterRescue& rescue) {
+std::string rescue_text(const ControllerRecovery& rescue) {
     return std::to_string(rescue.count) + "." + std::to_string(rescue.survivor.value) + "." +
            std::to_string(rescue.id);
 }
 
-std::optional<ClusterRescue> parse_rescue(std::string_view text) {
+std::optional<ControllerRecovery> parse_rescue(std::string_view text) {
     const std::size_t first = text.find('.');
     const std::size_t last = text.rfind('.');
     if (first == last) return std::nullopt;
-    const auto count = number(text.substr(0, first));
-    const auto survivor = number(text.substr(first + 1, last - first - 1));
-    const auto id = number<std::int64_t>(text.substr(last + 1));
+    const auto count = parse_as<std::int32_t>(text.substr(0, first));
+    const auto survivor = parse_as<std::int32_t>(text.substr(first + 1, last - first - 1));
+    const auto id = parse_as<std::int64_t>(text.substr(last + 1));
     if (!count || !survivor || !id || *count <= 0 || *survivor < 0 || *id <= 0) return std::nullopt;
-    return ClusterRescue{.count = *count, .id = *id, .survivor = NodeId(*survivor)};
+    return ControllerRecovery{.count = *count, .id = *id, .survivor = NodeId(*survivor)};
 }
 
-/// The holder of the lock, by the text that it wrote into the lock file.
+/// Returns the process id that the lock holder wrote into the lock file.
 port::Task<std::string> lock_holder(port::Disk& disk, std::string path) {
     const auto contents = co_await port::read_file(disk, std::move(path), 64);
     if (!contents) co_return std::string();
@@ -81,16 +72,15 @@ port::Task<std::string> lock_holder(port::Disk& disk, std::string path) {
     co_return std::string(text);
 }
 
-/// Only for people: a lock without it locks as well.
+/// The process id is informational only; the lock works without it.
 port::Task<void> write_holder(port::Disk& disk, port::FilePtr lock, std::int64_t process_id) {
     if (!co_await disk.truncate(lock, 0)) co_return;
     std::vector<Buffer> parts{Buffer::copy_of(as_bytes(std::to_string(process_id) + "\n"))};
     static_cast<void>(co_await disk.write(lock, 0, std::move(parts)));
 }
 
-port::Task<std::expected<port::FilePtr, std::string>> lock_folder(port::Disk& disk,
-                                                                  std::string path,
-                                                                  std::int64_t process_id) {
+port::Task<std::expected<port::FilePtr, std::string>> lock_dir(port::Disk& disk, std::string path,
+                                                               std::int64_t process_id) {
     const std::string lock_path = path + "/lock";
     auto lock = co_await disk.lock(lock_path);
     if (lock) {
@@ -99,12 +89,14 @@ port::Task<std::expected<port::FilePtr, std::string>> lock_folder(port::Disk& di
     }
     if (lock.error() != port::DiskError::kLocked) {
         co_return std::unexpected(
-            port::disk_failure("Cannot lock the data folder with", lock_path, lock.error()) + ".");
+            port::disk_failure("Cannot acquire the data directory's lock file", lock_path,
+                               lock.error()) +
+            ".");
     }
     const std::string holder = co_await lock_holder(disk, lock_path);
-    co_return std::unexpected("The data folder " + path + " is in use by another dlog" +
+    co_return std::unexpected("The data directory " + path + " is in use by another dlog" +
                               (holder.empty() ? std::string() : " (pid " + holder + ")") +
-                              ". Stop it first, or choose another folder with --data-dir.");
+                              ". Stop it first, or choose another directory with --data-dir.");
 }
 
 }  // namespace
@@ -126,8 +118,8 @@ Buffer encode_node_meta(const NodeMeta& meta) {
     text += "node.id " + std::to_string(meta.node_id.value) + "\n";
     text += "cluster.id " + meta.cluster_id + "\n";
     text += "epoch " + std::to_string(meta.epoch.value) + "\n";
-    for (const auto& [node, folder_id] : meta.members) {
-        text += "member " + std::to_string(node.value) + " " + folder_id + "\n";
+    for (const auto& [node, dir_id] : meta.members) {
+        text += "member " + std::to_string(node.value) + " " + dir_id + "\n";
     }
     if (meta.is_refilling) text += "refilling yes\n";
     if (meta.rescue.count > 0) text += "rescue " + rescue_text(meta.rescue) + "\n";
@@ -148,26 +140,26 @@ std::expected<NodeMeta, std::string> decode_node_meta(ByteView bytes) {
     replicas::Members members;
     for (auto line = take_line(text, "member"); line; line = take_line(text, "member")) {
         const std::size_t space = line->find(' ');
-        const auto member = number(line->substr(0, space));
+        const auto member = parse_as<std::int32_t>(line->substr(0, space));
         if (space == std::string_view::npos || !member) {
-            return std::unexpected("a member in it is damaged");
+            return std::unexpected("a member line is corrupt");
         }
         members.emplace(NodeId(*member), line->substr(space + 1));
     }
     const bool is_refilling = take_line(text, "refilling") == "yes";
     const auto rescue_line = take_line(text, "rescue");
-    const auto rescue = rescue_line ? parse_rescue(*rescue_line) : ClusterRescue{};
+    const auto rescue = rescue_line ? parse_rescue(*rescue_line) : ControllerRecovery{};
     const bool is_taking_over = take_line(text, "taking.over") == "yes";
     const std::size_t covered = bytes.size() - text.size();
     const auto crc = epoch ? take_line(text, "crc32c") : std::nullopt;
-    if (!crc || !text.empty()) return std::unexpected("its lines are not those of a meta file");
+    if (!crc || !text.empty()) return std::unexpected("it has missing or unexpected lines");
     if (*crc != hex(codec::crc32c(bytes.first(covered)), 8)) {
         return std::unexpected("its checksum is wrong");
     }
-    const auto node_id = number(*node);
-    const auto starts = number(*epoch);
+    const auto node_id = parse_as<std::int32_t>(*node);
+    const auto starts = parse_as<std::int32_t>(*epoch);
     if (!node_id || !starts || *starts < 0 || !rescue)
-        return std::unexpected("a number in it is damaged");
+        return std::unexpected("a number in it is invalid");
     return NodeMeta{.node_id = NodeId(*node_id),
                     .cluster_id = std::string(*cluster),
                     .members = std::move(members),
@@ -198,23 +190,24 @@ port::Task<std::expected<void, std::string>> mark_metadata_changed(port::Ports p
 
 namespace {
 
-/// Why the folder with this `meta` is not for `user`.
-std::string fault_of(const NodeMeta& meta, const std::string& path, const FolderUser& user) {
+/// Returns an error message if `user` may not use the directory with this `meta`, else an empty
+/// string.
+std::string fault_of(const NodeMeta& meta, const std::string& path, const DirectoryUser& user) {
     if (meta.node_id != user.node_id) {
-        return "The data folder " + path + " belongs to node " +
+        return "The data directory " + path + " belongs to node " +
                std::to_string(meta.node_id.value) + ", but this is node " +
                std::to_string(user.node_id.value) +
-               ". Start with that --node-id, or choose another folder with --data-dir.";
+               ". Start with that --node-id, or choose another directory with --data-dir.";
     }
     if (!user.is_clustered && !meta.members.empty()) {
-        return "The data folder " + path + " is that of a node of a cluster. Start it with " +
-               "--cluster-nodes, or choose another folder with --data-dir.";
+        return "The data directory " + path + " belongs to a clustered node. Start it with " +
+               "--cluster-nodes, or choose another directory with --data-dir.";
     }
     return {};
 }
 
-/// Makes the folder's own name last, and those of the folders above it: other nodes of a cluster
-/// rely on a new folder that has said who it is.
+/// Fsyncs all parent directories, so that the new directory survives a crash: other nodes rely on
+/// it once it has announced its identity.
 port::Task<port::DiskResult<void>> sync_names(port::Disk* disk, std::string path) {
     std::vector<std::string> directories;
     while (path != "." && path != "/" && path != "..") {
@@ -241,16 +234,16 @@ LeaderEpoch next_standalone_epoch(LeaderEpoch last, Timestamp now) {
     return is_in_phase || last.value > INT32_MAX / 4 * 3 ? last + 1 : last + (kPeriodS - lead_s);
 }
 
-port::Task<std::expected<DataFolder, std::string>> open_data_folder(port::Ports ports,
+port::Task<std::expected<DataDirectory, std::string>> open_data_dir(port::Ports ports,
                                                                     std::string path,
-                                                                    FolderUser user) {
+                                                                    DirectoryUser user) {
     port::Disk& disk = ports.disk;
     if (const auto made = co_await disk.make_directories(path); !made) {
         co_return std::unexpected(
-            port::disk_failure("Cannot make the data folder", path, made.error()) + ".");
+            port::disk_failure("Cannot create the data directory", path, made.error()) + ".");
     }
-    DataFolder folder;
-    DLOG_CO_TRY_ASSIGN(folder.lock, co_await lock_folder(disk, path, user.process_id));
+    DataDirectory dir;
+    DLOG_CO_TRY_ASSIGN(dir.lock, co_await lock_dir(disk, path, user.process_id));
     const std::string meta_path = path + "/meta";
     const auto contents = co_await port::read_file(disk, meta_path, kMetaBytesMax);
     if (!contents && contents.error() != port::DiskError::kNotFound) {
@@ -260,11 +253,11 @@ port::Task<std::expected<DataFolder, std::string>> open_data_folder(port::Ports 
     if (contents) {
         auto meta = decode_node_meta(contents->view());
         if (!meta) {
-            co_return std::unexpected("The file " + meta_path + " is damaged: " + meta.error() +
+            co_return std::unexpected("The file " + meta_path + " is corrupt: " + meta.error() +
                                       ".");
         }
-        folder.meta = *std::move(meta);
-        std::string fault = fault_of(folder.meta, path, user);
+        dir.meta = *std::move(meta);
+        std::string fault = fault_of(dir.meta, path, user);
         if (!fault.empty()) co_return std::unexpected(std::move(fault));
         if (user.is_clustered && co_await disk.stat_path(path + kMetadataChangedFile)) {
             co_return std::unexpected(
@@ -274,21 +267,24 @@ port::Task<std::expected<DataFolder, std::string>> open_data_folder(port::Ports 
                 "replica then begin empty.");
         }
     } else {
-        folder.meta = {.node_id = user.node_id, .cluster_id = random_cluster_id(ports.entropy)};
-        if (user.is_clustered) folder.meta.epoch = first_epoch(ports.clock.wall_now());
+        dir.meta = {.node_id = user.node_id, .cluster_id = random_cluster_id(ports.entropy)};
+        if (user.is_clustered) dir.meta.epoch = first_epoch(ports.clock.wall_now());
         if (const auto synced = co_await sync_names(&disk, path); !synced) {
             co_return std::unexpected(
-                port::disk_failure("Cannot sync the names above", path, synced.error()) + ".");
+                port::disk_failure("Cannot fsync the parent directories of", path, synced.error()) +
+                ".");
         }
     }
-    // The directory may be an old copy, whose next epochs were already used. A cluster's node keeps
-    // counting, because the controller recognizes an old copy by its stale epoch.
-    folder.meta.epoch = contents && !user.is_clustered
-                            ? next_standalone_epoch(folder.meta.epoch, ports.clock.wall_now())
-                            : folder.meta.epoch + 1;
-    // Before anything is written under the new epoch, a crash must not forget that it was used.
-    DLOG_CO_TRY(co_await write_node_meta(ports, path, folder.meta));
-    co_return folder;
+    // A standalone node takes its start counter from the clock, because the directory may be an old
+    // copy whose next values were already used. A clustered node just increments it, so that the
+    // controller can recognize an old copy by its stale value.
+    dir.meta.epoch = contents && !user.is_clustered
+                         ? next_standalone_epoch(dir.meta.epoch, ports.clock.wall_now())
+                         : dir.meta.epoch + 1;
+    // Persist the new epoch before anything is written under it, so that it is not reused after a
+    // crash.
+    DLOG_CO_TRY(co_await write_node_meta(ports, path, dir.meta));
+    co_return dir;
 }
 
 }  // namespace dlog::node

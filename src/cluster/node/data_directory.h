@@ -1,9 +1,8 @@
-/// The data folder of a node: who may use it, and what it remembers beside the logs.
+/// A node's data directory: its lock, and the node state that is stored alongside the logs.
 #pragma once
 
 #include <cstdint>
 #include <expected>
-#include <optional>
 #include <string>
 #include <string_view>
 
@@ -18,83 +17,86 @@
 
 namespace dlog::node {
 
-/// The last rescue of a cluster that had lost most of its controllers (control/controller_recovery.h).
-struct ClusterRescue {
-    /// Counts the cluster's rescues; 0 if it had none.
+/// The last unclean recovery of a cluster that had lost a majority of its controllers
+/// (control/controller_recovery.h).
+struct ControllerRecovery {
+    /// The number of unclean recoveries of the cluster so far.
     std::int32_t count = 0;
-    /// Drawn at random: two nodes that were each made the survivor do not mix their logs.
+    /// A random id of the recovery, so that two nodes that were recovered separately do not mix
+    /// their logs.
     std::int64_t id = 0;
     NodeId survivor;
 
-    bool operator==(const ClusterRescue&) const = default;
+    bool operator==(const ControllerRecovery&) const = default;
 };
 
-/// The name by which the nodes of a cluster greet each other: its id, and its last rescue. So nodes
-/// that have missed a rescue are refused, and learn of it by the refusal.
+/// The cluster name exchanged in peer handshakes: the cluster id and its last unclean recovery. A
+/// node that missed a recovery is rejected, and learns of the recovery from the rejection.
 struct ClusterName {
     std::string id;
-    ClusterRescue rescue = {};
+    ControllerRecovery rescue = {};
 
     [[nodiscard]] std::string text() const;
-    /// Text with a malformed rescue is taken for an id.
+    /// A string with a malformed recovery suffix is treated as a plain id.
     [[nodiscard]] static ClusterName parse(std::string_view text);
 };
 
-/// The contents of the file `meta`. docs/formats/data-folder.md describes its lines.
+/// The contents of the file `meta`. docs/formats/data-directory.md describes its lines.
 struct NodeMeta {
     NodeId node_id;
-    /// Drawn at the first start, and the folder's own until it is in a cluster.
+    /// Generated at the first start. It is local to the directory until the node joins a cluster.
     std::string cluster_id;
-    /// The members of the cluster when this folder came to it; empty for a node that is alone, or
-    /// waits for the others.
+    /// The cluster's members when this directory joined it; empty for a node that is standalone or
+    /// still waiting for the others.
     replicas::Members members;
-    /// An earlier folder of the node may have held what this one does not hold yet.
+    /// True while this directory may lack data that an earlier, lost directory of this node held.
     bool is_refilling = false;
-    /// Grows with each start of this node; the leader epoch of everything it writes until the next
-    /// start.
+    /// Increases with each start of this node. It is the leader epoch of everything the node writes
+    /// until the next start.
     LeaderEpoch epoch;
-    ClusterRescue rescue = {};
-    /// This node is the survivor of `rescue`, and has not started as such yet.
+    ControllerRecovery rescue = {};
+    /// True if the unclean recovery `rescue` made this node the only controller, and it has not yet
+    /// started in that role.
     bool is_taking_over = false;
 
     bool operator==(const NodeMeta&) const = default;
 };
 
 [[nodiscard]] Buffer encode_node_meta(const NodeMeta& meta);
-/// The reason in words when the bytes are damaged or of another version.
+/// Returns an error message if the bytes are corrupt or have an unknown version.
 [[nodiscard]] std::expected<NodeMeta, std::string> decode_node_meta(ByteView bytes);
 
-/// Where a folder of a cluster's node begins to count its starts, in seconds since 2020: later than
-/// wherever an earlier folder of the node has come to, unless that was started more than once a
-/// second.
+/// Returns the first start counter (`NodeMeta::epoch`) for a new data directory of a clustered
+/// node: the seconds since 2020. It exceeds the counter of any earlier directory of the node,
+/// unless that was started more than once per second.
 [[nodiscard]] LeaderEpoch first_epoch(Timestamp now);
 
-/// The epoch of a standalone node's start after one with `last`. It follows the clock, so that two
-/// starts from copies of one directory get different epochs. If a wrong clock has left `last` far
-/// ahead, it follows the clock modulo 2^20 seconds.
+/// Returns the next start counter of a standalone node whose previous one was `last`. It is derived
+/// from the clock, so that two starts from copies of one directory get different values. If a wrong
+/// clock has left `last` far ahead, the clock is used modulo 2^20 seconds.
 [[nodiscard]] LeaderEpoch next_standalone_epoch(LeaderEpoch last, Timestamp now);
 
-/// An opened data folder. It is nobody else's until `lock` is dropped.
-struct DataFolder {
+/// An open data directory, locked exclusively until `lock` is released.
+struct DataDirectory {
     port::FilePtr lock;
     NodeMeta meta;
 };
 
-/// The node that opens a data folder.
-struct FolderUser {
+/// The node that opens a data directory.
+struct DirectoryUser {
     NodeId node_id;
     bool is_clustered = false;
-    std::int64_t process_id = 0;  ///< told to a second node on the folder
+    std::int64_t process_id = 0;  ///< Shown to a second node that finds the lock held.
 };
 
-/// Makes the folder when it is not there, locks it, and counts this start. The reason in words when
-/// another process has it, when it is another node's, when a cluster's node is started standalone,
-/// after `mark_metadata_changed`, and when it cannot be read or written.
-[[nodiscard]] port::Task<std::expected<DataFolder, std::string>> open_data_folder(port::Ports ports,
-                                                                                  std::string path,
-                                                                                  FolderUser user);
+/// Creates the directory if needed, locks it, and advances the start epoch. Returns an error
+/// message if another process holds the lock, the directory belongs to another node, a clustered
+/// node is started standalone, `mark_metadata_changed` was called, or I/O fails.
+[[nodiscard]] port::Task<std::expected<DataDirectory, std::string>> open_data_dir(
+    port::Ports ports, std::string path, DirectoryUser user);
 
-/// Records durably that the metadata log here differs from the cluster's.
+/// Durably marks the data directory as having a metadata log that differs from the cluster's, so
+/// that a clustered node refuses to start with it.
 [[nodiscard]] port::Task<std::expected<void, std::string>> mark_metadata_changed(port::Ports ports,
                                                                                  std::string path);
 

@@ -22,10 +22,10 @@ TEST_CASE("any truncation and any flipped bit of the meta file is noticed") {
         CHECK(!decode_node_meta(bytes.view().first(size)).has_value());
     }
     for (std::size_t bit = 0; bit < bytes.size() * 8; ++bit) {
-        std::vector<std::uint8_t> damaged(bytes.data(), bytes.data() + bytes.size());
-        damaged[bit / 8] ^= static_cast<std::uint8_t>(1U << (bit % 8));
+        std::vector<std::uint8_t> corrupt(bytes.data(), bytes.data() + bytes.size());
+        corrupt[bit / 8] ^= static_cast<std::uint8_t>(1U << (bit % 8));
         CAPTURE(bit);
-        CHECK(!decode_node_meta(damaged).has_value());
+        CHECK(!decode_node_meta(corrupt).has_value());
     }
 }
 

@@ -10,7 +10,6 @@
 #include "base/result.h"
 #include "metadata/topic_name.h"
 #include "node/core.h"
-#include "port/clock.h"
 #include "storage/segment.h"
 
 namespace dlog::node {
@@ -22,15 +21,15 @@ using port::Task;
 namespace {
 
 constexpr std::uint64_t kMiB = std::uint64_t{1} << 20;
-/// The reserve would be a large part of a smaller disk.
-constexpr std::uint64_t kDiskLeast = 16 * kMiB;
+/// Smaller disks get no reserve, because it would take a large part of them.
+constexpr std::uint64_t kDiskMin = 16 * kMiB;
 constexpr Duration kLookInterval = seconds(1);
 
 std::uint64_t reserve_bytes(const port::SpaceInfo& space) {
     return std::clamp(space.total_bytes / 1024, kMiB, 8 * kMiB);
 }
 
-/// Random bytes, since of others a file system that compresses would keep no room.
+/// Writes random bytes, so that the space is also reserved on a compressing file system.
 Task<DiskResult<void>> fill(port::Disk* disk, port::FilePtr file, std::uint64_t size) {
     Random random(1);
     for (std::uint64_t at = 0; at < size; at += kMiB) {
@@ -43,7 +42,7 @@ Task<DiskResult<void>> fill(port::Disk* disk, port::FilePtr file, std::uint64_t 
     co_return co_await disk->sync(std::move(files), {});
 }
 
-/// Leaves no part of the file if it fails.
+/// Leaves no partial file on failure.
 Task<DiskResult<void>> make_file(port::Disk* disk, std::string path, std::uint64_t size) {
     const std::string temporary = path + ".tmp";
     DLOG_CO_TRY_ASSIGN(port::FilePtr file, co_await disk->open(temporary, port::OpenMode::kCreate));
@@ -56,7 +55,7 @@ Task<DiskResult<void>> make_file(port::Disk* disk, std::string path, std::uint64
 }  // namespace
 
 Reserve::Reserve(const std::string& data_dir)
-    : folder_(data_dir), path_(data_dir + "/reserve"), topics_(data_dir + "/topics/") {}
+    : dir_(data_dir), path_(data_dir + "/reserve"), topics_(data_dir + "/topics/") {}
 
 bool Reserve::is_for(std::string_view path) const {
     if (!path.starts_with(topics_)) return true;
@@ -69,7 +68,7 @@ bool Reserve::is_for(std::string_view path) const {
 Task<bool> Reserve::use_up(port::Ports ports) {
     if (co_await ports.disk.remove(path_)) {
         is_used_up_ = true;
-        ports.log.error("the disk is full: no records are taken until it has room",
+        ports.log.error("the disk is full: rejecting records until space is freed",
                         {{"removed", path_}});
     }
     // Another core may have removed it a moment ago.
@@ -78,14 +77,14 @@ Task<bool> Reserve::use_up(port::Ports ports) {
 
 Task<void> Reserve::renew(port::Ports ports) {
     if (co_await ports.disk.stat_path(path_)) co_return;
-    const auto space = co_await ports.disk.space(folder_);
-    if (!space || space->total_bytes < kDiskLeast) co_return;
+    const auto space = co_await ports.disk.space(dir_);
+    if (!space || space->total_bytes < kDiskMin) co_return;
     const std::uint64_t size = reserve_bytes(*space);
     const bool has_room = space->free_bytes >= 2 * size;
     if (has_room) static_cast<void>(co_await make_file(&ports.disk, path_, size));
     if (is_used_up_.exchange(!has_room) == has_room) {
-        ports.log.warn(has_room ? "the disk has room again: records are taken"
-                                : "the disk has hardly any room: no records are taken",
+        ports.log.warn(has_room ? "the disk has free space again: accepting records"
+                                : "the disk is almost full: rejecting records",
                        {{"free_bytes", space->free_bytes}});
     }
 }

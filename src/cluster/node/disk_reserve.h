@@ -1,5 +1,5 @@
-/// The file `reserve` in the data folder keeps room on the disk for what the node itself has to
-/// write when the disk is full: to start, and to delete topics.
+/// The file `reserve` in the data directory holds back disk space for the writes that a node needs
+/// on a full disk: starting up and deleting topics.
 #pragma once
 
 #include <atomic>
@@ -22,17 +22,19 @@ class Reserve {
   public:
     explicit Reserve(const std::string& data_dir);
 
-    /// Whether the file may grow into the reserve. Files with the records of topics may not.
+    /// Returns true if the file may use the reserved space. Files with topic records may not.
     [[nodiscard]] bool is_for(std::string_view path) const;
-    /// From then on only files that it is for may grow.
+    /// True while the reserved space has been released. Only files for which `is_for` is true may
+    /// grow then.
     [[nodiscard]] bool is_used_up() const { return is_used_up_; }
-    /// After a write found no space: removes the file. Returns whether there may be space now.
+    /// Deletes the reserve file after a write ran out of space. Returns true if space may be
+    /// available now.
     [[nodiscard]] port::Task<bool> use_up(port::Ports ports);
-    /// Makes the file if it is not there and the disk has room for it and as much again.
+    /// Creates the reserve file if it is missing and the disk has twice its size free.
     [[nodiscard]] port::Task<void> renew(port::Ports ports);
 
   private:
-    const std::string folder_;
+    const std::string dir_;
     const std::string path_;
     const std::string topics_;
     std::atomic<bool> is_used_up_ = false;
@@ -41,10 +43,10 @@ class Reserve {
 /// Whether appends are likely to fail for lack of space.
 [[nodiscard]] port::Task<bool> looks_full(port::Disk* disk, std::string data_dir);
 
-/// Renews the reserve until the node stops.
+/// Recreates the reserve periodically until the node stops.
 [[nodiscard]] port::Task<void> keep_reserve(Core* home, Reserve* reserve);
 
-/// A core's disk, on which the node's own files grow into the reserve when there is no other room.
+/// Wraps a core's disk so that the node's own files use the reserve when the disk is full.
 class ReservedDisk final : public port::Disk {
   public:
     template <class T>

@@ -10,23 +10,23 @@ std::string id_text(TopicId id) {
     return hex(id.high, 16) + hex(id.low, 16);
 }
 
-std::string engine_folder(const std::string& data_dir, const std::string& rights) {
-    return rights.empty() ? data_dir : data_dir + kEnginesFolder + "/" + rights;
+std::string engine_dir(const std::string& data_dir, const std::string& privileges) {
+    return privileges.empty() ? data_dir : data_dir + kEnginesDir + "/" + privileges;
 }
 
-port::Task<std::vector<ColumnFolder>> list_column_folders(port::Disk* disk, std::string data_dir) {
-    std::vector<std::string> all_rights{""};
-    if (const auto others = co_await disk->list(data_dir + kEnginesFolder)) {
-        all_rights.insert(all_rights.end(), others->begin(), others->end());
+port::Task<std::vector<ColumnDirectory>> list_column_dirs(port::Disk* disk, std::string data_dir) {
+    std::vector<std::string> all_privileges{""};
+    if (const auto others = co_await disk->list(data_dir + kEnginesDir)) {
+        all_privileges.insert(all_privileges.end(), others->begin(), others->end());
     }
-    std::vector<ColumnFolder> folders;
-    for (const std::string& rights : all_rights) {
-        const std::string path = engine_folder(data_dir, rights) + kColumnsFolder;
+    std::vector<ColumnDirectory> dirs;
+    for (const std::string& privileges : all_privileges) {
+        const std::string path = engine_dir(data_dir, privileges) + kColumnsDir;
         auto names = co_await disk->list(path);
         if (!names || names->empty()) continue;
-        folders.push_back({.rights = rights, .path = path, .names = *std::move(names)});
+        dirs.push_back({.privileges = privileges, .path = path, .names = *std::move(names)});
     }
-    co_return folders;
+    co_return dirs;
 }
 
 }  // namespace dlog::node

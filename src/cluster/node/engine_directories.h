@@ -1,4 +1,4 @@
-/// Where the engines of SQL have their files in the data folder.
+/// The locations of the SQL engines' files in the data directory.
 #pragma once
 
 #include <string>
@@ -10,28 +10,28 @@
 
 namespace dlog::node {
 
-/// In the data folder. Has a folder for each set of rights, but for that of users who may do
-/// everything.
-inline constexpr const char* kEnginesFolder = "/sql-engines";
-/// In an engine's folder.
-inline constexpr const char* kColumnsFolder = "/sql-columns";
+/// The directory of the SQL engines, relative to the data directory. Each set of privileges has its
+/// own engine and subdirectory, except that of unrestricted users.
+inline constexpr const char* kEnginesDir = "/sql-engines";
+/// The directory of Parquet column files, relative to a SQL engine's directory.
+inline constexpr const char* kColumnsDir = "/sql-columns";
 
-/// A topic's id as engines have it, also in the names of their files.
+/// Formats a topic id as the engines use it, including in their file names.
 [[nodiscard]] std::string id_text(TopicId id);
 
-/// `rights` is a `supervisor::Rights::name`.
-[[nodiscard]] std::string engine_folder(const std::string& data_dir, const std::string& rights);
+/// `privileges` is a `supervisor::Privileges::name`.
+[[nodiscard]] std::string engine_dir(const std::string& data_dir, const std::string& privileges);
 
-/// The sandbox lets an engine make only plain files in it. Their names are the engine's choice, so
-/// they prove nothing.
-struct ColumnFolder {
-    std::string rights;
+/// An engine's directory of column files. The sandbox lets the engine create only regular files in
+/// it. The engine chooses their names, so the names are untrusted.
+struct ColumnDirectory {
+    std::string privileges;
     std::string path;
     std::vector<std::string> names;
 };
 
-/// Returns the folders of column files that are not empty.
-[[nodiscard]] port::Task<std::vector<ColumnFolder>> list_column_folders(port::Disk* disk,
+/// Returns the non-empty directories of column files.
+[[nodiscard]] port::Task<std::vector<ColumnDirectory>> list_column_dirs(port::Disk* disk,
                                                                         std::string data_dir);
 
 }  // namespace dlog::node

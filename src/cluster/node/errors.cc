@@ -9,14 +9,14 @@ using protocol::ErrorCode;
 ErrorCode error_code_of(partition::Error error) {
     using partition::Error;
     switch (error) {
-        // Clients look for the leader again and retry: the topic is gone, or the node is stopping.
+        // Clients refresh their metadata and retry: the topic is gone, or the node is stopping.
         case Error::kClosed:
         case Error::kNotLeader:
             return ErrorCode::kNotLeaderOrFollower;
         case Error::kStorageFull:
         case Error::kOutOfReach:
         case Error::kFilesMissing:
-        case Error::kReplaced:  // the partition keeps it to itself
+        case Error::kReplaced:  // Handled inside the partition.
         case Error::kStorageFailed:
             return ErrorCode::kKafkaStorageError;
         case Error::kOffsetOutOfRange:

@@ -1,4 +1,4 @@
-/// The one table from the rooms' errors to Kafka's codes.
+/// The single mapping from the modules' errors to Kafka error codes.
 #pragma once
 
 #include <string_view>

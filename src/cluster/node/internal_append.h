@@ -1,4 +1,5 @@
-/// A batch that a part of the node appends for a user by a call, without a Kafka client.
+/// Lets a component of the node append a batch on behalf of a user, by a direct call instead of
+/// through a Kafka client.
 #pragma once
 
 #include <cstdint>
@@ -13,48 +14,48 @@
 
 namespace dlog::node {
 
-/// An idempotent producer that begins a new epoch for each batch (KIP-360). Every batch then has
-/// the sequence 0, whichever partition it goes to and whatever became of the one before.
-struct InnerProducer {
+/// An idempotent producer that starts a new epoch for each batch (KIP-360). Every batch then has
+/// sequence number 0, regardless of its partition and of the outcome of the previous batch.
+struct InternalProducer {
     ProducerId id = kNoProducer;
-    ProducerEpoch epoch{0};  ///< of the last batch
+    ProducerEpoch epoch{0};  ///< The epoch of the last batch.
 };
 
-/// It lives until the call returns.
-struct InnerAppend {
+/// The arguments of an internal append. Must stay alive until the call returns.
+struct InternalAppend {
     const access::Caller& caller;
     std::string_view client_id;
     TopicId topic;
     std::int32_t partition = 0;
-    /// At least one record.
+    /// Must contain at least one record.
     record::BatchBuilder records{record::BatchSpec()};
-    /// The call replaces it with the producer of this batch.
-    InnerProducer producer = {};
+    /// The call updates this to the producer that wrote the batch.
+    InternalProducer producer = {};
 };
 
-struct InnerAppended {
+struct InternalAppended {
     enum class Outcome : std::uint8_t {
         /// The call wrote no record, because it would have had to wait for a leader, a quota or the
         /// partition's keys. The caller sends the batch through a Kafka client instead.
         kDeclined,
         /// The node rejected the batch and wrote no record. A retry would fail too.
         kRefused,
-        /// The batch may be committed or not. Sending it again as the same producer tells.
+        /// The batch may or may not be committed. Resending it as the same producer resolves this.
         kUndecided,
         kCommitted,
     };
     Outcome outcome = Outcome::kDeclined;
 
-    // If it was refused: the answer that a Produce request would have got.
+    // For kRefused: the error that a Produce request would have returned.
     protocol::ErrorCode error = protocol::ErrorCode::kNone;
     std::string message = {};
 
-    // If it is committed.
+    // For kCommitted: the position of the batch.
     Offset first = kNoOffset;
     LeaderEpoch epoch = kNoEpoch;
-    /// Set if the topic gives records its own time.
+    /// Set if the topic uses LogAppendTime.
     Timestamp log_append_time = kNoTimestamp;
-    /// False while an open transaction hides the records from readers of committed ones.
+    /// False while an open transaction hides the records from read_committed readers.
     bool is_visible = false;
 };
 

@@ -1,4 +1,4 @@
-/// A place where clients connect.
+/// An endpoint that accepts client connections.
 #pragma once
 
 #include <string>
@@ -10,14 +10,14 @@ namespace dlog::node {
 
 struct Listener {
     std::string name =
-        "PLAINTEXT";  ///< Of its own; clients are told the other nodes' of this name.
+        "PLAINTEXT";  ///< Unique per node; selects the addresses advertised to clients.
     protocol::SecurityProtocol protocol = protocol::SecurityProtocol::kPlaintext;
     port::Endpoint listen{"127.0.0.1", 9092};
-    port::Endpoint advertised{"127.0.0.1", 9092};  ///< Port 0: the bound one.
-    /// Only who owns the data folder reaches it, and may do everything.
+    port::Endpoint advertised{"127.0.0.1", 9092};  ///< Port 0 means the bound port.
+    /// If true, only the owner of the data directory can connect, and has all privileges.
     bool is_for_owner = false;
 
-    /// As Kafka writes it: "SSL://host:9093".
+    /// Formats an endpoint as Kafka does: "SSL://host:9093".
     [[nodiscard]] std::string text(const port::Endpoint& endpoint) const {
         return name + "://" + endpoint.text();
     }

@@ -39,7 +39,8 @@ port::Task<std::expected<Buffer, std::string>> gather(Core& core, partition::Rea
         if (!count) {
             co_return std::unexpected(std::string(port::disk_error_name(count.error())));
         }
-        if (*count != range.length) co_return std::unexpected(std::string("the file is too short"));
+        if (*count != range.length)
+            co_return std::unexpected(std::string("a log file is shorter than expected"));
         at += *count;
     }
     DLOG_ASSERT(at == all.size(), at, all.size());
@@ -50,10 +51,10 @@ namespace {
 
 struct Replay {
     const port::Ports& ports;
-    const RecordFolder& fold;
-    PassedOver* passed_over;
+    const ReplayCallback& fold;
+    SkippedRecords* passed_over;
     port::TimeSlice slice = {};
-    /// Not the core's own scratch: a replay waits while others use that.
+    /// A replay can suspend while other tasks use the core's scratch memory, so it needs its own.
     record::ReaderScratch scratch = {};
 };
 
@@ -72,19 +73,19 @@ port::Task<std::expected<void, std::string>> fold_batch(ByteView batch, Replay* 
         if (folded) continue;
         if (replay->passed_over == nullptr) {
             co_return std::unexpected("the record at offset " + std::to_string(one.offset.value) +
-                                      " is not of this version of dlog: " + folded.error());
+                                      " is unknown to this version of dlog: " + folded.error());
         }
         replay->passed_over->add(one.offset, folded.error());
     }
 }
 
-/// Folds the whole batches of `bytes`; returns the offset after the last one.
+/// Replays the complete batches in `bytes`, and returns the offset after the last one.
 port::Task<std::expected<Offset, std::string>> fold_batches(ByteView bytes, Replay* replay) {
     Offset next = kNoOffset;
     record::BatchSplitter batches(bytes);
     while (true) {
         auto batch = batches.next();
-        if (!batch || !*batch) break;  // The last batch may be cut short: the next read has it.
+        if (!batch || !*batch) break;  // A truncated last batch is left to the next read.
         const auto folded = co_await fold_batch((*batch)->bytes, replay);
         if (!folded && replay->passed_over == nullptr) co_return std::unexpected(folded.error());
         if (!folded) replay->passed_over->add((*batch)->header.base_offset, folded.error());
@@ -93,26 +94,26 @@ port::Task<std::expected<Offset, std::string>> fold_batches(ByteView bytes, Repl
     co_return next;
 }
 
-/// Where the damage ends that a read from `from` has met; `from` when none is known.
-Offset end_of_damage(const partition::Partition& log, Offset from) {
-    for (const storage::Damage& damage : log.damages()) {
-        if (damage.next_offset > from) return damage.next_offset;
+/// Returns the end of the corrupt range hit by a read at `from`, or `from` if none is known.
+Offset end_of_corruption(const partition::Partition& log, Offset from) {
+    for (const storage::Corruption& corruption : log.damages()) {
+        if (corruption.next_offset > from) return corruption.next_offset;
     }
     return from;
 }
 
 }  // namespace
 
-void PassedOver::add(Offset at, std::string_view why) {
-    constexpr std::uint64_t kListedMost = 20;
+void SkippedRecords::add(Offset at, std::string_view why) {
+    constexpr std::uint64_t kListedMax = 20;
     if (count == 0) reason = why;
-    if (count < kListedMost) offsets += (count == 0 ? "" : " ") + std::to_string(at.value);
+    if (count < kListedMax) offsets += (count == 0 ? "" : " ") + std::to_string(at.value);
     ++count;
 }
 
 port::Task<std::expected<void, std::string>> replay_log(Core& core, partition::PartitionPtr log,
-                                                        Offset* next, RecordFolder fold,
-                                                        PassedOver* passed_over) {
+                                                        Offset* next, ReplayCallback fold,
+                                                        SkippedRecords* passed_over) {
     Replay replay{core.ports, fold, passed_over};
     *next = std::max(*next, log->log_start_offset());
     while (*next < log->high_watermark()) {
@@ -121,21 +122,21 @@ port::Task<std::expected<void, std::string>> replay_log(Core& core, partition::P
         auto read = log->read_now(request);
         if (!read) read = co_await log->read(request);
         if (!*read && read->error() == partition::Error::kCorrupt && passed_over != nullptr) {
-            if (const Offset end = end_of_damage(*log, *next); end > *next) {
-                passed_over->add(*next, "the data is damaged on disk");
+            if (const Offset end = end_of_corruption(*log, *next); end > *next) {
+                passed_over->add(*next, "the data is corrupt on disk");
                 *next = end;
                 continue;
             }
         }
         if (!*read) {
-            co_return std::unexpected("it cannot be read at offset " + std::to_string(next->value) +
+            co_return std::unexpected("cannot read at offset " + std::to_string(next->value) +
                                       ": " + std::string(partition::error_name(read->error())));
         }
         auto bytes = co_await gather(core, **std::move(read));
-        if (!bytes) co_return std::unexpected("it cannot be read: " + bytes.error());
+        if (!bytes) co_return std::unexpected("cannot read: " + bytes.error());
         DLOG_CO_TRY_ASSIGN(const Offset after, co_await fold_batches(bytes->view(), &replay));
         if (after <= *next) {
-            co_return std::unexpected("it does not go on at offset " + std::to_string(next->value));
+            co_return std::unexpected("replay is stuck at offset " + std::to_string(next->value));
         }
         *next = after;
         co_await port::yield(core.ports.spawn);

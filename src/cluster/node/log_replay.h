@@ -1,4 +1,5 @@
-/// Folding a partition's log into a state: the metadata log, and the logs of groups.
+/// Replays a partition's log into a state. Used for the metadata log and the logs of consumer
+/// groups.
 #pragma once
 
 #include <cstdint>
@@ -17,36 +18,37 @@ namespace dlog::node {
 
 struct Core;
 
-/// The bytes of a read in one piece; the reason in words when they cannot be read.
+/// Returns the bytes of a read as one buffer, or an error message if they cannot be read.
 [[nodiscard]] port::Task<std::expected<Buffer, std::string>> gather(Core& core,
                                                                     partition::ReadResult read);
 
-/// Takes one record and the header of its batch; the reason in words when it cannot be folded, and
-/// nothing has changed then.
-using RecordFolder = std::function<std::expected<void, std::string>(const record::BatchHeader&,
-                                                                    const record::Record&)>;
+/// A callback that applies one record, given its batch header. On failure it returns an error
+/// message and leaves the state unchanged.
+using ReplayCallback = std::function<std::expected<void, std::string>(const record::BatchHeader&,
+                                                                      const record::Record&)>;
 
-/// Where a replay went on behind what it could not read.
-struct PassedOver {
-    /// Records, and stretches of the log that are damaged on disk.
+/// The unreadable records that a replay skipped.
+struct SkippedRecords {
+    /// The number of skipped records and corrupt log ranges.
     std::uint64_t count = 0;
-    /// The first offsets, for the operator to look at.
+    /// The first few offsets, for the operator to inspect.
     std::string offsets;
-    /// Why the first of them could not be read.
+    /// The reason why the first one could not be read.
     std::string reason;
 
     void add(Offset at, std::string_view why);
 };
 
-/// Calls `fold` for every committed record of `log` in order, from `next` or the log's start to the
-/// high watermark, letting others run in between, even within a batch. `next` moves along.
+/// Calls `fold` for every committed record of `log` in order, from `next` (or the log start) to the
+/// high watermark, and advances `next`. Yields to other tasks in between, even within a batch.
 ///
-/// Unreadable records are noted in `passed_over`. Without that the replay ends there with
-/// the reason in words. One bad record may not cost a state that many others depend on, so groups
-/// go on. The metadata log stops: all nodes must fold it alike, only controllers write it, and a
-/// record that this version of dlog does not know is one that others have already acted on.
+/// Unreadable records are skipped and noted in `passed_over`; if that is null, the replay stops
+/// there with an error message. Consumer groups skip, so that one bad record does not take down
+/// state that many groups share. The metadata log stops: all nodes must replay it identically, only
+/// controllers write it, and other nodes have already acted on a record that this version does not
+/// know.
 [[nodiscard]] port::Task<std::expected<void, std::string>> replay_log(
-    Core& core, partition::PartitionPtr log, Offset* next, RecordFolder fold,
-    PassedOver* passed_over = nullptr);
+    Core& core, partition::PartitionPtr log, Offset* next, ReplayCallback fold,
+    SkippedRecords* passed_over = nullptr);
 
 }  // namespace dlog::node

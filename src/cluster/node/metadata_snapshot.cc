@@ -21,7 +21,8 @@ std::vector<NodeId> neighbours_of(const metadata::TopicState& topic, NodeId self
     return {nodes.begin(), nodes.end()};
 }
 
-/// Readers of batches have room for the default, so a setting can only lower it.
+/// Returns max.decompressed.message.bytes, capped at its default, because the buffers of batch
+/// readers are sized for the default.
 std::size_t decompressed_bytes_max(const metadata::ConfigMap& topic,
                                    const metadata::ConfigMap& broker) {
     const std::string name = "max.decompressed.message.bytes";
@@ -41,7 +42,7 @@ TopicViewPtr make_topic_view(const metadata::TopicPtr& topic, const metadata::Co
     view->log_config = log_config_of(view->config);
     view->limits.batch_bytes_max = static_cast<std::size_t>(view->config.max_message_bytes);
     view->limits.decompressed_bytes_max = decompressed_bytes_max(topic->configs, settings);
-    // The settings were checked when they were set.
+    // The settings were validated when they were set.
     view->value_rules = metadata::value_rules_of(topic->configs).value_or(std::nullopt);
     view->is_internal = metadata::is_internal_topic(topic->name);
     view->core_count = viewer.core_count;
@@ -52,8 +53,8 @@ TopicViewPtr make_topic_view(const metadata::TopicPtr& topic, const metadata::Co
 
 }  // namespace
 
-View::View(metadata::Image image, metadata::BrokerConfigs broker, Viewer viewer,
-           const View* previous)
+MetadataSnapshot::MetadataSnapshot(metadata::Image image, metadata::BrokerConfigs broker,
+                                   Viewer viewer, const MetadataSnapshot* previous)
     : image_(std::move(image)),
       version_(previous == nullptr ? 1 : previous->version_ + 1),
       broker_(std::move(broker)),
@@ -77,13 +78,13 @@ View::View(metadata::Image image, metadata::BrokerConfigs broker, Viewer viewer,
     DLOG_ASSERT(by_id_.size() == image_->topics().size(), by_id_.size(), image_->topics().size());
 }
 
-void View::add(TopicViewPtr topic) {
+void MetadataSnapshot::add(TopicViewPtr topic) {
     for (const NodeId node : topic->neighbours) ++neighbours_[node];
     by_name_.set(topic->topic->name, topic.get());
     by_id_.set(topic->topic->id, std::move(topic));
 }
 
-void View::remove(TopicId id) {
+void MetadataSnapshot::remove(TopicId id) {
     const auto found = by_id_.find(id);
     DLOG_ASSERT(found != by_id_.end());
     for (const NodeId node : found->second->neighbours) {
@@ -94,18 +95,18 @@ void View::remove(TopicId id) {
     by_id_.erase(id);
 }
 
-std::set<NodeId> View::neighbours() const {
+std::set<NodeId> MetadataSnapshot::neighbours() const {
     std::set<NodeId> nodes;
     for (const auto& [node, topics] : neighbours_) nodes.insert(node);
     return nodes;
 }
 
-const TopicView* View::find(std::string_view name) const {
+const TopicView* MetadataSnapshot::find(std::string_view name) const {
     const auto found = by_name_.find(name);
     return found == by_name_.end() ? nullptr : found->second;
 }
 
-const TopicView* View::find(TopicId id) const {
+const TopicView* MetadataSnapshot::find(TopicId id) const {
     const auto found = by_id_.find(id);
     return found == by_id_.end() ? nullptr : found->second.get();
 }

@@ -1,5 +1,5 @@
-/// The topics as every core knows them: the controller's image with the settings worked out and the
-/// owner of each partition. Immutable and shared by all cores.
+/// The metadata snapshot: an immutable copy of the controller's state, plus the effective settings
+/// and the owning core of each partition. Shared by all cores.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,7 @@
 #include "metadata/topic_config.h"
 #include "metadata/value_rules.h"
 #include "record/validate.h"
-#include "replicas/owner.h"
+#include "replicas/partition_owner.h"
 #include "storage/log_config.h"
 
 namespace dlog::node {
@@ -28,11 +28,11 @@ struct TopicView {
     record::ProduceLimits limits;
     std::optional<schema::ValueRules> value_rules = {};
     std::uint32_t core_count = 1;
-    /// The brokers write it for themselves.
+    /// True for a topic that only the brokers write.
     bool is_internal = false;
-    /// This node, where others may hold partitions.
+    /// This node's id in a cluster; unset for a standalone node.
     std::optional<NodeId> self;
-    /// The nodes that hold partitions of this node too, itself included.
+    /// The nodes that share a partition of this topic with this node, including this node.
     std::vector<NodeId> neighbours = {};
 
     [[nodiscard]] std::int32_t partition_count() const {
@@ -41,49 +41,49 @@ struct TopicView {
     [[nodiscard]] bool has(std::int32_t partition) const {
         return partition >= 0 && partition < partition_count();
     }
-    /// On this node, if it holds the partition.
+    /// Returns the core that owns the partition, if this node holds it.
     [[nodiscard]] CoreId owner(std::int32_t partition) const {
         return replicas::owner_of(topic->id, PartitionId(partition), core_count);
     }
     [[nodiscard]] const metadata::PartitionState& partition(std::int32_t number) const {
         return topic->partitions[static_cast<std::size_t>(number)];
     }
-    /// A replica of the partition is here, or is to be.
+    /// Returns true if this node has or is assigned a replica of the partition.
     [[nodiscard]] bool is_held(std::int32_t number) const {
         return !self || partition(number).is_held_by(*self);
     }
 };
 using TopicViewPtr = std::shared_ptr<const TopicView>;
 
-/// The node that looks.
+/// The node for which a snapshot is built.
 struct Viewer {
     std::uint32_t core_count = 1;
-    /// Empty for a node that is alone.
+    /// Unset for a standalone node.
     std::optional<NodeId> self;
 };
 
-class View {
+class MetadataSnapshot {
   public:
-    /// `broker` are this node's settings, `previous` a view whose unchanged topics are taken over;
-    /// it may be null.
-    View(metadata::Image image, metadata::BrokerConfigs broker, Viewer viewer,
-         const View* previous);
+    /// `broker` holds this node's settings. Unchanged topics are reused from `previous`, which may
+    /// be null.
+    MetadataSnapshot(metadata::Image image, metadata::BrokerConfigs broker, Viewer viewer,
+                     const MetadataSnapshot* previous);
 
     [[nodiscard]] const metadata::State& state() const { return *image_; }
-    /// Counts the views of this start.
+    /// The sequence number of this snapshot since the node started.
     [[nodiscard]] std::uint64_t version() const { return version_; }
-    /// This node's settings, which the topics fall back on.
+    /// This node's settings, from which topics inherit defaults.
     [[nodiscard]] const metadata::BrokerConfigs& broker() const { return broker_; }
     [[nodiscard]] const metadata::ConfigMap& broker_effective() const { return broker_effective_; }
     [[nodiscard]] const TopicView* find(std::string_view name) const;
     [[nodiscard]] const TopicView* find(TopicId id) const;
     [[nodiscard]] const SharedMap<TopicId, TopicViewPtr>& topics() const { return by_id_; }
-    /// The neighbours of all topics together.
+    /// Returns the nodes that share a partition of any topic with this node.
     [[nodiscard]] std::set<NodeId> neighbours() const;
-    /// Calls `visit(before, after)` for each topic that looks otherwise than in `previous`, in
-    /// order of name: null for one that was not there, or is not any more. `previous` may be null.
+    /// Calls `visit(before, after)` in name order for each topic that differs from `previous`,
+    /// which may be null. `before` is null for a new topic, and `after` is null for a deleted one.
     template <class Visit>
-    void visit_changes(const View* previous, Visit visit) const {
+    void visit_changes(const MetadataSnapshot* previous, Visit visit) const {
         const metadata::TopicMap none;
         const bool only_changes = has_settings_of(previous);
         metadata::TopicMap::compare(
@@ -95,15 +95,16 @@ class View {
                 if (old == nullptr || now == nullptr || old->topic->id == now->topic->id) {
                     return visit(old, now);
                 }
-                // Another topic of the same name.
+                // The topic was deleted and recreated with the same name.
                 visit(old, nullptr);
                 visit(nullptr, now);
             });
     }
 
   private:
-    /// Topics look as they did there, unless they have changed themselves.
-    [[nodiscard]] bool has_settings_of(const View* previous) const {
+    /// Returns true if the broker settings equal those of `previous`, so that only topics that
+    /// changed themselves differ.
+    [[nodiscard]] bool has_settings_of(const MetadataSnapshot* previous) const {
         return previous != nullptr && previous->broker_effective_ == broker_effective_;
     }
     void add(TopicViewPtr topic);
@@ -114,14 +115,14 @@ class View {
     metadata::BrokerConfigs broker_;
     metadata::ConfigMap broker_effective_;
     SharedMap<TopicId, TopicViewPtr> by_id_;
-    /// The names live in the topics.
+    /// The keys point into the topics' own name strings.
     SharedMap<std::string_view, const TopicView*> by_name_;
-    /// With how many topics each is one.
+    /// For each node that shares partitions with this one, the number of topics that they share.
     std::map<NodeId, std::size_t> neighbours_;
 };
-using ViewPtr = std::shared_ptr<const View>;
+using MetadataPtr = std::shared_ptr<const MetadataSnapshot>;
 
-/// The part of a topic's settings that its logs work with.
+/// Returns the subset of a topic's settings that its logs use.
 [[nodiscard]] storage::LogConfig log_config_of(const metadata::TopicConfig& config);
 
 }  // namespace dlog::node

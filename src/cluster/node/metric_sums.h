@@ -1,4 +1,4 @@
-/// Numbers of a node's cores, added up, as text for Prometheus.
+/// Sums metrics over a node's cores and renders them in the Prometheus text format.
 #pragma once
 
 #include <cstdint>
@@ -8,18 +8,18 @@
 
 namespace dlog::node {
 
-/// Adds up the values that the cores report under the same name. `name` and `help` live as long as
-/// the program.
+/// Sums the values that the cores report under the same name. `name` and `help` must have static
+/// lifetime.
 class MetricSums {
   public:
-    /// A number that only grows, since the node's start.
+    /// Adds a monotonic counter, cumulative since the node started.
     void counter(std::string_view name, std::string_view help, std::uint64_t value) {
         add({name, "counter", help, value});
     }
     void gauge(std::string_view name, std::string_view help, std::uint64_t value) {
         add({name, "gauge", help, value});
     }
-    /// The metrics in the order in which they first came.
+    /// Renders the metrics in the order in which they were first added.
     [[nodiscard]] std::string text() const;
 
   private:

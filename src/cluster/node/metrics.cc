@@ -10,7 +10,7 @@ namespace dlog::node {
 
 namespace {
 
-/// A counter or gauge: which member, under which name.
+/// Maps a member of CoreMetrics to a named counter or gauge.
 struct Series {
     std::string_view name;
     std::string_view type;
@@ -19,53 +19,53 @@ struct Series {
 };
 
 constexpr Series kSeries[] = {
-    {"dlog_broken_requests_total", "counter", "Requests whose bytes could not be understood.",
+    {"dlog_broken_requests_total", "counter", "Requests that could not be parsed.",
      &CoreMetrics::broken_requests},
     {"dlog_oversized_requests_total", "counter",
-     "Requests above socket.request.max.bytes, or no requests at all: each ended its connection.",
+     "Frames that exceeded socket.request.max.bytes or were not requests. Each closed its "
+     "connection.",
      &CoreMetrics::oversized_requests},
     {"dlog_request_bytes_total", "counter", "Bytes of request frames.",
      &CoreMetrics::request_bytes},
     {"dlog_response_bytes_total", "counter", "Bytes of responses.", &CoreMetrics::response_bytes},
-    {"dlog_connections_accepted_total", "counter", "Connections taken.",
+    {"dlog_connections_accepted_total", "counter", "Connections accepted.",
      &CoreMetrics::connections_accepted},
     {"dlog_connections_moved_total", "counter",
-     "Connections that moved to the core of their partitions.", &CoreMetrics::connections_moved},
+     "Connections moved to the core that owns their partitions.", &CoreMetrics::connections_moved},
     {"dlog_connections_delayed_total", "counter",
-     "Connections taken later because of max.connection.creation.rate.",
-     &CoreMetrics::connections_delayed},
+     "Connections delayed by max.connection.creation.rate.", &CoreMetrics::connections_delayed},
     {"dlog_connections_stalled_total", "counter",
      "Connections closed because the client stopped reading or writing.",
      &CoreMetrics::stalled_connections},
     {"dlog_tls_failures_total", "counter",
-     "Connections that ended before both sides knew each other.", &CoreMetrics::tls_failures},
+     "Connections that ended before the TLS handshake completed.", &CoreMetrics::tls_failures},
     {"dlog_connections_not_signed_in_total", "counter",
-     "Connections closed because the client did not sign in, or not in time.",
+     "Connections closed because the client did not authenticate, or not in time.",
      &CoreMetrics::connections_not_signed_in},
-    {"dlog_sign_ins_total", "counter", "Sign-ins that went well.", &CoreMetrics::sign_ins},
-    {"dlog_sign_ins_refused_total", "counter", "Sign-ins that were refused.",
-     &CoreMetrics::sign_ins_refused},
-    {"dlog_connections", "gauge", "Connections open now.", &CoreMetrics::connections_open},
-    {"dlog_produce_batches_total", "counter", "Record batches taken.",
+    {"dlog_sign_ins_total", "counter", "Successful authentications.", &CoreMetrics::sign_ins},
+    {"dlog_sign_ins_refused_total", "counter", "Failed authentications.",
+     &CoreMetrics::sign_ins_rejected},
+    {"dlog_connections", "gauge", "Open connections.", &CoreMetrics::connections_open},
+    {"dlog_produce_batches_total", "counter", "Record batches produced.",
      &CoreMetrics::produced_batches},
-    {"dlog_produce_records_total", "counter", "Records taken.", &CoreMetrics::produced_records},
-    {"dlog_produce_bytes_total", "counter", "Bytes of record batches taken.",
+    {"dlog_produce_records_total", "counter", "Records produced.", &CoreMetrics::produced_records},
+    {"dlog_produce_bytes_total", "counter", "Bytes of record batches produced.",
      &CoreMetrics::produced_bytes},
-    {"dlog_produce_errors_total", "counter", "Partitions of produce requests that were refused.",
+    {"dlog_produce_errors_total", "counter", "Per-partition errors in produce requests.",
      &CoreMetrics::produce_errors},
     {"dlog_fetch_bytes_total", "counter", "Bytes of record batches served.",
      &CoreMetrics::fetched_bytes},
-    {"dlog_fetch_errors_total", "counter", "Partitions of fetch requests that were refused.",
+    {"dlog_fetch_errors_total", "counter", "Per-partition errors in fetch requests.",
      &CoreMetrics::fetch_errors},
 };
 
-/// Why connections were refused, as a label.
-struct RefusalSeries {
+/// The limit that caused a connection to be rejected, as a label.
+struct RejectionSeries {
     std::string_view limit;
     std::uint64_t CoreMetrics::* member;
 };
 
-constexpr RefusalSeries kRefusals[] = {
+constexpr RejectionSeries kRejections[] = {
     {"max.connections", &CoreMetrics::connections_over_max},
     {"max.connections.per.ip", &CoreMetrics::connections_over_ip_max},
     {"connection_creation_rate", &CoreMetrics::connections_over_ip_rate},
@@ -85,10 +85,10 @@ constexpr ThrottleSeries kThrottles[] = {
     {"request_rate", &CoreMetrics::request_rate_throttles},
 };
 
-void render_refusals(std::string& out, const CoreMetrics& sum) {
+void render_rejections(std::string& out, const CoreMetrics& sum) {
     constexpr std::string_view kName = "dlog_connections_refused_total";
-    append_head(out, kName, "counter", "Connections closed at once, by the limit that they met.");
-    for (const RefusalSeries& series : kRefusals) {
+    append_head(out, kName, "counter", "Connections rejected, by the limit that was exceeded.");
+    for (const RejectionSeries& series : kRejections) {
         out.append(kName).append("{limit=\"").append(series.limit).append("\"} ");
         out.append(std::to_string(sum.*series.member)).append("\n");
     }
@@ -103,26 +103,26 @@ void render_throttles(std::string& out, const CoreMetrics& sum) {
             out.append(std::to_string(sum.*series.member.*member)).append("\n");
         }
     };
-    render("dlog_throttled_requests_total", "Requests whose client was over its quota.",
-           &ThrottleMetrics::requests);
-    render("dlog_throttle_milliseconds_total", "How long those clients were not listened to.",
+    render("dlog_throttled_requests_total",
+           "Requests throttled because the client exceeded its quota.", &ThrottleMetrics::requests);
+    render("dlog_throttle_milliseconds_total", "Total time that clients were throttled.",
            &ThrottleMetrics::milliseconds);
 }
 
 void render_agreements(std::string& out, const CoreMetrics& sum) {
     constexpr std::string_view kName = "dlog_tls_connections_total";
-    append_head(out, kName, "counter", "Encrypted connections, by what was agreed on.");
+    append_head(out, kName, "counter", "TLS connections, by negotiated parameters.");
     for (const auto& [labels, count] : sum.tls_connections) {
         out.append(kName).append("{").append(labels).append("} ");
         out.append(std::to_string(count)).append("\n");
     }
 }
 
-/// An API that nobody has called yet has no histogram: most nodes see a handful of them.
+/// Histograms of unused APIs are omitted, because most nodes see only a few APIs.
 void render_latencies(std::string& out, const CoreMetrics& sum, const ApiNames& apis) {
     constexpr std::string_view kName = "dlog_request_latency_seconds";
     append_head(out, kName, "histogram",
-                "From a request's last byte to its answer, waiting included, by API.");
+                "Time from a request's last byte to its response, including waits, by API.");
     for (std::size_t key = 0; key < apis.size(); ++key) {
         const LatencyHistogram& latencies = sum.latencies[key];
         if (latencies.count() == 0) continue;
@@ -175,7 +175,7 @@ void LatencyHistogram::render(std::string& out, std::string_view name,
 void CoreMetrics::add(const CoreMetrics& other) {
     for (std::size_t i = 0; i < requests.size(); ++i) requests[i] += other.requests[i];
     for (const Series& series : kSeries) this->*series.member += other.*series.member;
-    for (const RefusalSeries& series : kRefusals) this->*series.member += other.*series.member;
+    for (const RejectionSeries& series : kRejections) this->*series.member += other.*series.member;
     for (const ThrottleSeries& series : kThrottles) {
         (this->*series.member).requests += (other.*series.member).requests;
         (this->*series.member).milliseconds += (other.*series.member).milliseconds;
@@ -197,7 +197,7 @@ std::string render_metrics(const CoreMetrics& sum, const ApiNames& apis) {
         out.append(series.name).append(" ").append(std::to_string(sum.*series.member));
         out.append("\n");
     }
-    render_refusals(out, sum);
+    render_rejections(out, sum);
     render_agreements(out, sum);
     render_throttles(out, sum);
     render_latencies(out, sum, apis);
@@ -207,35 +207,33 @@ std::string render_metrics(const CoreMetrics& sum, const ApiNames& apis) {
 void measure_shard(const partition::ShardMetrics& shard, MetricSums& sums) {
     sums.counter("dlog_log_appended_batches_total", "Batches appended to partitions.",
                  shard.appended_batches);
-    sums.counter("dlog_log_syncs_total", "Calls that synced files.", shard.syncs);
-    sums.counter("dlog_log_synced_partitions_total", "Partitions covered by those calls.",
+    sums.counter("dlog_log_syncs_total", "File sync (fsync) calls.", shard.syncs);
+    sums.counter("dlog_log_synced_partitions_total", "Partitions covered by file sync calls.",
                  shard.synced_partitions);
-    sums.counter("dlog_log_write_failures_total", "Writes that the disk refused.",
-                 shard.write_failures);
-    sums.gauge("dlog_log_tail_bytes", "Memory that holds the newest batches.",
+    sums.counter("dlog_log_write_failures_total", "Failed disk writes.", shard.write_failures);
+    sums.gauge("dlog_log_tail_bytes", "Memory used to cache the newest batches.",
                shard.tail_bytes_held);
-    sums.gauge("dlog_partitions", "Partitions of this node.", shard.partitions);
-    sums.gauge("dlog_segments", "Segments of this node's partitions.", shard.segments);
-    sums.gauge("dlog_log_damaged_ranges", "Pieces of segments that are damaged on disk.",
-               shard.damaged_ranges);
-    sums.counter("dlog_log_scrubbed_bytes_total", "Bytes read to look for damage.",
-                 shard.scrubbed_bytes);
+    sums.gauge("dlog_partitions", "Partitions on this node.", shard.partitions);
+    sums.gauge("dlog_segments", "Log segments on this node.", shard.segments);
+    sums.gauge("dlog_log_damaged_ranges", "Corrupt ranges in log segments on disk.",
+               shard.corrupt_ranges);
+    sums.counter("dlog_log_scrubbed_bytes_total",
+                 "Bytes read by the scrubber to detect corruption.", shard.scrubbed_bytes);
     sums.counter("dlog_log_deleted_segments_total", "Segments removed by retention.",
                  shard.deleted_segments);
-    sums.counter("dlog_log_cleaner_read_bytes_total", "Bytes that compaction has read.",
+    sums.counter("dlog_log_cleaner_read_bytes_total", "Bytes read by compaction.",
                  shard.cleaner_read_bytes);
-    sums.counter("dlog_log_cleaner_written_bytes_total", "Bytes that compaction has written.",
+    sums.counter("dlog_log_cleaner_written_bytes_total", "Bytes written by compaction.",
                  shard.cleaner_written_bytes);
     sums.counter("dlog_log_cleaner_removed_records_total", "Records removed by compaction.",
                  shard.cleaner_removed_records);
-    sums.counter("dlog_log_cleaner_rounds_total", "Rounds of compaction, each of one partition.",
+    sums.counter("dlog_log_cleaner_rounds_total", "Compaction rounds, each for one partition.",
                  shard.cleaner_rounds);
     sums.counter("dlog_log_cleaner_failures_total",
-                 "Rounds of compaction that failed: their partition is tried again, each time "
-                 "after twice as long.",
+                 "Failed compaction rounds. The partition is retried with exponential backoff.",
                  shard.cleaner_failures);
     sums.gauge("dlog_log_uncleanable_partitions",
-               "Partitions whose last round of compaction stopped at damaged data.",
+               "Partitions whose last compaction round stopped at corrupt data.",
                shard.uncleanable_partitions);
 }
 

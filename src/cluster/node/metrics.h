@@ -1,4 +1,4 @@
-/// The counters of one core, and their text for Prometheus.
+/// The counters of one core, and their rendering in the Prometheus text format.
 #pragma once
 
 #include <array>
@@ -26,33 +26,34 @@ class LatencyHistogram {
 
     void record(Duration duration) {
         const auto ns = static_cast<std::uint64_t>(duration.ns < 0 ? 0 : duration.ns);
-        // A value that is exactly a limit lies below it, as Prometheus has it.
+        // Bucket limits are inclusive, as in Prometheus.
         const int bit = static_cast<int>(std::bit_width(ns > 0 ? ns - 1 : 0));
         const int bucket = bit <= kFirstBit ? 0 : bit - kFirstBit;
         ++counts_[static_cast<std::size_t>(bucket < kBuckets ? bucket : kBuckets)];
         sum_ns_ += ns;
     }
     void add(const LatencyHistogram& other);
-    /// Lines `name_bucket`, `name_sum` and `name_count` with `label`, such as `api="Fetch"`.
+    /// Appends the `name_bucket`, `name_sum` and `name_count` lines with `label`, such as
+    /// `api="Fetch"`.
     void render(std::string& out, std::string_view name, std::string_view label) const;
     [[nodiscard]] std::uint64_t count() const;
-    /// The durations in each bucket alone. The last one has those beyond all limits.
+    /// The non-cumulative count of each bucket. The last one counts durations above all limits.
     [[nodiscard]] const std::array<std::uint64_t, kBuckets + 1>& counts() const { return counts_; }
 
   private:
-    std::array<std::uint64_t, kBuckets + 1> counts_{};  // the last: beyond all buckets
+    std::array<std::uint64_t, kBuckets + 1> counts_{};  // The last is the overflow bucket.
     std::uint64_t sum_ns_ = 0;
 };
 
-/// The lines HELP and TYPE that go before a metric's values.
+/// Appends the HELP and TYPE lines that precede a metric's values.
 void append_head(std::string& out, std::string_view name, std::string_view type,
                  std::string_view help);
-/// As Prometheus reads a number of seconds.
+/// Formats a number of seconds for Prometheus.
 [[nodiscard]] std::string seconds_text(double value);
 
 inline constexpr std::size_t kApiKeysMax = 128;
 
-/// Answers that told a client to hold back, and for how long together.
+/// The number of throttled responses, and their total throttle time.
 struct ThrottleMetrics {
     std::uint64_t requests = 0;
     std::uint64_t milliseconds = 0;
@@ -60,7 +61,7 @@ struct ThrottleMetrics {
 
 /// Written by its core only; read by a coroutine that hops there.
 struct CoreMetrics {
-    std::array<std::uint64_t, kApiKeysMax> requests{};  // by API key
+    std::array<std::uint64_t, kApiKeysMax> requests{};  // Indexed by API key.
     std::uint64_t broken_requests = 0;
     std::uint64_t oversized_requests = 0;
     std::uint64_t request_bytes = 0;
@@ -71,13 +72,13 @@ struct CoreMetrics {
     std::uint64_t connections_over_ip_max = 0;
     std::uint64_t connections_over_ip_rate = 0;
     std::uint64_t connections_delayed = 0;
-    /// By what was agreed on, as labels: `version="TLSv1.3",cipher="…",group="x25519"`.
+    /// Keyed by the negotiated parameters as labels: `version="TLSv1.3",cipher="…",group="x25519"`.
     std::map<std::string, std::uint64_t> tls_connections;
     std::uint64_t tls_failures = 0;
     std::uint64_t stalled_connections = 0;
     std::uint64_t connections_not_signed_in = 0;
     std::uint64_t sign_ins = 0;
-    std::uint64_t sign_ins_refused = 0;
+    std::uint64_t sign_ins_rejected = 0;
     std::uint64_t connections_open = 0;
     std::uint64_t produced_batches = 0;
     std::uint64_t produced_records = 0;
@@ -90,18 +91,18 @@ struct CoreMetrics {
     ThrottleMetrics request_time_throttles;
     ThrottleMetrics mutation_throttles;
     ThrottleMetrics request_rate_throttles;
-    std::array<LatencyHistogram, kApiKeysMax> latencies;  // by API key
+    std::array<LatencyHistogram, kApiKeysMax> latencies;  // Indexed by API key.
 
     void add(const CoreMetrics& other);
 };
 
-/// The names of the APIs that are served, by key; empty where none is.
+/// The names of the supported APIs, indexed by API key; empty for unsupported keys.
 using ApiNames = std::array<std::string_view, kApiKeysMax>;
 
-/// The sum of all cores as Prometheus' text format, version 0.0.4.
+/// Renders the sum over all cores in the Prometheus text format, version 0.0.4.
 [[nodiscard]] std::string render_metrics(const CoreMetrics& sum, const ApiNames& apis);
 
-/// Adds the numbers of one core's partitions.
+/// Adds the metrics of one core's partitions.
 void measure_shard(const partition::ShardMetrics& shard, MetricSums& sums);
 
 }  // namespace dlog::node

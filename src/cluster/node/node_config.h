@@ -16,9 +16,9 @@
 #include "coordination/transaction/settings.h"
 #include "metadata/config_definition.h"
 #include "metadata/features.h"
+#include "node/auth_config.h"
 #include "node/listener.h"
 #include "node/proof_config.h"
-#include "node/auth_config.h"
 #include "port/net.h"
 
 namespace dlog::node {
@@ -28,36 +28,35 @@ inline constexpr std::uint32_t kNoConnectionLimit = INT32_MAX;
 /// Comments give Kafka's name of each setting where it has one.
 struct NodeConfig {
     NodeId node_id{1};                    ///< node.id
-    std::string data_dir = "./data";      ///< log.dirs; the lock, meta and topic files live below
-    std::int64_t process_id = 0;          ///< Named to whoever tries to start a second node there.
+    std::string data_dir = "./data";      ///< log.dirs; holds the lock, meta and topic files
+    std::int64_t process_id = 0;          ///< Shown if a second node is started on data_dir.
     std::vector<Listener> listeners{{}};  ///< listeners, advertised.listeners
     std::string certificate_name_rules = "DEFAULT";  ///< ssl.principal.mapping.rules
 
-    /// Every Kafka broker setting that was given, by its Kafka name ("log.retention.hours"). Topics
-    /// without a setting of their own fall back on these, and DescribeConfigs shows them as static
-    /// broker settings. Names that neither table knows are refused by `check_node_config`.
+    /// All Kafka broker settings that were configured, by Kafka name ("log.retention.hours"). They
+    /// provide the defaults of topic settings, and DescribeConfigs shows them as static broker
+    /// settings. `check_node_config` rejects unknown names.
     metadata::ConfigMap settings;
-    /// super.users, and whether a cluster without rules is open to everybody.
+    /// super.users, and whether a cluster without ACLs allows all access.
     access::Policy access = {.is_open_without_rules = true};
 
-    /// Where the nodes of the cluster listen for each other, this one included; empty for a node
-    SignInConfig sign_in;
+    AuthConfig sign_in;
 
-    /// that is alone.
+    /// The peer addresses of the cluster's nodes, including this one; empty for a standalone node.
     std::map<NodeId, port::Endpoint> cluster_nodes;
-    /// Where this one does; port 0: as in `cluster_nodes`.
+    /// This node's peer listen address; port 0 means the one in `cluster_nodes`.
     port::Endpoint cluster_listen;
     std::string rack;  ///< broker.rack
-    /// Called on core 0 if the node has to stop and start again: its cluster was rescued without
-    /// it, or its metadata log was changed.
+    /// Called on core 0 if the node must restart: the cluster had an unclean recovery without it,
+    /// or its metadata log was modified.
     std::function<void()> restart;
-    /// The latest level that the program understands; less only where an older one is simulated.
+    /// The highest supported feature level; lowered only to simulate an older version.
     std::int16_t feature_level = metadata::kLatestFeatureLevel;
-    /// How long a node is silent before its partitions get other leaders.
+    /// How long a node must be unresponsive before its partitions elect new leaders.
     Duration failure_detection = milliseconds(300);
-    /// Within which an election is to be over, most of the time.
+    /// The time within which most elections should complete.
     Duration election = milliseconds(200);
-    /// Within which a new leader is to serve, most of the time.
+    /// The time within which a new leader should usually start serving.
     Duration activation = milliseconds(150);
 
     bool rebalances_leaders = true;                 ///< auto.leader.rebalance.enable
@@ -73,16 +72,15 @@ struct NodeConfig {
     std::uint32_t connections_per_ip_max = kNoConnectionLimit;  ///< max.connections.per.ip
     /// By address: max.connections.per.ip.overrides.
     std::map<std::string, std::uint32_t, std::less<>> connections_per_ip_overrides;
-    /// A second: max.connection.creation.rate
+    /// max.connection.creation.rate, per second
     std::uint32_t connection_creation_rate_max = kNoConnectionLimit;
     Duration connection_idle_max = seconds(600);  ///< connections.max.idle.ms
-    /// A response that the client does not take within this time closes the connection.
+    /// The connection is closed if the client does not read a response within this time.
     Duration write_stall_max = seconds(60);
-    /// Produce requests of one connection whose answer is still to come.
+    /// The limits on produce requests per connection that await a response.
     std::uint32_t produce_in_flight_max = 64;
     std::size_t produce_in_flight_bytes_max = 32 << 20;
-    /// Request frames of one core's connections that are in memory together:
-    /// queued.max.request.bytes.
+    /// The memory limit per core for buffered request frames: queued.max.request.bytes.
     std::size_t request_memory_bytes_max = 512 << 20;
 
     std::int32_t fetch_bytes_max = 57'671'680;     ///< fetch.max.bytes

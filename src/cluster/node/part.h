@@ -1,4 +1,4 @@
-/// A part of a node: one capability, such as consumer groups, as it lives on one core.
+/// A "part" is the per-core instance of one component of a node, such as the group coordinators.
 #pragma once
 
 #include <expected>
@@ -18,15 +18,17 @@ namespace dlog::node {
 struct Core;
 class MetricSums;
 
-/// How a part answers one kind of call from other nodes, on whichever core it comes in.
+/// A part's handler for one kind of RPC from other nodes. It runs on the core that receives the
+/// RPC.
 struct Call {
     replicas::CallKind kind;
-    /// Returns nothing to refuse.
+    /// Returns nullopt to reject the RPC.
     std::function<port::Task<std::optional<Buffer>>(Core& core, Buffer question)> answer;
 };
 
-/// Every core of a node has one object of each part, and calls it there. A part overrides what it
-/// needs; the rest does nothing. `node/parts.h` says when each function is called.
+/// Each core of a node has one instance of each part, and calls it on that core. A part overrides
+/// only what it needs; the defaults do nothing. `node/parts.h` describes when each method is
+/// called.
 class Part {
   public:
     Part() = default;
@@ -34,26 +36,27 @@ class Part {
     Part& operator=(const Part&) = delete;
     virtual ~Part() = default;
 
-    /// The node knows its topics, and serves no client yet. An error ends the node's start; its
-    /// text is for the operator.
+    /// Called once the node has its metadata, before it serves clients. An error aborts startup,
+    /// and its message is shown to the operator.
     [[nodiscard]] virtual port::Task<std::expected<void, std::string>> start();
-    /// The node stops, but its clients are still connected. Answers everyone who waits for this
-    /// part, refuses whoever comes later, and returns when the part has nothing under way.
+    /// Called at shutdown while clients are still connected. Responds to all pending requests,
+    /// rejects later ones, and returns when the part has no work in progress.
     [[nodiscard]] virtual port::Task<void> stop();
-    /// Ends the connections of this part soon. `Core::stopping` is raised.
+    /// Starts closing this part's connections. `Core::stopping` is already raised.
     virtual void close();
-    /// The core has nothing under way any more. Frees what has to be freed on it, such as
-    /// listeners.
+    /// Called when the core has no work in progress. Frees resources that must be freed on this
+    /// core, such as listeners.
     virtual void release();
 
-    /// The core has a new view of the topics, in which `deleted_topics` are gone.
+    /// Called when the core has a new metadata snapshot, from which `deleted_topics` were removed.
     virtual void view_changed(const std::vector<coordination::DeletedTopic>& deleted_topics);
-    /// This node begins or ceases to lead a partition of the topic that this core owns.
+    /// Called when this node gains or loses leadership of one of the topic's partitions on this
+    /// core.
     virtual void leadership_changed(TopicId topic);
 
-    /// The calls that this part answers. Asked once, when the part is added to its core.
+    /// Returns the RPCs that this part handles. Called once, when the part is added to its core.
     [[nodiscard]] virtual std::vector<Call> calls();
-    /// Adds this core's numbers to those of the node.
+    /// Adds this core's metrics to the node's totals.
     virtual void measure(MetricSums& sums) const;
 };
 

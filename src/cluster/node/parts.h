@@ -1,4 +1,4 @@
-/// The parts of a core, and how they start and stop together.
+/// The components ("parts") of a core, and how they start and stop together.
 #pragma once
 
 #include <array>
@@ -17,16 +17,16 @@
 
 namespace dlog::node {
 
-/// How many types of parts a program may have.
+/// The maximum number of component (Part) types in a program.
 inline constexpr std::size_t kPartTypesMax = 64;
-/// Returns 0, 1, 2 …
+/// Returns consecutive numbers, starting at 0.
 [[nodiscard]] std::size_t next_part_number();
-/// Where `Parts` keeps the part of type `T`. Set before `main` begins.
+/// The index at which `Parts` stores the part of type `T`. Initialized before `main`.
 template <class T>
 inline const std::size_t kPartNumber = next_part_number();
 
-/// Belongs to one core. A part may use those that were added before it: it starts after them, and
-/// stops before them.
+/// The components of one core, owned by that core. A component may use those added before it: it
+/// starts after them, and stops before them.
 class Parts {
   public:
     Parts() = default;
@@ -34,7 +34,7 @@ class Parts {
     Parts& operator=(const Parts&) = delete;
     ~Parts();
 
-    /// Makes the part from `arguments`. A core has one part of each type.
+    /// Constructs a part from `arguments`. A core has one part of each type.
     template <class T, class... Arguments>
     T& add(Arguments&&... arguments) {
         auto part = std::make_unique<T>(std::forward<Arguments>(arguments)...);
@@ -42,7 +42,7 @@ class Parts {
         own(kPartNumber<T>, std::move(part));
         return added;
     }
-    /// The part has been added. One that was there before the node's start is found from any
+    /// The part must have been added. Parts added before the node started can be looked up from any
     /// thread.
     template <class T>
     [[nodiscard]] T& get() const {
@@ -50,9 +50,10 @@ class Parts {
         DLOG_ASSERT(part != nullptr, kPartNumber<T>);
         return static_cast<T&>(*part);
     }
-    /// In the order in which they were added.
+    /// Returns the parts in the order in which they were added.
     [[nodiscard]] const std::vector<std::unique_ptr<Part>>& all() const { return all_; }
-    /// Returns null if no part answers such calls. Lives as long as the part.
+    /// Returns the handler for an RPC kind, or null if there is none. It is valid as long as its
+    /// part.
     [[nodiscard]] const Call* find_call(std::uint16_t kind) const;
 
   private:
@@ -63,15 +64,16 @@ class Parts {
     std::map<std::uint16_t, Call> calls_;
 };
 
-// `home` is the core of the caller. All cores have the same parts, in the same order.
+// In the functions below, `home` is the caller's core. All cores have the same parts in the same
+// order.
 
-/// Starts the parts in their order, each on all cores before the next one. Ends at the first error.
+/// Starts the parts in order, each on all cores before the next one. Stops at the first error.
 [[nodiscard]] port::Task<std::expected<void, std::string>> start_parts(Core* home);
-/// Stops the parts from the last to the first, each on all cores before the next one: whoever waits
-/// on one core for a part on another is answered.
+/// Stops the parts in reverse order, each on all cores before the next one, so that pending
+/// cross-core requests still get a response.
 [[nodiscard]] port::Task<void> stop_parts(Core* home);
-/// Ends this core's connections and all else that holds `Core::work`. Returns when that is done and
-/// the parts have released what they hold.
+/// Ends this core's connections and all other holders of `Core::work`. Returns when they have
+/// finished and the parts have released their resources.
 [[nodiscard]] port::Task<void> end_work(Core* core);
 
 }  // namespace dlog::node

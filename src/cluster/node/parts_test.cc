@@ -23,7 +23,7 @@ namespace {
 using port::Task;
 using Events = std::vector<std::string>;
 
-/// Notes what it is asked to do. A core can have one of each name.
+/// Records the calls that it receives. A core can have one instance per name.
 template <char kName>
 class Noted final : public Part {
   public:
@@ -56,7 +56,7 @@ class Broken final : public Part {
     }
 };
 
-/// Greets other nodes, and counts them.
+/// Responds to greetings from other nodes, and counts them.
 class Greeter final : public Part {
   public:
     std::vector<Call> calls() override {

@@ -16,7 +16,7 @@ std::optional<std::string> canonical_address(std::string_view text) {
     in_addr v4{};
     in6_addr v6{};
     if (::inet_pton(AF_INET, address.c_str(), &v4) == 1) {
-        // It is already: inet_pton takes no other form.
+        // Already canonical: inet_pton accepts no other IPv4 form.
     } else if (::inet_pton(AF_INET6, address.c_str(), &v6) != 1) {
         return std::nullopt;
     } else if (!IN6_IS_ADDR_V4MAPPED(&v6)) {

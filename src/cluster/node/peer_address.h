@@ -1,4 +1,4 @@
-/// The addresses of peers as text.
+/// Parsing and normalization of peer IP addresses.
 #pragma once
 
 #include <optional>
@@ -7,11 +7,12 @@
 
 namespace dlog::node {
 
-/// An IPv4 or IPv6 address in its one shortest form (RFC 5952); IPv4 within IPv6 as IPv4. Nothing
-/// when `text` is not an address.
+/// Returns the canonical form of an IPv4 or IPv6 address (RFC 5952); IPv4-mapped addresses become
+/// IPv4. Returns nullopt if `text` is not an address.
 [[nodiscard]] std::optional<std::string> canonical_address(std::string_view text);
 
-/// "192.0.2.1:40312" -> "192.0.2.1", "[::1]:40312" -> "::1", in that form where it is an address.
+/// Strips the port and canonicalizes the address: "192.0.2.1:40312" -> "192.0.2.1", "[::1]:40312"
+/// -> "::1".
 [[nodiscard]] std::string address_of_peer(std::string_view peer);
 
 }  // namespace dlog::node

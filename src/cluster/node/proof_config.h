@@ -1,4 +1,5 @@
-/// A node's settings for proofs: witnesses outside of the cluster that are to sign its checkpoints.
+/// A node's proof settings: the external servers (witnesses) that verify and co-sign the signed
+/// checkpoints of its verified topics.
 #pragma once
 
 #include <cstddef>
@@ -13,37 +14,37 @@
 
 namespace dlog::node {
 
-/// Asks servers outside of the cluster by HTTP. Used by all cores.
+/// Sends HTTP POST requests to servers outside the cluster. Used by all cores.
 class HttpPoster {
   public:
-    struct Answer {
+    struct PostResponse {
         int status = 0;
         std::string body;
     };
 
     virtual ~HttpPoster() = default;
-    /// `ports` are those of the core that asks. The error says in words why there is no answer.
-    [[nodiscard]] virtual port::Task<std::expected<Answer, std::string>> post(
+    /// `ports` must be those of the calling core. Returns an error message if there is no response.
+    [[nodiscard]] virtual port::Task<std::expected<PostResponse, std::string>> post(
         const port::Ports* ports, std::string url, std::string body, Duration timeout) = 0;
 };
 
 /// Witnesses outside of the cluster (c2sp.org/tlog-witness).
-struct OutsideWitnesses {
+struct ExternalWitnesses {
     struct Place {
-        std::string key;  ///< "NAME+ID+KEY"; whoever fills this in has checked it.
-        std::string url;  ///< Without a "/" at its end.
+        std::string key;  ///< "NAME+ID+KEY", already validated.
+        std::string url;  ///< Has no trailing "/".
     };
     std::vector<Place> places = {};
-    /// The number of them that have to sign a checkpoint before it is given out.
+    /// The number of witnesses that must sign a checkpoint before it is published.
     std::size_t required = 0;
 };
 
 struct ProofConfig {
-    OutsideWitnesses witnesses;              ///< proofs.witnesses, proofs.witnesses.required
-    OutsideWitnesses checkpoints_witnesses;  ///< proofs.checkpoints.witnesses and the same
-    /// proofs.checkpoints.interval.ms; 0: there is no log of checkpoints.
+    ExternalWitnesses witnesses;              ///< proofs.witnesses, proofs.witnesses.required
+    ExternalWitnesses checkpoints_witnesses;  ///< proofs.checkpoints.witnesses[.required]
+    /// proofs.checkpoints.interval.ms; 0 disables writing to the topic `__checkpoints`.
     Duration checkpoints_interval = seconds(10);
-    /// Null where there are no witnesses.
+    /// Null if there are no witnesses.
     std::shared_ptr<HttpPoster> poster = nullptr;
 };
 

@@ -1,4 +1,5 @@
-/// The issuers whose tokens let clients in: rules that stay, and keys that are renewed.
+/// The trusted issuers of authentication tokens: fixed validation rules, and keys that are
+/// refreshed.
 #pragma once
 
 #include <memory>
@@ -9,15 +10,15 @@
 
 namespace dlog::node {
 
-/// Used by all cores; somebody else fetches the keys.
-class TokenTrust {
+/// Shared by all cores. A separate refresher fetches the keys.
+class TokenIssuers {
   public:
-    explicit TokenTrust(sasl::TokenRules rules) : rules_(std::move(rules)) {}
+    explicit TokenIssuers(sasl::TokenRules rules) : rules_(std::move(rules)) {}
 
     [[nodiscard]] const sasl::TokenRules& rules() const { return rules_; }
 
     using Keys = std::shared_ptr<const sasl::KeySet>;
-    /// Without a key until the first ones are there.
+    /// The set is empty until the first keys have been fetched.
     [[nodiscard]] Keys keys() const {
         const std::lock_guard lock(mutex_);
         return keys_;
@@ -29,13 +30,13 @@ class TokenTrust {
         is_asked_ = false;
     }
 
-    /// A client showed a token whose key is not known: there may be newer ones.
-    void ask_for_newer() {
+    /// Requests a refresh, because a client presented a token with an unknown key.
+    void request_refresh() {
         const std::lock_guard lock(mutex_);
         is_asked_ = true;
     }
-    /// Whether somebody has asked since the last call.
-    [[nodiscard]] bool take_question() {
+    /// Returns true if a refresh was requested since the last call.
+    [[nodiscard]] bool take_refresh_request() {
         const std::lock_guard lock(mutex_);
         return std::exchange(is_asked_, false);
     }

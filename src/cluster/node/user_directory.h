@@ -1,4 +1,4 @@
-/// A directory of users whom the cluster does not know. The node asks it.
+/// An external directory that authenticates users unknown to the cluster.
 #pragma once
 
 #include <cstdint>
@@ -13,11 +13,11 @@ namespace dlog::node {
 /// Used by all cores.
 class UserDirectory {
   public:
-    struct Answer {
+    struct Verdict {
         enum class Kind : std::uint8_t {
-            kGood,         ///< The password is the user's.
-            kRefused,      ///< It is not, or there is no such user.
-            kUnavailable,  ///< it is not known at present
+            kGood,         ///< The password is correct.
+            kRefused,      ///< Wrong password or unknown user.
+            kUnavailable,  ///< The directory cannot decide right now.
         };
         Kind kind = Kind::kUnavailable;
         std::vector<std::string> groups = {};
@@ -25,10 +25,10 @@ class UserDirectory {
     };
 
     virtual ~UserDirectory() = default;
-    /// `ports` are those of the core that asks. Neither name nor password is empty. Answers within
-    /// seconds.
-    [[nodiscard]] virtual port::Task<Answer> check(const port::Ports* ports, std::string name,
-                                                   std::string password) = 0;
+    /// `ports` must be those of the calling core. Name and password must not be empty. Completes
+    /// within seconds.
+    [[nodiscard]] virtual port::Task<Verdict> check(const port::Ports* ports, std::string name,
+                                                    std::string password) = 0;
 };
 
 }  // namespace dlog::node

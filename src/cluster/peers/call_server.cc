@@ -1,4 +1,3 @@
-#include <tuple>
 #include <utility>
 
 #include "peers/incoming_connections.h"
@@ -13,7 +12,7 @@ port::Task<void> CallServer::receive() {
     const FrameBounds bounds{.text_bytes = kCallTextMax};
     FrameReader frames(connection_);
     while (!core_state_.stopping.is_raised()) {
-        // A node that asks and does not read the answers is not served any further.
+        // Backpressure: stop reading requests from a node that does not read its responses.
         while (unsent_bytes_ > core_state_.shared.config.ahead_bytes_max) co_await written_.wait();
         auto frame = co_await frames.next(bounds);
         if (!frame) {
@@ -69,7 +68,7 @@ void CallServer::reply(std::uint64_t correlation, std::expected<Buffer, CallErro
     core_state_.ports.spawn.spawn(write());
 }
 
-/// Answers that are ready while others are written go out together.
+/// Responses that become ready during a write are batched into the next one.
 port::Task<void> CallServer::write() {
     const port::Gate::Hold hold = under_way_.enter();
     while (!unsent_.empty()) {
@@ -83,7 +82,7 @@ port::Task<void> CallServer::write() {
         metrics.bytes_sent += bytes;
         metrics.frames_sent += frames;
     }
-    // The remaining answers have no reader.
+    // After a failed write, the remaining responses are discarded.
     unsent_.clear();
     unsent_bytes_ = 0;
     is_writing_ = false;

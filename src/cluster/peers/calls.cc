@@ -29,7 +29,7 @@ port::Task<Calls::Result> Calls::Pending::wait(Instant deadline) {
     co_return *std::move(result_);
 }
 
-std::optional<CallError> Calls::refusal(const Buffer& body) const {
+std::optional<CallError> Calls::rejection(const Buffer& body) const {
     if (body.size() > raft::kCallBodyMax) return CallError::kTooLarge;
     const bool is_full = pending_.size() >= limits_.calls ||
                          (!queue_.empty() && size_bytes_ + body.size() > limits_.queue_bytes);
@@ -38,7 +38,7 @@ std::optional<CallError> Calls::refusal(const Buffer& body) const {
 }
 
 std::uint64_t Calls::request(std::uint16_t kind, const Buffer& body) {
-    DLOG_ASSERT(!refusal(body));
+    DLOG_ASSERT(!rejection(body));
     const std::uint64_t number = next_number_++;
     queue_.push_back(
         {.number = number,
@@ -69,7 +69,7 @@ SendQueue::Load Calls::take() {
         size_bytes_ -= entry.frame.size();
         if (entry.number != 0) {
             const auto at = pending_.find(entry.number);
-            // No caller waits for it any more.
+            // The caller has cancelled this request.
             if (at == pending_.end()) continue;
             at->second->is_sent_ = true;
         } else {
@@ -99,7 +99,7 @@ void Calls::clear() {
 }
 
 void Calls::fail_all(std::optional<CallError> error) {
-    // Callers that are resumed may begin new calls, which are not meant.
+    // Resumed callers may start new RPCs, which must not be failed.
     std::vector<std::uint64_t> numbers;
     for (const auto& [number, pending] : pending_) numbers.push_back(number);
     for (const std::uint64_t number : numbers) {
@@ -117,7 +117,7 @@ bool Calls::came(Frame frame) {
     const auto answer = raft::decode_call(frame.head.kind, frame.text.view());
     if (!answer) return false;
     const auto at = pending_.find(answer->correlation);
-    // Too late.
+    // Ignore a late response.
     if (at == pending_.end() || at->second->result_) return true;
     Pending& pending = *at->second;
     if (answer->code == 0) {

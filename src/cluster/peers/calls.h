@@ -1,4 +1,4 @@
-/// Calls and notices of one core to one node.
+/// RPCs and one-way notifications from one core to one node.
 #pragma once
 
 #include <cstddef>
@@ -19,14 +19,14 @@
 
 namespace dlog::peers {
 
-/// Answers come back on the connection that carried the requests, in any order. When it breaks
-/// every call under way fails.
+/// Responses arrive in any order, on the connection that carried the requests. If it breaks, every
+/// RPC in flight fails.
 class Calls final : public SendQueue {
   public:
     struct Limits {
         std::size_t calls = 0;
         std::size_t queue_bytes = 0;
-        /// The most bytes that one write sends.
+        /// The maximum number of bytes per write.
         std::size_t write_bytes = 0;
     };
     using Result = std::expected<Buffer, CallError>;
@@ -34,7 +34,7 @@ class Calls final : public SendQueue {
     Calls(Limits limits, port::Clock& clock, NodeMetrics& metrics)
         : limits_(limits), clock_(clock), metrics_(metrics) {}
 
-    /// A call under way, from now until its `wait` has ended; destroying it cancels the call.
+    /// An RPC in flight, from construction until `wait` returns. Destroying it cancels the RPC.
     class Pending {
       public:
         Pending(Calls& owner, std::uint64_t number) : owner_(owner), number_(number) {
@@ -54,9 +54,9 @@ class Calls final : public SendQueue {
         port::Notifier done_;
     };
 
-    /// Returns the error if no further call may begin, else nothing.
-    [[nodiscard]] std::optional<CallError> refusal(const Buffer& body) const;
-    /// Queues a request; its number is for `Pending`.
+    /// Returns the error for an RPC that cannot start now, or nullopt if it can.
+    [[nodiscard]] std::optional<CallError> rejection(const Buffer& body) const;
+    /// Queues a request and returns the correlation number to pass to `Pending`.
     [[nodiscard]] std::uint64_t request(std::uint16_t kind, const Buffer& body);
     void notice(std::uint16_t kind, const Buffer& body);
     [[nodiscard]] std::size_t size_bytes() const { return size_bytes_; }
@@ -68,13 +68,13 @@ class Calls final : public SendQueue {
     [[nodiscard]] bool came(Frame frame) override;
 
   private:
-    /// `number` 0 for a notice.
+    /// A queued frame. `number` is the correlation id, or 0 for a one-way notification.
     struct Entry {
         std::uint64_t number = 0;
         Buffer frame;
     };
     void clear();
-    /// Ends every call under way with `error`; without one, with the error that fits each call.
+    /// Fails every RPC in flight with `error`, or by default with kLost or kUnreachable.
     void fail_all(std::optional<CallError> error);
 
     Limits limits_;

@@ -90,7 +90,7 @@ TEST_CASE(
     std::vector<std::optional<Result>> results(10);
     std::optional<Result> echo;
     Nodes nodes(3, 2, 1, [](Config& config) {
-        // Node 1 asks more than node 2 takes.
+        // Node 1 sends more RPCs than node 2 accepts.
         config.calls_max = config.self == NodeId(2) ? 4 : 8;
     });
     REQUIRE(nodes.meet());
@@ -102,7 +102,7 @@ TEST_CASE(
         CHECK(result->error() == CallError::kOverloaded);
         ++refused;
     }
-    // Two were not sent, four more than node 2 takes.
+    // Node 1 rejects two locally, and node 2 rejects four.
     CHECK(refused == 6);
     CHECK(nodes.on(2).asked == 4);
     nodes.on(2).never.notify_all();

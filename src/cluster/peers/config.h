@@ -14,39 +14,40 @@
 namespace dlog::peers {
 
 struct Config {
-    /// Empty until the node has learned it (Mesh::join): it then speaks to nodes of any cluster.
+    /// Empty until Mesh::join sets it. While empty, the node accepts peers of any cluster.
     std::string cluster_id;
     NodeId self;
-    /// Number of this process: greater than that of any earlier process of this node, never 0.
+    /// Identifies this process. Never 0, and greater than in any earlier process of this node.
     std::uint64_t incarnation = 0;
-    /// The node-to-node port; all cores accept from it.
+    /// The inter-node listener address. All cores accept connections on it.
     port::Endpoint listen;
-    /// The addresses at which nodes listen for each other. The node sends the one of `self` to the
-    /// others, who may not know it yet.
+    /// The inter-node address of each node. This node advertises its own entry to the others, which
+    /// may not know it yet.
     std::map<NodeId, port::Endpoint> nodes;
-    /// The most nodes that a mesh keeps in touch with; a greeting from one more is refused.
+    /// The maximum number of peers. Handshakes from further nodes are rejected.
     std::size_t nodes_max = 1'000;
 
     consensus::raft::FailureDetectorOptions failure_detector;
 
-    /// The most bytes that wait on one core for one node; if more come, all of them are dropped.
-    /// The frame that is being written does not count.
+    /// The send queue limit per core and peer. On overflow, the whole queue is dropped. The frame
+    /// being written does not count.
     std::size_t queue_bytes_max = std::size_t{32} << 20;
-    /// A frame is closed once it holds this many bytes; a single message may be larger.
+    /// No more messages are added to a frame once it holds this many bytes; a single message may be
+    /// larger.
     std::size_t frame_bytes = std::size_t{1} << 20;
-    /// The most bytes that a connection reads before a handler takes them; one frame may exceed it.
+    /// The read-ahead limit per connection for unhandled messages. One frame may exceed it.
     std::size_t ahead_bytes_max = std::size_t{8} << 20;
     std::size_t ahead_frames_max = 16;
-    /// The most unanswered calls from one core to one node, and from one node to one core.
+    /// The limit on RPCs in flight from one core to one node, and from one node to one core.
     std::size_t calls_max = 256;
 
-    /// A connection is given up if it is not open, with both greetings, within this time.
+    /// The timeout for connecting and exchanging greetings (the handshake).
     Duration greeting_timeout = milliseconds(1'000);
-    /// The pause after a failed connection doubles with each failure, from the least to the most.
-    /// It ends as soon as the other node is heard.
-    Duration backoff_least = milliseconds(20);
-    Duration backoff_most = milliseconds(1'000);
-    /// The most incoming connections on one core without a greeting yet; more are closed at once.
+    /// The reconnect backoff doubles with each failure, from the minimum to the maximum. It ends
+    /// early when a heartbeat shows that the peer is alive.
+    Duration backoff_min = milliseconds(20);
+    Duration backoff_max = milliseconds(1'000);
+    /// The limit per core on incoming connections awaiting a handshake. Further ones are closed.
     std::size_t pending_connections_max = 64;
 };
 

@@ -27,9 +27,9 @@ Route::Route(CoreState& core_state, NodeId to)
       core_state_(core_state),
       to_(to),
       messages_link_(core_state, to, raft::Purpose::kMessages, outbox,
-                     core_state.shared.config.backoff_most),
+                     core_state.shared.config.backoff_max),
       calls_link_(core_state, to, raft::Purpose::kCalls, calls,
-                  core_state.shared.config.backoff_most) {}
+                  core_state.shared.config.backoff_max) {}
 
 void Route::flush() {
     outbox.report();
@@ -97,10 +97,10 @@ port::Task<void> CoreState::flush(CoreState* self) {
 
 void CoreState::flush_later() {
     if (std::exchange(is_late_flush_due_, true)) return;
-    ports.spawn.spawn(flush_patient(this));
+    ports.spawn.spawn(flush_deferred(this));
 }
 
-port::Task<void> CoreState::flush_patient(CoreState* self) {
+port::Task<void> CoreState::flush_deferred(CoreState* self) {
     const port::Gate::Hold hold = self->gate.enter();
     if (!co_await self->stopping.pause_for(self->ports.clock, kPatience)) co_return;
     self->is_late_flush_due_ = false;
@@ -116,8 +116,7 @@ void CoreState::learn(NodeId node, const raft::PeerState& state, bool is_change)
     if (!is_change || stopping.is_raised()) return;
     handler->peer_changed(node);
     Route& route = *routes.at(node);
-    // A connection to a process that is gone, or that no longer hears us, may take minutes to say
-    // so.
+    // TCP may take minutes to detect a dead or unreachable peer, so close the connections now.
     if (before.is_supported && !state.is_supported) route.reset(UINT64_MAX);
     if (state.incarnation != before.incarnation) route.reset(state.incarnation);
     if (state.is_supported) route.hear();
@@ -138,7 +137,7 @@ void CoreState::complain(std::string_view what, NodeId node, std::string_view ad
 void CoreState::note_end(NodeId from, FrameFault fault) {
     if (fault == FrameFault::kFinished || fault == FrameFault::kBroken) return;
     ++metrics.nodes[from].bad_frames;
-    complain("closed a connection between nodes", from, "", frame_fault_name(fault));
+    complain("closed an inter-node connection", from, "", frame_fault_name(fault));
 }
 
 void CoreState::close() {
@@ -149,7 +148,7 @@ void CoreState::close() {
     for (const auto& [number, connection] : incoming) connection->close();
 }
 
-port::Task<void> meet_on_all(CoreState* core_state, NodeId node, port::Endpoint endpoint) {
+port::Task<void> add_peer_on_all(CoreState* core_state, NodeId node, port::Endpoint endpoint) {
     const port::Gate::Hold hold = core_state->gate.enter();
     DLOG_ASSERT(node != core_state->shared.config.self, node);
     port::Spawn* at = &core_state->ports.spawn;

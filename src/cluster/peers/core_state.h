@@ -1,4 +1,4 @@
-/// The state of this room on one core, and the state that all cores share.
+/// This module's per-core state, and the state that all cores share.
 #pragma once
 
 #include <atomic>
@@ -37,7 +37,8 @@ inline constexpr FrameBounds kGreetingBounds{.text_bytes = 4096};
 inline constexpr FrameBounds kHeartbeatBounds{.text_bytes = 4096};
 inline constexpr std::uint32_t kCallTextMax = raft::kCallBodyMax + 16;
 
-/// Identifies an incoming connection: there is at most one for each SlotId.
+/// Identifies an incoming connection by its remote node, purpose and remote core. Each such slot
+/// has at most one connection.
 struct SlotId {
     NodeId node;
     raft::Purpose purpose = raft::Purpose::kMessages;
@@ -45,7 +46,7 @@ struct SlotId {
     CoreId core;
     auto operator<=>(const SlotId&) const = default;
 };
-/// The connection that holds a slot, and the core of ours that it is on.
+/// The current incoming connection for a SlotId, and the local core that serves it.
 struct SlotHolder {
     CoreId at;
     std::uint64_t number = 0;
@@ -58,7 +59,7 @@ struct Shared {
     port::Endpoint address;
     const Owners* owners = nullptr;
     std::vector<CoreState*> core_states;
-    // From here on core 0's own.
+    // Only core 0 accesses the fields below.
     Heartbeats* heartbeats = nullptr;
     std::map<SlotId, SlotHolder> slots;
     port::Notifier slots_changed;
@@ -72,7 +73,7 @@ class Route final : private Outbox::Listener {
     Outbox outbox;
     Calls calls;
 
-    /// Sends what waits, and reports what was dropped.
+    /// Sends queued data and reports dropped messages.
     void flush();
     void hear();
     void reset(std::uint64_t incarnation);
@@ -86,35 +87,35 @@ class Route final : private Outbox::Listener {
     Link calls_link_;
 };
 
-/// Touched on its own core only, except `ports.spawn`, through which a coroutine finds home, and
-/// `pending_connections`.
+/// Accessed only on its own core, except for `pending_connections` and for `ports.spawn`, which
+/// coroutines use to return to this core.
 struct CoreState {
     CoreState(const port::Ports& core_ports, Shared& node);
     CoreState(const CoreState&) = delete;
     CoreState& operator=(const CoreState&) = delete;
 
     [[nodiscard]] CoreId id() const { return ports.spawn.core(); }
-    /// Adds another node of the cluster, or gives a known node another address.
+    /// Adds a peer, or updates the address of a known one.
     void meet(NodeId node, const port::Endpoint& endpoint);
-    /// A new node belongs to no cluster yet, and every node speaks to it.
+    /// An empty id on either side matches, because a new node has not joined a cluster yet.
     [[nodiscard]] bool is_of_cluster(std::string_view other) const {
         return cluster_id.empty() || other.empty() || other == cluster_id;
     }
     [[nodiscard]] raft::Greeting greeting_to(NodeId node, raft::Purpose purpose, CoreId core) const;
     /// Returns null if the node is not in the cluster.
     [[nodiscard]] Route* route_to(NodeId node);
-    /// Everything that is queued in this turn is sent at the turn's end.
+    /// Sends all queued data at the end of this event loop iteration.
     void flush_soon();
-    /// Everything that is queued is sent within a few milliseconds.
+    /// Sends all queued data within a few milliseconds.
     void flush_later();
-    /// Called with news from the core that keeps the heartbeats.
+    /// Applies a peer state update from the heartbeat core.
     void learn(NodeId node, const raft::PeerState& state, bool is_change);
-    /// Logs, once in a while, that a connection between nodes went wrong.
+    /// Logs a rate-limited warning about an inter-node connection.
     void complain(std::string_view what, NodeId node, std::string_view address,
                   std::string_view reason);
     /// Records that a connection from `from` has ended, and logs it if its data was bad.
     void note_end(NodeId from, FrameFault fault);
-    /// Begins nothing new and closes all connections; then the gate empties.
+    /// Rejects new work and closes all connections, after which `gate` drains.
     void close();
 
     port::Ports ports;
@@ -132,9 +133,9 @@ struct CoreState {
     std::map<std::uint64_t, port::Connection*> incoming;
     std::uint64_t next_incoming = 1;
     port::ListenerPtr listener;
-    /// The number of incoming connections that have no slot yet.
+    /// The number of incoming connections that have not been admitted yet.
     std::atomic<std::size_t> pending_connections{0};
-    /// The number of calls from each node that are being answered.
+    /// The number of RPCs from each node that are being handled.
     std::map<NodeId, std::size_t> answering;
 
     port::Gate gate;
@@ -143,16 +144,15 @@ struct CoreState {
 
   private:
     static port::Task<void> flush(CoreState* self);
-    static port::Task<void> flush_patient(CoreState* self);
+    static port::Task<void> flush_deferred(CoreState* self);
     bool is_flush_due_ = false;
     bool is_late_flush_due_ = false;
     Instant next_complaint_;
     std::uint64_t complaints_ = 0;
 };
 
-/// Tells all cores of `core_state`'s node to keep in touch with another node from now on, or to use
-/// its new address.
-[[nodiscard]] port::Task<void> meet_on_all(CoreState* core_state, NodeId node,
-                                           port::Endpoint endpoint);
+/// Adds a peer, or updates its address, on all cores of this node.
+[[nodiscard]] port::Task<void> add_peer_on_all(CoreState* core_state, NodeId node,
+                                               port::Endpoint endpoint);
 
 }  // namespace dlog::peers

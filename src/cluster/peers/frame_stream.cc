@@ -1,7 +1,6 @@
 #include "peers/frame_stream.h"
 
 #include <algorithm>
-#include <array>
 #include <cstring>
 #include <utility>
 
@@ -25,13 +24,13 @@ FrameFault frame_fault_of(consensus::Error error) {
 std::string_view frame_fault_name(FrameFault fault) {
     switch (fault) {
         case FrameFault::kFinished:
-            return "it closed the connection";
+            return "the peer closed the connection";
         case FrameFault::kBroken:
             return "the connection broke";
         case FrameFault::kMalformed:
-            return "it sent what is no frame of a node";
+            return "the peer sent a malformed frame";
         case FrameFault::kUnsupportedVersion:
-            return "it speaks a newer version";
+            return "the peer uses a newer protocol version";
     }
     return "unknown fault";
 }
@@ -82,7 +81,7 @@ port::Task<std::expected<Frame, FrameFault>> FrameReader::next(FrameBounds bound
     }
     Frame frame{.head = *decoded};
     DLOG_CO_TRY_ASSIGN(frame.text, co_await read(decoded->text_bytes));
-    // Before memory is given for records: a head that was changed on the way promises anything.
+    // Verify the checksum before allocating for records: a corrupt header could claim any size.
     if (!raft::is_intact(head, frame.text.view())) {
         co_return std::unexpected(FrameFault::kMalformed);
     }

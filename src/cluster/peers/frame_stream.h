@@ -1,4 +1,4 @@
-/// Reads frames from a connection's bytes.
+/// Reads frames from a connection.
 #pragma once
 
 #include <array>
@@ -27,28 +27,28 @@ struct Frame {
 enum class FrameFault : std::uint8_t {
     kFinished,            ///< The peer closed between two frames.
     kBroken,              ///< The connection failed, or ended within a frame.
-    kMalformed,           ///< No frame of ours, above the bounds, or not what was sent.
-    kUnsupportedVersion,  ///< Written by a newer program.
+    kMalformed,           ///< The frame is invalid, too large or corrupt.
+    kUnsupportedVersion,  ///< The frame has a newer protocol version.
 };
 
 [[nodiscard]] std::string_view frame_fault_name(FrameFault fault);
 
-/// The largest frame to accept; a larger one is refused before it is read.
+/// Frame size limits. A larger frame is rejected before it is read.
 struct FrameBounds {
     std::uint32_t text_bytes = 0;
     std::uint32_t records_bytes = 0;
 };
 
-/// Reads ahead, so that small frames come several at a time and large ones without a copy. The
-/// connection outlives it.
+/// Reads ahead, so that small frames are read in bulk and large ones without a copy. The connection
+/// must outlive the reader.
 class FrameReader {
   public:
     explicit FrameReader(port::Connection& connection) : connection_(connection) {}
     FrameReader(const FrameReader&) = delete;
     FrameReader& operator=(const FrameReader&) = delete;
 
-    /// The next frame, its head and text as they were sent. A frame above 1 MiB gets memory as its
-    /// bytes arrive: at most four times what has come.
+    /// Reads the next frame and verifies its header and `text`, but not its `records`. A frame
+    /// above 1 MiB is allocated incrementally, up to four times the bytes received so far.
     [[nodiscard]] port::Task<std::expected<Frame, FrameFault>> next(FrameBounds bounds);
 
   private:
@@ -58,7 +58,7 @@ class FrameReader {
     std::size_t take(MutableBytes into);
 
     port::Connection& connection_;
-    /// Bytes that were read ahead and not taken yet: [from_, to_).
+    /// The unconsumed read-ahead bytes are [from_, to_).
     std::array<std::uint8_t, 4096> ahead_;
     std::size_t from_ = 0;
     std::size_t to_ = 0;

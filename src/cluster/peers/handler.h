@@ -1,5 +1,5 @@
-/// Interfaces that the rooms above implement for the connections between nodes: which core owns a
-/// group, and how to handle messages.
+/// Callback interfaces that higher modules implement: which core owns a Raft group, and how to
+/// handle messages.
 #pragma once
 
 #include <cstdint>
@@ -17,45 +17,43 @@ namespace dlog::peers {
 
 namespace raft = consensus::raft;
 
-/// On which core of this node a group is at home. Asked on any core at any time, also about groups
-/// that this node does not have: the handler of the core that is named then drops the message.
+/// Maps a Raft group to the core that owns it. Called on any core at any time, even for groups that
+/// this node does not host. The handler on the returned core then drops the message.
 class Owners {
   public:
     virtual ~Owners() = default;
     [[nodiscard]] virtual CoreId owner_of(const raft::GroupId& group) const = 0;
 };
 
-/// One for each core, called on that core only, never from within a call of Links. It outlives the
-/// Mesh's stop.
+/// One per core. Called only on that core, and never from within a Links method. It must stay alive
+/// until the Mesh has stopped.
 class Handler {
   public:
     virtual ~Handler() = default;
 
-    /// A group's message, of a process whose start this core has heard of before (peer_changed).
-    /// Messages from one core of a node to groups of one core here come in order. Missing ones were
-    /// lost with a connection, of which the sender hears. `records` shares its block with the rest
-    /// of the frame.
+    /// Handles a Raft message. peer_changed has already been called on this core for the sending
+    /// process. Messages from one remote core to one local core arrive in order. They are lost only
+    /// when their connection breaks, which is reported to the sender. `records` shares the frame's
+    /// buffer.
     virtual void received(NodeId from, const raft::GroupId& group, raft::Message message,
                           Buffer records) = 0;
-    /// Messages from this core to `node` may be lost (raft::LinkReset), once for all that were
-    /// dropped.
+    /// Messages from this core to `node` may be lost (raft::LinkReset). Called once per loss event.
     virtual void link_reset(NodeId node) = 0;
-    /// Links::peers() of this core has changed for `node` (raft::PeerChanged).
+    /// The state of `node` in this core's Links::peers() has changed (raft::PeerChanged).
     virtual void peer_changed(NodeId node) = 0;
-    /// A node has greeted with this id of a cluster, which is not this node's, and was refused.
+    /// A node was rejected because its handshake named this other cluster id.
     virtual void met_other_cluster(std::string_view /*cluster_id*/) {}
 
-    /// On core 0 only. The connection of this node's heartbeats to `node` broke, or stands again: a
-    /// process that dies is noticed here long before its silence counts. Nothing that was promised
-    /// changes by it.
+    /// Called on core 0 when the heartbeat connection to `node` breaks or recovers. This detects a
+    /// crash long before the heartbeat timeout, but does not affect any lease.
     virtual void heartbeat_link_changed(NodeId /*node*/, bool /*is_up*/) {}
 
-    /// A call of another node. It runs on whichever core the call came in on and hops to where the
-    /// answer lies; it may take its time, others are answered meanwhile.
+    /// Handles an RPC. It starts on the core that received the request and may hop to other cores.
+    /// It may be slow, since other RPCs are handled concurrently.
     [[nodiscard]] virtual port::Task<std::expected<Buffer, CallError>> answer(NodeId from,
                                                                               std::uint16_t kind,
                                                                               Buffer body) = 0;
-    /// A notice of another node, on whichever core it came in on.
+    /// Handles a one-way notice, on the core that received it.
     virtual void notified(NodeId from, std::uint16_t kind, Buffer body) = 0;
 };
 

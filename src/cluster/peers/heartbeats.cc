@@ -13,8 +13,8 @@ namespace dlog::peers {
 
 namespace {
 
-/// A node that comes back is to be heard soon, however long it was away.
-constexpr Duration kBackoffMost = milliseconds(200);
+/// A low limit, so that a node reconnects quickly even after a long outage.
+constexpr Duration kBackoffMax = milliseconds(200);
 
 }  // namespace
 
@@ -35,7 +35,7 @@ void Heartbeats::Next::set_up(bool is_up) {
 Heartbeats::HeartbeatLink::HeartbeatLink(CoreState& home, NodeId to)
     : next(home, to),
       link(home, to, raft::Purpose::kHeartbeats, next,
-           std::min(kBackoffMost, home.shared.config.backoff_most)) {}
+           std::min(kBackoffMax, home.shared.config.backoff_max)) {}
 
 Heartbeats::Heartbeats(CoreState& home)
     : home_(home), detector_(home.shared.config.incarnation, home.shared.config.failure_detector) {
@@ -96,7 +96,8 @@ port::Task<void> Heartbeats::received(NodeId from, raft::Heartbeat heartbeat) {
     if (has_echo && heartbeat.echo <= now) metrics.heartbeat_round_trip = now - heartbeat.echo;
     heartbeat_links_.at(from)->heard_at = now;
     raft::FailureDetector::Effects effects = detector_.received(now, from, heartbeat);
-    // Every heartbeat moves the end of our support: the cores hear of it, but nothing waits.
+    // Even a heartbeat that changes nothing else extends lease times, so update the cores, but
+    // without waiting for them.
     if (effects.changed.empty()) {
         for (CoreState* const core_state : home_.shared.core_states) {
             home_.ports.spawn.spawn(
@@ -125,7 +126,7 @@ port::Task<void> Heartbeats::apply(raft::FailureDetector::Effects effects) {
 port::Task<void> Heartbeats::announce(NodeId node) {
     const raft::PeerState state = detector_.peers().of(node);
     log_change(node);
-    Telling telling{.left = static_cast<std::uint32_t>(home_.shared.core_states.size())};
+    Announcement telling{.left = static_cast<std::uint32_t>(home_.shared.core_states.size())};
     for (CoreState* const core_state : home_.shared.core_states) {
         home_.ports.spawn.spawn(tell(&home_, core_state, node, state, &telling));
     }
@@ -141,7 +142,7 @@ port::Task<void> Heartbeats::announce(NodeId node) {
 }
 
 port::Task<void> Heartbeats::tell(CoreState* home, CoreState* core_state, NodeId node,
-                                  raft::PeerState state, Telling* telling) {
+                                  raft::PeerState state, Announcement* telling) {
     const port::Gate::Hold hold = home->gate.enter();
     port::Spawn* const there = &core_state->ports.spawn;
     co_await port::hop(home->ports.spawn, there->core());
@@ -154,11 +155,12 @@ void Heartbeats::log_change(NodeId node) {
     const raft::PeerState& state = detector_.peers().of(node);
     if (std::exchange(is_heard_[node], state.is_supported) == state.is_supported) return;
     if (state.is_supported) {
-        home_.ports.log.info("a node is heard", {{"node", node}});
+        home_.ports.log.info("a node is reachable", {{"node", node}});
     } else if (state.phase == raft::NodePhase::kStopping) {
         home_.ports.log.info("a node has stopped", {{"node", node}});
     } else {
-        home_.ports.log.warn("a node is silent: it counts as lost", {{"node", node}});
+        home_.ports.log.warn("a node missed its heartbeats and is considered down",
+                             {{"node", node}});
     }
 }
 

@@ -22,17 +22,17 @@ namespace raft = consensus::raft;
 
 struct CoreState;
 
-/// Lives on core 0. One step of the machine at a time: what it changed is known to every core
-/// before anything that follows from it is sent, so that no core goes by what this node no longer
-/// promises, nor hears a new process before it knows of it. Heartbeats have connections of their
-/// own: they wait for nothing that is large.
+/// Drives the failure detector on core 0, one event at a time. Every core sees a state change
+/// before any resulting heartbeat is sent. So no core relies on a lease promise that this node has
+/// withdrawn, or handles messages from a process that it does not know yet. Heartbeats use
+/// dedicated connections, so large transfers do not delay them.
 class Heartbeats {
   public:
     explicit Heartbeats(CoreState& home);
     Heartbeats(const Heartbeats&) = delete;
     Heartbeats& operator=(const Heartbeats&) = delete;
 
-    /// Call when all cores know the node's address.
+    /// Starts exchanging heartbeats with the node. Call it once all cores know the node's address.
     void meet(NodeId node);
     /// See raft::FailureDetector.
     void set_close(std::span<const NodeId> nodes);
@@ -41,12 +41,12 @@ class Heartbeats {
     [[nodiscard]] port::Task<void> run();
     void close();
 
-    /// These two functions return when all cores know what changed.
+    /// These two functions return once all cores have seen the change.
     [[nodiscard]] port::Task<void> received(NodeId from, raft::Heartbeat heartbeat);
     [[nodiscard]] port::Task<void> met(NodeId from, std::uint64_t incarnation);
 
     [[nodiscard]] bool knows(NodeId node) const { return heartbeat_links_.contains(node); }
-    /// The process of `node` that all cores know of.
+    /// Returns the id of the latest process of `node` that all cores know about.
     [[nodiscard]] std::uint64_t incarnation_of(NodeId node) const {
         return heartbeat_links_.at(node)->incarnation;
     }
@@ -54,7 +54,7 @@ class Heartbeats {
     void measure(Metrics& metrics) const;
 
   private:
-    /// The newest heartbeat is the only one that counts.
+    /// A send queue that keeps only the newest heartbeat.
     class Next final : public SendQueue {
       public:
         Next(CoreState& home, NodeId to) : home_(home), to_(to) {}
@@ -80,11 +80,11 @@ class Heartbeats {
         Next next;
         Link link;
         std::optional<Instant> heard_at;
-        /// The process that all cores know of.
+        /// The id of the node's latest process that all cores know about.
         std::uint64_t incarnation = 0;
     };
-    /// Counts the cores that have not been told yet.
-    struct Telling {
+    /// Counts the cores that have not been notified yet.
+    struct Announcement {
         std::uint32_t left = 0;
         port::Notifier done;
     };
@@ -95,17 +95,17 @@ class Heartbeats {
     [[nodiscard]] port::Task<void> announce(NodeId node);
     void log_change(NodeId node);
     static port::Task<void> tell(CoreState* home, CoreState* core_state, NodeId node,
-                                 raft::PeerState state, Telling* telling);
+                                 raft::PeerState state, Announcement* telling);
 
     CoreState& home_;
     raft::FailureDetector detector_;
     std::map<NodeId, std::unique_ptr<HeartbeatLink>> heartbeat_links_;
-    /// Whether each node was heard, as the log last said.
+    /// The last logged liveness of each node.
     std::map<NodeId, bool> is_heard_;
     bool is_stepping_ = false;
     bool is_closed_ = false;
     port::Notifier stepped_;
-    /// Signalled at the close, and when a node came.
+    /// Signalled on close and when a node is added.
     port::Notifier woken_;
 };
 

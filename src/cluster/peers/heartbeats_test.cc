@@ -10,7 +10,7 @@ using testing::Nodes;
 TEST_CASE("all cores know of a support before the node that is supported counts on it") {
     for (std::uint64_t seed = 0; seed < 10; ++seed) {
         Nodes nodes(seed, 2, 3);
-        // Telling takes long.
+        // Make notifications between cores slow.
         nodes.world.options().core.hop = {.least = microseconds(1), .most = milliseconds(30)};
         int checked = 0;
         nodes.world.on_event([&] {
@@ -108,7 +108,7 @@ TEST_CASE("a stop ends whatever is under way: dials, greetings, transfers, answe
         });
         nodes.world.run_for(microseconds(static_cast<std::int64_t>(seed * 100)));
         CHECK(nodes.stop(1));
-        // A connect that was given up ends by itself.
+        // Let abandoned connection attempts finish.
         nodes.world.run_for(seconds(40));
         CHECK(nodes.host(1).running_coroutines() == 0);
         CHECK(nodes.stop(2));

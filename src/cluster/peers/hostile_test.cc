@@ -1,7 +1,6 @@
-/// Connections to the node-to-node port from clients that are no nodes, or no honest ones.
+/// Tests connections to the inter-node port from non-nodes and malicious nodes.
 #include <doctest/doctest.h>
 
-#include <optional>
 #include <string>
 
 #include "base/random.h"
@@ -38,14 +37,14 @@ struct Intrusion {
     bool is_out = false;
 };
 
-/// Node 1 alone in its cluster of two, and a host that is none of it.
+/// Node 1 running alone in a two-node cluster, and a host outside the cluster.
 struct Besieged {
     explicit Besieged(std::uint64_t seed)
         : nodes(seed, 1, 2, [](Config& config) { config.nodes[NodeId(2)] = {"stranger", 9100}; }) {
         stranger = &nodes.world.add_host("stranger");
         nodes.world.run_for(milliseconds(100));
     }
-    /// Whether it was shown out; a stranger who says nothing more is, at the latest, in time.
+    /// Returns true if the node closed the connection. An idle client is closed after a timeout.
     bool shows_out(std::vector<Buffer> words, Intrusion& intrusion) {
         stranger->ports().spawn.spawn(
             intrude(&stranger->ports(), std::move(words), &intrusion.answered, &intrusion.is_out));
@@ -95,7 +94,7 @@ TEST_CASE("a wrong greeting is refused, counted, and nobody is taken for a node 
         CHECK(besieged.shows_out({words}, intrusion));
         const Metrics metrics = besieged.nodes.metrics(1);
         CHECK(metrics.refused == 1);
-        CHECK(besieged.nodes.host(1).log().has("refused a connection between nodes"));
+        CHECK(besieged.nodes.host(1).log().has("rejected an inter-node connection"));
         CHECK(besieged.nodes.on(1).changes.empty());
     }
 }
@@ -164,7 +163,7 @@ TEST_CASE("bytes that are no frames end the connection, whatever it is for, and 
                 const std::uint64_t bit = random.below(frame.size() * 8);
                 frame.mutable_data()[bit / 8] ^= static_cast<std::uint8_t>(1U << bit % 8);
                 words.push_back(frame);
-                // So that a length which grew is not waited for.
+                // Add padding, so that the node does not wait for an inflated length.
                 words.push_back(random_bytes(random, 100'000));
                 break;
             }
@@ -177,7 +176,7 @@ TEST_CASE("bytes that are no frames end the connection, whatever it is for, and 
         INFO("seed ", seed);
         const bool is_out = besieged.shows_out(std::move(words), intrusion);
         if (!is_out) {
-            // A flipped length may promise more than ever came.
+            // A corrupted length may exceed the bytes that were sent.
             CHECK(besieged.nodes.metrics(1).nodes[NodeId(2)].bad_frames == 0);
         } else {
             CHECK(besieged.nodes.metrics(1).nodes[NodeId(2)].bad_frames == 1);

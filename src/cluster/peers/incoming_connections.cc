@@ -15,7 +15,7 @@ namespace dlog::peers {
 
 namespace {
 
-/// Counts a connection that has no slot yet.
+/// Counts an incoming connection until it is admitted or rejected.
 class PendingConnection {
   public:
     explicit PendingConnection(CoreState& core_state) : core_state_(&core_state) {
@@ -32,7 +32,7 @@ class PendingConnection {
     CoreState* core_state_;
 };
 
-/// A connection that its core may close.
+/// Registers a connection with its core, so that the core can close it.
 class OpenConnection {
   public:
     OpenConnection(CoreState& core_state, port::Connection& connection)
@@ -50,20 +50,22 @@ class OpenConnection {
     std::uint64_t number_;
 };
 
-void refuse(CoreState& core_state, NodeId node, const port::Connection& connection,
+void reject(CoreState& core_state, NodeId node, const port::Connection& connection,
             std::string_view reason) {
     ++core_state.metrics.refused;
-    core_state.complain("refused a connection between nodes", node, connection.peer(), reason);
+    core_state.complain("rejected an inter-node connection", node, connection.peer(), reason);
 }
 
 std::optional<std::string> greeting_fault(const CoreState& core_state,
                                           const raft::Greeting& greeting) {
     const Config& config = core_state.shared.config;
-    if (!core_state.is_of_cluster(greeting.cluster_id)) return "of cluster " + greeting.cluster_id;
+    if (!core_state.is_of_cluster(greeting.cluster_id))
+        return "from cluster " + greeting.cluster_id;
     if (greeting.to != config.self) return "for node " + std::to_string(greeting.to.value);
     if (core_state.nodes.contains(greeting.from)) return std::nullopt;
-    if (greeting.port == 0 || greeting.from == config.self) return "of no node of this cluster";
-    if (core_state.nodes.size() >= config.nodes_max) return "of one node too many";
+    if (greeting.port == 0 || greeting.from == config.self)
+        return "from a node outside this cluster";
+    if (core_state.nodes.size() >= config.nodes_max) return "too many nodes";
     return std::nullopt;
 }
 
@@ -75,40 +77,40 @@ port::Task<bool> answer_greeting(CoreState* core_state, port::Connection* connec
     co_return written.has_value();
 }
 
-/// Reads the greeting of a connection. Returns nothing if it is refused.
+/// Reads the connection's greeting. Returns nullopt if the connection is rejected.
 port::Task<std::optional<raft::Greeting>> hear_greeting(CoreState* core_state,
                                                         port::Connection* connection) {
     const OpenConnection open_connection(*core_state, *connection);
     const port::CloseAfter limit(core_state->ports.clock, *connection,
                                  core_state->shared.config.greeting_timeout);
-    // The other node sends nothing after its greeting before that is answered.
+    // The peer sends nothing more until it has the response to its greeting.
     FrameReader frames(*connection);
     const auto frame = co_await frames.next(kGreetingBounds);
     if (core_state->stopping.is_raised()) co_return std::nullopt;
     if (!frame) {
-        refuse(*core_state, NodeId(-1), *connection, frame_fault_name(frame.error()));
+        reject(*core_state, NodeId(-1), *connection, frame_fault_name(frame.error()));
         co_return std::nullopt;
     }
     const auto greeting = frame->head.kind == raft::FrameKind::kGreeting
                               ? raft::decode_greeting(frame->text.view())
                               : std::unexpected(consensus::Error::kMalformed);
     if (!greeting) {
-        refuse(*core_state, NodeId(-1), *connection, frame_fault_name(FrameFault::kMalformed));
+        reject(*core_state, NodeId(-1), *connection, frame_fault_name(FrameFault::kMalformed));
         co_return std::nullopt;
     }
     const std::optional<std::string> fault = greeting_fault(*core_state, *greeting);
     if (!fault) {
-        // A node that joins says where it is reached.
+        // A joining node advertises its address.
         if (!core_state->nodes.contains(greeting->from)) {
-            co_await meet_on_all(core_state, greeting->from, {greeting->host, greeting->port});
+            co_await add_peer_on_all(core_state, greeting->from, {greeting->host, greeting->port});
         }
         co_return *greeting;
     }
-    refuse(*core_state, greeting->from, *connection, *fault);
+    reject(*core_state, greeting->from, *connection, *fault);
     if (!core_state->is_of_cluster(greeting->cluster_id)) {
         core_state->handler->met_other_cluster(greeting->cluster_id);
     }
-    // The answer tells the other node whom it has met, so that its own log names the mistake.
+    // Respond with this node's identity, so that the peer can log the misconfiguration.
     if (!core_state->is_of_cluster(greeting->cluster_id) ||
         greeting->to != core_state->shared.config.self) {
         (void)co_await answer_greeting(core_state, connection, greeting->from, greeting->purpose,
@@ -126,21 +128,22 @@ port::Task<void> close_holder(CoreState* home, CoreState* core_state, std::uint6
     co_await port::hop(*there, home->id());
 }
 
-/// Runs on core 0. Closes the connection that has the slot, and those of older processes of the
-/// node, and takes the slot when their messages have been handled: order within a slot holds over
-/// connections. Returns the reason if it refuses, as it does for a process that is older itself.
+/// Admits an incoming connection, on core 0. Closes the previous connection with the same SlotId
+/// and those of the node's older processes, and waits until their messages are handled, which
+/// preserves message order across reconnects. Returns a reason if it rejects the connection, for
+/// example one from an outdated process.
 port::Task<std::optional<std::string_view>> take_slot(CoreState* home, SlotId id,
                                                       SlotHolder holder) {
     Shared& shared = home->shared;
-    // The core that took the connection may have learned of the node before core 0 has.
-    if (!shared.heartbeats->knows(id.node)) co_return "of no node of this cluster";
+    // The accepting core may have learned of the node before core 0.
+    if (!shared.heartbeats->knows(id.node)) co_return "from a node outside this cluster";
     const auto is_in_the_way = [&](const auto& slot) {
         return slot.first == id ||
                (slot.first.node == id.node && slot.second.incarnation < holder.incarnation);
     };
     while (!home->stopping.is_raised()) {
         const std::uint64_t known = shared.heartbeats->incarnation_of(id.node);
-        if (holder.incarnation < known) co_return "of a process that is gone";
+        if (holder.incarnation < known) co_return "from an outdated process of the node";
         bool is_free = true;
         for (const auto& slot : shared.slots) {
             if (!is_in_the_way(slot)) continue;
@@ -170,7 +173,7 @@ port::Task<std::optional<std::string_view>> claim(CoreState* core_state, SlotId 
     co_return refused;
 }
 
-/// Gives the slot back, if `holder` still has it.
+/// Unregisters the connection `holder`, unless a newer connection has replaced it.
 port::Task<void> release(CoreState* core_state, SlotId id, SlotHolder holder) {
     CoreState* const home = core_state->shared.core_states[kHeartbeatCore.value];
     port::Spawn* const there = &home->ports.spawn;
@@ -209,7 +212,8 @@ port::Task<void> receive_heartbeats(CoreState* core_state, port::Connection* con
     connection->close();
 }
 
-/// Serves an admitted connection. Returns when its place may be given to another.
+/// Serves an admitted connection. Returns when a newer connection may replace it without reordering
+/// messages.
 port::Task<void> receive(CoreState* core_state, port::Connection* connection,
                          raft::Greeting greeting, CallServer* calls) {
     switch (greeting.purpose) {
@@ -225,7 +229,7 @@ port::Task<void> receive(CoreState* core_state, port::Connection* connection,
     }
 }
 
-/// All of a connection after its greeting, on the core where it stays.
+/// Handles a connection after its greeting, on the core that will serve it.
 port::Task<void> attend(CoreState* core_state, port::Connection* connection,
                         raft::Greeting greeting, PendingConnection* pending) {
     const OpenConnection open_connection(*core_state, *connection);
@@ -235,7 +239,7 @@ port::Task<void> attend(CoreState* core_state, port::Connection* connection,
                             .incarnation = greeting.incarnation};
     if (const auto refused = co_await claim(core_state, slot, holder)) {
         if (!core_state->stopping.is_raised())
-            refuse(*core_state, greeting.from, *connection, *refused);
+            reject(*core_state, greeting.from, *connection, *refused);
         co_return;
     }
     pending->got_slot();
@@ -257,7 +261,7 @@ port::Task<void> serve(CoreState* core_state, port::ConnectionPtr connection) {
     PendingConnection pending(*core_state);
     std::optional<raft::Greeting> greeting = co_await hear_greeting(core_state, connection.get());
     if (!greeting) co_return;
-    // Heartbeats are read where they are kept: a core that is busy with records delays none.
+    // Heartbeats are read on the heartbeat core, so that other busy cores do not delay them.
     CoreState* const home = greeting->purpose == raft::Purpose::kHeartbeats
                                 ? core_state->shared.core_states[kHeartbeatCore.value]
                                 : core_state;
@@ -284,16 +288,16 @@ port::Task<void> accept_nodes(CoreState* core_state) {
         if (!accepted) {
             if (core_state->stopping.is_raised() || accepted.error() == port::NetError::kClosed)
                 break;
-            core_state->complain("a connection between nodes could not be accepted", NodeId(-1), "",
+            core_state->complain("failed to accept an inter-node connection", NodeId(-1), "",
                                  port::net_error_name(accepted.error()));
-            // Too many open files, most likely: it gets no better by asking again at once.
+            // The likely cause is too many open files, so an immediate retry would not help.
             (void)co_await core_state->stopping.pause_for(core_state->ports.clock,
                                                           milliseconds(100));
             continue;
         }
         ++core_state->metrics.accepted;
         if (core_state->pending_connections >= core_state->shared.config.pending_connections_max) {
-            refuse(*core_state, NodeId(-1), **accepted, "too many that have not greeted yet");
+            reject(*core_state, NodeId(-1), **accepted, "too many pending handshakes");
             continue;
         }
         core_state->ports.spawn.spawn(serve(core_state, *std::move(accepted)));

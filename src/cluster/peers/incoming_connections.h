@@ -7,23 +7,23 @@
 
 namespace dlog::peers {
 
-/// Accepts on `core_state` until its listener closes.
+/// Accepts connections on `core_state` until its listener closes.
 [[nodiscard]] port::Task<void> accept_nodes(CoreState* core_state);
 
-/// Reads groups' messages and gives each to the core that owns its group, until the connection
-/// ends; returns when all of them have been taken. `from` has been greeted.
+/// Reads Raft messages and dispatches each to the core that owns its group. Returns once the
+/// connection has ended and all messages are handled. The handshake must be complete.
 [[nodiscard]] port::Task<void> receive_messages(CoreState* core_state, port::Connection* connection,
                                                 NodeId from);
-/// Reads calls and notices until the connection ends.
+/// Serves RPCs and notices on one connection.
 class CallServer {
   public:
     CallServer(CoreState& core_state, port::Connection& connection, NodeId from);
     CallServer(const CallServer&) = delete;
     CallServer& operator=(const CallServer&) = delete;
 
-    /// Runs until the connection ends; answers may still be under way then.
+    /// Runs until the connection ends. Handlers may still be running then.
     [[nodiscard]] port::Task<void> receive();
-    /// Call after the connection is closed: waits until no answer is under way.
+    /// Waits for running handlers and writes. Call it after the connection is closed.
     [[nodiscard]] port::Task<void> finish();
 
   private:

@@ -14,12 +14,12 @@ namespace dlog::peers {
 namespace raft = consensus::raft;
 
 Link::Link(CoreState& core_state, NodeId to, raft::Purpose purpose, SendQueue& queue,
-           Duration backoff_most)
+           Duration backoff_max)
     : core_state_(core_state),
       to_(to),
       purpose_(purpose),
       queue_(queue),
-      backoff_most_(backoff_most) {}
+      backoff_max_(backoff_max) {}
 
 void Link::wake() {
     if (is_closed_) return;
@@ -36,7 +36,7 @@ void Link::close() {
     is_closed_ = true;
     queue_.stop();
     if (connection_ != nullptr) connection_->close();
-    // Each may end `run`, and with it what the next line would look at: none of that is freed.
+    // Each notification below may end `run` and release `attempt_`, so hold a reference to it.
     const std::shared_ptr<Attempt> attempt = attempt_;
     if (attempt != nullptr) attempt->done.notify_all();
     heard_.notify_all();
@@ -58,11 +58,11 @@ port::Task<void> Link::run() {
         connection_.reset();
         if (is_closed_) break;
         queue_.drop();
-        // A connection that is refused right after its greeting has not been a success.
-        const bool was_good = is_open && clock.now() - begin > backoff_most_;
+        // A connection that closes right after the handshake does not reset the backoff.
+        const bool was_good = is_open && clock.now() - begin > backoff_max_;
         pause = was_good
-                    ? core_state_.shared.config.backoff_least
-                    : std::clamp(pause * 2, core_state_.shared.config.backoff_least, backoff_most_);
+                    ? core_state_.shared.config.backoff_min
+                    : std::clamp(pause * 2, core_state_.shared.config.backoff_min, backoff_max_);
         co_await heard_.wait_until(clock, clock.now() + pause);
     }
     queue_.stop();
@@ -110,11 +110,11 @@ port::Task<bool> Link::greet(Instant deadline) {
         raft::encode_greeting(core_state_.greeting_to(to_, purpose_, core_state_.id())));
     const auto written = co_await connection_->write(std::move(parts));
     if (!written) co_return false;
-    // The other node sends nothing after its answer before it is asked.
+    // The peer sends nothing after its greeting until it receives a request.
     FrameReader frames(*connection_);
     const auto answer = co_await frames.next(kGreetingBounds);
     if (answer) co_return is_answer(*answer);
-    // A node that closes without a word has logged the reason itself.
+    // A peer that closes without a response has logged the reason itself.
     const bool is_odd = answer.error() == FrameFault::kMalformed ||
                         answer.error() == FrameFault::kUnsupportedVersion;
     if (is_odd) complain(frame_fault_name(answer.error()));
@@ -128,10 +128,10 @@ bool Link::is_answer(const Frame& frame) {
     if (!greeting) {
         complain(frame_fault_name(FrameFault::kMalformed));
     } else if (!core_state_.is_of_cluster(greeting->cluster_id)) {
-        complain("it is of cluster " + greeting->cluster_id);
+        complain("the peer belongs to cluster " + greeting->cluster_id);
         core_state_.handler->met_other_cluster(greeting->cluster_id);
     } else if (greeting->from != to_) {
-        complain("it is node " + std::to_string(greeting->from.value));
+        complain("the peer is node " + std::to_string(greeting->from.value));
     } else {
         incarnation_ = greeting->incarnation;
         return greeting->to == core_state_.shared.config.self && greeting->purpose == purpose_ &&
@@ -141,7 +141,7 @@ bool Link::is_answer(const Frame& frame) {
 }
 
 void Link::complain(std::string_view reason) {
-    core_state_.complain("a node cannot be spoken to", to_, core_state_.nodes.at(to_).text(),
+    core_state_.complain("cannot communicate with a node", to_, core_state_.nodes.at(to_).text(),
                          reason);
 }
 
@@ -168,7 +168,7 @@ port::Task<void> Link::carry() {
     while (is_listening_) co_await changed_.wait();
 }
 
-/// Reads what comes back, and by that learns that the other side has gone while nothing is sent.
+/// Reads responses, which also detects a closed connection while the link is idle.
 port::Task<void> Link::listen() {
     const port::Gate::Hold hold = core_state_.gate.enter();
     const FrameBounds bounds{.text_bytes = kCallTextMax};

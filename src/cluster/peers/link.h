@@ -17,27 +17,27 @@ namespace dlog::peers {
 
 struct CoreState;
 
-/// Lives on one core. The connection is made when there is something to send for the first
-/// time, kept, and made again after a pause when it breaks; each time it breaks, or cannot be made,
-/// the queue hears of it.
+/// Runs on one core. Connects on the first send, stays connected, and reconnects with backoff. The
+/// queue is notified of every disconnect and failed attempt.
 class Link {
   public:
     Link(CoreState& core_state, NodeId to, consensus::raft::Purpose purpose, SendQueue& queue,
-         Duration backoff_most);
+         Duration backoff_max);
     Link(const Link&) = delete;
     Link& operator=(const Link&) = delete;
 
-    /// Call when the queue is not empty, but not from within a call of Links: it may send at once.
+    /// Call when the queue is not empty, but not from within a Links method: it may send at once.
     void wake();
-    /// Call when the other node has just been heard: this ends a pause between attempts.
+    /// Ends the reconnect backoff. Call it when the peer is known to be alive.
     void hear() { heard_.notify_all(); }
-    /// The other node is lost, or restarted: closes a connection to a process before `incarnation`.
+    /// Closes the connection if the peer's incarnation, which increases with each restart, is below
+    /// `incarnation`. Called after the peer failed or restarted.
     void reset(std::uint64_t incarnation);
-    /// Closes the link for good; `run` ends soon.
+    /// Closes the link permanently. `run` returns soon afterwards.
     void close();
 
   private:
-    /// A connect that may be given up: it ends by itself later, and what it made is dropped then.
+    /// A connection attempt. If abandoned, it finishes in the background and its result is dropped.
     struct Attempt {
         bool is_done = false;
         port::NetResult<port::ConnectionPtr> result;
@@ -59,10 +59,10 @@ class Link {
     const NodeId to_;
     const consensus::raft::Purpose purpose_;
     SendQueue& queue_;
-    const Duration backoff_most_;
+    const Duration backoff_max_;
     std::shared_ptr<Attempt> attempt_;
     port::ConnectionPtr connection_;
-    /// The process at the other end.
+    /// Identifies the process of the connected peer; it increases with each restart.
     std::uint64_t incarnation_ = 0;
     port::Notifier changed_;
     port::Notifier heard_;

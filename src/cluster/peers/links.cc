@@ -2,19 +2,18 @@
 
 #include <utility>
 
-#include "base/assert.h"
 #include "peers/core_state.h"
 
 namespace dlog::peers {
 
 namespace {
 
-/// Where a message to `to` goes: null when it is dropped, and counted when that is because the
-/// cluster has no such node.
+/// Returns the route to `to`, or null if the message must be dropped. Counts messages to unknown
+/// nodes.
 Route* route_of_message(CoreState& core_state, NodeId to) {
     if (!core_state.is_open) return nullptr;
     Route* const route = core_state.route_to(to);
-    if (route == nullptr) ++core_state.metrics.messages_to_nobody;
+    if (route == nullptr) ++core_state.metrics.unroutable_messages;
     return route;
 }
 
@@ -28,10 +27,10 @@ void Links::send(NodeId to, const raft::GroupId& group, raft::Message message,
     core_state_.flush_soon();
 }
 
-void Links::send_along(NodeId to, const raft::GroupId& group, raft::Message message) {
+void Links::send_deferred(NodeId to, const raft::GroupId& group, raft::Message message) {
     Route* const route = route_of_message(core_state_, to);
     if (route == nullptr) return;
-    route->outbox.add_patient({.group = group, .message = std::move(message)});
+    route->outbox.add_deferred({.group = group, .message = std::move(message)});
     core_state_.flush_later();
 }
 
@@ -41,7 +40,7 @@ port::Task<std::expected<Buffer, CallError>> Links::call(NodeId to, std::uint16_
     const port::Gate::Hold hold = core_state_.gate.enter();
     Route* const route = core_state_.route_to(to);
     if (route == nullptr) co_return std::unexpected(CallError::kUnreachable);
-    if (const auto error = route->calls.refusal(body)) co_return std::unexpected(*error);
+    if (const auto error = route->calls.rejection(body)) co_return std::unexpected(*error);
     Calls::Pending pending(route->calls, route->calls.request(kind, body));
     core_state_.flush_soon();
     co_return co_await pending.wait(deadline);

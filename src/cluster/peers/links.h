@@ -22,28 +22,28 @@ namespace raft = consensus::raft;
 
 struct CoreState;
 
-/// Owned by its core, made by the Mesh. Before its start and after its stop whatever is sent is
-/// dropped and calls fail with kStopping.
+/// Created by the Mesh and owned by its core. While the Mesh is not running, messages are dropped
+/// and RPCs fail with kStopping.
 class Links {
   public:
     explicit Links(CoreState& core_state) : core_state_(core_state) {}
     Links(const Links&) = delete;
     Links& operator=(const Links&) = delete;
 
-    /// Never waits. `records`, at most kFrameRecordsMax together and only beside an Append, are not
-    /// copied: they stay as they are until they are sent. Messages of one turn of the loop to one
-    /// node leave together. To a node that is none of the cluster's: dropped and counted.
+    /// Never blocks. `records` is allowed only with an Append, totals at most kFrameRecordsMax, and
+    /// is not copied, so it must not change until sent. Messages to one node are batched per event
+    /// loop iteration. Messages to unknown nodes are dropped and counted.
     void send(NodeId to, const raft::GroupId& group, raft::Message message,
               std::vector<Buffer> records);
-    /// Like `send`, for a message that can wait: it leaves with the next urgent message, or alone
+    /// Like `send`, but for low-priority messages. They are sent with the next regular message, or
     /// after a few milliseconds.
-    void send_along(NodeId to, const raft::GroupId& group, raft::Message message);
+    void send_deferred(NodeId to, const raft::GroupId& group, raft::Message message);
 
-    /// Sends a call to `to` and returns the answer by `deadline`. `body` is at most kCallBodyMax.
+    /// Sends an RPC and awaits its response until `deadline`. `body` is at most kCallBodyMax.
     [[nodiscard]] port::Task<std::expected<Buffer, CallError>> call(NodeId to, std::uint16_t kind,
                                                                     Buffer body, Instant deadline);
-    /// Tells `to`, which may never hear of it. Calls and notices of one core come in order as long
-    /// as the connection stands.
+    /// Sends a one-way notice, which may be lost. One core's RPCs and notices arrive in order while
+    /// the connection lasts.
     void notify(NodeId to, std::uint16_t kind, Buffer body);
 
     /// This core's copy of the state of the other nodes.

@@ -95,9 +95,9 @@ port::Task<std::expected<void, std::string>> Mesh::start(std::vector<Handler*> h
     for (const auto& core_state : self.core_states) {
         const auto bound = co_await listen(&self.home(), core_state.get(), self.endpoint);
         if (!bound) {
-            co_return std::unexpected(
-                "Cannot listen on " + self.endpoint.text() +
-                " for the other nodes: " + std::string(port::net_error_name(bound.error())) + ".");
+            co_return std::unexpected("Cannot listen on " + self.endpoint.text() +
+                                      " for inter-node connections: " +
+                                      std::string(port::net_error_name(bound.error())) + ".");
         }
         self.endpoint.port = bound->port;  // All cores listen on the port that the first one got.
     }
@@ -105,7 +105,7 @@ port::Task<std::expected<void, std::string>> Mesh::start(std::vector<Handler*> h
         DLOG_ASSERT(handlers[core] != nullptr, core);
         co_await open(&self.home(), self.core_states[core].get(), handlers[core]);
     }
-    // All cores are open by now: messages that come in on one core may be for another.
+    // Accept only after all cores are open, because one core may receive messages for another.
     for (const auto& core_state : self.core_states)
         co_await begin_accepting(&self.home(), core_state.get());
     self.home().ports.spawn.spawn(self.heartbeats->run());
@@ -116,7 +116,7 @@ port::Task<void> Mesh::stop() {
     Impl& self = *impl_;
     if (!self.is_started) co_return;
     self.is_started = false;
-    // Two rounds: what is under way on one core may wait for another.
+    // Close all cores before waiting for any, because work on one core may wait for another.
     self.heartbeats->close();
     for (const auto& core_state : self.core_states) co_await close(&self.home(), core_state.get());
     self.shared.slots_changed.notify_all();
@@ -133,7 +133,7 @@ port::Task<void> Mesh::join(std::string cluster_id) {
 }
 
 port::Task<void> Mesh::meet(NodeId node, port::Endpoint endpoint) {
-    co_await meet_on_all(&impl_->home(), node, std::move(endpoint));
+    co_await add_peer_on_all(&impl_->home(), node, std::move(endpoint));
 }
 
 void Mesh::set_close(std::span<const NodeId> nodes) {

@@ -19,8 +19,8 @@
 
 namespace dlog::peers {
 
-/// Made, started, stopped and destroyed on core 0, which also sends the heartbeats. `cores` has the
-/// ports of each core in order; their bodies and `owners` outlive the mesh.
+/// Created, started, stopped and destroyed on core 0, which also sends the heartbeats. `cores`
+/// lists each core's ports in order. Their implementations and `owners` must outlive the mesh.
 class Mesh {
   public:
     Mesh(std::span<const port::Ports> cores, Config config, const Owners& owners);
@@ -28,31 +28,31 @@ class Mesh {
     Mesh& operator=(const Mesh&) = delete;
     ~Mesh();
 
-    /// Listens and begins to send heartbeats; `handlers` by core, which may be called from here on.
-    /// Fails, in words for the operator, when the address cannot be listened on.
+    /// Starts listening and sending heartbeats. `handlers` is indexed by core, and may be called
+    /// from now on. Returns an error message for the operator if listening fails.
     [[nodiscard]] port::Task<std::expected<void, std::string>> start(
         std::vector<Handler*> handlers);
-    /// Closes all connections and returns when nothing is under way: no handler is called any more.
-    /// Calls that wait end with kStopping. Also after a failed start.
+    /// Closes all connections and waits for work in flight, after which no handler is called.
+    /// Pending RPCs fail with kStopping. Safe to call after a failed start.
     [[nodiscard]] port::Task<void> stop();
 
-    /// From now on this node speaks only to nodes of this cluster.
+    /// Restricts this node to peers of the given cluster.
     [[nodiscard]] port::Task<void> join(std::string cluster_id);
-    /// Adds another node, or gives a known one another address; no node is removed before the stop.
+    /// Adds a peer or updates its address. Peers are never removed while the mesh runs.
     [[nodiscard]] port::Task<void> meet(NodeId node, port::Endpoint endpoint);
-    /// Sets the nodes that share groups with this one: only these and this node must notice at once
-    /// when the other falls silent. On core 0.
+    /// Sets the nodes that share Raft groups with this one. Only these need fast failure detection.
+    /// Call it on core 0.
     void set_close(std::span<const NodeId> nodes);
-    /// Sets the phase of this process, which every other node is told. On core 0.
+    /// Sets this process's phase, which is announced to all peers. Call it on core 0.
     void set_phase(consensus::raft::NodePhase phase);
-    /// The nodes that this one keeps in touch with, and their addresses. On core 0.
+    /// Returns the peers and their addresses. Call it on core 0.
     [[nodiscard]] const std::map<NodeId, port::Endpoint>& others() const;
 
     /// The links of one core, to be used on that core.
     [[nodiscard]] Links& at(CoreId core);
-    /// The address at which other nodes find this one, with the real port.
+    /// Returns this node's listener address, with the port that was actually bound.
     [[nodiscard]] port::Endpoint endpoint() const;
-    /// The sum over all cores.
+    /// Returns the metrics, summed over all cores.
     [[nodiscard]] port::Task<Metrics> metrics();
 
   private:

@@ -1,4 +1,3 @@
-#include <algorithm>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -10,7 +9,7 @@ namespace dlog::peers {
 
 namespace {
 
-/// Messages that a connection has read and no handler has taken yet.
+/// Accounts for messages that a connection has read but that are not yet handled.
 struct Ahead {
     std::size_t frames = 0;
     std::size_t bytes = 0;
@@ -18,7 +17,7 @@ struct Ahead {
     port::Notifier changed;
 };
 
-/// One frame of it, until the last of its messages is taken.
+/// Charges one frame to the read-ahead limit until its last message is handled.
 class Charge {
   public:
     Charge(Ahead& ahead, std::size_t bytes) : ahead_(ahead), bytes_(bytes) {
@@ -47,7 +46,7 @@ struct Delivery {
 };
 using Deliveries = std::vector<Delivery>;
 
-/// Goes to the owners' core with what a frame has for it.
+/// Hops to the owning core and delivers its share of a frame's messages.
 port::Task<void> deliver(CoreState* home, CoreState* core_state, NodeId from, Deliveries deliveries,
                          std::shared_ptr<Charge> charge) {
     port::Spawn* const there = &core_state->ports.spawn;

@@ -75,19 +75,19 @@ TEST_CASE("what is in no hurry leaves with the next message, or alone after a fe
     REQUIRE(nodes.meet());
     nodes.send(1, 2, 0);
     nodes.world.run_for(milliseconds(100));
-    const auto send_along = [&](std::int64_t number) {
+    const auto send_deferred = [&](std::int64_t number) {
         nodes.run_on(1, 0, [&] {
-            nodes.on(1).links->send_along(NodeId(2), testing::group_of(0),
-                                          testing::numbered(number));
+            nodes.on(1).links->send_deferred(NodeId(2), testing::group_of(0),
+                                             testing::numbered(number));
         });
     };
-    // Frames that carry messages; heartbeats have their own.
+    // Counts frames with messages, excluding heartbeat frames.
     const auto frames = [&] {
         const NodeMetrics metrics = nodes.metrics(2).nodes[NodeId(1)];
         return metrics.frames_received - metrics.heartbeats_received;
     };
     const std::uint64_t before = frames();
-    send_along(1);
+    send_deferred(1);
     nodes.world.run_for(milliseconds(3));
     CHECK(nodes.on(2).numbers(0) == up_to(1));
     nodes.send(1, 2, 2);
@@ -96,7 +96,7 @@ TEST_CASE("what is in no hurry leaves with the next message, or alone after a fe
     CHECK(frames() == before + 1);
 
     nodes.world.run_for(milliseconds(100));
-    send_along(3);
+    send_deferred(3);
     nodes.world.run_for(milliseconds(3));
     CHECK(nodes.on(2).numbers(0) == up_to(3));
     nodes.world.run_for(milliseconds(10));
@@ -197,7 +197,7 @@ TEST_CASE("a receiver that stalls holds up its sender: bounded here, bounded the
     };
     send_many(1, 15);
     REQUIRE(nodes.world.run_until([&] { return queued() < 15 * (256 << 10); }, seconds(1)));
-    // From here on the way between two cores takes long: nothing is taken.
+    // Make hops between cores slow, so that no message is handled.
     nodes.world.options().core.hop = {.least = milliseconds(200), .most = milliseconds(200)};
     nodes.world.run_for(milliseconds(150));
     CHECK(nodes.on(2, 1).heard.size() == 1);
@@ -229,7 +229,7 @@ TEST_CASE("heartbeats come in time while many megabytes of records are on their 
                                     {filled(4 << 20, 1)});
         }
     });
-    // The first heartbeats bring changes; after those nothing may.
+    // Only the first heartbeats may cause state changes.
     nodes.world.run_for(milliseconds(300));
     REQUIRE(nodes.on(2).heard.size() < 8);
     nodes.on(1).changes.clear();
@@ -267,11 +267,11 @@ TEST_CASE(
     nodes.on(1).links->send(NodeId(2), testing::group_of(0), testing::numbered(1), {});
     REQUIRE(nodes.meet());
     nodes.send(1, 9, 2);
-    CHECK(nodes.metrics(1).messages_to_nobody == 1);
+    CHECK(nodes.metrics(1).unroutable_messages == 1);
     nodes.run_on(1, 0, [&] {
-        nodes.on(1).links->send_along(NodeId(9), testing::group_of(0), testing::numbered(2));
+        nodes.on(1).links->send_deferred(NodeId(9), testing::group_of(0), testing::numbered(2));
     });
-    CHECK(nodes.metrics(1).messages_to_nobody == 2);
+    CHECK(nodes.metrics(1).unroutable_messages == 2);
     nodes.send(1, 2, 3);
     nodes.world.run_for(seconds(1));
     CHECK(nodes.on(2).numbers(0) == std::vector<std::int64_t>{3});

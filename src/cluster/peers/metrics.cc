@@ -26,7 +26,7 @@ void NodeMetrics::add(const NodeMetrics& other) {
     bad_frames += other.bad_frames;
     queued_bytes += other.queued_bytes;
     ahead_bytes += other.ahead_bytes;
-    // Only core 0 knows of heartbeats.
+    // Only core 0 tracks heartbeats.
     heartbeat_round_trip = std::max(heartbeat_round_trip, other.heartbeat_round_trip);
     heartbeat_age = std::max(heartbeat_age, other.heartbeat_age);
 }
@@ -35,7 +35,7 @@ void Metrics::add(const Metrics& other) {
     for (const auto& [node, metrics] : other.nodes) nodes[node].add(metrics);
     accepted += other.accepted;
     refused += other.refused;
-    messages_to_nobody += other.messages_to_nobody;
+    unroutable_messages += other.unroutable_messages;
 }
 
 }  // namespace dlog::peers

@@ -9,7 +9,7 @@
 
 namespace dlog::peers {
 
-/// Counters for one other node. All but the last four only grow.
+/// Metrics for one peer. The last four are gauges, and the others are counters.
 struct NodeMetrics {
     std::uint64_t bytes_sent = 0;
     std::uint64_t frames_sent = 0;
@@ -25,21 +25,21 @@ struct NodeMetrics {
     std::uint64_t notices_dropped = 0;
     std::uint64_t heartbeats_sent = 0;
     std::uint64_t heartbeats_received = 0;
-    /// Times that connections to it were made, and attempts that failed.
+    /// Successful and failed connection attempts.
     std::uint64_t connects = 0;
     std::uint64_t connect_failures = 0;
-    /// Times that its handlers heard of a reset, and the messages that were dropped unsent.
+    /// Link resets reported to handlers, and messages dropped before sending.
     std::uint64_t resets = 0;
     std::uint64_t messages_dropped = 0;
-    /// Connections of it that were closed because of what came on them.
+    /// Connections closed because the peer sent an invalid frame.
     std::uint64_t bad_frames = 0;
-    /// Bytes that wait to be sent, and that were read and not taken yet.
+    /// Bytes queued for sending, and bytes read but not yet handled.
     std::uint64_t queued_bytes = 0;
     std::uint64_t ahead_bytes = 0;
-    /// The time from a heartbeat of ours to the node's answer: the way there and back, and the wait
-    /// there of up to an interval. 0 before the first.
+    /// The heartbeat round-trip time, including up to one heartbeat interval of delay on the peer.
+    /// 0 before the first response.
     Duration heartbeat_round_trip;
-    /// The time since the node's latest heartbeat came; negative before the first.
+    /// The time since the peer's last heartbeat. Negative before the first one.
     Duration heartbeat_age{-1};
 
     void add(const NodeMetrics& other);
@@ -48,10 +48,10 @@ struct NodeMetrics {
 struct Metrics {
     std::map<NodeId, NodeMetrics> nodes;
     std::uint64_t accepted = 0;
-    /// Connections that began with something else than the right greeting.
+    /// Connections rejected during the handshake.
     std::uint64_t refused = 0;
-    /// Messages to nodes that are none of the cluster's.
-    std::uint64_t messages_to_nobody = 0;
+    /// Messages addressed to nodes outside the cluster.
+    std::uint64_t unroutable_messages = 0;
 
     void add(const Metrics& other);
 };

@@ -11,20 +11,20 @@ namespace raft = consensus::raft;
 
 namespace {
 
-/// No envelope is longer, apart from the epochs in it and the voters of each.
-constexpr std::size_t kEnvelopeBytesMost = 160;
-constexpr std::size_t kEpochBytesMost = 32;
+/// The maximum envelope size, excluding its epochs and their voters.
+constexpr std::size_t kEnvelopeBytesMax = 160;
+constexpr std::size_t kEpochBytesMax = 32;
 constexpr std::size_t kVoterBytes = 6;
 
-std::size_t text_bytes_most(const raft::Message& message) {
-    std::size_t bytes = kEnvelopeBytesMost;
+std::size_t text_bytes_max(const raft::Message& message) {
+    std::size_t bytes = kEnvelopeBytesMax;
     const auto add_voters = [&bytes](const consensus::Configuration& configuration) {
         bytes += kVoterBytes *
                  (configuration.voters.members.size() + configuration.outgoing.members.size());
     };
     if (const auto* append = std::get_if<raft::Append>(&message)) {
         for (const raft::Epoch& epoch : append->epochs) {
-            bytes += kEpochBytesMost;
+            bytes += kEpochBytesMax;
             add_voters(epoch.configuration);
         }
     }
@@ -41,7 +41,7 @@ void Outbox::add(raft::Envelope envelope, std::vector<Buffer> records) {
     push(std::move(envelope), std::move(records));
 }
 
-void Outbox::add_patient(raft::Envelope envelope) {
+void Outbox::add_deferred(raft::Envelope envelope) {
     if (queue_.empty()) is_due_ = false;
     push(std::move(envelope), {});
 }
@@ -53,8 +53,8 @@ void Outbox::push(raft::Envelope envelope, std::vector<Buffer> records) {
     DLOG_ASSERT(records_bytes == 0 || std::holds_alternative<raft::Append>(envelope.message));
     envelope.records_bytes = static_cast<std::uint32_t>(records_bytes);
     Entry entry{.envelope = std::move(envelope), .records = std::move(records)};
-    entry.text_bytes_most = text_bytes_most(entry.envelope.message);
-    // One message alone always has room.
+    entry.text_bytes_max = text_bytes_max(entry.envelope.message);
+    // A single message is always accepted, whatever its size.
     if (!queue_.empty() && size_bytes_ + entry.size_bytes() > limits_.queue_bytes) {
         metrics_.messages_dropped += queue_.size();
         clear();
@@ -76,7 +76,7 @@ SendQueue::Load Outbox::take() {
     std::size_t records_bytes = 0;
     while (!queue_.empty() && text_bytes + records_bytes < limits_.frame_bytes) {
         Entry& entry = queue_.front();
-        text_bytes += entry.text_bytes_most;
+        text_bytes += entry.text_bytes_max;
         records_bytes += entry.envelope.records_bytes;
         const bool fits =
             text_bytes <= raft::kFrameTextMax && records_bytes <= raft::kFrameRecordsMax;

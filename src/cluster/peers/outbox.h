@@ -1,4 +1,4 @@
-/// The messages of groups on one core that wait to be sent to one node.
+/// The queue of Raft messages from one core to one node.
 #pragma once
 
 #include <cstddef>
@@ -11,16 +11,17 @@
 
 namespace dlog::peers {
 
-/// Bounded in bytes: when more comes everything that waits is dropped, and so is what follows until
-/// the handler has heard of it. A gap without a word would look like a slow link for a second.
+/// The queue has a size limit. On overflow, all queued and further messages are dropped until the
+/// handler is notified. Without that notification, Raft would detect the loss only after its
+/// one-second retry timeout.
 class Outbox final : public SendQueue {
   public:
     struct Limits {
         std::size_t queue_bytes = 0;
-        /// A frame is closed once it holds so much.
+        /// No more messages are added to a frame once it holds this many bytes.
         std::size_t frame_bytes = 0;
     };
-    /// Tells the handler of the core. Called by `report` and `drop` only.
+    /// Notifies the core's handler. Only `report` and `drop` call it.
     class Listener {
       public:
         virtual void link_reset() = 0;
@@ -33,10 +34,10 @@ class Outbox final : public SendQueue {
         : limits_(limits), listener_(listener), metrics_(metrics) {}
 
     void add(consensus::raft::Envelope envelope, std::vector<Buffer> records);
-    /// A message that waits for the next `add` or `hurry`.
-    void add_patient(consensus::raft::Envelope envelope);
+    /// Queues a low-priority message, which waits for the next `add` or `hurry`.
+    void add_deferred(consensus::raft::Envelope envelope);
     void hurry() { is_due_ = true; }
-    /// Reports messages that were dropped for lack of room, if there are any.
+    /// Notifies the listener if an overflow dropped messages.
     void report();
     [[nodiscard]] std::size_t size_bytes() const { return size_bytes_; }
 
@@ -51,9 +52,9 @@ class Outbox final : public SendQueue {
     struct Entry {
         consensus::raft::Envelope envelope;
         std::vector<Buffer> records;
-        std::size_t text_bytes_most = 0;
+        std::size_t text_bytes_max = 0;
         [[nodiscard]] std::size_t size_bytes() const {
-            return text_bytes_most + envelope.records_bytes;
+            return text_bytes_max + envelope.records_bytes;
         }
     };
     void push(consensus::raft::Envelope envelope, std::vector<Buffer> records);

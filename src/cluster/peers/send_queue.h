@@ -20,12 +20,12 @@ class SendQueue {
     };
     /// Takes the next data to send; the result may be empty. Call it only if `is_empty` is false.
     [[nodiscard]] virtual Load take() = 0;
-    /// The connection broke, or could not be made: data that waits is dropped, and data that was
-    /// taken may be lost.
+    /// Called when the connection breaks or cannot be made. Drops queued data. Data already taken
+    /// may be lost.
     virtual void drop() = 0;
     /// Like `drop`, but the link will not connect again.
     virtual void stop() = 0;
-    /// Handles a frame from the other side. Returns false if the other side may not send it.
+    /// Handles a frame from the peer. Returns false if the peer must not send such a frame.
     [[nodiscard]] virtual bool came(Frame frame) = 0;
 };
 

@@ -46,7 +46,7 @@ struct RealNode {
     std::unique_ptr<Mesh> mesh;
 };
 
-/// On core 1: many messages to both cores of the other node, then a call.
+/// Runs on core 1. Sends many messages to both cores of the other node, then an RPC.
 port::Task<void> talk(RealNode* node, const port::Ports* ports, std::string* answer) {
     Links& links = node->mesh->at(CoreId(1));
     while (!links.peers().of(NodeId(2)).is_supported) {

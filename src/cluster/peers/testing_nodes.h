@@ -1,4 +1,4 @@
-/// For this room's tests: nodes of a simulated world whose handlers note what they hear.
+/// Simulated nodes for this module's tests. Their handlers record what they receive.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -30,7 +30,7 @@ inline raft::GroupId group_of(std::int32_t partition) {
     return {.topic = {.high = 7, .low = 9}, .partition = PartitionId(partition)};
 }
 
-/// A message that bears a number and, with `records`, takes them.
+/// Builds a numbered message that can carry `records`.
 inline raft::Message numbered(std::int64_t number) {
     const raft::LogPosition from{LeaderEpoch(1), Offset(number)};
     return raft::Append{
@@ -53,7 +53,7 @@ struct Heard {
     std::int32_t partition = 0;
     std::int64_t number = 0;
     Buffer records;
-    /// The sender's process, as this core knew it.
+    /// The sender's incarnation, as known to this core.
     std::uint64_t incarnation = 0;
 };
 
@@ -172,7 +172,7 @@ struct Nodes {
         world.network().set_blocked(host(a).number(), host(b).number(), is_cut);
         world.network().set_blocked(host(b).number(), host(a).number(), is_cut);
     }
-    /// Runs `work` on that core, as an event of the world.
+    /// Runs `work` on that core as a simulation event.
     void run_on(std::int32_t node, std::uint32_t core, std::function<void()> work) {
         host(node).ports(CoreId(core)).spawn.spawn(run(std::move(work)));
     }

@@ -16,17 +16,17 @@ std::string node_text(NodeId node) {
     return "node " + std::to_string(node.value);
 }
 
-/// Another node, `from`, is in the cluster.
-Formation join(NodeId self, const Introduction& own, NodeId from, const Introduction& formed) {
+/// Joins the existing cluster that node `from` belongs to.
+Bootstrap join(NodeId self, const Introduction& own, NodeId from, const Introduction& formed) {
     Membership membership{.cluster_id = formed.cluster_id, .members = formed.members};
-    const auto [known, is_new] = membership.members.try_emplace(self, own.folder_id);
-    if (!is_new && known->second == own.folder_id && !own.is_refilling) {
+    const auto [known, is_new] = membership.members.try_emplace(self, own.dir_id);
+    if (!is_new && known->second == own.dir_id && !own.is_refilling) {
         return {.membership = std::move(membership), .addresses = formed.addresses};
     }
     if (formed.controllers.empty()) {
-        return {.waits_for = node_text(from) + " does not know yet who the controllers are"};
+        return {.waits_for = node_text(from) + " does not know the controllers yet"};
     }
-    known->second = own.folder_id;
+    known->second = own.dir_id;
     membership.controllers = formed.controllers;
     membership.is_refilling = true;
     return {.membership = std::move(membership), .addresses = formed.addresses};
@@ -34,9 +34,9 @@ Formation join(NodeId self, const Introduction& own, NodeId from, const Introduc
 
 /// Forms a new cluster if all nodes have responded, agree on the node list, and, except for this
 /// one, are empty.
-Formation found_cluster(NodeId self, const Introduction& own,
+Bootstrap found_cluster(NodeId self, const Introduction& own,
                         const std::map<NodeId, Introduction>& heard) {
-    Members members{{self, own.folder_id}};
+    Members members{{self, own.dir_id}};
     std::vector<NodeId> silent;
     for (const NodeId node : own.nodes) {
         if (node == self) continue;
@@ -44,8 +44,8 @@ Formation found_cluster(NodeId self, const Introduction& own,
         if (other == heard.end()) {
             silent.push_back(node);
         } else if (other->second.nodes != own.nodes) {
-            return {.waits_for = node_text(node) + " was started for a cluster of the nodes " +
-                                 joined(other->second.nodes) + ", this one for " +
+            return {.waits_for = node_text(node) + " is configured with the nodes " +
+                                 joined(other->second.nodes) + ", but this node with " +
                                  joined(own.nodes)};
         } else if (other->second.has_standalone_data()) {
             return {.waits_for = node_text(node) + " has data from running standalone" +
@@ -54,14 +54,12 @@ Formation found_cluster(NodeId self, const Introduction& own,
                                         "data directory"
                                       : ", and has not formed the cluster yet; see its log")};
         } else if (!own.has_standalone_data()) {
-            members.emplace(node, other->second.folder_id);
+            members.emplace(node, other->second.dir_id);
         }
     }
     if (!silent.empty()) {
-        return {.waits_for =
-                    "a new cluster begins when all its nodes are there, and there is no "
-                    "answer from " +
-                    joined(silent)};
+        return {.waits_for = "a new cluster needs all its nodes, and there is no response from " +
+                             joined(silent)};
     }
     std::string cluster_id = members.begin()->second;
     return {.membership =
@@ -70,12 +68,12 @@ Formation found_cluster(NodeId self, const Introduction& own,
 
 }  // namespace
 
-Formation form(NodeId self, const Introduction& own, const std::map<NodeId, Introduction>& heard) {
+Bootstrap form(NodeId self, const Introduction& own, const std::map<NodeId, Introduction>& heard) {
     DLOG_ASSERT(std::ranges::binary_search(own.nodes, self), self);
     if (!own.members.empty() && !own.is_refilling && !own.has_standalone_data()) {
         return {.membership = Membership{.cluster_id = own.cluster_id, .members = own.members}};
     }
-    Formation outcome;
+    Bootstrap outcome;
     for (const auto& [node, other] : heard) {
         if (other.members.empty() || other.has_standalone_data()) continue;
         if (own.has_standalone_data()) {
@@ -87,16 +85,16 @@ Formation form(NodeId self, const Introduction& own, const std::map<NodeId, Intr
         if (outcome.membership) return outcome;
     }
     if (!outcome.waits_for.empty()) return outcome;
-    if (own.is_refilling) return {.waits_for = "no other node of the cluster answers"};
+    if (own.is_refilling) return {.waits_for = "no other node of the cluster responds"};
     return found_cluster(self, own, heard);
 }
 
 Buffer encode_introduction(const Introduction& introduction) {
     IntroductionRecord record;
-    record.folder_id = introduction.folder_id;
+    record.dir_id = introduction.dir_id;
     for (const NodeId node : introduction.nodes) record.nodes.push_back(node.value);
-    for (const auto& [node, folder_id] : introduction.members) {
-        record.members.push_back({.node_id = node.value, .folder_id = folder_id});
+    for (const auto& [node, dir_id] : introduction.members) {
+        record.members.push_back({.node_id = node.value, .dir_id = dir_id});
     }
     record.cluster_id = introduction.cluster_id;
     for (const NodeId node : introduction.controllers) record.controllers.push_back(node.value);
@@ -110,10 +108,10 @@ Buffer encode_introduction(const Introduction& introduction) {
 std::optional<Introduction> decode_introduction(ByteView bytes) {
     auto record = decode_body<IntroductionRecord>(bytes);
     if (!record) return std::nullopt;
-    Introduction introduction{.folder_id = std::move(record->folder_id)};
+    Introduction introduction{.dir_id = std::move(record->dir_id)};
     for (const std::int32_t node : record->nodes) introduction.nodes.emplace_back(node);
     for (auto& member : record->members) {
-        introduction.members.emplace(NodeId(member.node_id), std::move(member.folder_id));
+        introduction.members.emplace(NodeId(member.node_id), std::move(member.dir_id));
     }
     introduction.cluster_id = std::move(record->cluster_id);
     for (const std::int32_t node : record->controllers) introduction.controllers.emplace_back(node);

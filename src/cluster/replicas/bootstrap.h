@@ -1,11 +1,11 @@
-/// How the nodes of a new cluster agree on who they are, before any of them votes, and how others
-/// join one that is formed. Pure.
+/// Cluster bootstrap, without I/O: how the nodes of a new cluster agree on its membership before
+/// any of them votes, and how later nodes join.
 ///
-/// Each data folder draws an id when it is made. A cluster is formed when every node that it is to
-/// begin with has heard every other: its members are then these nodes with their folders' ids, and
-/// all of them keep that. A node that comes later with another folder, under a new number or an old
-/// one, may have forgotten votes and records. It votes once it has them again
-/// (consensus/raft/group_refill.cc).
+/// Each data directory gets a random id when it is created. A cluster forms once every initial node
+/// has heard from every other. Its members are these nodes with their directory ids, and each node
+/// persists that list. A node that arrives later with another directory, under a new or old node
+/// id, may have lost votes and records. It votes only after it has rebuilt them
+/// (consensus/raft/group_rebuild.cc).
 ///
 /// A node with data from running standalone becomes the only founding member, once all other nodes
 /// have responded as empty. They then join like any later node.
@@ -23,27 +23,29 @@
 
 namespace dlog::replicas {
 
-/// By node: the id of its data folder.
+/// Maps each node to the id of its data directory.
 using Members = std::map<NodeId, std::string>;
 
 /// A node's description of itself, which it sends to the others.
 struct Introduction {
-    std::string folder_id;
-    /// The nodes that this one was started with, itself included; ascending.
+    std::string dir_id;
+    /// The nodes in this node's startup configuration, including itself, sorted.
     std::vector<NodeId> nodes;
-    /// Empty until it knows them.
+    /// The founding nodes and their data directory ids; empty until this node knows them.
     Members members;
     /// The id of the cluster that the members formed.
     std::string cluster_id = {};
     /// The nodes that vote on the cluster's metadata; empty while this node does not know them.
     std::vector<NodeId> controllers = {};
-    /// Where the nodes reach each other.
+    /// The inter-node address of each node.
     std::map<NodeId, port::Endpoint> addresses = {};
-    /// Its data folder came late and may lack what an earlier one had; nobody else is told.
+    /// This node's data directory is new, and may lack data that a lost one held. Not sent to other
+    /// nodes.
     bool is_refilling = false;
 
-    /// A node with standalone data names itself as the only member, and no cluster. So empty nodes
-    /// of any version wait for it, instead of forming a cluster whose majority lacks its data.
+    /// A node with data from running standalone lists itself as the only member and has no cluster
+    /// id. Nodes without data, of any version, then wait for it instead of forming a cluster that
+    /// lacks its data.
     [[nodiscard]] bool has_standalone_data() const {
         return !members.empty() && cluster_id.empty();
     }
@@ -52,32 +54,33 @@ struct Introduction {
 };
 
 [[nodiscard]] Buffer encode_introduction(const Introduction& introduction);
-/// Returns nothing if the bytes are no introduction.
+/// Returns nullopt if the bytes are not a valid Introduction message.
 [[nodiscard]] std::optional<Introduction> decode_introduction(ByteView bytes);
 
-/// The cluster that a node is in.
+/// The cluster that a node belongs to.
 struct Membership {
     std::string cluster_id;
     Members members;
-    /// The nodes that vote on its metadata; only told to a node that is refilling.
+    /// The metadata voters. Set only for a node that is rebuilding its replicas.
     std::vector<NodeId> controllers = {};
     bool is_refilling = false;
 
     bool operator==(const Membership&) const = default;
 };
 
-struct Formation {
+struct Bootstrap {
     std::optional<Membership> membership;
     /// Addresses of other nodes that the members know.
     std::map<NodeId, port::Endpoint> addresses = {};
-    /// The reason why it still waits, in words.
+    /// A message that explains what the node is still waiting for.
     std::string waits_for;
-    /// Set if waiting cannot help, and the start fails.
+    /// Set if waiting cannot help. Startup then fails.
     std::string error = {};
 };
 
-/// `own` is that of node `self`, `heard` what the others said.
-[[nodiscard]] Formation form(NodeId self, const Introduction& own,
+/// Decides which cluster `self` belongs to, from the Introduction messages of this node and the
+/// others.
+[[nodiscard]] Bootstrap form(NodeId self, const Introduction& own,
                              const std::map<NodeId, Introduction>& heard);
 
 }  // namespace dlog::replicas

@@ -1,4 +1,4 @@
-/// The body of a call between nodes: one record of a schema, with its id and version.
+/// Encodes RPC bodies. A body is one schema record with its id and version.
 #pragma once
 
 #include <optional>
@@ -21,7 +21,7 @@ template <class Record>
     return writer.take();
 }
 
-/// Returns nothing if the bytes are no such record, or of a version unknown to this program.
+/// Returns nullopt if the bytes are not such a record, or have an unknown version.
 template <class Record>
 [[nodiscard]] std::optional<Record> decode_body(ByteView bytes) {
     auto record = protocol::read_record<std::variant<Record>>(bytes);

@@ -1,17 +1,16 @@
-/// The calls between nodes (peers::Links::call).
+/// The types of RPCs between nodes (peers::Links::call).
 #pragma once
 
 #include <cstdint>
 
 namespace dlog::replicas {
 
-/// All calls that there are. The numbers are on the wire: a call keeps its own, and no other call
-/// gets it later.
+/// These numbers are sent on the wire. They must never change or be reused.
 enum CallKind : std::uint16_t {
-    // Answered by this room.
-    kIntroduce = 1,   ///< IntroductionRecord, answered by one
-    kLeadership = 2,  ///< LeadershipRecord, answered by nothing
-    // Answered by control/controller_calls.cc, but for 100 and 107: by kafka/gateway.
+    // Handled by this module.
+    kIntroduce = 1,   ///< IntroductionRecord in both directions
+    kLeadership = 2,  ///< LeadershipRecord, with an empty response
+    // Handled by control/controller_calls.cc, except 100 and 107, which kafka/gateway handles.
     kClientCall = 100,
     kRegistrationCall = 101,
     kProducerIdsCall = 102,
@@ -21,10 +20,10 @@ enum CallKind : std::uint16_t {
     kAppendCall = 106,
     kInnerCall = 107,
     kSurveyCall = 108,  ///< control/replica_survey
-    // Answered by coordinators/transaction_calls.
+    // Handled by coordinators/transaction_calls.
     kJoinCall = 200,
     kMarkersCall = 201,
-    // Answered by the room that the name says.
+    // Handled by the module that the name or comment indicates.
     kSqlCall = 300,
     kTreeCall = 301,         ///< ledger/replica_trees
     kCountersignCall = 302,  ///< ledger/countersign
@@ -32,11 +31,11 @@ enum CallKind : std::uint16_t {
     kLookCall = 309,    ///< console/reporter
     kAlertsCall = 310,  ///< alerts/service
 };
-/// From here on the calls of whoever uses this room.
+/// RPC types from this number on are not handled by this module, but passed to its Observer.
 inline constexpr std::uint16_t kFirstUserCall = 100;
 
-/// Whether this node knows such a call. A number that two calls have does not compile here, and
-/// neither does a call that is missing.
+/// Returns true if this node knows the RPC type. A duplicate number or a missing case is a compile
+/// error.
 [[nodiscard]] constexpr bool is_call(std::uint16_t kind) {
     switch (static_cast<CallKind>(kind)) {
         case kIntroduce:

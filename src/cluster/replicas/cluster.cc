@@ -1,6 +1,5 @@
 #include "replicas/cluster.h"
 
-#include <map>
 #include <utility>
 
 #include "base/assert.h"
@@ -20,7 +19,7 @@ namespace {
 
 constexpr Duration kAskAgain = milliseconds(50);
 constexpr Duration kAskTimeout = seconds(1);
-/// How often the log says what a start waits for.
+/// How often startup logs what it is waiting for.
 constexpr Duration kBeforeFirstWord = seconds(1);
 constexpr Duration kBetweenWords = seconds(5);
 
@@ -42,7 +41,7 @@ peers::Config mesh_config(const Config& config, std::uint64_t incarnation,
     return mesh;
 }
 
-/// Runs one core's share there.
+/// Runs `work` on the given core, then returns to core 0.
 template <class Work>
 Task<void> on_core(port::Spawn* home, const CoreParts* core, Work work) {
     port::Spawn* const there = &core->ports->spawn;
@@ -51,7 +50,7 @@ Task<void> on_core(port::Spawn* home, const CoreParts* core, Work work) {
     co_await port::hop(*there, kHomeCore);
 }
 
-Task<void> tell_refilling(Member* member, std::optional<LeaderEpoch> since) {
+Task<void> announce_rebuild(Member* member, std::optional<LeaderEpoch> since) {
     member->set_refilling(since);
     co_return;
 }
@@ -98,13 +97,13 @@ Task<std::expected<Membership, std::string>> Cluster::start() {
         handlers.push_back(members_.back().get());
     }
     DLOG_CO_TRY(co_await mesh_.start(std::move(handlers)));
-    if (Formation known = replicas::form(config_.self, own_, {}); known.membership) {
+    if (Bootstrap known = replicas::form(config_.self, own_, {}); known.membership) {
         co_return *std::move(known.membership);
     }
     co_return co_await form();
 }
 
-/// Each round asks all nodes again: any of them may have restarted with another data directory.
+/// Each attempt queries all nodes again, since any may have restarted with another data directory.
 Task<void> Cluster::ask_others() {
     heard_.clear();
     port::Clock& clock = cores_.front().ports->clock;
@@ -122,7 +121,7 @@ Task<std::expected<Membership, std::string>> Cluster::form() {
     Instant next_word = ports.clock.now() + kBeforeFirstWord;
     while (!giving_up_.is_raised()) {
         co_await ask_others();
-        Formation formation = replicas::form(config_.self, own_, heard_);
+        Bootstrap formation = replicas::form(config_.self, own_, heard_);
         if (!formation.error.empty()) co_return std::unexpected(std::move(formation.error));
         is_joining_ = formation.membership.has_value();
         for (const auto& [node, address] : formation.addresses) {
@@ -158,7 +157,7 @@ Task<void> Cluster::set_refilling(std::optional<LeaderEpoch> epoch) {
     own_.is_refilling = epoch.has_value();
     for (std::size_t at = 0; at < members_.size(); ++at) {
         Member* const member = members_[at].get();
-        co_await on_core(&home(), &cores_[at], [=] { return tell_refilling(member, epoch); });
+        co_await on_core(&home(), &cores_[at], [=] { return announce_rebuild(member, epoch); });
     }
 }
 
@@ -167,15 +166,17 @@ Introduction Cluster::introduction() const {
     introduction.addresses = mesh_.others();
     introduction.addresses.insert_or_assign(config_.self, config_.nodes.at(config_.self));
     const ReplicaPtr metadata = members_.front()->replicas().find(kMetadataGroup);
-    // Without a leader what this node knows may be long past.
+    // Report the controllers only while the metadata log has a leader; otherwise this node's list
+    // of them may be stale.
     if (metadata != nullptr && metadata->group().leader()) {
         introduction.controllers = metadata->group().history().configuration().nodes();
     }
     return introduction;
 }
 
-/// A standalone node founds a cluster because the others respond as empty. So that response is a
-/// promise not to form another cluster from what its node id has responded earlier.
+/// Responds to another node's Introduction. A caller with standalone data founds a cluster once the
+/// others respond as empty. This node must then not form a different cluster from that caller's
+/// earlier messages, so it replaces them with this one.
 std::expected<Buffer, peers::CallError> Cluster::introduce_to(NodeId from, ByteView body) {
     if (auto caller = decode_introduction(body); caller && caller->has_standalone_data()) {
         if (is_joining_) return std::unexpected(peers::CallError::kRefused);
@@ -214,7 +215,7 @@ Task<void> Cluster::stop() {
         Member* const member = members_[at].get();
         co_await on_core(&home(), &cores_[at], [=] { return member->stop(); });
     }
-    // Calls that wait for an answer end with the links.
+    // Stopping the mesh ends the RPCs that are waiting for a response.
     co_await mesh_.stop();
     co_await leaders_.stop();
 }

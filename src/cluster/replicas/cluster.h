@@ -1,5 +1,4 @@
-/// A node's part in its cluster, over all its cores: links to the other nodes, replicas, and who
-/// leads what.
+/// A node's cluster runtime across all cores: peer connections, replicas and partition leaders.
 #pragma once
 
 #include <cstdint>
@@ -7,7 +6,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <span>
 #include <string>
 #include <vector>
 
@@ -19,13 +17,12 @@
 #include "peers/mesh.h"
 #include "port/ports.h"
 #include "port/stop_signal.h"
-#include "port/sync.h"
 #include "port/task.h"
-#include "replicas/config.h"
 #include "replicas/bootstrap.h"
-#include "replicas/leaders.h"
-#include "replicas/owner.h"
+#include "replicas/config.h"
+#include "replicas/leader_table.h"
 #include "replicas/observer.h"
+#include "replicas/partition_owner.h"
 
 namespace dlog::partition {
 class Shard;
@@ -35,44 +32,44 @@ namespace dlog::replicas {
 
 class Member;
 
-/// The parts of one core that the cluster uses. They outlive it.
+/// The components of one core that the cluster uses. They must outlive it.
 struct CoreParts {
     const port::Ports* ports = nullptr;
     partition::Shard* shard = nullptr;
-    User* user = nullptr;
+    Observer* user = nullptr;
 };
 
-/// Made, started, stopped and destroyed on core 0.
+/// Created, started, stopped and destroyed on core 0.
 class Cluster final : private peers::Owners {
   public:
-    /// `incarnation` grows with each start of the node. `own` is what the data folder knows.
+    /// `incarnation` increases with each start of the node. `own` is read from the data directory.
     Cluster(std::vector<CoreParts> cores, Config config, std::uint64_t incarnation,
             Introduction own);
     Cluster(const Cluster&) = delete;
     Cluster& operator=(const Cluster&) = delete;
     ~Cluster() override;
 
-    /// Opens the journals, listens for the other nodes, and returns which cluster this one is in:
-    /// at a new cluster's first start when all its members are there, and of one that joins late as
-    /// soon as a member answers. The reason in words when that fails.
+    /// Opens the journals, listens for peers and returns this node's membership, or an error
+    /// message. A new cluster waits for all its nodes. A node that joins later waits for any one
+    /// member.
     [[nodiscard]] port::Task<std::expected<Membership, std::string>> start();
-    /// The data folder knows it too: whoever asks is told.
+    /// Call once the membership is persisted. The node then reports it to other nodes.
     [[nodiscard]] port::Task<void> joined(Membership membership);
-    /// Each replica here has what an earlier data folder had: those that come are new.
+    /// Call once all local replicas are rebuilt after a disk loss. Replicas opened later are new.
     [[nodiscard]] port::Task<void> refilled();
-    /// Ends a start that waits.
+    /// Aborts a start() that is still waiting.
     void give_up();
 
-    /// Hands over all that is led here; at most until the deadline.
+    /// Transfers leadership of all partitions that this node leads, waiting up to the deadline.
     [[nodiscard]] port::Task<void> hand_over(Instant deadline);
-    /// Takes part in no group any more; calls of other nodes end.
+    /// Stops participating in all Raft groups, and ends RPCs from other nodes.
     [[nodiscard]] port::Task<void> stop();
-    /// After the shards have stopped.
+    /// Call after the shards have stopped.
     [[nodiscard]] port::Task<void> stop_journals();
 
-    /// From the start on.
+    /// Valid after start().
     [[nodiscard]] Member& at(CoreId core) { return *members_.at(core.value); }
-    // On core 0.
+    // Use only on core 0.
     [[nodiscard]] Leaders& leaders() { return leaders_; }
     [[nodiscard]] peers::Mesh& mesh() { return mesh_; }
     [[nodiscard]] const Config& config() const { return config_; }
@@ -93,9 +90,10 @@ class Cluster final : private peers::Owners {
     const Config config_;
     const std::uint64_t incarnation_;
     Introduction own_;
-    /// The introductions of the current round of `form`.
+    /// The Introduction messages received in the current attempt to form or join a cluster.
     std::map<NodeId, Introduction> heard_;
-    /// `form` has chosen a cluster, and `own_` does not name it yet.
+    /// True after this node has chosen a cluster to join, until `own_` is updated with that
+    /// cluster.
     bool is_joining_ = false;
     peers::Mesh mesh_;
     Leaders leaders_;

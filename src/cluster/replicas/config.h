@@ -1,4 +1,4 @@
-/// A node's place in its cluster.
+/// A node's cluster configuration.
 #pragma once
 
 #include <map>
@@ -14,16 +14,17 @@ namespace dlog::replicas {
 
 struct Config {
     NodeId self;
-    /// Where the nodes listen for each other, this one included.
+    /// The inter-node address of each node, including this one.
     std::map<NodeId, port::Endpoint> nodes;
-    /// The address where this node listens, if it differs from the one that others are told.
+    /// The local listen address, if it differs from the advertised one.
     port::Endpoint listen;
     std::string data_dir;
     consensus::raft::FailureDetectorOptions failure_detector;
     consensus::raft::GroupOptions groups;
-    /// How long after the node's start its replicas yield to others (raft::Recovered).
+    /// How long after startup this node's replicas give other candidates a head start in elections
+    /// (raft::Recovered).
     Duration yields_for;
-    /// Limits what this node's leaders send to replicas that catch up. Outlives the cluster.
+    /// Throttles replication to replicas that are catching up. Must outlive the cluster.
     partition::ByteRate* catch_up = nullptr;
 };
 

@@ -14,12 +14,11 @@
 namespace dlog::replicas {
 
 namespace raft = consensus::raft;
-using partition::Flusher;
 using port::DiskResult;
 using port::FilePtr;
 using port::Task;
 
-GroupJournal::GroupJournal(const port::Ports& ports, Flusher& flusher, JournalPart part,
+GroupJournal::GroupJournal(const port::Ports& ports, partition::Flusher& flusher, JournalPart part,
                            GroupJournalOptions options)
     : ports_(ports),
       flusher_(flusher),
@@ -39,14 +38,13 @@ const raft::GroupState* GroupJournal::find(const raft::GroupId& group) const {
     return at == groups_.end() ? nullptr : &at->second;
 }
 
-// The note counts from here on, whatever the disk will say. The other way, to take a note that
-// failed back, is as safe: nobody acts on what was not confirmed. But notes behind it were made by
-// callers who had seen it, epochs that continue its epochs, and would have to be taken back too.
-// Kept, what is on stable storage is always what the notes up to one of them say.
+// The entry is applied in memory now, even if its write fails. A rollback would also be safe, since
+// no caller acts on an unconfirmed entry, but later entries may depend on it and would have to be
+// rolled back too. Keeping it ensures that the disk always holds a prefix of the entries.
 Task<DiskResult<void>> GroupJournal::note(raft::Note note) {
     DLOG_ASSERT(!gate_.is_closed());
     const raft::GroupId group = std::visit([](const auto& one) { return one.group; }, note);
-    // Written, it would make the file one that the next start refuses.
+    // An inconsistent journal entry would make the next startup reject the file.
     const bool follows = raft::fold(groups_, note);
     DLOG_ASSERT(follows, note.index(), group.topic.high, group.topic.low, group.partition);
     if (is_backing_off_) {
@@ -102,7 +100,7 @@ Task<void> GroupJournal::back_off() {
 void GroupJournal::fell(port::DiskError error) {
     last_error_ = error;
     ++metrics_.failures;
-    ports_.log.error("ballots of Raft groups cannot be written: elections here wait for the disk",
+    ports_.log.error("cannot write Raft votes to disk: elections on this node are blocked",
                      {{"file", path_}, {"error", port::disk_error_name(error)}});
 }
 
@@ -111,13 +109,13 @@ Task<DiskResult<void>> GroupJournal::put(std::vector<raft::Note> notes) {
     if (size_bytes_ > rewrite_at_) {
         const auto rewritten = co_await rewrite();
         if (rewritten || is_broken_) co_return rewritten;
-        // The disk may be too full for two files: the old one is whole and goes on.
+        // The disk may be too full for two files. The old one is intact, so keep appending to it.
         ++metrics_.failures;
         rewrite_at_ = 2 * size_bytes_;
         (void)co_await ports_.disk.remove(path_ + ".tmp");
     }
     const auto appended = co_await append(std::move(notes));
-    // It is not known how much of it is in the file.
+    // An unknown part of the failed write may be in the file.
     if (!appended) is_broken_ = true;
     co_return appended;
 }
@@ -156,7 +154,7 @@ Task<DiskResult<void>> GroupJournal::rewrite() {
         named = co_await flusher_.sync({}, std::move(directories));
     }
     const bool was_broken = std::exchange(is_broken_, !named);
-    // A crash may leave either file under the name.
+    // If this failed, the path may refer to the old or the new file after a crash.
     if (!named) co_return named;
     file_ = file;
     size_bytes_ = bytes;
@@ -165,7 +163,7 @@ Task<DiskResult<void>> GroupJournal::rewrite() {
     metrics_.bytes += bytes;
     ++metrics_.rewrites;
     if (was_broken) {
-        ports_.log.info("ballots of Raft groups can be written again", {{"file", path_}});
+        ports_.log.info("Raft votes can be written to disk again", {{"file", path_}});
     }
     co_return {};
 }

@@ -1,5 +1,5 @@
-/// Keeps the notes of consensus/raft/journal.h, ballots and epochs of every Raft group of a core,
-/// on stable storage. Files: docs/formats/group-journal.md.
+/// Persists the terms, votes and leader epochs of a core's Raft groups, as journal entries
+/// ("notes", see consensus/raft/journal.h). File format: docs/formats/group-journal.md.
 #pragma once
 
 #include <cstdint>
@@ -24,77 +24,75 @@ class Flusher;
 
 namespace dlog::replicas {
 
-/// One core's share of the journals: its groups, and the file under `path` that describes them.
+/// One core's journal: its groups, and the file at `path` that stores them.
 struct JournalPart {
     std::string path;
     consensus::raft::Groups groups;
     std::uint64_t size_bytes = 0;
 };
 
-/// Returns the core that has the group now; below the number of cores.
+/// Returns the core that now owns the group. The result is below the core count.
 using GroupOwner = std::function<CoreId(const consensus::raft::GroupId&)>;
 
-/// At a node's start, on one core, while nobody else uses the folder: reads the journals of all
-/// cores that there were, gives each group to the core that owns it now, and begins a new file for
-/// each core, which is on stable storage when this returns. Entry i is for core i. A crash at any
-/// instant leaves the next start what this one had. The error is a sentence for the operator that
-/// names the file: of a journal that is damaged or not whole no vote may be forgotten, and the node
-/// must not start.
+/// Runs at startup, on one core, with exclusive use of the data directory. Reads the previous run's
+/// journals, assigns each group to its current core, and durably writes a new file per core. Entry
+/// i is for core i. A crash at any point loses nothing. If a journal is corrupt or missing, returns
+/// an operator message that names the file: the node must not start, because it could forget a
+/// vote.
 [[nodiscard]] port::Task<std::expected<std::vector<JournalPart>, std::string>> open_group_journals(
     port::Ports ports, std::string data_dir, std::uint32_t cores, GroupOwner owner);
 
 struct GroupJournalOptions {
-    /// A file is written anew when it has grown beyond this and beyond four times what it began
-    /// with.
+    /// A file is rewritten once it exceeds both this size and four times its initial size.
     std::uint64_t rewrite_bytes = 1 << 20;
-    /// Between attempts at a broken disk: at first, and at most.
+    /// The initial and maximum retry backoff after a disk error.
     Duration backoff = milliseconds(50);
     Duration backoff_max = seconds(5);
 };
 
-/// Counted since the start; the caller renders them.
+/// Counters since startup. The caller exports them.
 struct GroupJournalMetrics {
-    std::uint64_t notes = 0;     ///< that are on stable storage
-    std::uint64_t appends = 0;   ///< Writes with a sync that they shared.
-    std::uint64_t bytes = 0;     ///< Written, whole new files included.
-    std::uint64_t rewrites = 0;  ///< Whole new files.
-    std::uint64_t failures = 0;  ///< Appends and new files that failed.
+    std::uint64_t notes = 0;     ///< Journal entries made durable.
+    std::uint64_t appends = 0;   ///< Batched writes, each with one fsync.
+    std::uint64_t bytes = 0;     ///< Bytes written, including rewrites.
+    std::uint64_t rewrites = 0;  ///< Complete file rewrites.
+    std::uint64_t failures = 0;  ///< Failed appends and rewrites.
     std::uint64_t failed_notes = 0;
 };
 
-/// Belongs to one core. Notes that come while a write or a sync is under way go out together as the
-/// next: a thousand groups that elect at once share a few syncs, and these with the partitions'
-/// data. At any instant stable storage has all notes up to one of them, in the order of the calls.
+/// The Raft journal of one core, owned by that core. Entries (notes) that arrive during a write or
+/// fsync are batched into the next, so a thousand simultaneous elections share a few fsyncs, also
+/// with partition data. Entries become durable in call order.
 class GroupJournal {
   public:
-    /// `part` is this core's; the ports and the flusher are too and outlive the journal.
+    /// `part`, `ports` and `flusher` belong to this core. The latter two must outlive the journal.
     GroupJournal(const port::Ports& ports, partition::Flusher& flusher, JournalPart part,
                  GroupJournalOptions options = {});
     GroupJournal(const GroupJournal&) = delete;
     GroupJournal& operator=(const GroupJournal&) = delete;
 
-    /// The group's state after all notes so far, confirmed or not; nullptr if it has none. Valid
-    /// until the group's next note.
+    /// Returns the group's state after all journal entries so far, durable or not, or nullptr if it
+    /// has none. Valid until the group's next entry.
     [[nodiscard]] const consensus::raft::GroupState* find(
         const consensus::raft::GroupId& group) const;
     [[nodiscard]] const consensus::raft::Groups& groups() const { return groups_; }
 
-    /// Takes the note at once, which must follow from what find() says (raft::fold); the task
-    /// returns when it is on stable storage. After an error it may be there or not, and it still
-    /// counts: later notes build on it and it becomes durable with them. While the disk stays
-    /// broken every note fails soon.
+    /// Applies the journal entry in memory at once, and returns when it is durable. It must be
+    /// consistent with find() (see raft::fold). After an error, the entry may or may not be on disk
+    /// but stays applied, and becomes durable with later entries. While the disk is failing, calls
+    /// fail quickly.
     [[nodiscard]] port::Task<port::DiskResult<void>> note(consensus::raft::Note note);
 
-    /// Waits until nothing is under way. No note may come afterwards.
+    /// Waits for writes in flight. No journal entry may be added afterwards.
     [[nodiscard]] port::Task<void> stop();
 
     [[nodiscard]] const GroupJournalMetrics& metrics() const { return metrics_; }
     [[nodiscard]] std::uint64_t size_bytes() const { return size_bytes_; }
-    /// True from a failure until a whole new file is on stable storage.
+    /// True from a write failure until a rewrite has succeeded.
     [[nodiscard]] bool is_broken() const { return is_broken_; }
 
   private:
-    /// Notes that go out together and those who wait for them.
+    /// Journal entries that are written together, and the callers that wait for them.
     struct Batch {
         std::vector<consensus::raft::Note> notes;
         port::DiskResult<void> result;
@@ -123,7 +121,8 @@ class GroupJournal {
     std::uint64_t rewrite_at_;
     port::FilePtr file_;  ///< Null until the first append.
     BatchPtr gathering_;
-    /// It is unknown which file the name leads to, or what is in it: nothing may be appended.
+    /// After a failed write, it is unknown which file the path names or what it contains, so the
+    /// file must be rewritten before any append.
     bool is_broken_ = false;
     Duration backoff_;
     bool is_backing_off_ = false;

@@ -1,10 +1,9 @@
-// A node's start: the journals of the cores that there were become those of the cores that there
-// are.
+// Journal recovery at startup, which redistributes the groups over the current number of cores.
 //
-// Each start writes a generation of files of its own, `groups-<generation>-<core>-of-<cores>`, and
-// no note is taken before all of them are on stable storage; only then the files of others go. So
-// the greatest generation of which every file is there is the one that counts, and the files of one
-// that is not whole, a start that broke off, say nothing that the one before does not.
+// Each startup writes a new generation of files, `groups-<generation>-<core>-of-<cores>`. All of
+// them are durable before any note is accepted or any older file is deleted. The highest complete
+// generation is therefore authoritative. An incomplete one comes from an interrupted startup and
+// holds nothing that its predecessor lacks.
 
 #include <algorithm>
 #include <charconv>
@@ -25,18 +24,16 @@
 namespace dlog::replicas {
 
 namespace raft = consensus::raft;
-using port::DiskResult;
-using port::FilePtr;
 using port::Task;
 
 namespace {
 
 template <class T>
-using Answer = std::expected<T, std::string>;
+using OpenResult = std::expected<T, std::string>;
 
-/// Larger files are not ours.
+/// A larger file cannot be a valid journal.
 constexpr std::uint64_t kJournalBytesMax = std::uint64_t{1} << 32;
-/// No folder sees so many starts.
+/// No data directory ever reaches this many startups.
 constexpr std::uint64_t kGenerationMax = std::uint64_t{1} << 62;
 constexpr std::string_view kTemporary = ".tmp";
 
@@ -56,7 +53,7 @@ std::string file_name(const JournalName& name) {
            "-of-" + std::to_string(name.generation.cores) + ".journal";
 }
 
-/// Takes `before` and a number off the front.
+/// Consumes the prefix `before` and a number from the front of `text`.
 template <class Number>
 bool take(std::string_view& text, std::string_view before, Number& number) {
     if (!text.starts_with(before)) return false;
@@ -74,14 +71,14 @@ std::optional<JournalName> parse(std::string_view text) {
                          take(rest, "-", name.core) && take(rest, "-of-", name.generation.cores) &&
                          rest == ".journal" && name.core < name.generation.cores &&
                          name.generation.number <= kGenerationMax;
-    // Written back, so that no file has two names ("groups-01-...").
+    // The name must round-trip, so that no journal has two names ("groups-01-...").
     if (!is_ours || file_name(name) != text) return {};
     return name;
 }
 
 struct Found {
     std::map<Generation, std::set<std::uint32_t>> generations;
-    std::vector<std::string> names;  ///< All files of ours, also those that were being written.
+    std::vector<std::string> names;  ///< All journal files, including temporary ones.
 };
 
 Found sort_out(const std::vector<std::string>& names) {
@@ -98,16 +95,15 @@ Found sort_out(const std::vector<std::string>& names) {
     return found;
 }
 
-std::string damage(const std::string& path, std::string_view what) {
+std::string corruption(const std::string& path, std::string_view what) {
     return "The file " + path + " " + std::string(what) +
-           ". It holds the votes of this node, and a node that forgets a vote can bring about two"
-           " leaders in one term: do not delete it to get on. If the partitions have other"
-           " replicas, give this machine an empty data folder and a new node.id, let it take the"
-           " replicas of the old node over, and remove that one. Otherwise restore the whole data"
-           " folder from a backup.";
+           ". It holds this node's Raft votes, and a lost vote can cause two leaders in one term: "
+           "do not delete it. If the partitions have other replicas, restart this machine with an "
+           "empty data directory and a new node.id, move the old node's replicas to it, and remove "
+           "the old node. Otherwise restore the whole data directory from a backup.";
 }
 
-Task<Answer<void>> read_part(port::Disk& disk, std::string path, raft::Groups& groups) {
+Task<OpenResult<void>> read_part(port::Disk& disk, std::string path, raft::Groups& groups) {
     const auto contents = co_await port::read_file(disk, path, kJournalBytesMax);
     if (!contents)
         co_return unexpected(port::disk_failure("Cannot read", path, contents.error()) + ".");
@@ -116,16 +112,16 @@ Task<Answer<void>> read_part(port::Disk& disk, std::string path, raft::Groups& g
         co_return unexpected("The file " + path +
                              " was written by a later version of dlog. Start that version.");
     }
-    if (!image) co_return unexpected(damage(path, "is damaged"));
+    if (!image) co_return unexpected(corruption(path, "is corrupt"));
     const std::size_t count = groups.size() + image->groups.size();
     groups.merge(image->groups);
     if (groups.size() < count) {
-        co_return unexpected(damage(path, "has a group that another core's has too"));
+        co_return unexpected(corruption(path, "contains a group that is also in another journal"));
     }
     co_return {};
 }
 
-/// The greatest generation of which every file is there; nothing if there is none.
+/// Returns the highest generation that has all its files, or nullopt.
 std::optional<Generation> whole_generation(const Found& found) {
     const auto whole =
         std::find_if(found.generations.rbegin(), found.generations.rend(),
@@ -134,7 +130,7 @@ std::optional<Generation> whole_generation(const Found& found) {
     return whole->first;
 }
 
-/// The name of a file of the greatest generation, which is not whole.
+/// Returns the name of a missing file of the highest generation, which must be incomplete.
 std::string missing_file(const Found& found) {
     const auto& [generation, cores] = *found.generations.rbegin();
     std::uint32_t missing = 0;
@@ -142,13 +138,13 @@ std::string missing_file(const Found& found) {
     return file_name({generation, missing});
 }
 
-/// The state that the newest valid generation holds. Nothing if there has never been one.
-Task<Answer<raft::Groups>> read_all(port::Disk& disk, std::string data_dir, Found found) {
+/// Reads the newest complete generation. The result is empty if no journal exists yet.
+Task<OpenResult<raft::Groups>> read_all(port::Disk& disk, std::string data_dir, Found found) {
     raft::Groups groups;
     if (found.generations.empty()) co_return groups;
     const std::optional<Generation> whole = whole_generation(found);
     if (!whole) {
-        co_return unexpected(damage(data_dir + "/" + missing_file(found), "is missing"));
+        co_return unexpected(corruption(data_dir + "/" + missing_file(found), "is missing"));
     }
     for (std::uint32_t core = 0; core < whole->cores; ++core) {
         DLOG_CO_TRY(co_await read_part(disk, data_dir + "/" + file_name({*whole, core}), groups));
@@ -156,9 +152,9 @@ Task<Answer<raft::Groups>> read_all(port::Disk& disk, std::string data_dir, Foun
     co_return groups;
 }
 
-/// Writes the files of one generation, together on stable storage.
-Task<Answer<void>> write_parts(port::Disk& disk, std::vector<JournalPart>& parts) {
-    std::vector<FilePtr> files;
+/// Writes the files of one generation and makes them durable together.
+Task<OpenResult<void>> write_parts(port::Disk& disk, std::vector<JournalPart>& parts) {
+    std::vector<port::FilePtr> files;
     for (JournalPart& part : parts) {
         Buffer contents = raft::begin_journal(part.groups);
         part.size_bytes = contents.size();
@@ -168,7 +164,7 @@ Task<Answer<void>> write_parts(port::Disk& disk, std::vector<JournalPart>& parts
             co_return unexpected(port::disk_failure("Cannot write", part.path, file.error()) + ".");
         files.push_back(*std::move(file));
     }
-    DiskResult<void> done = co_await disk.sync(std::move(files), {});
+    port::DiskResult<void> done = co_await disk.sync(std::move(files), {});
     for (const JournalPart& part : parts) {
         if (done) done = co_await disk.rename(part.path + std::string(kTemporary), part.path);
     }
@@ -182,15 +178,16 @@ Task<Answer<void>> write_parts(port::Disk& disk, std::vector<JournalPart>& parts
     co_return {};
 }
 
-Task<Answer<void>> remove_all(port::Disk& disk, std::string data_dir,
-                              std::vector<std::string> names) {
+Task<OpenResult<void>> remove_all(port::Disk& disk, std::string data_dir,
+                                  std::vector<std::string> names) {
     for (const std::string& name : names) {
         const std::string path = data_dir + "/" + name;
         const auto removed = co_await disk.remove(path);
         if (!removed)
             co_return unexpected(port::disk_failure("Cannot remove", path, removed.error()) + ".");
     }
-    // A file that came back with a loss of power could count when one of the new ones is lost.
+    // Without fsync, an old file could reappear after a power loss and be used if a new one is
+    // lost.
     std::vector<std::string> directories(1, data_dir);
     const auto synced = co_await disk.sync({}, std::move(directories));
     if (!synced)
@@ -206,8 +203,10 @@ std::string missing_journal(const std::vector<std::string>& names) {
     return is_whole ? std::string() : missing_file(found);
 }
 
-Task<Answer<std::vector<JournalPart>>> open_group_journals(port::Ports ports, std::string data_dir,
-                                                           std::uint32_t cores, GroupOwner owner) {
+Task<OpenResult<std::vector<JournalPart>>> open_group_journals(port::Ports ports,
+                                                               std::string data_dir,
+                                                               std::uint32_t cores,
+                                                               GroupOwner owner) {
     DLOG_ASSERT(cores > 0);
     port::Disk& disk = ports.disk;
     const auto names = co_await disk.list(data_dir);
@@ -218,8 +217,8 @@ Task<Answer<std::vector<JournalPart>>> open_group_journals(port::Ports ports, st
     std::vector<std::string> old = found.names;
     std::uint64_t number = 1;
     if (found.generations.empty()) {
-        // The first generation is a single file, which is there or not. If a first start broke off
-        // among several files, the next start would take the missing ones for lost.
+        // The first generation is a single file, so it is created atomically. If the first startup
+        // crashed between several files, the next one would report the rest as lost.
         const JournalName first{.generation = {.number = number, .cores = 1}, .core = 0};
         std::vector<JournalPart> empty(1);
         empty[0].path = data_dir + "/" + file_name(first);

@@ -1,5 +1,5 @@
-// The journal of Raft's votes and epochs in the simulated world: what is confirmed survives
-// whatever a disk and a loss of power do, and nothing is invented.
+// Simulation tests of the Raft journal: confirmed notes survive disk faults and power loss, and no
+// other state appears.
 
 #include "replicas/group_journal.h"
 
@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -46,7 +45,7 @@ raft::Note vote(int number, std::int32_t term, int node) {
     return raft::BallotNote{group(number), {.term = LeaderEpoch(term), .vote = NodeId(node)}};
 }
 
-/// A note that may come next, of a group that `core` of `cores` has.
+/// Generates a valid next note for a group that `core` of `cores` owns.
 raft::Note some_note(Random& random, const raft::Groups& groups, std::uint32_t core,
                      std::uint32_t cores) {
     const int number = static_cast<int>(random.below(12) * cores + core);
@@ -75,13 +74,13 @@ struct JournalProgram final : sim::Program {
 
 constexpr std::uint32_t kCores = 3;
 
-/// One machine, of whose cores a life uses some.
+/// One simulated host. Each run uses some of its cores.
 class JournalHarness {
   public:
     explicit JournalHarness(std::uint64_t seed, GroupJournalOptions journal_options = {})
         : options(journal_options), world(seed), host_(world.add_host("node", kCores)) {
         host_.boot([](sim::Host& host) { return std::make_unique<JournalProgram>(host); });
-        run(make_folder(*this));
+        run(make_dir(*this));
     }
     JournalProgram& program() { return static_cast<JournalProgram&>(*host_.program()); }
     GroupJournal& journal(std::uint32_t core = 0) { return *program().journals[core]; }
@@ -92,7 +91,7 @@ class JournalHarness {
     void run(Task<void> task, std::uint32_t core = 0) {
         REQUIRE(sim::run_task(world, ports(core), std::move(task)));
     }
-    /// The error of a start; all journals are there when it is empty.
+    /// Opens all journals. Returns the startup error, or an empty string on success.
     std::string open(std::uint32_t count = 1) {
         std::string error;
         run(open_task(*this, count, error));
@@ -107,7 +106,7 @@ class JournalHarness {
         world.crash(host_);
         world.restart(host_);
     }
-    /// The state that the journals of all cores hold together.
+    /// Returns the combined state of all cores' journals.
     raft::Groups all() {
         raft::Groups groups;
         std::size_t count = 0;
@@ -130,7 +129,7 @@ class JournalHarness {
     sim::World world;
 
   private:
-    static Task<void> make_folder(JournalHarness& self) {
+    static Task<void> make_dir(JournalHarness& self) {
         port::Disk& disk = self.ports().disk;
         REQUIRE(co_await disk.make_directories("data"));
         REQUIRE(co_await disk.open("data/stranger", port::OpenMode::kCreate));
@@ -223,7 +222,7 @@ void fail_and_heal(bool is_write) {
     CHECK(!harness.note(vote(1, 6, 1)));
     harness.world.run_for(seconds(20));
     CHECK(harness.journal().is_broken());
-    // 50 ms, 100 ms and so on up to 5 s: some ten attempts.
+    // The backoff doubles from 50 ms up to 5 s, which gives about ten attempts.
     CHECK(harness.journal().metrics().failures <= 15);
     harness.world.heal();
     REQUIRE(harness.world.run_until([&] { return !harness.journal().is_broken(); }, seconds(20)));
@@ -298,7 +297,7 @@ TEST_CASE("a loss of power at any instant of a start leaves the next what this o
         JournalHarness harness(seed);
         raft::Groups before;
         const std::uint32_t old_cores = 1 + seed % 3;
-        // Every third: the very first start is the one that breaks off.
+        // For every third seed, the very first startup is interrupted.
         if (seed % 3 != 0) {
             REQUIRE(harness.open(old_cores).empty());
             for (std::uint32_t i = 0; i < 9; ++i) {
@@ -330,7 +329,7 @@ TEST_CASE("a damaged or missing journal refuses the start with its name and what
     const std::string path = "data/" + harness.files().back();
     REQUIRE(harness.disk().flip_bit(path, 30, 3));
     const std::string error = harness.open(2);
-    CHECK(error.find(path + " is damaged") != std::string::npos);
+    CHECK(error.find(path + " is corrupt") != std::string::npos);
     CHECK(error.find("do not delete it") != std::string::npos);
     REQUIRE(harness.disk().flip_bit(path, 30, 3));
     REQUIRE(harness.disk().image.remove(path));
@@ -340,7 +339,7 @@ TEST_CASE("a damaged or missing journal refuses the start with its name and what
 /// The calls of one core in their order, with their results.
 struct Calls {
     std::vector<raft::Note> notes;
-    std::size_t confirmed = 0;  ///< All up to here have to be there.
+    std::size_t confirmed = 0;  ///< All calls up to here must be durable.
 };
 
 Task<void> live(JournalHarness& harness, std::uint32_t core, std::uint32_t cores, Calls& calls,
@@ -356,7 +355,7 @@ Task<void> live(JournalHarness& harness, std::uint32_t core, std::uint32_t cores
     }
 }
 
-/// Whether `found` is what `before` and the calls up to one at or behind the last confirmed say.
+/// Returns true if `found` equals `before` plus a prefix of the calls that has all confirmed ones.
 bool is_prefix(raft::Groups before, const Calls& calls, const raft::Groups& found) {
     bool is_found = calls.confirmed == 0 && before == found;
     for (std::size_t i = 0; i < calls.notes.size(); ++i) {

@@ -13,7 +13,7 @@ using port::Task;
 
 namespace {
 
-/// How often a leader looks who keeps up with it.
+/// How often a leader checks which followers are in sync.
 constexpr Duration kLookInterval = seconds(1);
 constexpr Duration kHandOverRetry = milliseconds(20);
 
@@ -35,8 +35,6 @@ Member::Member(Environment environment, const Config& config, JournalPart journa
                 .catch_up = config.catch_up,
                 .data_dir = config.data_dir},
       replicas_(environment.shard, services_) {}
-
-// Messages from other nodes.
 
 void Member::received(NodeId from, const GroupId& group, consensus::raft::Message message,
                       Buffer records) {
@@ -75,13 +73,11 @@ Task<std::expected<Buffer, peers::CallError>> Member::answer(NodeId from, std::u
 
 void Member::notified(NodeId /*from*/, std::uint16_t /*kind*/, Buffer /*body*/) {}
 
-// Messages to other nodes.
-
 void Member::send(NodeId to, const GroupId& group, consensus::raft::Message message,
                   std::vector<Buffer> records) {
-    // Other nodes wait for news of the cluster's metadata, so it leaves at once.
+    // Other nodes wait for cluster metadata updates, so those are sent immediately.
     if (consensus::raft::is_news(message) && group != kMetadataGroup) {
-        environment_.links.send_along(to, group, std::move(message));
+        environment_.links.send_deferred(to, group, std::move(message));
     } else {
         environment_.links.send(to, group, std::move(message), std::move(records));
     }
@@ -94,7 +90,7 @@ void Member::leadership_changed(const partition::PartitionPtr& partition) {
     if (!is_noted) environment_.ports.spawn.spawn(take_note(this));
 }
 
-/// Handles the changes of one turn of the loop together.
+/// Handles the leadership changes of one event loop iteration together.
 Task<void> Member::take_note(Member* self) {
     const port::Gate::Hold hold = self->work_.enter();
     co_await port::yield(self->environment_.ports.spawn);
@@ -124,12 +120,12 @@ Task<void> Member::take_note(Member* self) {
     co_await self->tell(std::move(news), std::move(served), std::move(left));
 }
 
-/// Adds to `news` when others than before are in sync.
+/// Adds an entry to `news` if the set of in-sync replicas changed.
 void Member::look_after(const ReplicaPtr& replica, std::vector<std::pair<GroupId, Lead>>& news) {
     const partition::Partition& partition = *replica->partition();
     const GroupId group{.topic = partition.key().topic_id, .partition = partition.key().partition};
     const auto [led, is_new] = led_.try_emplace(group);
-    // A follower is in sync with what was committed when it was last looked at.
+    // A follower is in sync if it has everything that was committed at the previous check.
     std::vector<NodeId> in_sync = replica->holders_of(led->second.seen);
     replica->set_expected(led->second.seen);
     led->second.seen = partition.high_watermark();
@@ -165,8 +161,6 @@ Task<void> Member::tell(std::vector<std::pair<GroupId, Lead>> news, std::vector<
     for (const GroupId& group : left) cluster.leaders().leave(group);
     co_await port::hop(home, here);
 }
-
-// The end.
 
 Task<void> Member::hand_over(Instant deadline) {
     port::Clock& clock = environment_.ports.clock;

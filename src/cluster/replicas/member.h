@@ -1,11 +1,10 @@
-/// One core's part in the cluster: its replicas, the journal of their votes, and what goes between
-/// them and other nodes.
+/// One core's share of the cluster: its replicas, the journal of their Raft votes, and their
+/// traffic with other nodes.
 #pragma once
 
 #include <cstdint>
 #include <expected>
 #include <map>
-#include <memory>
 #include <optional>
 #include <set>
 #include <string_view>
@@ -23,23 +22,23 @@
 #include "port/task.h"
 #include "replicas/config.h"
 #include "replicas/group_journal.h"
-#include "replicas/leaders.h"
-#include "replicas/replicas.h"
+#include "replicas/leader_table.h"
 #include "replicas/observer.h"
+#include "replicas/replicas.h"
 
 namespace dlog::replicas {
 
 class Cluster;
 
-/// Belongs to its core, made and destroyed on core 0 by the Cluster.
+/// Owned by its core. The Cluster creates and destroys it on core 0.
 class Member final : public peers::Handler, private Outbox, private partition::LeadershipListener {
   public:
-    /// The parts of the core that it uses. They outlive it.
+    /// The core's components that the member uses. They must outlive it.
     struct Environment {
         const port::Ports& ports;
         partition::Shard& shard;
         peers::Links& links;
-        User& user;
+        Observer& user;
         Cluster& cluster;
     };
     Member(Environment environment, const Config& config, JournalPart journal);
@@ -48,18 +47,18 @@ class Member final : public peers::Handler, private Outbox, private partition::L
 
     [[nodiscard]] Replicas& replicas() { return replicas_; }
     [[nodiscard]] peers::Links& links() { return environment_.links; }
-    /// The groups in the journal: those with a replica here, now or before the last start.
+    /// The groups in the journal, which have a replica here or had one before the last restart.
     [[nodiscard]] const consensus::raft::Groups& known_groups() const { return journal_.groups(); }
-    /// The node has a new data folder since the start `epoch`: replicas that are opened take part
-    /// once they have what an earlier one had.
+    /// Records that the data directory was replaced before the node's start number `epoch`.
+    /// Replicas opened from now on vote only after they are rebuilt from their peers.
     void set_refilling(std::optional<LeaderEpoch> epoch) { services_.refilling_since = epoch; }
 
-    /// Hands over whatever is led here to replicas that live; returns when nothing is left that
-    /// could go, or at the deadline.
+    /// Transfers leadership of this core's partitions to live replicas. Returns when no more can be
+    /// transferred, or at the deadline.
     [[nodiscard]] port::Task<void> hand_over(Instant deadline);
-    /// Takes part in no group any more. Before the shard and the links stop.
+    /// Stops participating in all Raft groups. Call it before the shard and the links stop.
     [[nodiscard]] port::Task<void> stop();
-    /// After the shard has stopped.
+    /// Call after the shard has stopped.
     [[nodiscard]] port::Task<void> stop_journal();
 
     // peers::Handler.
@@ -78,10 +77,10 @@ class Member final : public peers::Handler, private Outbox, private partition::L
 
   private:
     using GroupId = consensus::raft::GroupId;
-    /// A partition that is led here.
+    /// A partition that this node leads.
     struct Led {
         std::vector<NodeId> in_sync;
-        /// The committed offset when it was last looked at.
+        /// The high watermark at the last in-sync check.
         Offset seen;
     };
 
@@ -91,7 +90,7 @@ class Member final : public peers::Handler, private Outbox, private partition::L
     static port::Task<void> take_note(Member* self);
     static port::Task<void> watch_followers(Member* self);
     void look_after(const ReplicaPtr& replica, std::vector<std::pair<GroupId, Lead>>& news);
-    /// Core 0 of what this node leads now, of what it can serve, and of what it leads no more.
+    /// Reports to core 0 which partitions this node now leads, can serve, or no longer leads.
     [[nodiscard]] port::Task<void> tell(std::vector<std::pair<GroupId, Lead>> news,
                                         std::vector<GroupId> served, std::vector<GroupId> left);
 

@@ -1,4 +1,4 @@
-/// Whether a data folder lacks one of the files of group_journal.h.
+/// Detects a missing journal file (see group_journal.h) in a data directory.
 #pragma once
 
 #include <string>
@@ -6,8 +6,8 @@
 
 namespace dlog::replicas {
 
-/// The name of a file without which the node does not start, if `names` are those in its data
-/// folder; empty if none is missing.
+/// Given the file names in a data directory, returns a missing journal file that prevents startup,
+/// or an empty string.
 [[nodiscard]] std::string missing_journal(const std::vector<std::string>& names);
 
 }  // namespace dlog::replicas

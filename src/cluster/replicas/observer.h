@@ -1,4 +1,4 @@
-/// The interface by which a core's part in the cluster tells and asks the room above.
+/// Callbacks from a core's cluster runtime to the module above it.
 #pragma once
 
 #include <cstdint>
@@ -15,18 +15,18 @@ namespace dlog::replicas {
 
 class Replica;
 
-/// Each core has one, and calls it there.
-class User {
+/// Each core has its own observer, which is called on that core.
+class Observer {
   public:
-    virtual ~User() = default;
-    /// The partition has another leader, or this node leads it in another epoch or state than
-    /// before. Not within a step of its group; several changes may come as one.
+    virtual ~Observer() = default;
+    /// The partition's leader, or this leader's epoch or state, has changed. Never called within a
+    /// Raft step. Several changes may be coalesced.
     virtual void leadership_changed(const std::shared_ptr<Replica>& replica) = 0;
-    /// The node is heard, is silent, or is in another phase.
+    /// The node became reachable or unreachable, or changed its phase.
     virtual void peer_changed(NodeId node) = 0;
     /// See `peers::Handler`.
     virtual void met_other_cluster(std::string_view /*cluster_id*/) {}
-    /// A call of another node, of kFirstUserCall and above, on whichever core it came in on.
+    /// Handles an RPC of type kFirstUserCall or above, on the core that received it.
     [[nodiscard]] virtual port::Task<std::expected<Buffer, peers::CallError>> answer(
         NodeId from, std::uint16_t kind, Buffer body) = 0;
 };

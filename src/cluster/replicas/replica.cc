@@ -12,13 +12,12 @@
 #include "record/batch.h"
 #include "record/builder.h"
 #include "replicas/group_journal.h"
-#include "storage/epochs.h"
+#include "storage/leader_epochs.h"
 
 namespace dlog::replicas {
 
 namespace raft = consensus::raft;
 using partition::Error;
-using partition::Leadership;
 using partition::Partition;
 using partition::PartitionPtr;
 using partition::ReadRequest;
@@ -27,14 +26,14 @@ using port::Task;
 
 namespace {
 
-/// How long a follower waits whose records could not be read.
+/// The retry interval after a failure to read records for a follower.
 constexpr Duration kLoadRetry = seconds(1);
-static_assert(record::kBatchBytesMost <= raft::kFrameRecordsMax);
+static_assert(record::kBatchBytesMax <= raft::kFrameRecordsMax);
 
 constexpr std::size_t kEpochScanBytes = 1 << 20;
 
-/// The epochs of all batches in the log's files. The log forgets the epochs before its start
-/// offset, but followers get the whole first segment, and check the epoch of each batch.
+/// Returns the epochs of all batches in the log's files. The log drops epochs before its start
+/// offset, but followers receive the whole first segment and check each batch's epoch.
 Task<Result<storage::EpochList>> epochs_in_files(const port::Ports* ports, PartitionPtr partition) {
     storage::EpochList epochs;
     for (Offset next = partition->first_offset(); next < partition->log_start_offset();) {
@@ -42,7 +41,7 @@ Task<Result<storage::EpochList>> epochs_in_files(const port::Ports* ports, Parti
                                               .max_bytes = kEpochScanBytes,
                                               .at_least_one = true,
                                               .limit = partition->log_end_offset()});
-        // Damage among deleted records must not take the partition offline.
+        // Corruption in deleted records must not take the partition offline.
         if (!read && read.error() == Error::kCorrupt) break;
         if (!read) co_return unexpected(read.error());
         if (read->next_offset <= next) co_return unexpected(Error::kCorrupt);
@@ -62,7 +61,7 @@ Task<Result<storage::EpochList>> epochs_in_files(const port::Ports* ports, Parti
     co_return epochs;
 }
 
-/// A group that the journal does not know: all that the log holds was written before it had one.
+/// Builds the initial state of a group that is not in the journal. Any existing records predate it.
 raft::GroupState first_state(const storage::EpochList& epochs, const GroupStart& start,
                              NodeId self) {
     raft::GroupState state;
@@ -77,15 +76,16 @@ raft::GroupState first_state(const storage::EpochList& epochs, const GroupStart&
     return state;
 }
 
-/// Whether the log's last segment is missing. It may have had more records than its checkpoint.
+/// Returns true if the last segment is missing. It may have had records beyond its checkpoint.
 bool lacks_last_segment(const Partition& partition) {
-    return std::ranges::any_of(partition.damages(), [&](const storage::Damage& damage) {
-        return damage.reason == storage::DamageReason::kMissingFile &&
-               damage.next_offset == partition.log_end_offset();
+    return std::ranges::any_of(partition.damages(), [&](const storage::Corruption& corruption) {
+        return corruption.reason == storage::CorruptionReason::kMissingFile &&
+               corruption.next_offset == partition.log_end_offset();
     });
 }
 
-/// The journal's state of a group, adjusted for the files that have been deleted from `partition`.
+/// Returns the group's journaled state, adjusted for log files missing from `partition`: a replica
+/// that lost its last segment cannot vote until it has caught up.
 raft::GroupState state_with_files(raft::GroupState state, const Partition& partition, NodeId self) {
     if (lacks_last_segment(partition) && has_other_voters(state, self)) state.is_newcomer = true;
     const bool lacks_start =
@@ -106,8 +106,8 @@ bool has_records(const raft::Append& append) {
     return append.previous.end < append.end.end;
 }
 
-/// The epoch that an entry at `offset` belongs to. The batch's own word for it is not covered by
-/// its checksum.
+/// Returns the epoch of the entry at `offset`. A batch's own epoch field is not covered by its
+/// checksum.
 LeaderEpoch epoch_at(const raft::Append& append, Offset offset) {
     LeaderEpoch term = append.previous.term;
     for (const raft::Epoch& epoch : append.epochs) {
@@ -116,7 +116,7 @@ LeaderEpoch epoch_at(const raft::Append& append, Offset offset) {
     return term;
 }
 
-/// The batches beside an Append. Returns nothing if they are not those that the message describes.
+/// Splits an Append's records into batches. Returns nullopt if they do not match the message.
 std::optional<record::BatchRun> batches_of(const raft::Append& append, const Buffer& records) {
     auto run = record::split_run(records, append.previous.end, append.end.end);
     if (!run) return {};
@@ -146,7 +146,8 @@ Task<Result<std::shared_ptr<Replica>>> Replica::open(GroupServices& services,
     } else {
         DLOG_CO_TRY_ASSIGN(const auto epochs, co_await epochs_in_files(&services.ports, partition));
         state = first_state(epochs, start, services.self);
-        // No other node knows its last term, which may have followed the clock.
+        // The only replica lost its disk, so no node knows the group's last term. Start above any
+        // term that could have been derived from the clock.
         if (is_alone && services.refilling_since) {
             state.ballot.term =
                 std::max(state.ballot.term, *services.refilling_since + raft::kClockMarginS);
@@ -160,24 +161,24 @@ Task<Result<std::shared_ptr<Replica>>> Replica::open(GroupServices& services,
     auto history =
         raft::recover_history(state, partition->first_offset(), partition->log_end_offset());
     if (!history) {
-        services.ports.log.error("the journal of groups does not fit the partition's log",
+        services.ports.log.error("the Raft journal does not match the partition's log",
                                  {{"topic", partition->key().topic},
                                   {"partition", partition->key().partition},
                                   {"log_end_offset", partition->log_end_offset()}});
         co_return unexpected(Error::kCorrupt);
     }
-    // Epochs behind the log's end would be taken for its own once it has grown.
+    // Drop epochs beyond the log's end, or they would be applied to records appended later.
     if (state.epochs.back().term != history->end().term) {
         const auto noted = co_await services.journal.note(
             raft::EpochsNote{.group = id, .keep = history->end(), .epochs = {}});
         if (!noted) co_return unexpected(Error::kStorageFailed);
     }
     const Instant now = services.ports.clock.now();
-    // In a new group one stands alone, and again if the others were not there yet to vote.
+    // In a new group, one replica campaigns first, with time to retry if the others are not up.
     const Duration head_start =
         services.options.election_stagger + services.options.election_retry * 3;
     const Duration delay = is_new && !start.stands_first ? head_start : Duration{};
-    // No start moves behind what is committed.
+    // The log start offset never passes the commit offset.
     const raft::LogPosition committed = history->first_position_at(partition->log_start_offset());
     const bool is_refilling = services.refilling_since && !is_alone;
     const bool answers_from_memory = partition->config().write_caching;
@@ -196,7 +197,7 @@ Task<Result<std::shared_ptr<Replica>>> Replica::open(GroupServices& services,
                         .answered_from_memory = answers_from_memory,
                         .rescue = state.rescue});
     replica->partition_->join(*replica);
-    replica->tell_partition();
+    replica->update_partition();
     replica->set_alarm();
     co_return replica;
 }
@@ -212,21 +213,20 @@ Replica::Replica(GroupServices& services, PartitionPtr partition, raft::Recovere
     DLOG_ASSERT(applied_.end().end == partition_->log_end_offset());
 }
 
-// Inputs.
-
 void Replica::Alarm::fired() {
     const auto self = replica_.shared_from_this();
     self->feed(raft::Tick{});
 }
 
 void Replica::received(NodeId from, raft::Message message, Buffer records) {
-    // The machine would ignore it too, but not the offsets that travel beside it.
+    // Drop a message whose unclean recovery id differs from this replica's. The state machine would
+    // ignore it, but receive_bounds() would accept its offsets.
     if (raft::rescue_of(message) != group_.rescue()) return;
     Event event;
     if (const raft::Append* append = as_append(message); append && has_records(*append)) {
         auto run = batches_of(*append, records);
         if (!run) {
-            services_.ports.log.warn("records from another node arrived damaged",
+            services_.ports.log.warn("received corrupt records from another node",
                                      {{"node", from},
                                       {"topic", partition_->key().topic},
                                       {"partition", partition_->key().partition},
@@ -261,7 +261,7 @@ bool Replica::hand_over() {
         heirs.push_back(node);
     }
     if (heirs.empty()) return false;
-    // The partitions of a node that stops go to different ones.
+    // Spread the partitions of a stopping node over different successors.
     hand_over(heirs[static_cast<std::size_t>(id_.partition.value) % heirs.size()]);
     return true;
 }
@@ -275,7 +275,7 @@ void Replica::set_possible_voters(consensus::Configuration among) {
     if (group_.is_refilling()) feed(raft::SetPossibleVoters{.among = std::move(among)});
 }
 
-void Replica::tell_refilling() {
+void Replica::announce_rebuild() {
     if (!group_.is_refilling() || closing_.is_raised()) return;
     for (const NodeId node : group_.history().configuration().nodes()) {
         if (node == services_.self) continue;
@@ -324,12 +324,13 @@ void Replica::appended() {
     services_.ports.spawn.spawn(propose(shared_from_this()));
 }
 
-/// Appends of one turn of the loop are proposed together.
+/// Proposes the appends of one event loop iteration together.
 Task<void> Replica::propose(std::shared_ptr<Replica> self) {
     const port::Gate::Hold hold = self->work_.enter();
     co_await port::yield(self->services_.ports.spawn);
     self->is_proposing_ = false;
-    // Records that another epoch's leader appended are cut off before the log is written to again.
+    // If this node has lost leadership, its unproposed records are truncated before the log is
+    // written to again.
     if (self->closing_.is_raised() || !self->partition_->leadership().is_here) co_return;
     const Offset end = self->partition_->log_end_offset();
     if (end <= self->applied_.end().end) co_return;
@@ -353,7 +354,7 @@ void Replica::trimmed() {
     if (closing_.is_raised()) return;
     if (group_.role() == raft::Role::kLeader) feed(raft::Remind{});
     const Offset start = partition_->first_offset();
-    // A log that is beginning anew says so itself.
+    // A log that is being reset reports its new start separately.
     if (start <= applied_.start().end || start > applied_.end().end) return;
     applied_.trim(start);
     feed(raft::Trimmed{.start = start});
@@ -371,15 +372,14 @@ Instant Replica::promise_reads() {
     return until;
 }
 
-/// Runs before a step's messages leave: one of them may let another replica lead at once.
+/// Wakes readers if the read lease now ends earlier than `promise_reads` reported. Must run before
+/// Raft messages are sent, because one may let another replica lead immediately.
 void Replica::check_promise() {
     if (promised_until_ == Instant{}) return;
     if (group_.serves_reads_until(services_.peers) >= promised_until_) return;
     promised_until_ = {};
     partition_->bounds().notify_all();
 }
-
-// The machine.
 
 void Replica::feed(raft::Input input) {
     feed(Event{.input = std::move(input), .received = {}, .records = {}});
@@ -390,20 +390,20 @@ void Replica::feed(Event event) {
     events_.push_back(std::move(event));
     if (is_stepping_) return;
     is_stepping_ = true;
-    if (partition_->config().write_caching) group_.answer_from_memory();
+    if (partition_->config().write_caching) group_.ack_before_sync();
     while (!events_.empty()) {
         Event next = std::move(events_.front());
         events_.pop_front();
         raft::Effects effects =
             group_.step(services_.ports.clock.now(), services_.peers, next.input);
         if (const auto* received = std::get_if<raft::Received>(&next.input)) {
-            hear_bounds(*received);
+            receive_bounds(*received);
         }
         check_promise();
         perform(std::move(effects), std::move(next));
     }
     is_stepping_ = false;
-    tell_partition();
+    update_partition();
     set_alarm();
 }
 
@@ -428,17 +428,18 @@ void Replica::perform(raft::Effects effects, Event event) {
     if (effects.write) change(*std::move(effects.write), std::move(event.received));
 }
 
-void Replica::tell_partition() {
+void Replica::update_partition() {
     if (closing_.is_raised()) return;
     const bool leads = group_.role() == raft::Role::kLeader && changes_.empty() &&
                        applied_.end().term == group_.term();
-    const Leadership leadership{.epoch = group_.term(),
-                                .leader = group_.leader(),
-                                .is_here = leads,
-                                .accepts_appends = leads && group_.accepts_proposals(),
-                                .knows_committed = leads && group_.commit().term == group_.term()};
+    const partition::Leadership leadership{
+        .epoch = group_.term(),
+        .leader = group_.leader(),
+        .is_here = leads,
+        .accepts_appends = leads && group_.accepts_proposals(),
+        .knows_committed = leads && group_.commit().term == group_.term()};
     const bool is_news = leadership != partition_->leadership();
-    // A listener that hears of the new bound looks at the high watermark at once.
+    // Set the commit offset first, because listeners read the high watermark immediately.
     partition_->set_committed(std::min(group_.commit().end, stable_end()));
     partition_->set_leadership(leadership);
     if (is_news) services_.listener.leadership_changed(partition_);
@@ -468,9 +469,7 @@ Task<void> Replica::persist_ballot(std::shared_ptr<Replica> self, raft::Ballot b
     }
 }
 
-// A leader's log for its followers.
-
-/// Reads what a follower lacks; from memory without waiting.
+/// Reads the records that a follower lacks. Does not suspend if they are in memory.
 Task<void> Replica::load(std::shared_ptr<Replica> self, raft::Load load) {
     const port::Gate::Hold hold = self->work_.enter();
     auto records = co_await self->read(load);
@@ -486,17 +485,17 @@ Task<void> Replica::load(std::shared_ptr<Replica> self, raft::Load load) {
         self->loaded(load, *std::move(records));
         co_return;
     }
-    // Committed records come from another replica: the mender sees to that.
-    const bool is_damaged =
-        std::ranges::any_of(self->partition_->damages(), [&](const storage::Damage& damage) {
-            return damage.next_offset > self->partition_->high_watermark();
+    // Corrupt committed records are repaired separately, from another replica.
+    const bool is_corrupt = std::ranges::any_of(
+        self->partition_->damages(), [&](const storage::Corruption& corruption) {
+            return corruption.next_offset > self->partition_->high_watermark();
         });
-    if (is_damaged) self->feed(raft::Unreadable{});
+    if (is_corrupt) self->feed(raft::Unreadable{});
     (void)co_await self->closing_.pause_for(clock, kLoadRetry);
     self->link_reset(load.to);
 }
 
-/// With the records themselves, also where only other replicas have them.
+/// Reads full records, even those that only other replicas store.
 Task<std::optional<Replica::Records>> Replica::read_whole(ReadRequest request) {
     auto whole = co_await partition_->read_records(request);
     if (!whole || whole->empty()) co_return std::nullopt;
@@ -515,8 +514,8 @@ Task<std::optional<Replica::Records>> Replica::read(raft::Load load) {
     Records records;
     auto read = co_await partition_->read(request);
     const Offset committed = partition_->high_watermark();
-    const bool is_damaged = !read && read.error() == Error::kCorrupt && request.from < committed;
-    if (is_damaged && !partition_->config().spreads_records) {
+    const bool is_corrupt = !read && read.error() == Error::kCorrupt && request.from < committed;
+    if (is_corrupt && !partition_->config().spreads_records) {
         request.limit = std::min(load.until, committed);
         co_return co_await read_whole(request);
     }
@@ -527,7 +526,7 @@ Task<std::optional<Replica::Records>> Replica::read(raft::Load load) {
         auto bytes = co_await port::load(services_.ports.disk, std::move(part));
         if (!bytes) co_return std::nullopt;
         if (load.extent == raft::Extent::kOutline) {
-            auto outline = record::outline_of(bytes->view());
+            auto outline = record::placeholders_of(bytes->view());
             if (!outline) co_return std::nullopt;
             *bytes = *std::move(outline);
         }
@@ -546,8 +545,6 @@ void Replica::loaded(const raft::Load& load, Records records) {
                .received = {},
                .records = std::move(records.parts)});
 }
-
-// Changes of the log.
 
 void Replica::change(raft::WriteLog write, record::BatchRun batches) {
     const bool is_next = changes_.empty() && !is_journal_ahead_ && write.epochs.empty() &&
@@ -569,7 +566,7 @@ void Replica::start_changing() {
 
 Task<void> Replica::change_loop(std::shared_ptr<Replica> self) {
     const port::Gate::Hold hold = self->work_.enter();
-    // Not in the middle of the machine's step.
+    // Yield, so that no change runs in the middle of a state machine step.
     co_await port::yield(self->services_.ports.spawn);
     port::Clock& clock = self->services_.ports.clock;
     while (!self->changes_.empty() && !self->closing_.is_raised()) {
@@ -578,25 +575,25 @@ Task<void> Replica::change_loop(std::shared_ptr<Replica> self) {
         const auto* install = std::get_if<raft::Install>(&change.what);
         const bool is_done =
             install != nullptr
-                ? co_await self->begin_anew(*install)
+                ? co_await self->restart_empty(*install)
                 : co_await self->make(std::get<raft::WriteLog>(change.what), change.batches);
         if (self->closing_.is_raised()) break;
-        // Even when the change is void by now: the one in its place meets the same disk.
+        // Back off even if the change is now obsolete, since its replacement uses the same disk.
         if (!is_done) (void)co_await self->closing_.pause_for(clock, kDiskRetry);
         if (!is_done || life != self->life_) continue;
         self->changes_.pop_front();
         if (install != nullptr) self->feed(raft::Installed{.start = install->start});
         self->stored();
-        self->tell_partition();
+        self->update_partition();
     }
     self->is_changing_ = false;
 }
 
-/// False when the disk refused, or when the change is void.
+/// Applies one log change. Returns false on a disk error or if the change became obsolete.
 Task<bool> Replica::make(raft::WriteLog write, record::BatchRun batches) {
     const std::uint64_t life = life_;
     DLOG_ASSERT(applied_.contains(write.keep), write.keep.term, write.keep.end);
-    if (write.keep.end < partition_->log_end_offset() || partition_->is_end_unsettled()) {
+    if (write.keep.end < partition_->log_end_offset() || partition_->has_unsynced_truncation()) {
         const auto cut = co_await partition_->truncate_to(write.keep.end);
         if (!cut || life != life_ || closing_.is_raised()) co_return false;
         is_journal_ahead_ = true;
@@ -618,16 +615,16 @@ Task<bool> Replica::make(raft::WriteLog write, record::BatchRun batches) {
     co_return false;
 }
 
-/// The log ends where the change begins, and the journal has its epochs.
+/// Requires that the log ends where the change begins, and that the journal has its epochs.
 bool Replica::append(const raft::WriteLog& write, record::BatchRun batches) {
-    std::string_view error = record::trim_run(batches, write.from) ? "" : "batches that overlap";
+    std::string_view error = record::trim_run(batches, write.from) ? "" : "overlapping batches";
     for (const record::RunBatch& batch : batches) {
         if (!error.empty()) break;
         const auto appended = partition_->append_replicated(batch.bytes);
         if (!appended) error = error_name(appended.error());
     }
     if (!error.empty() || partition_->log_end_offset() != write.end.end) {
-        services_.ports.log.error("a leader's records could not be appended",
+        services_.ports.log.error("failed to append the leader's records",
                                   {{"topic", partition_->key().topic},
                                    {"partition", partition_->key().partition},
                                    {"from_offset", write.from},
@@ -644,9 +641,9 @@ bool Replica::append(const raft::WriteLog& write, record::BatchRun batches) {
     return true;
 }
 
-Task<bool> Replica::begin_anew(raft::Install install) {
+Task<bool> Replica::restart_empty(raft::Install install) {
     const std::uint64_t life = life_;
-    // An empty log that the journal says too much of is what a crash in between leaves.
+    // A crash between these two steps leaves an empty log and a journal with extra epochs.
     const auto reset = co_await partition_->reset_to(install.start.end);
     if (!reset || life != life_ || closing_.is_raised()) co_return false;
     const raft::Epoch epoch{.term = install.start.term,
@@ -676,7 +673,7 @@ void Replica::lost() {
     applied_.truncate(left);
     stored_ = std::min(stored_, left);
     if (install != changes_.end()) {
-        // The log begins anew in any case.
+        // The pending Install resets the log anyway.
         changes_.erase(changes_.begin(), install);
         return;
     }
@@ -691,12 +688,12 @@ void Replica::lost() {
     feed(raft::Lost{.end = left});
 }
 
-/// The position of the log at `end`, as far as the machine knows of it.
+/// Returns the log position at `end`, capped at what the state machine knows.
 raft::LogPosition Replica::applied_to(Offset end) const {
     return applied_.position_at(std::min(end, applied_.end().end));
 }
 
-/// The offset up to which the log is as the machine knows it.
+/// Returns the offset up to which the log matches the state machine's history.
 Offset Replica::stable_end() const {
     Offset end = std::min(applied_.end().end, partition_->log_end_offset());
     for (const Change& change : changes_) {
@@ -705,8 +702,6 @@ Offset Replica::stable_end() const {
     }
     return end;
 }
-
-// The end.
 
 void Replica::close() {
     if (closing_.is_raised()) return;

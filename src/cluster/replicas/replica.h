@@ -1,5 +1,5 @@
-/// A partition's replica in its Raft group: does what the group's machine decides, and tells it
-/// what became of it. A partition's log is the log of its group (docs/decisions/0008).
+/// The I/O driver of a partition's replica. It executes the effects of the Raft state machine and
+/// reports their results back. The partition's log is the Raft log (docs/decisions/0008).
 #pragma once
 
 #include <cstdint>
@@ -35,70 +35,74 @@ namespace dlog::replicas {
 
 class GroupJournal;
 
-/// How a group's messages reach other nodes: in order, or not at all.
+/// Sends a group's messages to other nodes. Messages may be lost, but are never reordered.
 class Outbox {
   public:
     virtual ~Outbox() = default;
-    /// `records` go beside the message. Never waits; what cannot be sent is dropped, and
-    /// `Replica::link_reset` tells of it.
+    /// Sends `records` with the message and never blocks. A message that cannot be sent is dropped,
+    /// which `Replica::link_reset` reports.
     virtual void send(NodeId to, const consensus::raft::GroupId& group,
                       consensus::raft::Message message, std::vector<Buffer> records) = 0;
 };
 
-/// Shared by the replicas of one core. Outlives them.
+/// Shared by the replicas of one core. Must outlive them.
 struct GroupServices {
     const port::Ports& ports;
     NodeId self;
     consensus::raft::GroupOptions options;
-    /// The end of the time in which the earlier process may have promised its support to leaders.
+    /// Until this time, a lease that the previous process granted to a leader may still be valid.
     Instant silent_until;
-    /// See raft::Recovered.
+    /// Until this time, replicas give other candidates a head start in elections (see
+    /// raft::Recovered).
     Instant yields_until;
     Outbox& outbox;
     const consensus::raft::Peers& peers;
     GroupJournal& journal;
     partition::LeadershipListener& listener;
-    /// Set while this node refills a new disk: the first epoch that it started in with that. It is
-    /// greater than any in which a group without other replicas was led before.
+    /// Set while this node rebuilds its replicas on a new disk: the start counter of this process.
+    /// It exceeds every earlier leader epoch of a single-replica group.
     std::optional<LeaderEpoch> refilling_since = {};
-    /// For what followers get that are not in sync. Null: no limit.
+    /// Throttles replication to out-of-sync followers. Null means no limit.
     partition::ByteRate* catch_up = nullptr;
-    /// Logs that a rescue replaces are moved to a folder in it.
+    /// The node's data directory. Logs that an unclean recovery replaces are moved to a
+    /// subdirectory of it.
     std::string data_dir = {};
 };
 
 /// Whether the latest configuration in the journal has a voter other than `self`.
 [[nodiscard]] bool has_other_voters(const consensus::raft::GroupState& state, NodeId self);
 
-/// The settings that a replica begins with.
+/// The initial settings of a replica.
 struct GroupStart {
-    /// The voters of a group that the journal does not know yet.
+    /// The initial voters, used if the Raft journal has no entry for the group yet.
     consensus::Configuration voters;
-    /// In a new group who does not leaves a moment to the one who does.
+    /// In a new group, the replica with this flag campaigns first; the others delay their
+    /// campaigns.
     bool stands_first = true;
-    /// The possible voters of a group whose replica here was on a disk that is gone.
+    /// The possible voters of a group whose local replica was on a lost disk.
     consensus::Configuration refills_among = {};
-    /// Each batch lies with a write quorum of the replicas, and no more.
+    /// Record-level replication: each batch is stored on only a write quorum of the replicas.
     bool spreads_records = false;
-    /// The group's last rescue. A replica that has missed it adopts it before it takes part.
-    consensus::raft::Rescue rescue = {};
-    /// Replicas that are no voters may still have records, so a lone voter whose disk is new does
-    /// not begin an empty log.
+    /// The group's last unclean recovery. A replica that missed it applies its result before it
+    /// rejoins the group.
+    consensus::raft::UncleanRecovery rescue = {};
+    /// True while replicas are still to be restored after an unclean recovery. They may have
+    /// records, so a sole voter with a new disk must not start an empty log.
     bool awaits_replicas = false;
-    /// Not below the leader epoch in which this node last served the partition standalone. Clients
-    /// fence lower epochs, even if the log has no batch with that one.
+    /// At least the leader epoch in which this node last served the partition standalone. Clients
+    /// fence lower epochs, even if no batch in the log has that epoch.
     LeaderEpoch standalone_epoch = kNoEpoch;
 };
 
-/// Belongs to the partition's core.
+/// Owned by the partition's core.
 ///
-/// The machine runs ahead of the disk: what it decided to change in the log waits in `changes_` and
-/// is done in order, a cut before the note of the epochs behind it, and that before their records.
-/// So a crash leaves a log that its journal explains.
+/// The Raft state machine runs ahead of the disk. Its log changes are queued in `changes_` and
+/// applied in order: truncate the log, journal the new epochs, then append their records. After a
+/// crash, the log is therefore consistent with the journal.
 class Replica final : public partition::Consensus, public std::enable_shared_from_this<Replica> {
   public:
-    /// The group that `partition` is in. kStorageFailed when the journal cannot be written,
-    /// kCorrupt when it does not fit the log.
+    /// Opens the replica of `partition`. Fails with kStorageFailed if the journal cannot be
+    /// written, or with kCorrupt if it does not match the log.
     [[nodiscard]] static port::Task<partition::Result<std::shared_ptr<Replica>>> open(
         GroupServices& services, partition::PartitionPtr partition, GroupStart start);
     Replica(GroupServices& services, partition::PartitionPtr partition,
@@ -109,34 +113,35 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
     [[nodiscard]] const partition::PartitionPtr& partition() const { return partition_; }
     [[nodiscard]] const consensus::raft::Group& group() const { return group_; }
 
-    /// From another node: `records` are those beside an Append. A malformed message is dropped.
+    /// Handles a peer's message, with the `records` of an Append. Drops a malformed message.
     void received(NodeId from, consensus::raft::Message message, Buffer records);
     void peer_changed(NodeId peer);
     void link_reset(NodeId peer);
-    /// A leader hands over to `to` as soon as that has all of the log.
+    /// On a leader, transfers leadership to `to` once that node has the whole log.
     void hand_over(NodeId to);
-    /// Hands over to a live voter that has most of the log and is not stopping. Returns false if
-    /// there is none.
+    /// Transfers leadership to the most up-to-date live voter that is not stopping. Returns false
+    /// if there is none.
     bool hand_over();
-    /// Up to here everything was committed a moment ago. A replica that lacks some of it is
-    /// catching up, and its rate may be limited.
+    /// Sets a recently committed offset. A follower that lags behind it is catching up and may be
+    /// throttled.
     void set_expected(Offset end) { expected_ = end; }
-    /// While this replica leads, these get the log without a vote.
+    /// Sets the non-voting nodes that this replica replicates to while it leads.
     void set_learners(std::vector<NodeId> nodes);
-    /// A leader brings these voters in; `write_quorum` 0 for the majority.
+    /// On a leader, changes the voter set. A `write_quorum` of 0 means a majority.
     void change_voters(std::vector<NodeId> nodes, std::size_t write_quorum);
-    /// While it refills a new disk: as `GroupStart::refills_among`.
+    /// Updates `GroupStart::refills_among` while the replica is being rebuilt.
     void set_possible_voters(consensus::Configuration among);
-    /// On a leader: the live nodes that have all records before `end`, itself included;
-    /// ascending.
+    /// On a leader, returns the sorted live voters that have all records before `end`, itself
+    /// included.
     [[nodiscard]] std::vector<NodeId> holders_of(Offset end) const;
 
-    /// The node has been heard a moment ago, and supports this one.
+    /// Returns true if the node sent a recent heartbeat and has promised not to vote against this
+    /// node's leaders.
     [[nodiscard]] bool is_live(NodeId node) const;
     /// On a leader: true if the follower, voter or not, has all records before `end`.
     [[nodiscard]] bool is_held_by(NodeId node, Offset end) const;
 
-    // Consensus.
+    // partition::Consensus.
     void appended() override;
     void stored() override;
     void lost() override;
@@ -149,17 +154,17 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
     [[nodiscard]] bool has_other_replicas() const override;
     [[nodiscard]] std::size_t live_replicas() const override;
 
-    /// Tells the other voters that this replica lacks what it has answered for: its leader then
-    /// asks where its log ends.
-    void tell_refilling();
+    /// Notifies the other voters that this replica lost records that it had acknowledged. The
+    /// leader then probes for the end of its log.
+    void announce_rebuild();
 
-    /// Takes part in nothing any more. The partition closes after it.
+    /// Stops participating in the group. Call it before closing the partition.
     void close();
-    /// After `close`: returns when nothing is under way.
+    /// Waits for work in flight. Call it after `close`.
     [[nodiscard]] port::Task<void> drain();
 
   private:
-    /// Between two tries at what the disk refused.
+    /// The retry interval after a disk error.
     static constexpr Duration kDiskRetry = milliseconds(200);
 
     struct Change {
@@ -168,8 +173,8 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
     };
     struct Event {
         consensus::raft::Input input;
-        record::BatchRun received;    ///< beside an Append
-        std::vector<Buffer> records;  ///< that a Load has read
+        record::BatchRun received;    ///< the batches of an Append
+        std::vector<Buffer> records;  ///< the records that a Load read
     };
     class Alarm final : public port::Timer {
       public:
@@ -184,13 +189,13 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
     void feed(Event event);
     void perform(consensus::raft::Effects effects, Event event);
     void check_promise();
-    void tell_partition();
+    void update_partition();
     void set_alarm();
     static port::Task<void> propose(std::shared_ptr<Replica> self);
 
     static port::Task<void> persist_ballot(std::shared_ptr<Replica> self,
                                            consensus::raft::Ballot ballot);
-    /// Records on their way to a follower.
+    /// Records to send to a follower.
     struct Records {
         std::vector<Buffer> parts;
         std::uint64_t size_bytes = 0;
@@ -204,7 +209,7 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
     void change(consensus::raft::WriteLog write, record::BatchRun batches);
     static port::Task<void> change_loop(std::shared_ptr<Replica> self);
     [[nodiscard]] port::Task<bool> make(consensus::raft::WriteLog write, record::BatchRun batches);
-    [[nodiscard]] port::Task<bool> begin_anew(consensus::raft::Install install);
+    [[nodiscard]] port::Task<bool> restart_empty(consensus::raft::Install install);
     [[nodiscard]] bool append(const consensus::raft::WriteLog& write, record::BatchRun batches);
     void start_changing();
     [[nodiscard]] consensus::raft::LogPosition applied_to(Offset end) const;
@@ -212,7 +217,7 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
 
     // replica_bounds.cc
     void add_bounds(consensus::raft::Message& message) const;
-    void hear_bounds(const consensus::raft::Received& received);
+    void receive_bounds(const consensus::raft::Received& received);
     void hear_leader(const consensus::raft::Append& append);
     void hear_follower(NodeId from, const consensus::raft::AppendReply& reply);
     void follow_start();
@@ -232,31 +237,32 @@ class Replica final : public partition::Consensus, public std::enable_shared_fro
     std::deque<Event> events_;
     bool is_stepping_ = false;
     bool is_proposing_ = false;
-    /// The latest time that `promise_reads` has returned.
+    /// The latest read lease expiry that `promise_reads` has returned.
     Instant promised_until_;
 
     std::deque<Change> changes_;
     bool is_changing_ = false;
-    /// The log as it lies in the partition, with the epochs that the journal has.
+    /// The log as stored in the partition, with the journal's epochs.
     consensus::raft::History applied_;
-    /// The journal has epochs that the log does not have any more.
+    /// True if the journal has leader epochs that were truncated from the log.
     bool is_journal_ahead_ = false;
-    /// Where the logs of others start and how far they are synced, as they said last, the latest
-    /// start that anyone named, and `held_by_all` as the leader said it; all of this term.
+    /// Offsets reported by peers in term `heard_in_`: each peer's log start and synced offset, the
+    /// highest log start, and the leader's `held_by_all`.
     LeaderEpoch heard_in_ = kNoEpoch;
     std::map<NodeId, Offset> starts_;
     std::map<NodeId, Offset> syncs_;
     Offset latest_start_;
     Offset held_by_all_;
     bool is_moving_start_ = false;
-    /// Holds in all later terms too.
+    /// The offset up to which a write quorum has fsynced the log. Unlike the fields above, it stays
+    /// valid in later terms.
     Offset synced_by_quorum_;
-    /// This replica's own `synced_by`, when it last told the leader.
+    /// The fsynced offset that this replica last reported to the leader.
     Offset told_synced_;
-    /// The last position on stable storage that the machine was told.
+    /// The last durable position that was reported to the state machine.
     consensus::raft::LogPosition stored_;
     Offset expected_;
-    /// Grows when changes that were under way are void.
+    /// Incremented to invalidate the log changes that are in progress.
     std::uint64_t life_ = 0;
 };
 using ReplicaPtr = std::shared_ptr<Replica>;

@@ -1,5 +1,5 @@
-// The offsets that travel beside Raft's messages, and that its machine ignores: where the log
-// starts, and how far compaction may go.
+// Offsets that are piggybacked on Raft messages and ignored by the state machine: the log start
+// offset and the offset up to which the log may be compacted.
 
 #include <algorithm>
 #include <memory>
@@ -13,7 +13,6 @@
 namespace dlog::replicas {
 
 namespace raft = consensus::raft;
-using port::Task;
 
 void Replica::add_bounds(raft::Message& message) const {
     if (auto* reply = std::get_if<raft::AppendReply>(&message)) {
@@ -26,9 +25,9 @@ void Replica::add_bounds(raft::Message& message) const {
     }
 }
 
-/// An offset says nothing of a log that goes on otherwise. So only the leader is heard, and a
-/// leader hears only its followers.
-void Replica::hear_bounds(const raft::Received& received) {
+/// An offset is meaningless for a diverged log. A follower therefore accepts offsets only from its
+/// leader, and a leader only from its followers.
+void Replica::receive_bounds(const raft::Received& received) {
     if (heard_in_ != group_.term()) {
         heard_in_ = group_.term();
         starts_.clear();
@@ -48,7 +47,8 @@ void Replica::hear_bounds(const raft::Received& received) {
 void Replica::hear_leader(const raft::Append& append) {
     latest_start_ = std::max(latest_start_, append.log_start);
     held_by_all_ = append.held_by_all;
-    // Behind `previous` this log may still have records that the leader has lost.
+    // Trust the fsynced offset only up to `previous`: beyond it, this log may still have records
+    // that the leader has lost.
     if (!applied_.contains(append.previous)) return;
     synced_by_quorum_ =
         std::max(synced_by_quorum_, std::min(append.synced_by_quorum, append.previous.end));
@@ -63,8 +63,8 @@ void Replica::hear_follower(NodeId from, const raft::AppendReply& reply) {
     count_syncs();
 }
 
-// The start of the log. Only leaders move it, for DeleteRecords and retention. A replica that hears
-// of a later one follows: so does a new leader, before it has committed anything.
+// The log start offset. Only leaders advance it, for DeleteRecords and retention. A replica adopts
+// any higher one that it learns of, even a new leader that has not committed anything yet.
 
 Offset Replica::start_of_quorum() const {
     return consensus::reached_by_quorum(group_.history().configuration(), [this](NodeId node) {
@@ -82,19 +82,20 @@ void Replica::follow_start() {
     services_.ports.spawn.spawn(move_start(shared_from_this()));
 }
 
-Task<void> Replica::move_start(std::shared_ptr<Replica> self) {
+port::Task<void> Replica::move_start(std::shared_ptr<Replica> self) {
     const port::Gate::Hold hold = self->work_.enter();
     const Offset start = std::min(self->latest_start_, self->partition_->high_watermark());
     const auto moved = co_await self->partition_->delete_records(start);
     port::Clock& clock = self->services_.ports.clock;
     if (!moved && !co_await self->closing_.pause_for(clock, kDiskRetry)) co_return;
     self->is_moving_start_ = false;
-    // The leader hears of it by the answer to news that are none.
+    // Report Persisted to the state machine again: that triggers a reply, which carries the new
+    // start offset to the leader.
     if (moved) self->feed(raft::Persisted{.position = self->stored_});
     self->follow_start();
 }
 
-// How far compaction may go.
+// The functions below compute the offset up to which the log may be compacted.
 
 Offset Replica::held_by_all() const {
     if (group_.role() != raft::Role::kLeader) return held_by_all_;
@@ -105,12 +106,13 @@ Offset Replica::held_by_all() const {
     return least;
 }
 
-/// Other logs need no messages for it: they are not compacted, or their answers wait for the sync.
+/// Returns true if this replica reports its fsynced offset. Only compacted logs that acknowledge
+/// before fsync need to.
 bool Replica::tells_syncs() const {
     return partition_->config().write_caching && partition_->config().compacts;
 }
 
-/// Up to here `node` has synced the leader's log, as far as it has told in this term.
+/// Returns the offset up to which `node` has fsynced the leader's log, as reported in this term.
 Offset Replica::synced_by(NodeId node) const {
     if (node == services_.self) {
         return tells_syncs() ? std::min(partition_->synced_offset(), stable_end()) : Offset{};
@@ -119,7 +121,7 @@ Offset Replica::synced_by(NodeId node) const {
     return heard_in_ != group_.term() || synced == syncs_.end() ? Offset{} : synced->second;
 }
 
-/// Raft's rule of commitment, for syncs: only a position of the leader's own term counts (Ongaro's
+/// Applies Raft's commit rule to fsyncs: only a position in the leader's own term counts (Ongaro's
 /// dissertation, §3.6.2).
 void Replica::count_syncs() {
     if (group_.role() != raft::Role::kLeader || !tells_syncs()) return;

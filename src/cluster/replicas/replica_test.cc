@@ -1,4 +1,4 @@
-// One replica in the simulated world. The test speaks for the other nodes of its group.
+// Simulation tests of one replica. The test plays the other nodes of its group.
 
 #include "replicas/replica.h"
 
@@ -39,7 +39,7 @@ struct Sent {
     raft::Message message;
 };
 
-/// A node's services for its replicas. Notes the messages that they send.
+/// A node's services for its replicas. Records the messages that they send.
 struct ReplicaProgram final : sim::Program, Outbox, LeadershipListener {
     explicit ReplicaProgram(sim::Host& host)
         : ports(host.ports()), shard(ports, {.data_dir = "data", .cleaner = {}}) {}
@@ -105,7 +105,7 @@ class ReplicaHarness {
     sim::Host& host_;
 };
 
-/// The first words of the leader of `term` to a replica whose log ends at `previous`.
+/// The first Append from the leader of `term` to a replica whose log ends at `previous`.
 raft::Append first_words(std::int32_t term, raft::LogPosition previous) {
     const LeaderEpoch epoch(term);
     return {.term = epoch,
@@ -139,7 +139,7 @@ TEST_CASE("what an earlier leader said of the log's bounds does not count for a 
     harness.hear(NodeId(2), first);
     CHECK(harness.replica().held_by_all() == Offset(100));
 
-    // Which has lost those records, and writes others in their place.
+    // The new leader has lost those records and writes others at their offsets.
     raft::Append second = first_words(2, first.end);
     second.end.end = Offset(10);
     second.commit = second.end;
@@ -168,7 +168,7 @@ Task<void> compact(Partition* partition) {
     (void)co_await partition->compact();
 }
 
-/// Compacts the log, and returns how many records it has lost to compaction so far.
+/// Compacts the log and returns the total number of records that compaction has removed.
 std::uint64_t removed_after_compaction(ReplicaHarness& harness) {
     harness.run(compact(&harness.partition()));
     return harness.program().shard.metrics().cleaner_removed_records;
@@ -234,7 +234,7 @@ TEST_CASE("a leader counts syncs only where a quorum has synced a position of it
     ReplicaHarness harness;
     harness.run(open_replica(&harness.program(), cached_and_compacted()));
     const raft::LogPosition inherited = hear_thirty_records(harness);
-    harness.partition().keep_house();
+    harness.partition().housekeep();
     const raft::LogPosition own{elect(harness), inherited.end};
     REQUIRE(harness.partition().synced_offset() == Offset(30));
     const auto answer = [&](raft::LogPosition stored, Offset synced) {
@@ -249,7 +249,7 @@ TEST_CASE("a leader counts syncs only where a quorum has synced a position of it
     CHECK(answer(inherited, Offset(30)) == Offset(0));
     CHECK(answer(own, Offset(20)) == Offset(0));
     CHECK(answer(own, Offset(30)) == Offset(30));
-    // Node 3 has not answered at all.
+    // Node 3 has never responded.
     CHECK(harness.replica().held_by_all() == Offset(0));
 }
 

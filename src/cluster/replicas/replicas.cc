@@ -20,8 +20,8 @@ using port::Task;
 
 namespace {
 
-/// Groups whose last message is kept until they are open.
-constexpr std::size_t kEarlyMost = 100'000;
+/// The maximum number of unopened groups whose latest message is kept.
+constexpr std::size_t kEarlyMax = 100'000;
 
 }  // namespace
 
@@ -35,7 +35,7 @@ Task<Result<ReplicaPtr>> Replicas::open(PartitionKey key, storage::LogConfig con
     }
     const raft::GroupState* const known = services_.journal.find(group);
     auto opening = known != nullptr && known->rescue != start.rescue.id
-                       ? open_rescued(std::move(partition), std::move(start))
+                       ? open_after_recovery(std::move(partition), std::move(start))
                        : Replica::open(services_, std::move(partition), std::move(start));
     DLOG_CO_TRY_ASSIGN(ReplicaPtr replica, co_await std::move(opening));
     replicas_.emplace(group, replica);
@@ -53,15 +53,15 @@ Task<Result<PartitionPtr>> Replicas::open_log(PartitionKey key, storage::LogConf
     const bool is_recoverable = !opened && opened.error() == Error::kFilesMissing &&
                                 known != nullptr && has_other_voters(*known, services_.self);
     if (!is_recoverable) co_return opened;
-    // The note comes first. A replica that votes without its records could help to elect a leader
-    // that lacks them too.
+    // Write the journal first. A replica that votes without its records could help elect a leader
+    // that also lacks them.
     raft::GroupState state = *known;
     state.is_newcomer = true;
     const auto noted =
         co_await services_.journal.note(raft::GroupNote{.group = group, .state = std::move(state)});
     if (!noted) co_return unexpected(Error::kStorageFailed);
     DLOG_CO_TRY(co_await shard_.release_files(key));
-    services_.ports.log.warn("a replica copies its missing files from the leader",
+    services_.ports.log.warn("a replica's files are missing; copying them from the leader",
                              {{"topic", key.topic}, {"partition", key.partition}});
     co_return co_await shard_.open(std::move(key), config, kNoEpoch);
 }
@@ -85,7 +85,8 @@ Task<void> Replicas::close(raft::GroupId group) {
     co_await replica->drain();
 }
 
-/// After the log: without its votes it must not be found again.
+/// Deletes the group's Raft journal state. Call it only after the log is deleted, because a log
+/// must never exist without that state.
 Task<Result<void>> Replicas::forget_votes(raft::GroupId group) {
     if (services_.journal.find(group) == nullptr) co_return {};
     const auto noted = co_await services_.journal.note(raft::RemovedNote{.group = group});
@@ -104,11 +105,11 @@ Task<void> Replicas::leave(raft::GroupId group) {
     co_await shard_.close(group.topic, group.partition);
 }
 
-Task<Result<void>> Replicas::set_aside(ReplicaPtr replica, std::string folder, std::string aside) {
+Task<Result<void>> Replicas::set_aside(ReplicaPtr replica, std::string dir, std::string aside) {
     const PartitionKey key = replica->partition()->key();
     const raft::GroupId group{.topic = key.topic_id, .partition = key.partition};
     co_await leave(group);
-    // The note is written before the log goes. A replica that votes without its log could help to
+    // Write the journal before removing the log. A replica that votes without its log could help
     // elect a leader that lacks the same records.
     const raft::Epoch before_all{.term = kNoEpoch,
                                  .start = Offset{0},
@@ -120,29 +121,29 @@ Task<Result<void>> Replicas::set_aside(ReplicaPtr replica, std::string folder, s
                                   .is_newcomer = true,
                                   .rescue = replica->group().rescue()}});
     if (!noted) co_return unexpected(Error::kStorageFailed);
-    co_return co_await move_folder(key, std::move(folder), std::move(aside));
+    co_return co_await move_dir(key, std::move(dir), std::move(aside));
 }
 
-Task<Result<void>> Replicas::move_folder(PartitionKey key, std::string folder, std::string aside) {
+Task<Result<void>> Replicas::move_dir(PartitionKey key, std::string dir, std::string aside) {
     port::Disk& disk = services_.ports.disk;
     DLOG_CO_TRY(co_await shard_.release_files(key));
     if (!co_await disk.stat_path(aside)) {
-        std::vector<std::string> changed{port::parent_path(aside), port::parent_path(folder)};
+        std::vector<std::string> changed{port::parent_path(aside), port::parent_path(dir)};
         (void)co_await disk.make_directories(changed.front());
-        const auto moved = co_await disk.rename(std::move(folder), std::move(aside));
+        const auto moved = co_await disk.rename(std::move(dir), std::move(aside));
         const bool is_done = moved || moved.error() == port::DiskError::kNotFound;
         if (!is_done || !co_await disk.sync({}, std::move(changed))) {
             co_return unexpected(Error::kStorageFailed);
         }
     }
     // This also makes the shard forget the files that were moved.
-    co_return co_await shard_.remove_folder(key);
+    co_return co_await shard_.remove_dir(key);
 }
 
 Task<Result<void>> Replicas::forget(PartitionKey key) {
     const raft::GroupId group{.topic = key.topic_id, .partition = key.partition};
     DLOG_ASSERT(!replicas_.contains(group));
-    DLOG_CO_TRY(co_await shard_.remove_folder(std::move(key)));
+    DLOG_CO_TRY(co_await shard_.remove_dir(std::move(key)));
     co_return co_await forget_votes(group);
 }
 
@@ -157,10 +158,10 @@ void Replicas::received(NodeId from, const raft::GroupId& group, raft::Message m
     if (const ReplicaPtr replica = find(group)) {
         replica->received(from, std::move(message), std::move(records));
     } else if (const auto* reply = std::get_if<raft::AppendReply>(&message)) {
-        // It takes this node, which lives, for its leader.
+        // The sender still considers this node the leader of a group that is not open here.
         services_.outbox.send(from, group,
                               raft::Resigned{.term = reply->term, .rescue = reply->rescue}, {});
-    } else if (records.empty() && early_.size() < kEarlyMost) {
+    } else if (records.empty() && early_.size() < kEarlyMax) {
         early_.insert_or_assign(group, std::pair(from, std::move(message)));
     }
 }

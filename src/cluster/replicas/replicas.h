@@ -1,4 +1,4 @@
-/// The replicas of one core: what comes from other nodes finds its group here.
+/// The replicas of one core. Routes incoming messages to their Raft groups.
 #pragma once
 
 #include <cstddef>
@@ -11,7 +11,6 @@
 
 #include "base/buffer.h"
 #include "base/ids.h"
-#include "consensus/quorum/configuration.h"
 #include "consensus/raft/journal.h"
 #include "consensus/raft/message.h"
 #include "consensus/raft/unclean_recovery_rules.h"
@@ -26,13 +25,13 @@ class Shard;
 
 namespace dlog::replicas {
 
-/// The records that rescues have taken from the replicas of one core, since the node's start.
-struct RescueLosses {
+/// The data that one core's replicas have lost to unclean recoveries since startup.
+struct RecoveryLosses {
     std::uint64_t replicas = 0;
     std::uint64_t records = 0;
 };
 
-/// Belongs to one core.
+/// Owned by one core.
 class Replicas {
   public:
     Replicas(partition::Shard& shard, GroupServices& services)
@@ -40,53 +39,52 @@ class Replicas {
     Replicas(const Replicas&) = delete;
     Replicas& operator=(const Replicas&) = delete;
 
-    /// Opens the partition and takes part in its group from now on. May be called again after an
-    /// error.
+    /// Opens the partition and starts participating in its group. May be retried after an error.
     [[nodiscard]] port::Task<partition::Result<ReplicaPtr>> open(partition::PartitionKey key,
                                                                  storage::LogConfig config,
                                                                  GroupStart start);
-    /// Some replica lacks what was here on a disk that is gone.
+    /// Returns true if any replica is still being rebuilt after a disk loss.
     [[nodiscard]] bool are_refilling() const;
-    /// nullptr when this core does not hold it.
+    /// Returns nullptr if this core has no replica of the group.
     [[nodiscard]] ReplicaPtr find(const consensus::raft::GroupId& group) const;
     [[nodiscard]] std::size_t size() const { return replicas_.size(); }
-    /// Leaves the group for good: the partition's folder and its votes go.
+    /// Leaves the group permanently, and deletes the partition's directory and votes.
     [[nodiscard]] port::Task<partition::Result<void>> remove(consensus::raft::GroupId group);
-    /// Leaves the group and keeps both, for when it is to come back.
+    /// Leaves the group, but keeps the directory and votes so that the replica can rejoin.
     [[nodiscard]] port::Task<void> leave(consensus::raft::GroupId group);
-    /// Leaves the group and moves the partition's `folder` to `aside`, or deletes it if something
-    /// is there already. The votes stay: whoever opens the group next gets the log from the others,
-    /// and has no vote until then. May be called again after an error.
-    [[nodiscard]] port::Task<partition::Result<void>> set_aside(ReplicaPtr replica,
-                                                                std::string folder,
+    /// Leaves the group and moves the partition's `dir` to `aside`, or deletes it if `aside`
+    /// exists. The votes are kept. When reopened, the replica cannot vote until it has copied the
+    /// log from its peers. May be retried after an error.
+    [[nodiscard]] port::Task<partition::Result<void>> set_aside(ReplicaPtr replica, std::string dir,
                                                                 std::string aside);
-    /// Deletes the folder and the votes of a group that is not here any more.
+    /// Deletes the directory and votes of a group that this node no longer hosts.
     [[nodiscard]] port::Task<partition::Result<void>> forget(partition::PartitionKey key);
 
-    // Rescues (replicas_recovery.cc).
+    // Unclean recovery (replicas_recovery.cc).
 
-    /// The state of the replica here. If it is closed, its log is opened for a moment, and nobody
-    /// else may open it meanwhile. Returns nothing if there is none, or it cannot be read.
+    /// Reports the local replica's state. A closed log is opened briefly, and must not be opened
+    /// concurrently. Returns nullopt if the replica is missing or unreadable.
     [[nodiscard]] port::Task<std::optional<consensus::raft::ReplicaReport>> report(
         partition::PartitionKey key, storage::LogConfig config);
-    /// Before `forget`: if the closed replica has missed this rescue, its files are kept in the
-    /// folder for lost records.
+    /// Call before `forget`. If the closed replica missed this unclean recovery, moves its files to
+    /// the directory for lost records.
     [[nodiscard]] port::Task<partition::Result<void>> keep_lost(partition::PartitionKey key,
-                                                                consensus::raft::RescueId rescue);
-    [[nodiscard]] const RescueLosses& losses() const { return losses_; }
+                                                                consensus::raft::RecoveryId rescue);
+    [[nodiscard]] const RecoveryLosses& losses() const { return losses_; }
 
-    /// Takes part in no group any more. Before the shard stops.
+    /// Stops participating in all Raft groups. Call it before the shard stops.
     [[nodiscard]] port::Task<void> stop();
 
-    /// To the group, if it is here. The last word to one that is not waits for it, since a leader
-    /// that got no answer asks again only after a while; who follows one that is not here is told.
+    /// Delivers a message to its group. If the group is not open yet, the latest message is kept
+    /// for it, because a leader retries only after a delay. A follower's reply to such a group gets
+    /// a Resigned response.
     void received(NodeId from, const consensus::raft::GroupId& group,
                   consensus::raft::Message message, Buffer records);
-    /// To all groups.
+    /// These notify all groups.
     void peer_changed(NodeId peer);
     void link_reset(NodeId peer);
 
-    /// A copy: what a replica is told may lead to the removal of another.
+    /// Returns a copy, because notifying one replica may remove another.
     [[nodiscard]] std::vector<ReplicaPtr> all() const;
 
   private:
@@ -96,18 +94,17 @@ class Replicas {
     /// the replica loses its vote until it has copied them from the leader.
     [[nodiscard]] port::Task<partition::Result<partition::PartitionPtr>> open_log(
         partition::PartitionKey key, storage::LogConfig config);
-    /// Moves the folder of a closed partition, or deletes it if something is at `aside` already.
-    [[nodiscard]] port::Task<partition::Result<void>> move_folder(partition::PartitionKey key,
-                                                                  std::string folder,
-                                                                  std::string aside);
-    /// Like `open`, for a replica that has missed the rescue in `start`.
-    [[nodiscard]] port::Task<partition::Result<ReplicaPtr>> open_rescued(
+    /// Moves the directory of a closed partition, or deletes it if `aside` already exists.
+    [[nodiscard]] port::Task<partition::Result<void>> move_dir(partition::PartitionKey key,
+                                                               std::string dir, std::string aside);
+    /// Like `open`, for a replica that missed the unclean recovery in `start`.
+    [[nodiscard]] port::Task<partition::Result<ReplicaPtr>> open_after_recovery(
         partition::PartitionPtr partition, GroupStart start);
     partition::Shard& shard_;
     GroupServices& services_;
     std::map<consensus::raft::GroupId, ReplicaPtr> replicas_;
     std::map<consensus::raft::GroupId, std::pair<NodeId, consensus::raft::Message>> early_;
-    RescueLosses losses_;
+    RecoveryLosses losses_;
 };
 
 }  // namespace dlog::replicas

@@ -1,5 +1,5 @@
-/// The replicas' part in a rescue (consensus/raft/unclean_recovery.h): they report their state before it, and
-/// adopt it afterwards.
+/// The replicas' role in an unclean recovery (consensus/raft/unclean_recovery.h): they report their
+/// state before it, and adopt its result afterwards.
 #include <algorithm>
 #include <utility>
 
@@ -12,7 +12,7 @@
 #include "port/disk.h"
 #include "port/spawn.h"
 #include "replicas/group_journal.h"
-#include "replicas/owner.h"
+#include "replicas/partition_owner.h"
 #include "replicas/replica.h"
 #include "replicas/replicas.h"
 #include "storage/segment.h"
@@ -29,17 +29,17 @@ using port::Task;
 
 namespace {
 
-/// Between two looks at a replica that copies its leader's log.
+/// The polling interval for a replica that is copying its leader's log.
 constexpr Duration kLookAgain = seconds(1);
 
-std::string lost_folder(const std::string& data_dir, const PartitionKey& key, raft::RescueId own,
-                        raft::RescueId rescue) {
-    const raft::RescueId name = rescue == raft::RescueId{} ? own : rescue;
-    return partition::partition_folder(
+std::string lost_dir(const std::string& data_dir, const PartitionKey& key, raft::RecoveryId own,
+                     raft::RecoveryId rescue) {
+    const raft::RecoveryId name = rescue == raft::RecoveryId{} ? own : rescue;
+    return partition::partition_dir(
         data_dir + "/lost/" + hex(static_cast<std::uint64_t>(name.value), 8), key);
 }
 
-/// A crash after the log was moved away leaves a journal that knows more than the empty log.
+/// A crash after the log was moved aside leaves an empty log and a journal with extra epochs.
 std::optional<raft::History> history_of(const raft::GroupState& state, const Partition& partition) {
     if (partition.log_end_offset() == Offset{0}) {
         return raft::History({.term = kNoEpoch,
@@ -76,9 +76,9 @@ raft::ReplicaReport report_of(const Replica& replica, NodeId self) {
     return report;
 }
 
-/// Removes the segments of `folder` that end at or before `offset`.
-Task<void> remove_segments_before(port::Disk* disk, std::string folder, Offset offset) {
-    const auto names = co_await disk->list(folder);
+/// Removes the segments of `dir` that end at or before `offset`.
+Task<void> remove_segments_before(port::Disk* disk, std::string dir, Offset offset) {
+    const auto names = co_await disk->list(dir);
     if (!names) co_return;
     Offset first_kept;
     for (const std::string& name : *names) {
@@ -90,13 +90,14 @@ Task<void> remove_segments_before(port::Disk* disk, std::string folder, Offset o
     for (const std::string& name : *names) {
         const auto file = storage::parse_segment_file_name(name);
         if (!file || file->base_offset >= first_kept) continue;
-        (void)co_await disk->remove(folder + "/" + name);
+        (void)co_await disk->remove(dir + "/" + name);
     }
 }
 
-/// The old files stay whole until the replica has caught up, because the survivor may be lost too.
-/// Then only the segments with lost records stay: none if `lost_from` is empty.
-Task<void> shrink_when_caught_up(const port::Ports* ports, ReplicaPtr replica, std::string folder,
+/// Keeps a replaced log's files until the replica has caught up, because the replica that the group
+/// was recovered from may also fail. Then keeps only the segments with lost records, or none if
+/// `lost_from` is empty.
+Task<void> shrink_when_caught_up(const port::Ports* ports, ReplicaPtr replica, std::string dir,
                                  std::optional<Offset> lost_from, port::Gate::Hold /*hold*/) {
     Partition& partition = *replica->partition();
     while (!partition.is_closed() && replica->group().is_refilling()) {
@@ -104,12 +105,13 @@ Task<void> shrink_when_caught_up(const port::Ports* ports, ReplicaPtr replica, s
                                                        ports->clock.now() + kLookAgain);
     }
     if (partition.is_closed()) co_return;
-    if (lost_from) co_return co_await remove_segments_before(&ports->disk, folder, *lost_from);
-    (void)co_await ports->disk.remove_all(folder);
-    // The folders of the topic, of all topics, of the rescue and of all rescues, if they are empty.
+    if (lost_from) co_return co_await remove_segments_before(&ports->disk, dir, *lost_from);
+    (void)co_await ports->disk.remove_all(dir);
+    // Remove empty parent directories: the topic's, all topics', the recovery's and all
+    // recoveries'.
     for (int level = 0; level < 4; ++level) {
-        folder = port::parent_path(folder);
-        if (!co_await ports->disk.remove(folder)) break;
+        dir = port::parent_path(dir);
+        if (!co_await ports->disk.remove(dir)) break;
     }
 }
 
@@ -119,7 +121,7 @@ Task<std::optional<raft::ReplicaReport>> Replicas::report(PartitionKey key,
                                                           storage::LogConfig config) {
     const raft::GroupId group = group_id_of(key);
     if (const ReplicaPtr replica = find(group)) co_return report_of(*replica, services_.self);
-    // A partition that is open without its replica has failed to open as one.
+    // If the partition is open but has no replica, opening the replica failed.
     const bool is_closed = shard_.find(key.topic_id, key.partition) == nullptr;
     if (services_.journal.find(group) == nullptr || !is_closed) co_return std::nullopt;
     const raft::GroupState state = *services_.journal.find(group);
@@ -134,7 +136,7 @@ Task<std::optional<raft::ReplicaReport>> Replicas::report(PartitionKey key,
     co_return report;
 }
 
-Task<Result<ReplicaPtr>> Replicas::open_rescued(PartitionPtr partition, GroupStart start) {
+Task<Result<ReplicaPtr>> Replicas::open_after_recovery(PartitionPtr partition, GroupStart start) {
     const PartitionKey key = partition->key();
     const raft::GroupId group = group_id_of(key);
     const raft::GroupState state = *services_.journal.find(group);
@@ -142,25 +144,28 @@ Task<Result<ReplicaPtr>> Replicas::open_rescued(PartitionPtr partition, GroupSta
     const storage::LogConfig config = partition->config();
     auto history = history_of(state, *partition);
     if (!history) co_return unexpected(Error::kCorrupt);
-    // The survivor has compacted without waiting for this replica, and may have dropped deletions.
+    // A compacted log cannot be kept: the surviving replica compacted without waiting for this one,
+    // and may have dropped tombstones.
     const raft::Adopter adopter{
         .self = services_.self, .voters = start.voters, .may_keep_log = !config.compacts};
     raft::Adoption adoption = raft::adopt(start.rescue, state, *std::move(history), adopter);
     const bool moves_log = !adoption.keeps_log && end > Offset{0};
-    const std::string aside = lost_folder(services_.data_dir, key, state.rescue, start.rescue.id);
+    const std::string aside = lost_dir(services_.data_dir, key, state.rescue, start.rescue.id);
     const auto lost = static_cast<std::uint64_t>(end.since(adoption.lost_from));
-    // The log goes before the note: with the old id, the next attempt comes here again.
+    // Move the log before writing the journal, so that after a crash the journal still has the old
+    // recovery id and this step is repeated.
     if (moves_log) {
         co_await shard_.close(key.topic_id, key.partition);
         DLOG_CO_TRY(
-            co_await move_folder(key, partition::partition_folder(services_.data_dir, key), aside));
+            co_await move_dir(key, partition::partition_dir(services_.data_dir, key), aside));
         if (group == kMetadataGroup) {
-            services_.ports.log.warn("this node's copy of the cluster's metadata is replaced",
-                                     {{"old_end_offset", end}, {"old_files", aside}});
+            services_.ports.log.warn(
+                "replacing this node's cluster metadata after an unclean recovery",
+                {{"old_end_offset", end}, {"old_files", aside}});
         } else if (lost > 0) {
             ++losses_.replicas;
             losses_.records += lost;
-            services_.ports.log.error("a rescue has lost records that this replica had",
+            services_.ports.log.error("an unclean recovery discarded records of this replica",
                                       {{"topic", key.topic},
                                        {"partition", key.partition},
                                        {"records", lost},
@@ -178,21 +183,21 @@ Task<Result<ReplicaPtr>> Replicas::open_rescued(PartitionPtr partition, GroupSta
     if (moves_log) {
         const auto lost_from = lost > 0 ? std::optional(adoption.lost_from) : std::nullopt;
         services_.ports.spawn.spawn(shrink_when_caught_up(&services_.ports, replica, aside,
-                                                          lost_from, partition->use_folder()));
+                                                          lost_from, partition->use_dir()));
     }
     co_return replica;
 }
 
-Task<Result<void>> Replicas::keep_lost(PartitionKey key, raft::RescueId rescue) {
+Task<Result<void>> Replicas::keep_lost(PartitionKey key, raft::RecoveryId rescue) {
     DLOG_ASSERT(!replicas_.contains(group_id_of(key)));
     const raft::GroupState* const state = services_.journal.find(group_id_of(key));
     if (state == nullptr || state->rescue == rescue) co_return {};
-    const std::string aside = lost_folder(services_.data_dir, key, state->rescue, rescue);
-    const std::string folder = partition::partition_folder(services_.data_dir, key);
-    if (!co_await services_.ports.disk.stat_path(folder)) co_return {};
-    DLOG_CO_TRY(co_await move_folder(key, folder, aside));
+    const std::string aside = lost_dir(services_.data_dir, key, state->rescue, rescue);
+    const std::string dir = partition::partition_dir(services_.data_dir, key);
+    if (!co_await services_.ports.disk.stat_path(dir)) co_return {};
+    DLOG_CO_TRY(co_await move_dir(key, dir, aside));
     services_.ports.log.warn(
-        "a replica was replaced after a rescue, and may have records that are lost",
+        "a replica was replaced after an unclean recovery, and its files may hold lost records",
         {{"topic", key.topic}, {"partition", key.partition}, {"old_files", aside}});
     co_return {};
 }

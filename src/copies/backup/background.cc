@@ -6,7 +6,7 @@ namespace dlog::backup {
 
 namespace {
 
-/// Each lane holds two blocks of a few MiB.
+/// The maximum number of concurrent tasks. Each holds two blocks of a few MiB.
 constexpr std::size_t kLanes = 6;
 
 struct Queue {

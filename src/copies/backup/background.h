@@ -1,4 +1,4 @@
-/// Runs tasks side by side on one core, so that reading, hashing and writing overlap.
+/// Runs tasks concurrently on one core, so that reading, hashing and writing overlap.
 #pragma once
 
 #include <cstddef>
@@ -15,8 +15,8 @@
 
 namespace dlog::backup {
 
-/// One task at a time that runs while its owner goes on. The owner calls `join` before anything
-/// that the task uses is destroyed.
+/// Runs one background task at a time. The owner must call `join` before destroying anything that
+/// the task uses.
 class Background {
   public:
     void start(port::Spawn& spawn, port::Task<Result<void>> task) {
@@ -48,8 +48,8 @@ class Background {
 
 using NumberedWork = std::function<port::Task<Result<void>>(std::size_t)>;
 
-/// Runs `work` for the numbers 0 to `count` - 1, several at a time. After an error it starts no
-/// more, waits for the rest, and returns that error.
+/// Runs `work` for the indexes 0 to `count` - 1, several at a time. After an error it starts no new
+/// work, waits for the running tasks, and returns that error.
 [[nodiscard]] port::Task<Result<void>> run_each(port::Spawn& spawn, std::size_t count,
                                                 NumberedWork work);
 

@@ -1,13 +1,13 @@
-// The parts that decide. crashes_test.cc has whole backups of simulated nodes.
+// Tests of the pure decision logic. crashes_test.cc runs whole backups against simulated nodes.
 #include <doctest/doctest.h>
 
 #include <algorithm>
 #include <string>
 #include <vector>
 
-#include "backup/point_in_time.h"
 #include "backup/incremental.h"
 #include "backup/manifest.h"
+#include "backup/point_in_time.h"
 #include "backup/selection.h"
 #include "backup/source.h"
 #include "record/builder.h"
@@ -45,8 +45,8 @@ Manifest example() {
     return manifest;
 }
 
-/// The error for a manifest in which `from` is replaced, and whose checksum is right.
-std::string refusal_of(const std::string& from, const std::string& to) {
+/// Returns the parse error for a manifest with `from` replaced by `to`, and a valid checksum.
+std::string rejection_of(const std::string& from, const std::string& to) {
     std::string body = manifest_text(example()).substr(with_checksum("").size());
     REQUIRE(body.contains(from));
     body.replace(body.find(from), from.size(), to);
@@ -70,17 +70,17 @@ TEST_CASE("a manifest is read as it was written, and not with any bit flipped") 
 }
 
 TEST_CASE("a manifest with a right checksum is still checked") {
-    CHECK(refusal_of("\"dlog_backup\": 1", "\"dlog_backup\": 2").starts_with("has format 2"));
-    CHECK(refusal_of("data/x/t", "data/../..").contains("\"name\""));
-    CHECK(refusal_of("data/x/t", "backups").contains("\"name\""));
-    CHECK(refusal_of("\"first\":5,\"end\"", "\"first\":4,\"end\"").contains("\"first\""));
-    CHECK(refusal_of("\"start\":0,\"end\":9", "\"start\":0,\"end\":8").contains("\"end\""));
-    CHECK(refusal_of("\"start\":0", "\"start\":18446744073709551615").contains("\"start\""));
-    CHECK(refusal_of("\"partition\":0", "\"partition\":1").contains("\"partition\""));
+    CHECK(rejection_of("\"dlog_backup\": 1", "\"dlog_backup\": 2").starts_with("has format 2"));
+    CHECK(rejection_of("data/x/t", "data/../..").contains("\"name\""));
+    CHECK(rejection_of("data/x/t", "backups").contains("\"name\""));
+    CHECK(rejection_of("\"first\":5,\"end\"", "\"first\":4,\"end\"").contains("\"first\""));
+    CHECK(rejection_of("\"start\":0,\"end\":9", "\"start\":0,\"end\":8").contains("\"end\""));
+    CHECK(rejection_of("\"start\":0", "\"start\":18446744073709551615").contains("\"start\""));
+    CHECK(rejection_of("\"partition\":0", "\"partition\":1").contains("\"partition\""));
     const std::string deep = std::string(100'000, '[') + std::string(100'000, ']');
-    CHECK(refusal_of("\"definition\":", "\"definition\":" + deep + ",\"x\":")
-              .contains("not the JSON"));
-    CHECK(refusal_of("\"full\"", "\"later\": 1, \"full\"").empty());
+    CHECK(rejection_of("\"definition\":", "\"definition\":" + deep + ",\"x\":")
+              .contains("not a JSON manifest"));
+    CHECK(rejection_of("\"full\"", "\"later\": 1, \"full\"").empty());
 }
 
 TEST_CASE("an increment drops segments that retention has passed, and those behind a lost one") {
@@ -96,7 +96,7 @@ TEST_CASE("an increment drops segments that retention has passed, and those behi
 
 TEST_CASE("many small segments at the end are fetched again") {
     SavedPartition saved = partition_of({segment_of(0, 5)});
-    for (std::size_t i = 0; i < kSmallSegmentsMost; ++i) {
+    for (std::size_t i = 0; i < kSmallSegmentsMax; ++i) {
         CHECK(reusable_part(saved, Offset{0}, sizes_of(saved), false).end == saved.end);
         saved.segments.push_back(segment_of(saved.end.value, saved.end.value + 1, 100));
         ++saved.end;

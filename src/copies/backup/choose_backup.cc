@@ -29,7 +29,7 @@ Result<void> merge(Manifest& into, Manifest other) {
         }
         if (known->definition.id != topic.definition.id) {
             return failed("the backups " + into.id + " and " + other.id +
-                          " have different topics of the name " + topic.definition.name);
+                          " contain different topics named " + topic.definition.name);
         }
         std::int32_t& count = known->definition.partition_count;
         count = std::max(count, topic.definition.partition_count);
@@ -40,7 +40,8 @@ Result<void> merge(Manifest& into, Manifest other) {
             known->partitions.insert(place, std::move(partition));
         }
     }
-    // Offsets are committed in this order, so those of the first backup win.
+    // Group offsets are committed in list order and later commits overwrite earlier ones, so the
+    // first backup's offsets go last.
     into.groups.insert(into.groups.begin(), other.groups.begin(), other.groups.end());
     into.unselected.merge(other.unselected);
     into.incomplete.merge(other.incomplete);
@@ -73,7 +74,9 @@ Task<Result<Chosen>> read_named(Destination at, std::vector<Listed> all,
     co_return chosen;
 }
 
-/// Puts the first backup after `time` first: retention and compaction have taken least from it.
+/// Sorts backups by their suitability for a restore to `time`. Backups after `time` come first,
+/// oldest first, because retention and compaction have removed the least from them. The rest
+/// follow, newest first.
 void sort_by_preference(std::vector<Listed>& all, std::optional<Timestamp> time) {
     auto later = all.end();
     if (time) later = std::ranges::lower_bound(all, make_id(*time, 0), {}, &Listed::id);
@@ -84,13 +87,14 @@ void sort_by_preference(std::vector<Listed>& all, std::optional<Timestamp> time)
 Task<Result<Chosen>> read_best(Destination at, std::vector<Listed> all,
                                const RestoreOptions* options) {
     sort_by_preference(all, options->time);
-    std::optional<Error> first_refusal;
+    std::optional<Error> first_rejection;
     std::optional<Chosen> narrower;
     for (const Listed& listed : all) {
         auto manifest = co_await read_manifest(at, listed);
-        // An older backup is not taken silently in place of one that cannot be read.
+        // Do not silently fall back to an older backup if this one is unreadable.
         if (!manifest) {
-            if (manifest.error().hint.empty()) manifest.error().hint = "--backup ID names another";
+            if (manifest.error().hint.empty())
+                manifest.error().hint = "--backup ID selects another backup";
             co_return unexpected(manifest.error());
         }
         const auto names = options->selection.choose(topic_names(*manifest), "backup " + listed.id);
@@ -100,7 +104,7 @@ Task<Result<Chosen>> read_best(Destination at, std::vector<Listed> all,
                     "backup " + listed.id + " could not read " + printable(unread.front()),
                     "--backup ID selects an earlier backup");
             }
-            if (!first_refusal) first_refusal = names.error();
+            if (!first_rejection) first_rejection = names.error();
             continue;
         }
         Chosen chosen{.ids = {listed.id}, .manifest = *std::move(manifest)};
@@ -109,19 +113,20 @@ Task<Result<Chosen>> read_best(Destination at, std::vector<Listed> all,
         if (!narrower) narrower = std::move(chosen);
     }
     if (narrower) co_return *std::move(narrower);
-    co_return failed(first_refusal->text + ", and no other backup here fits",
+    co_return failed(first_rejection->text + ", and no other backup here matches",
                      "`dlog backup list DESTINATION ID` shows the topics of a backup");
 }
 
-/// Says what has happened to a topic between two backups that no cut at a time can undo.
+/// Describes a change to a topic between two backups that a point-in-time restore cannot undo.
+/// Returns an empty string if there is none.
 std::string change_between(const SavedTopic& before, const SavedTopic* after) {
     if (after == nullptr) return "was deleted";
-    if (after->definition.id != before.definition.id) return "was deleted and made anew";
+    if (after->definition.id != before.definition.id) return "was deleted and recreated";
     if (transfer::setting_of(after->definition, "schema") !=
         transfer::setting_of(before.definition, "schema")) {
-        return "got other columns";
+        return "changed its schema";
     }
-    // Retention moves the start of other topics all the time.
+    // In a topic with limited retention, the start offset advances routinely.
     const bool keeps_all =
         transfer::number_of(after->definition, "retention.ms").value_or(-1) < 0 &&
         transfer::number_of(after->definition, "retention.bytes").value_or(-1) < 0;
@@ -133,8 +138,8 @@ std::string change_between(const SavedTopic& before, const SavedTopic* after) {
     return {};
 }
 
-/// Reports a DROP, a TRUNCATE or an ALTER since the last backup before the time. People restore to
-/// a time just before such a change, but the first backup after that time already has it.
+/// Reports a DROP, TRUNCATE or ALTER since the last backup before the target time. Users often
+/// restore to just before such a change, but the first backup after that time already includes it.
 Task<void> note_changes(Destination at, std::vector<Listed> all, const Manifest* chosen,
                         const RestoreOptions* options, std::vector<std::string>* shortfalls) {
     auto listed = std::ranges::lower_bound(all, make_id(*options->time, 0), {}, &Listed::id);
@@ -168,7 +173,7 @@ Task<Result<Chosen>> choose_backup(Destination at, const RestoreOptions* options
                                          : read_named(at, all, options->backups);
     DLOG_CO_TRY_ASSIGN(Chosen chosen, co_await std::move(read));
     if (options->selection.is_all() && chosen.manifest.scope.starts_with("cluster without ")) {
-        at.observer.noted("backup " + chosen.manifest.id + " is of the " + chosen.manifest.scope +
+        at.observer.noted("backup " + chosen.manifest.id + " covers the " + chosen.manifest.scope +
                           "; name such a topic to restore it from an earlier backup");
     }
     for (const std::string& name : unread_topics(chosen.manifest, options->selection)) {
@@ -181,7 +186,7 @@ Task<Result<Chosen>> choose_backup(Destination at, const RestoreOptions* options
     }
     if (options->time && *options->time > chosen.manifest.started_at) {
         chosen.shortfalls.push_back(
-            "the backup began at " + utc_text(chosen.manifest.started_at) +
+            "the backup started at " + utc_text(chosen.manifest.started_at) +
             ", so it lacks the records that were written between then and " +
             utc_text(*options->time));
     } else if (options->time) {

@@ -14,9 +14,9 @@ namespace dlog::backup {
 
 struct Chosen {
     std::vector<std::string> ids;
-    /// Has the topics and partitions of all these backups.
+    /// The merged topics and partitions of all backups in `ids`.
     Manifest manifest;
-    /// See `Restored::shortfalls`.
+    /// Known differences between the requested restore and its result, one sentence each.
     std::vector<std::string> shortfalls = {};
 };
 

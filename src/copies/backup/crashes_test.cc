@@ -33,7 +33,7 @@ constexpr backup::SaveLimits kLimits{.segment_bytes = 2'000, .fetch_bytes = 1'00
 struct Tool final : sim::Program, backup::Observer, client::DeliveryListener {
     explicit Tool(sim::Host& host)
         : cluster(host.ports(), config()),
-          store(objects::open_folder(host.ports(), "saved")),
+          store(objects::open_dir(host.ports(), "saved")),
           at{host.ports(), *store, *this} {}
 
     static client::ClusterConfig config() {
@@ -62,7 +62,7 @@ Task<void> keep_result(Task<T> task, std::shared_ptr<std::optional<T>> result) {
 Task<bool> write_records(Tool* tool, int transactions) {
     client::Producer producer(tool->cluster, {.transactional_id = "writer"}, *tool);
     producer.start();
-    // A request to a node that has lost power gets no answer, and is repeated after a timeout.
+    // A request to a node that has lost power gets no response, and is retried after a timeout.
     const Instant deadline = tool->deadline() + seconds(120);
     CHECK(co_await producer.transactions().initialize(deadline));
     for (int i = 0; i < transactions; ++i) {
@@ -87,7 +87,7 @@ Task<bool> write_records(Tool* tool, int transactions) {
     co_return true;
 }
 
-/// The start, the end, and the offset and CRC of each batch with records, of each partition.
+/// Describes each partition: its start, its end, and the offset and CRC of each non-empty batch.
 Task<std::string> describe(Tool* tool, std::string topic) {
     std::vector<backup::SavedTopic> asked(1);
     asked[0] = {{.name = topic}, {{.number = kPartitions - 1}}};
@@ -185,8 +185,8 @@ struct Site {
     }
     backup::Report verify() { return succeed(backup::verify(tool().at, {})); }
 
-    /// Lets the task run for `steps` effects of the world. Then the tool is killed or loses power,
-    /// unless the task has ended.
+    /// Runs the task for `steps` simulator effects. If it has not finished by then, the tool is
+    /// killed or loses power.
     template <class T>
     std::optional<T> interrupt(Task<T> task, std::uint64_t steps) {
         sim::World& world = nodes.world;
@@ -199,12 +199,10 @@ struct Site {
         world.restart(host);
         return std::move(*result);
     }
-    /// A node loses power after up to `steps_most` effects of the world, and comes back.
+    /// A node loses power after up to `steps_max` simulator effects, and restarts.
     template <class T>
-    void crash_node_during(const std::shared_ptr<std::optional<T>>& work,
-                           std::uint64_t steps_most) {
-        const std::uint64_t until =
-            nodes.world.effects() + nodes.world.random().next() % steps_most;
+    void crash_node_during(const std::shared_ptr<std::optional<T>>& work, std::uint64_t steps_max) {
+        const std::uint64_t until = nodes.world.effects() + nodes.world.random().next() % steps_max;
         nodes.world.run_until([&] { return nodes.world.effects() >= until; }, seconds(60));
         CHECK(!work->has_value());
         sim::Host& node =
@@ -237,9 +235,9 @@ TEST_CASE("a create that is killed again and again leaves only whole backups") {
         }
         REQUIRE_MESSAGE(created->has_value(), (*created ? "" : created->error().text));
         CHECK(kills > 10);
-        // The last run has taken over the segments of the killed ones.
+        // The last run has reused the segments of the killed ones.
         const auto files = (*created)->manifest.files();
-        const std::string own = backup::folder_of((*created)->manifest.id);
+        const std::string own = backup::dir_of((*created)->manifest.id);
         const auto is_own = [&](const backup::File* file) { return file->name.starts_with(own); };
         CHECK(std::cmp_less(2 * std::ranges::count_if(files, is_own), files.size()));
         const backup::Report report = site.verify();
@@ -284,7 +282,7 @@ TEST_CASE("a restore that is killed again and again leaves nothing half writable
     }
 }
 
-/// Only fetches and appends outlast a node that loses power before it answers.
+/// Only fetches and appends survive a node that loses power before it responds.
 template <class T>
 bool has_ended_well(const backup::Result<T>& result) {
     if (result) return true;
@@ -344,7 +342,7 @@ TEST_CASE("records go on moving after their leader has lost power for good") {
         if (is_restore) crash_leader("restoring", "back");
         const auto restored = site.finish(restoring);
         REQUIRE_MESSAGE(restored.has_value(), (restored ? "" : restored.error().text));
-        // It has all its replicas, though one of their nodes is down.
+        // The restored topic has all its replicas, although one of their nodes is down.
         const auto back = site.run(site.tool().cluster.shape_of("back", site.tool().deadline()));
         CHECK((*back)->partitions[0].replicas.size() == 3);
         CHECK(site.run(describe(&site.tool(), "back")) == before);
@@ -443,7 +441,7 @@ TEST_CASE("two creates and a prune at once do no harm") {
             site.nodes.world.run_for(milliseconds(site.nodes.world.random().next() % 60));
             site.succeed(backup::prune(site.tool().at, {.keep = 1}));
             for (const auto& created : {site.finish(one), site.finish(other)}) {
-                CHECK((created || created.error().text.contains("removed while this one began")));
+                CHECK((created || created.error().text.contains("removed while this backup")));
             }
             CHECK(site.verify().findings.empty());
         }
@@ -475,7 +473,7 @@ TEST_CASE("a flipped bit in any file is named, and nothing is restored") {
         const backup::Report report = site.verify();
         REQUIRE(report.findings.size() == 1);
         CHECK(report.findings[0].file == file->name);
-        const bool is_shared = file->name.starts_with(backup::folder_of(first.manifest.id));
+        const bool is_shared = file->name.starts_with(backup::dir_of(first.manifest.id));
         CHECK(report.findings[0].backups.size() == (is_shared ? 2 : 1));
         const auto restored = site.run(site.restore());
         CHECK((!restored && restored.error().text.contains(file->name)));
@@ -491,12 +489,13 @@ TEST_CASE("a log that is no longer the saved one is saved whole") {
     site.make_topics();
     site.write(14);
     backup::Created created = site.succeed(site.create());
-    CHECK(site.tool().notes.contains("plain is saved whole: the topic was made anew"));
-    // After a rescue a topic has its id, and other records at the same offsets.
+    CHECK(site.tool().notes.contains("plain is saved in full: the topic was recreated"));
+    // After an unclean recovery, a topic keeps its id but has different records at the same
+    // offsets.
     created.manifest.topics[0].partitions[0].segments.back().contents.last.crc += 1;
     REQUIRE(site.run(backup::write_manifest(site.tool().at, &created.manifest, true)));
     const backup::Created next = site.succeed(site.create());
-    CHECK(site.tool().notes.contains("plain partition 0 is saved whole: its log is no longer"));
+    CHECK(site.tool().notes.contains("plain partition 0 is saved in full: its log has diverged"));
     for (const backup::SavedPartition& saved : next.manifest.topics[0].partitions) {
         const bool is_new = saved.segments[0].file.name.contains(next.manifest.id);
         CHECK(is_new == (saved.number == 0));

@@ -18,7 +18,7 @@
 #include "transfer/cluster_state.h"
 #include "transfer/describe_configs.h"
 #include "transfer/keyrings.h"
-#include "transfer/relations.h"
+#include "transfer/referenced_topics.h"
 #include "transfer/requests.h"
 
 namespace dlog::backup {
@@ -28,17 +28,18 @@ using transfer::TopicDefinition;
 
 namespace {
 
-/// A partition is saved whole if it is in none of this many newest backups.
+/// The number of recent backups searched for reusable files. A partition that is in none of them is
+/// saved in full.
 constexpr std::size_t kBaseBackupsMax = 32;
-/// The unfinished backup's manifest is written at this interval even if it has not changed, so that
-/// prune sees that the backup still runs.
-constexpr Duration kSignOfLife = seconds(60);
-/// The pause after a write of that manifest is this many times as long as the write took.
+/// The heartbeat interval: a running backup rewrites its manifest this often even without changes,
+/// so that `prune` does not consider it abandoned.
+constexpr Duration kHeartbeatInterval = seconds(60);
+/// The pause after a write of the in-progress manifest, as a multiple of the write's duration.
 constexpr std::int64_t kPauseFactor = 10;
-constexpr std::string_view kRunAgain = "run the command again; it keeps what is saved already";
+constexpr std::string_view kRunAgain = "run the command again; it reuses the saved files";
 constexpr std::string_view kWasDeleted = " was deleted during the backup, and is not saved";
 
-/// A partition as another backup has it.
+/// A partition as saved by an earlier backup.
 struct Earlier {
     std::string id;
     SavedPartition saved;
@@ -48,7 +49,8 @@ struct Job {
     const TopicDefinition* topic = nullptr;
     SavedPartition* saved = nullptr;
     Range range = {};
-    /// The partition in the newest finished backup that has it, and in later unfinished backups.
+    /// The partition's state in the newest finished backup that contains it, and in later
+    /// unfinished backups.
     std::vector<Earlier> earlier = {};
     bool has_finished_one = false;
     /// Set if the partition is left out of the backup.
@@ -122,7 +124,7 @@ class Creator {
     Manifest& manifest_;
     std::vector<Job> jobs_;
     FileSizes sizes_;
-    /// The backups whose files were taken over.
+    /// The ids of the base backups, whose files this backup reuses.
     std::set<std::string> bases_;
     std::set<std::string> remade_topics_;
     /// The topics that were deleted since the backup began.
@@ -138,7 +140,8 @@ Task<Result<Created>> Creator::run() {
     manifest_.is_full = options_.is_full;
     DLOG_CO_TRY_ASSIGN(std::vector<TopicDefinition> topics, co_await read_topics());
     DLOG_CO_TRY(co_await choose_partitions(std::move(topics)));
-    // Earlier backups are read first, so that none of them ends after the ends that are read next.
+    // Read the earlier backups first, so that none of them extends past the end offsets that are
+    // read next.
     DLOG_CO_TRY(co_await find_earlier());
     DLOG_CO_TRY(co_await find_ends());
     DLOG_CO_TRY_ASSIGN(sizes_, co_await list_data(at_));
@@ -152,7 +155,8 @@ Task<Result<Created>> Creator::run() {
                       .shortfalls = std::move(shortfalls_)};
 }
 
-/// Returns the chosen topics, with their parts or all their dependencies.
+/// Returns the selected topics, plus either the helper topics that belong to them
+/// (`transfer::is_part_of`) or all their dependencies.
 Task<Result<std::vector<TopicDefinition>>> Creator::read_topics() {
     DLOG_CO_TRY_ASSIGN(const auto listed,
                        co_await transfer::list_topics(cluster_, cluster_.default_deadline()));
@@ -236,7 +240,8 @@ Task<Result<void>> Creator::find_earlier() {
         }
     }
     for (const std::string& name : remade_topics_) {
-        at_.observer.noted(name + " is saved whole: the topic was made anew since its last backup");
+        at_.observer.noted(name +
+                           " is saved in full: the topic was recreated since its last backup");
     }
     co_return {};
 }
@@ -267,8 +272,8 @@ void Creator::take_earlier(Manifest earlier, bool is_finished) {
 Task<Result<void>> Creator::find_ends() {
     std::vector<std::string> names;
     for (const SavedTopic& topic : manifest_.topics) names.push_back(topic.definition.name);
-    // Offsets are read before the ends. So after a restore a group may read records again, but it
-    // skips none whose results the backup lacks.
+    // Read the group offsets before the end offsets. After a restore a group may then reprocess
+    // records, but it never skips a record whose output is missing from the backup.
     auto groups = co_await transfer::read_group_offsets(cluster_, std::move(names),
                                                         cluster_.default_deadline());
     if (groups) {
@@ -283,8 +288,8 @@ Task<Result<void>> Creator::find_ends() {
     co_return {};
 }
 
-/// Reads all ranges together, so that no transaction is divided. One topic can fail that request.
-/// It is then repeated without the topics that are deleted or fail on their own.
+/// Reads all offset ranges in one request, so that no transaction is split. A single topic can fail
+/// that request, so it is retried without the topics that are deleted or also fail individually.
 Task<Result<void>> Creator::find_ranges() {
     std::vector<SavedTopic> topics = manifest_.topics;
     std::set<std::string> failing;
@@ -317,7 +322,8 @@ Task<Result<void>> Creator::find_ranges() {
 Task<Result<void>> Creator::probe_topic(const SavedTopic* topic, std::set<std::string>* failing) {
     const std::string& name = topic->definition.name;
     const auto shape = co_await cluster_.shape_of(name, cluster_.default_deadline());
-    // The request for all ranges has already waited for elections.
+    // Do not wait for a leader election here: the preceding request for all partitions already
+    // waited.
     bool is_readable = shape && std::ranges::none_of((*shape)->partitions, is_leaderless);
     if (is_readable) {
         const std::vector<SavedTopic> alone(1, *topic);
@@ -339,8 +345,8 @@ Task<Result<void>> Creator::find_own_range(Job* job) {
     co_return {};
 }
 
-/// A failed step leaves its partition out. The backup itself fails only if the destination fails or
-/// the cluster no longer responds.
+/// Runs `step`, and omits the partition from the backup if it fails. The backup as a whole fails
+/// only if the destination fails or the cluster stops responding.
 Task<Result<void>> Creator::attempt(Job* job, Step step) {
     if (!job->error && deleted_.contains(job->topic->name)) job->error = Error("it was deleted");
     if (job->error) co_return {};
@@ -421,27 +427,27 @@ Task<Result<void>> Creator::choose_base(Job* job) {
         if (start > earlier.end) {
             at_.observer.noted(place + ": offsets " + std::to_string(earlier.end.value) + " to " +
                                std::to_string(start.value - 1) +
-                               " were deleted before a backup had them");
+                               " were deleted before any backup saved them");
         }
         if (!kept.files().empty()) bases_.insert(id);
         *job->saved = std::move(kept);
         co_return {};
     }
     if (!candidates.empty()) {
-        at_.observer.noted(place + " is saved whole: its log is no longer the one that was saved");
+        at_.observer.noted(place + " is saved in full: its log has diverged from the last backup");
     }
     co_return {};
 }
 
-/// Writes the first manifest, and checks that the bases still exist. Prune removes manifests first,
-/// and then the files that no manifest lists. So if the bases exist after this write, no prune
-/// removes their files.
+/// Writes the first in-progress manifest, then checks that the base backups still exist. `prune`
+/// removes manifests first and unreferenced files second, so if the bases exist after this write,
+/// their files are safe.
 Task<Result<void>> Creator::announce() {
     DLOG_CO_TRY(co_await write_progress());
     DLOG_CO_TRY_ASSIGN(const std::vector<Listed> all, co_await list_backups(at_));
     for (const std::string& id : bases_) {
         if (find_backup(all, id)) continue;
-        co_return failed("backup " + id + " was removed while this one began",
+        co_return failed("backup " + id + " was removed while this backup was starting",
                          std::string(kRunAgain));
     }
     co_return {};
@@ -475,20 +481,20 @@ Task<Result<void>> Creator::keep_progress() {
     port::Clock& clock = at_.ports.clock;
     while (!stopping_.is_raised()) {
         if (!saving_.has_changed) {
-            co_await saving_.changed.wait_until(clock, clock.now() + kSignOfLife);
+            co_await saving_.changed.wait_until(clock, clock.now() + kHeartbeatInterval);
         }
         if (stopping_.is_raised()) break;
         const Instant began = clock.exact_now();
-        // A failed write is harmless: after a kill, the next backup only fetches more again.
+        // A failed write is harmless: after a crash, the next backup just refetches more data.
         static_cast<void>(co_await write_progress());
         const Duration pause = (clock.exact_now() - began) * kPauseFactor;
-        static_cast<void>(co_await stopping_.pause_for(clock, std::min(pause, kSignOfLife)));
+        static_cast<void>(co_await stopping_.pause_for(clock, std::min(pause, kHeartbeatInterval)));
     }
     co_return {};
 }
 
-/// Updates `deleted_`. A topic that was also created again is left out even if it was read without
-/// an error: a fetch names its topic, so it may have returned records of the new one.
+/// Updates `deleted_`. A recreated topic is omitted even if it was read without an error: fetches
+/// identify topics by name, so they may have returned records of the new topic.
 Task<Result<void>> Creator::check_topics() {
     DLOG_CO_TRY_ASSIGN(const auto all, co_await cluster_.all_topics(cluster_.default_deadline()));
     std::map<std::string_view, TopicId> ids;
@@ -501,7 +507,8 @@ Task<Result<void>> Creator::check_topics() {
             manifest_.incomplete.insert(name);
             leave_out(name, Error("it was deleted and created again", std::string(kRunAgain)));
         } else if (found == ids.end() && !deleted_.contains(name)) {
-            // The list also lacks topics that have an error at the moment.
+            // The topic list also omits topics that currently have an error, so confirm the
+            // deletion.
             const auto described =
                 co_await transfer::describe_all(cluster_, client::ConfigTarget::Kind::kTopic,
                                                 std::vector(1, name), cluster_.default_deadline());
@@ -527,8 +534,8 @@ Task<Result<void>> Creator::save_state() {
     manifest_.has_secrets = manifest_.has_secrets || state.has_secrets();
     const Buffer text = Buffer::copy_of(as_bytes(transfer::cluster_state_json(state)));
     DLOG_CO_TRY_ASSIGN(manifest_.state,
-                       co_await write_small(at_, folder_of(manifest_.id) + "cluster@state.json",
-                                            text, /*is_secret=*/true));
+                       co_await write_small(at_, dir_of(manifest_.id) + "cluster@state.json", text,
+                                            /*is_secret=*/true));
     saving_.written_bytes += text.size();
     co_return {};
 }
@@ -543,7 +550,7 @@ Task<Result<void>> Creator::save_keyring(const TopicDefinition* topic) {
     if (!keyring) {
         leave_out(topic->name,
                   Error("cannot read its keyring: " + keyring.error().text(),
-                        "--no-secrets leaves it out, but then the topic cannot be restored"));
+                        "--no-secrets omits the keyring, but then the topic cannot be restored"));
         co_return co_await check_topics();
     }
     manifest_.has_secrets = true;
@@ -558,13 +565,13 @@ Task<Result<void>> Creator::finish() {
     }
     manifest_.written_at = at_.ports.clock.wall_now();
     DLOG_CO_TRY(co_await write_manifest(at_, &manifest_, /*is_finished=*/true));
-    // The final manifest hides this one, so a failure does no harm.
+    // The final manifest supersedes the in-progress one, so a failed removal is harmless.
     static_cast<void>(co_await at_.store.remove(Listed{manifest_.id, false}.name()));
     if (!manifest_.has_whole_transactions &&
         std::ranges::any_of(manifest_.topics, has_transactional_batches)) {
         at_.observer.noted(
-            "the partitions end at different moments: a transaction that ended just then may be "
-            "restored in some of them only");
+            "the end offsets were read at different times: a transaction that ended in between may "
+            "be restored in only some partitions");
     }
     co_return {};
 }
@@ -572,7 +579,8 @@ Task<Result<void>> Creator::finish() {
 }  // namespace
 
 Task<Result<Created>> create(Destination at, client::Cluster& cluster, CreateOptions options) {
-    // With a different client id it would get the values of encrypted topics in the clear.
+    // With any other client id, the broker would return the values of encrypted topics as
+    // plaintext.
     DLOG_ASSERT(cluster.config().connection.client_id == transfer::kCopyClientId);
     Creator creator(at, cluster, std::move(options));
     co_return co_await creator.run();

@@ -1,4 +1,4 @@
-/// Makes a backup of a running cluster.
+/// Creates a backup of a running cluster.
 #pragma once
 
 #include <cstdint>
@@ -21,7 +21,7 @@ struct CreateOptions {
     Selection selection = {};
     /// Saves only the partitions of which this node has a replica.
     std::optional<NodeId> node = {};
-    /// Takes over no file of a finished backup.
+    /// Reuses no files from finished backups.
     bool is_full = false;
     bool wants_secrets = true;
     SaveLimits limits = {};
@@ -30,13 +30,14 @@ struct CreateOptions {
 struct Created {
     Manifest manifest;
     std::uint64_t written_bytes = 0;
-    /// One sentence for each partition that could not be read. The backup has the others.
+    /// One message for each partition that could not be read. The backup contains the other
+    /// partitions.
     std::vector<std::string> shortfalls = {};
 };
 
-/// The cluster's client id must be `transfer::kCopyClientId`. The backup has every record that was
-/// before its partition's high watermark when this was called. After an error or a kill, the next
-/// call takes over the files that were finished.
+/// The cluster's client id must be `transfer::kCopyClientId`. The backup contains every record that
+/// was below its partition's high watermark at the time of the call. After an error or a crash, the
+/// next call reuses the completed files.
 [[nodiscard]] port::Task<Result<Created>> create(Destination at, client::Cluster& cluster,
                                                  CreateOptions options);
 

@@ -14,14 +14,14 @@ using port::Task;
 
 namespace {
 
-constexpr std::string_view kFinishedFolder = "backups/";
-constexpr std::string_view kUnfinishedFolder = "unfinished/";
+constexpr std::string_view kFinishedDir = "backups/";
+constexpr std::string_view kUnfinishedDir = "unfinished/";
 constexpr std::string_view kManifestEnding = ".json";
 constexpr std::size_t kBlockBytes = 4 << 20;
 constexpr std::size_t kSmallBytesMax = 256 << 20;
 
-std::unexpected<Error> damaged(const File& file, const std::string& how) {
-    return failed(file.name + " is damaged: " + how);
+std::unexpected<Error> corrupt(const File& file, const std::string& how) {
+    return failed(file.name + " is corrupt: " + how);
 }
 
 std::unexpected<Error> unreadable(const File& file, const objects::Error& error) {
@@ -29,7 +29,7 @@ std::unexpected<Error> unreadable(const File& file, const objects::Error& error)
     return unexpected(Error(error));
 }
 
-/// Reads one segment. The next block is read while this one is checked and used.
+/// Reads one segment. It prefetches the next block while the current one is validated and consumed.
 class SegmentReader {
   public:
     SegmentReader(Destination at, const Segment* segment) : at_(at), segment_(*segment) {}
@@ -56,10 +56,10 @@ class SegmentReader {
             position += batches.size();
         }
         if (hash_.finish() != segment_.file.hash) {
-            co_return damaged(segment_.file, "its hash is not the one in the manifest");
+            co_return corrupt(segment_.file, "its hash does not match the manifest");
         }
         if (found_ != segment_.contents) {
-            co_return damaged(segment_.file, "its batches are not those that the manifest names");
+            co_return corrupt(segment_.file, "its batches do not match the manifest");
         }
         co_return {};
     }
@@ -71,19 +71,20 @@ class SegmentReader {
     Task<Result<void>> read_block(std::uint64_t position, std::size_t length) {
         const File& file = segment_.file;
         const std::uint64_t left = file.size_bytes - position;
-        // One byte more shows a file that is too long.
+        // Read one extra byte to detect a file that is too long.
         auto block = co_await at_.store.read(file.name, position, std::min(length, left + 1));
         if (!block) co_return unreadable(file, block.error());
         if (block->size() != std::min(length, left)) {
-            co_return damaged(file,
-                              std::string(block->size() > left ? "it has more" : "it has fewer") +
-                                  " than its " + std::to_string(file.size_bytes) + " bytes");
+            co_return corrupt(
+                file, std::string(block->size() > left ? "it has more" : "it has fewer") +
+                          " than the expected " + std::to_string(file.size_bytes) + " bytes");
         }
         block_ = *std::move(block);
         co_return {};
     }
 
-    /// Returns the whole batches of the block, and starts to read from the first one that is cut.
+    /// Returns the complete batches in the block, and starts the next read at the first partial
+    /// batch.
     Result<Buffer> split(Buffer block, std::uint64_t position) {
         record::BatchSplitter splitter(block.view());
         auto item = splitter.next();
@@ -95,14 +96,14 @@ class SegmentReader {
         const bool is_last = position + block.size() == segment_.file.size_bytes;
         const std::size_t cut_bytes = record::read_batch_size(splitter.rest()).value_or(0);
         const bool is_stuck = whole_bytes == 0 && cut_bytes <= block.size();
-        if (!item && (is_last || is_stuck || cut_bytes > record::kBatchBytesMost)) {
+        if (!item && (is_last || is_stuck || cut_bytes > record::kBatchBytesMax)) {
             return bad_batch(next, record::Error::kBadLength);
         }
         if (!is_last) start_reading(next, cut_bytes);
         return block.slice(0, whole_bytes);
     }
 
-    /// Runs on the pool.
+    /// Runs on the thread pool.
     Result<void> check(ByteView batches, std::uint64_t position) {
         hash_.update(batches);
         const Contents& listed = segment_.contents;
@@ -121,7 +122,7 @@ class SegmentReader {
     }
 
     std::unexpected<Error> bad_batch(std::uint64_t position, record::Error error) const {
-        return damaged(segment_.file, "at byte " + std::to_string(position) + ", " +
+        return corrupt(segment_.file, "at byte " + std::to_string(position) + ", " +
                                           std::string(record::error_text(error)));
     }
 
@@ -139,10 +140,11 @@ struct Keyrings {
     std::vector<std::string> names = {};
 };
 
-/// There are several files if two backups ran at once, or one was killed.
+/// Merges all stored keyring files. There are several if two backups ran concurrently, or one was
+/// killed.
 Task<Result<Keyrings>> merge_stored(Destination at, TopicId topic, Buffer first) {
     Keyrings found{.merged = std::move(first)};
-    DLOG_CO_TRY_ASSIGN(const auto entries, co_await at.store.list(keyring_folder(topic)));
+    DLOG_CO_TRY_ASSIGN(const auto entries, co_await at.store.list(keyring_dir(topic)));
     for (const objects::Entry& entry : entries) {
         const auto bytes = co_await at.store.get(entry.name, kSmallBytesMax);
         // A concurrent backup has replaced the file since it was listed.
@@ -151,8 +153,8 @@ Task<Result<Keyrings>> merge_stored(Destination at, TopicId topic, Buffer first)
         const Buffer& other = found.merged.empty() ? *bytes : found.merged;
         auto merged = transfer::merge_keyrings(other.view(), bytes->view());
         if (!merged) {
-            co_return failed(entry.name + " is damaged: " + merged.error().text(),
-                             "if the topic still exists, remove this file and make a new backup");
+            co_return failed(entry.name + " is corrupt: " + merged.error().text(),
+                             "if the topic still exists, remove this file and create a new backup");
         }
         found.merged = *std::move(merged);
         found.names.push_back(entry.name);
@@ -163,21 +165,21 @@ Task<Result<Keyrings>> merge_stored(Destination at, TopicId topic, Buffer first)
 }  // namespace
 
 std::string Listed::name() const {
-    return std::string(is_finished ? kFinishedFolder : kUnfinishedFolder) + id +
+    return std::string(is_finished ? kFinishedDir : kUnfinishedDir) + id +
            std::string(kManifestEnding);
 }
 
 Task<Result<std::vector<Listed>>> list_backups(Destination at) {
     std::map<std::string, bool> states;
-    // A backup writes its final manifest before it removes the other one. So this order misses
-    // none.
+    // A backup writes its final manifest before it removes the in-progress one, so listing in this
+    // order misses no backup.
     for (const bool is_finished : {false, true}) {
-        const std::string folder(is_finished ? kFinishedFolder : kUnfinishedFolder);
-        DLOG_CO_TRY_ASSIGN(const auto entries, co_await at.store.list(folder));
+        const std::string dir(is_finished ? kFinishedDir : kUnfinishedDir);
+        DLOG_CO_TRY_ASSIGN(const auto entries, co_await at.store.list(dir));
         for (const objects::Entry& entry : entries) {
             if (!entry.name.ends_with(kManifestEnding)) continue;
             const std::string id = entry.name.substr(
-                folder.size(), entry.name.size() - folder.size() - kManifestEnding.size());
+                dir.size(), entry.name.size() - dir.size() - kManifestEnding.size());
             if (is_id(id)) states[id] = is_finished;
         }
     }
@@ -191,7 +193,7 @@ Task<Result<std::vector<Listed>>> list_finished(Destination at) {
     std::erase_if(all, [](const Listed& one) { return !one.is_finished; });
     if (all.empty()) {
         co_return failed("there is no finished backup in " + at.store.location(),
-                         "give the destination that `dlog backup create` was given");
+                         "specify the destination that was used for `dlog backup create`");
     }
     co_return all;
 }
@@ -218,7 +220,7 @@ Task<Result<Manifest>> read_manifest(Destination at, Listed listed) {
         co_return failed(listed.name() + ' ' + manifest.error().text, manifest.error().hint);
     }
     if (manifest->id != listed.id) {
-        co_return failed(listed.name() + " is damaged: it is the manifest of " + manifest->id);
+        co_return failed(listed.name() + " is corrupt: it is the manifest of " + manifest->id);
     }
     co_return manifest;
 }
@@ -226,8 +228,9 @@ Task<Result<Manifest>> read_manifest(Destination at, Listed listed) {
 Task<Result<void>> write_manifest(Destination at, const Manifest* manifest, bool is_finished) {
     const std::string text = manifest_text(*manifest);
     if (text.size() > kManifestBytesMax) {
-        co_return failed("the backup has too many files for one manifest",
-                         "save fewer topics at a time, or use --full, which makes fewer files");
+        co_return failed(
+            "the backup has too many files for one manifest",
+            "back up fewer topics at a time, or use --full, which creates fewer files");
     }
     const std::string name = Listed{manifest->id, is_finished}.name();
     DLOG_CO_TRY(co_await at.store.put(name, Buffer::copy_of(as_bytes(text))));
@@ -235,7 +238,7 @@ Task<Result<void>> write_manifest(Destination at, const Manifest* manifest, bool
 }
 
 Task<Result<FileSizes>> list_data(Destination at) {
-    DLOG_CO_TRY_ASSIGN(auto entries, co_await at.store.list(std::string(kDataFolder)));
+    DLOG_CO_TRY_ASSIGN(auto entries, co_await at.store.list(std::string(kDataDir)));
     FileSizes sizes;
     for (objects::Entry& entry : entries) sizes.emplace(std::move(entry.name), entry.size_bytes);
     co_return sizes;
@@ -246,8 +249,8 @@ bool is_there(const FileSizes& sizes, const File& file) {
     return found != sizes.end() && found->second == file.size_bytes;
 }
 
-std::string folder_of(std::string_view id) {
-    return std::string(kDataFolder).append(id).append("/");
+std::string dir_of(std::string_view id) {
+    return std::string(kDataDir).append(id).append("/");
 }
 
 std::string offset_name(Offset offset) {
@@ -265,7 +268,7 @@ Task<Result<Buffer>> read_small(Destination at, File file) {
         co_await at.store.read(file.name, 0, std::min(file.size_bytes + 1, kSmallBytesMax));
     if (!bytes) co_return unreadable(file, bytes.error());
     if (bytes->size() != file.size_bytes || proof::blake3(bytes->view()) != file.hash) {
-        co_return damaged(file, "its hash is not the one in the manifest");
+        co_return corrupt(file, "its hash does not match the manifest");
     }
     co_return *std::move(bytes);
 }
@@ -292,14 +295,14 @@ Task<Result<Buffer>> read_leaves_at(Destination at, const SavedPartition* partit
     co_return co_await read_small(at, found->file);
 }
 
-std::string keyring_folder(TopicId topic) {
-    return std::string(kKeyringFolder) + hex(topic.high, 16) + hex(topic.low, 16) + '/';
+std::string keyring_dir(TopicId topic) {
+    return std::string(kKeyringDir) + hex(topic.high, 16) + hex(topic.low, 16) + '/';
 }
 
 Task<Result<Buffer>> read_keyring(Destination at, const SavedTopic* topic) {
     DLOG_CO_TRY_ASSIGN(Keyrings found, co_await merge_stored(at, topic->definition.id, {}));
     if (found.names.empty()) {
-        co_return failed(keyring_folder(topic->definition.id) + " is missing, so the values of " +
+        co_return failed(keyring_dir(topic->definition.id) + " is missing, so the values of " +
                              topic->definition.name + " cannot be decrypted",
                          "a backup without --no-secrets adds the keyring to all backups here");
     }
@@ -308,7 +311,7 @@ Task<Result<Buffer>> read_keyring(Destination at, const SavedTopic* topic) {
 
 Task<Result<void>> write_keyring(Destination at, TopicId topic, std::string id, Buffer keyring) {
     DLOG_CO_TRY_ASSIGN(const Keyrings found, co_await merge_stored(at, topic, std::move(keyring)));
-    const std::string name = keyring_folder(topic) + id + ".keyring";
+    const std::string name = keyring_dir(topic) + id + ".keyring";
     DLOG_CO_TRY(co_await at.store.put(name, found.merged, {.is_secret = true}));
     for (const std::string& older : found.names) {
         if (older != name) DLOG_CO_TRY(co_await at.store.remove(older));

@@ -1,4 +1,4 @@
-/// The files of a destination, which holds many backups: their names, and how they are read.
+/// The file layout of a backup destination, which holds many backups, and functions to access it.
 #pragma once
 
 #include <cstdint>
@@ -18,9 +18,10 @@
 
 namespace dlog::backup {
 
-inline constexpr std::string_view kKeyringFolder = "keyrings/";
+inline constexpr std::string_view kKeyringDir = "keyrings/";
 
-/// Names the manifest of a backup. The manifest of an unfinished backup lists its files so far.
+/// Identifies a backup's manifest. The manifest of an unfinished backup lists the files written so
+/// far.
 struct Listed {
     std::string id;
     bool is_finished = true;
@@ -28,14 +29,14 @@ struct Listed {
     [[nodiscard]] std::string name() const;
 };
 
-/// Receives the progress of long work, and notes for the user.
+/// Receives progress reports of long-running operations, and notices for the user.
 class Observer {
   public:
     virtual ~Observer() = default;
-    /// Counts start at 0 again. `record_count` is an estimate.
+    /// Starts a step and resets the counters. `record_count` is an estimate.
     virtual void began(std::string_view /*step*/, std::int64_t /*record_count*/) {}
     virtual void advanced(std::int64_t /*record_count*/, std::uint64_t /*bytes*/) {}
-    /// A sentence without its full stop, about something that the user may not expect.
+    /// Reports something that the user may not expect, as a sentence without a final period.
     virtual void noted(std::string /*note*/) {}
 };
 
@@ -46,11 +47,12 @@ struct Destination {
     Observer& observer;
 };
 
-/// The oldest comes first. A backup that finishes meanwhile is listed, in one state or the other.
+/// Lists all backups, oldest first. A backup that finishes during the call is listed, as either
+/// finished or unfinished.
 [[nodiscard]] port::Task<Result<std::vector<Listed>>> list_backups(Destination at);
-/// Like `list_backups`, but only the finished ones. It is an error if there are none.
+/// Like `list_backups`, but returns only finished backups. Fails if there are none.
 [[nodiscard]] port::Task<Result<std::vector<Listed>>> list_finished(Destination at);
-/// Finds the one backup whose id begins with `text`.
+/// Finds the backup whose id starts with `text`. Fails unless exactly one matches.
 [[nodiscard]] Result<Listed> find_backup(const std::vector<Listed>& all, std::string_view text);
 
 /// For a backup that has finished since it was listed, returns the final manifest.
@@ -62,33 +64,33 @@ using FileSizes = std::map<std::string, std::uint64_t, std::less<>>;
 [[nodiscard]] port::Task<Result<FileSizes>> list_data(Destination at);
 [[nodiscard]] bool is_there(const FileSizes& sizes, const File& file);
 
-/// The folder of the files that a backup writes, with its "/".
-[[nodiscard]] std::string folder_of(std::string_view id);
-/// The offset in 20 digits, as Kafka names its segments.
+/// Returns the directory for the files that backup `id` writes, with a trailing "/".
+[[nodiscard]] std::string dir_of(std::string_view id);
+/// Formats the offset as 20 digits, as in Kafka's segment file names.
 [[nodiscard]] std::string offset_name(Offset offset);
 
 [[nodiscard]] port::Task<Result<File>> write_small(Destination at, std::string name, Buffer bytes,
                                                    bool is_secret = false);
-/// Fails unless the file has its size and hash.
+/// Fails unless the file has the expected size and hash.
 [[nodiscard]] port::Task<Result<Buffer>> read_small(Destination at, File file);
 
-/// Gets whole batches in the order of their offsets; `end` is the offset behind them.
+/// Receives complete batches in offset order. `end` is the offset after the last batch.
 using BatchSink = std::function<port::Task<Result<void>>(Buffer batches, Offset end)>;
 
-/// Reads a segment block by block, and checks each batch's CRC, offsets and records before `sink`
-/// gets it. The hash is checked last. `sink` may be empty.
+/// Reads a segment block by block, and validates each batch's CRC, offsets and records before
+/// passing it to `sink`, which may be empty. The file's hash is checked last.
 [[nodiscard]] port::Task<Result<void>> read_segment(Destination at, const Segment* segment,
                                                     BatchSink sink);
 
-/// Reads the file that has the leaf of the deleted record at `offset`.
+/// Reads the file that contains the Merkle leaf of the deleted record at `offset`.
 [[nodiscard]] port::Task<Result<Buffer>> read_leaves_at(Destination at,
                                                         const SavedPartition* partition,
                                                         Offset offset);
 
-/// All backups of a topic share one keyring, so a key that was forgotten is gone from all of them.
-[[nodiscard]] std::string keyring_folder(TopicId topic);
+/// All backups of a topic share one keyring, so a destroyed key is gone from all of them.
+[[nodiscard]] std::string keyring_dir(TopicId topic);
 [[nodiscard]] port::Task<Result<Buffer>> read_keyring(Destination at, const SavedTopic* topic);
-/// Merges `keyring` with the stored one, and replaces that.
+/// Merges `keyring` with the stored keyring, and replaces the stored one with the result.
 [[nodiscard]] port::Task<Result<void>> write_keyring(Destination at, TopicId topic, std::string id,
                                                      Buffer keyring);
 

@@ -1,4 +1,4 @@
-/// Errors of this room, with texts for people.
+/// The error type of the backup module, with user-facing messages.
 #pragma once
 
 #include <expected>
@@ -12,7 +12,7 @@
 
 namespace dlog::backup {
 
-/// Errors of a cluster and of a store convert to it, so that DLOG_CO_TRY passes them on.
+/// Client and object store errors convert implicitly, so that DLOG_CO_TRY can propagate them.
 struct Error {
     explicit Error(std::string what, std::string next = {})
         : text(std::move(what)), hint(std::move(next)) {}
@@ -20,9 +20,9 @@ struct Error {
     Error(objects::Error error)
         : text(std::move(error.text)), hint(std::move(error.hint)), is_of_store(true) {}
 
-    /// Says what went wrong and where, without a full stop.
+    /// Describes what failed and where, without a final period.
     std::string text;
-    /// Says what to do next; may be empty.
+    /// Suggests what to do next. May be empty.
     std::string hint;
     std::optional<client::Error> of_cluster;
     bool is_of_store = false;

@@ -8,7 +8,7 @@ namespace dlog::backup {
 
 namespace {
 
-/// The number of segments at the front that stay as they are.
+/// Returns the number of leading segments that are reused unchanged.
 std::size_t count_kept(const std::vector<Segment>& segments, const FileSizes& sizes,
                        bool is_compacted) {
     const auto has_leaves = [&](const LeafFile& leaves) { return is_there(sizes, leaves.file); };
@@ -17,12 +17,12 @@ std::size_t count_kept(const std::vector<Segment>& segments, const FileSizes& si
     };
     const auto whole =
         static_cast<std::size_t>(std::ranges::find_if_not(segments, is_whole) - segments.begin());
-    // Compaction may have removed deletions from the range of a segment that is fetched again. So
-    // a compacted partition keeps all its segments or none.
+    // Compaction may have removed tombstones from the range of a refetched segment, so a compacted
+    // partition reuses all its segments or none.
     if (is_compacted && whole < segments.size()) return 0;
     std::size_t large = whole;
     while (large > 0 && segments[large - 1].file.size_bytes < kSmallSegmentBytes) --large;
-    const bool merges = whole - large >= kSmallSegmentsMost && (!is_compacted || large == 0);
+    const bool merges = whole - large >= kSmallSegmentsMax && (!is_compacted || large == 0);
     return merges ? large : whole;
 }
 

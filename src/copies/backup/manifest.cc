@@ -18,7 +18,7 @@ std::string number(Offset offset) {
     return std::to_string(offset.value);
 }
 
-/// An array with one line for each item, so that grep and diff work on a manifest.
+/// Formats a JSON array with one item per line, so that grep and diff work on a manifest.
 template <class Items, class JsonOf>
 std::string lines(const Items& items, std::size_t depth, JsonOf json_of) {
     if (items.empty()) return "[]";

@@ -15,18 +15,19 @@
 #include "proof/blake3.h"
 #include "record/batch.h"
 #include "transfer/group_offsets.h"
+#include "transfer/merkle_trees.h"
 #include "transfer/topics.h"
-#include "transfer/trees.h"
 
 namespace dlog::backup {
 
 inline constexpr std::int64_t kFormatVersion = 1;
 inline constexpr std::size_t kManifestBytesMax = std::size_t{256} << 20;
-/// Every file that a manifest lists lies below this folder, in that of the backup that wrote it.
-inline constexpr std::string_view kDataFolder = "data/";
+/// Every file in a manifest is under this directory, in the subdirectory of the backup that wrote
+/// it.
+inline constexpr std::string_view kDataDir = "data/";
 inline constexpr char kGroupOffsetsTopic[] = "__consumer_offsets";
 
-/// A file never changes once it has its name.
+/// A file in a backup. It is immutable once it is visible under its name.
 struct File {
     std::string name;
     std::uint64_t size_bytes = 0;
@@ -34,7 +35,7 @@ struct File {
     auto operator<=>(const File&) const = default;
 };
 
-/// Merkle leaves of deleted records in [first, end).
+/// A file with the Merkle leaf hashes of the deleted records in [first, end).
 struct LeafFile {
     File file;
     Offset first;
@@ -57,7 +58,7 @@ struct BatchMark {
 /// A summary of the batches in a segment.
 struct Contents {
     Offset first = kNoOffset;
-    /// Markers and records of aborted transactions count too.
+    /// Includes transaction markers and records of aborted transactions.
     std::int64_t record_count = 0;
     Timestamp time_max = kNoTimestamp;
     bool has_transactions = false;
@@ -71,7 +72,7 @@ struct Contents {
 struct Segment {
     File file;
     Contents contents;
-    /// For a verified topic, these cover the offsets that have no record in this segment.
+    /// For a verified topic, the Merkle leaves of the offsets that have no record in this segment.
     std::vector<LeafFile> leaves = {};
     bool operator==(const Segment&) const = default;
 };
@@ -81,13 +82,13 @@ struct SavedPartition {
     /// The first segment may have records before `start`. They are not restored.
     Offset start;
     Offset end;
-    /// The last backup that caught up with the partition began at `caught_up_at`, and saved it up
-    /// to `caught_up_end`. In a finished backup they equal `Manifest::started_at` and `end`.
+    /// The start time of the last backup that saved this partition completely, and the end offset
+    /// that it reached. In a finished backup they equal `Manifest::started_at` and `end`.
     Timestamp caught_up_at;
     Offset caught_up_end;
     /// Sorted by offset. The segments do not overlap.
     std::vector<Segment> segments = {};
-    /// For a verified topic, these cover every offset before `start`.
+    /// For a verified topic, the Merkle leaves of all offsets before `start`.
     std::vector<LeafFile> early_leaves = {};
     std::optional<transfer::SignedTree> tree = {};
 
@@ -97,33 +98,35 @@ struct SavedPartition {
 
 struct SavedTopic {
     transfer::TopicDefinition definition;
-    /// Sorted by number. The backup of a node lacks the partitions that the node does not hold.
+    /// Sorted by partition number. A single-node backup omits the partitions that the node does not
+    /// host.
     std::vector<SavedPartition> partitions = {};
     bool operator==(const SavedTopic&) const = default;
 };
 
 struct Manifest {
-    /// Ids sort by the time at which their backups began.
+    /// Ids sort by the start time of their backups.
     std::string id;
     Timestamp started_at;
-    /// The end of the backup, or the last sign of life of an unfinished one.
+    /// The completion time of the backup, or the last heartbeat of an unfinished one.
     Timestamp written_at;
     std::string cluster_id;
-    /// Says what was asked for: "cluster", "node 2", "topics a,b", "cluster without c".
+    /// The requested scope, such as "cluster", "node 2", "topics a,b" or "cluster without c".
     std::string scope;
-    /// It was made with --full, and shares no file with a finished backup before it.
+    /// True if the backup was created with --full, and so shares no file with an earlier finished
+    /// backup.
     bool is_full = false;
-    /// No transaction is committed in one saved partition and open in another.
+    /// True if no transaction is committed in one saved partition and open in another.
     bool has_whole_transactions = true;
     bool has_secrets = false;
-    /// Holds a `transfer::ClusterState`.
+    /// The file that holds the `transfer::ClusterState`.
     std::optional<File> state = {};
     std::vector<SavedTopic> topics = {};
     std::vector<transfer::GroupOffsets> groups = {};
     /// Topics that existed and that saved topics refer to, but that were not selected.
     std::set<std::string> unselected = {};
     /// Selected topics that are missing or lack partitions, because they could not be read.
-    /// `kGroupOffsetsTopic` stands for `groups`.
+    /// Contains `kGroupOffsetsTopic` if the group offsets could not be read.
     std::set<std::string> incomplete = {};
 
     [[nodiscard]] std::vector<const File*> files() const;
@@ -134,9 +137,10 @@ struct Manifest {
 [[nodiscard]] bool is_id(std::string_view text);
 
 [[nodiscard]] std::string manifest_text(const Manifest& manifest);
-/// Puts the two lines with the checksum before `body`, which is a JSON object without its "{".
+/// Prepends the two-line checksum header to `body`, which is a JSON object without its opening "{".
 [[nodiscard]] std::string with_checksum(std::string_view body);
-/// The text may be hostile. The error's text lacks its subject: "is damaged: …".
+/// Parses untrusted input. The error message has no subject ("is corrupt: …"), so the caller
+/// prepends the file name.
 [[nodiscard]] Result<Manifest> parse_manifest(std::string_view text);
 
 }  // namespace dlog::backup

@@ -1,4 +1,4 @@
-// A manifest in any bytes, behind a right checksum: one that is read is written and read again.
+// Fuzzes the manifest parser behind a valid checksum. A manifest that parses must round-trip.
 #include <cstddef>
 #include <cstdint>
 #include <cstdlib>

@@ -1,9 +1,11 @@
-// Reads a manifest. Its checksum finds accidents only, so every field is checked as well.
+// Parses a manifest. Its checksum only detects accidental corruption, so every field is validated
+// too.
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <set>
 
 #include "backup/manifest.h"
+#include "base/ascii.h"
 #include "base/hex.h"
 #include "base/time_text.h"
 
@@ -13,22 +15,22 @@ namespace {
 
 using nlohmann::json;
 
-/// Sums of offsets and lengths stay far from overflow.
-constexpr std::int64_t kOffsetMost = std::int64_t{1} << 62;
-constexpr std::int64_t kFileBytesMost = std::int64_t{1} << 36;
-constexpr int kDepthMost = 32;
+/// These limits keep sums of offsets and lengths far from overflow.
+constexpr std::int64_t kOffsetMax = std::int64_t{1} << 62;
+constexpr std::int64_t kFileBytesMax = std::int64_t{1} << 36;
+constexpr int kDepthMax = 32;
 
-/// The library copies and prints values by recursion.
+/// The JSON library copies and prints values recursively, so nesting depth must be limited.
 bool is_too_deep(std::string_view text) {
     std::int64_t depth = 0;
     bool is_in_string = false;
-    for (std::size_t i = 0; i < text.size() && depth <= kDepthMost; ++i) {
+    for (std::size_t i = 0; i < text.size() && depth <= kDepthMax; ++i) {
         const char c = text[i];
         if (c == '\\') ++i;
         if (c == '"') is_in_string = !is_in_string;
         if (!is_in_string) depth += (c == '[' || c == '{') - (c == ']' || c == '}');
     }
-    return depth > kDepthMost;
+    return depth > kDepthMax;
 }
 
 bool has_right_checksum(std::string_view text) {
@@ -36,7 +38,8 @@ bool has_right_checksum(std::string_view text) {
     return text.size() >= head_bytes && with_checksum(text.substr(head_bytes)) == text;
 }
 
-/// After a fault it returns defaults and goes on; `fault` is the first one.
+/// Reads and validates manifest fields. After an error it continues with default values, and
+/// `fault` returns the first error.
 class Reader {
   public:
     Manifest manifest(const json& value);
@@ -44,7 +47,8 @@ class Reader {
 
   private:
     bool require(bool holds, std::string_view field) {
-        if (!holds && fault_.empty()) fault_ = '"' + std::string(field) + "\" is missing or wrong";
+        if (!holds && fault_.empty())
+            fault_ = '"' + std::string(field) + "\" is missing or invalid";
         return holds;
     }
     const json& member(const json& object, const char* name) {
@@ -75,7 +79,7 @@ class Reader {
         return static_cast<std::int32_t>(number(object, name, least, INT32_MAX));
     }
     Offset offset(const json& object, const char* name, Offset least = Offset{0}) {
-        return Offset(number(object, name, least.value, kOffsetMost));
+        return Offset(number(object, name, least.value, kOffsetMax));
     }
     Timestamp time(const json& object, const char* name) {
         const auto ms = parse_rfc3339(text(object, name));
@@ -104,11 +108,10 @@ class Reader {
 
 File Reader::file(const json& value) {
     File read{.name = text(value, "name"),
-              .size_bytes = static_cast<std::uint64_t>(number(value, "bytes", 1, kFileBytesMost))};
-    require(objects::is_valid_name(read.name) && read.name.starts_with(kDataFolder), "name");
+              .size_bytes = static_cast<std::uint64_t>(number(value, "bytes", 1, kFileBytesMax))};
+    require(objects::is_valid_name(read.name) && read.name.starts_with(kDataDir), "name");
     const std::string digits = text(value, "blake3");
-    const auto is_digit = [](char c) { return hex_value(c) >= 0; };
-    if (require(digits.size() == 2 * read.hash.size() && std::ranges::all_of(digits, is_digit),
+    if (require(digits.size() == 2 * read.hash.size() && std::ranges::all_of(digits, is_hex_digit),
                 "blake3")) {
         for (std::size_t i = 0; i < read.hash.size(); ++i) {
             read.hash[i] = static_cast<std::uint8_t>(hex_value(digits[2 * i]) * 16 +
@@ -124,7 +127,7 @@ std::vector<LeafFile> Reader::leaves(const json& object, const char* name) {
         if (!fault_.empty()) break;
         const Offset first = offset(value, "first", read.empty() ? Offset{0} : read.back().end);
         read.push_back({file(member(value, "file")), first, offset(value, "end", first + 1)});
-        require(read.back().file.size_bytes <= transfer::kPieceBytesMost, "bytes");
+        require(read.back().file.size_bytes <= transfer::kPieceBytesMax, "bytes");
     }
     return read;
 }
@@ -220,20 +223,20 @@ Manifest Reader::manifest(const json& value) {
 }  // namespace
 
 Result<Manifest> parse_manifest(std::string_view text) {
-    if (!has_right_checksum(text)) return failed("is damaged: its checksum is wrong");
+    if (!has_right_checksum(text)) return failed("is corrupt: checksum mismatch");
     const json value =
         is_too_deep(text) ? json() : json::parse(text, /*cb=*/nullptr, /*allow_exceptions=*/false);
-    if (!value.is_object()) return failed("is damaged: it is not the JSON of a manifest");
+    if (!value.is_object()) return failed("is corrupt: it is not a JSON manifest");
     const auto version = value.find("dlog_backup");
     if (version != value.end() && version->is_number_integer() &&
         version->get<std::int64_t>() > kFormatVersion) {
         return failed("has format " + std::to_string(version->get<std::int64_t>()) +
                           ", and this dlog reads format " + std::to_string(kFormatVersion),
-                      "use the version of dlog that has made it, or a newer one");
+                      "use the dlog version that created it, or a newer one");
     }
     Reader reader;
     Manifest manifest = reader.manifest(value);
-    if (!reader.fault().empty()) return failed("is damaged: " + reader.fault());
+    if (!reader.fault().empty()) return failed("is corrupt: " + reader.fault());
     return manifest;
 }
 

@@ -67,7 +67,7 @@ void CutFinder::keep(const record::BatchHeader& header) {
     if (header.is_control()) {
         open_.erase(header.producer_id);
     } else if (header.is_transactional()) {
-        // It is aborted unless the backup has its marker.
+        // The transaction is aborted unless the backup contains its marker.
         open_[header.producer_id] = {
             .marker = {.producer_id = header.producer_id, .producer_epoch = header.producer_epoch},
             .epoch = header.producer_epoch};

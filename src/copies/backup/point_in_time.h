@@ -1,5 +1,5 @@
-/// Ends a partition at a point in time, where SQL's AT (TIMESTAMP => …) ends it: before the first
-/// record with a later timestamp.
+/// Truncates a restored partition at a point in time. As with SQL's AT (TIMESTAMP => …), the cutoff
+/// is before the first record with a later timestamp.
 #pragma once
 
 #include <cstdint>
@@ -20,37 +20,38 @@
 
 namespace dlog::backup {
 
-/// DLog's producers take a new epoch for each transaction (KIP-890).
+/// Identifies transactions by producer id and epoch. DLog's producers get a new epoch for each
+/// transaction (KIP-890).
 using TransactionSet = std::set<std::pair<ProducerId, ProducerEpoch>>;
 
-/// Says how a restored partition ends.
+/// Describes where a restore cuts off a partition, and the batches that it appends there.
 struct Ending {
-    /// The saved batches before this offset are restored as they are.
+    /// The saved batches before this offset are restored unchanged.
     Offset whole_end;
-    /// These follow: the beginning of the batch that the time divides, and a marker for each
-    /// transaction that is open there.
+    /// Appended after `whole_end`: the prefix of the batch that spans the cutoff, and a marker for
+    /// each transaction that is open there.
     std::vector<Buffer> tail = {};
     Offset end;
-    /// The committed transactions that have records on both sides of the time.
+    /// The number of committed transactions with records on both sides of the cutoff.
     std::int32_t divided_transactions = 0;
     /// The last restored batch, if there is one.
     std::optional<BatchMark> last = {};
 };
 
-/// The ending of a partition that is restored whole.
+/// Returns the ending of a partition that is restored in full.
 [[nodiscard]] Ending whole_ending(const SavedPartition& saved);
 
-/// Finds the cut in a partition's segments, which it must get in order. A transaction that is open
-/// at the cut ends as it did later, because SQL shows its records if it was committed.
+/// Finds the cutoff in a partition's segments, which must be passed in order. A transaction that is
+/// open at the cutoff gets its eventual outcome, because SQL shows its records if it was committed.
 class CutFinder {
   public:
     CutFinder(const SavedPartition& saved, Timestamp time);
 
-    /// Returns false if the segment's batches have to be given to `take`.
+    /// Returns false if the segment's batches must be passed to `take`.
     [[nodiscard]] bool skip(const Contents& segment);
-    /// Takes whole batches that have been checked.
+    /// Processes complete, validated batches.
     [[nodiscard]] record::Result<void> take(ByteView batches);
-    /// The transactions that have records behind the cut, in the batches that were taken.
+    /// The transactions with records after the cutoff, among the batches passed to `take`.
     [[nodiscard]] const TransactionSet& later() const { return later_; }
     /// The transactions in `undone` are aborted, even if they were committed later.
     [[nodiscard]] Ending finish(const TransactionSet& undone = {});
@@ -58,7 +59,8 @@ class CutFinder {
   private:
     struct Transaction {
         record::EndMarker marker;
-        ProducerEpoch epoch;  ///< of its records; the marker has the next one
+        /// The epoch of the transaction's records. Its end marker has the next epoch.
+        ProducerEpoch epoch;
         bool has_later_records = false;
         bool has_ended = false;
     };
@@ -70,7 +72,7 @@ class CutFinder {
     const Timestamp time_;
     Ending ending_;
     bool is_cut_ = false;
-    /// The transactions that are open before the cut.
+    /// The transactions that are open at the cutoff.
     std::map<ProducerId, Transaction> open_;
     TransactionSet later_;
     record::ReaderScratch scratch_;

@@ -14,25 +14,24 @@
 namespace dlog::backup {
 
 struct PruneOptions {
-    /// Keeps this many of the newest backups of each cluster and scope. Without a value it keeps
-    /// all.
+    /// The number of newest backups to keep for each cluster and scope. If unset, all are kept.
     std::optional<std::size_t> keep = {};
-    /// The beginnings of ids. These backups are removed, even if they cannot be read.
+    /// Id prefixes of backups to remove, even if they are unreadable.
     std::vector<std::string> backups = {};
-    /// Only says what it would remove.
+    /// Dry run: only reports what would be removed.
     bool is_dry = false;
 };
 
 struct Pruned {
-    /// Finished backups, and unfinished ones that a later backup has replaced.
+    /// Finished backups, and unfinished ones that a later backup has superseded.
     std::vector<Listed> removed;
     std::size_t kept_count = 0;
     std::uint64_t file_count = 0;
     std::uint64_t size_bytes = 0;
 };
 
-/// It may run beside `create`. After a kill every backup that is still listed is whole, and the
-/// next call removes the files that are left over.
+/// May run concurrently with `create`. After a crash, every backup that is still listed is intact,
+/// and the next call removes the orphaned files.
 [[nodiscard]] port::Task<Result<Pruned>> prune(Destination at, PruneOptions options);
 
 }  // namespace dlog::backup

@@ -17,7 +17,7 @@
 #include "transfer/access_plan.h"
 #include "transfer/cluster_state.h"
 #include "transfer/keyrings.h"
-#include "transfer/relations.h"
+#include "transfer/referenced_topics.h"
 
 namespace dlog::backup {
 
@@ -26,17 +26,17 @@ using transfer::TopicDefinition;
 
 namespace {
 
-constexpr std::size_t kFindingsShownMost = 10;
-/// The largest end offset that a restore accepts. A million records a second reach it in two years.
-/// Each 2^31 offsets without records cost the cluster a segment, so a forged manifest needs this
-/// limit.
-constexpr Offset kEndMost{std::int64_t{1} << 46};
+constexpr std::size_t kFindingsShownMax = 10;
+/// The largest end offset that a restore accepts; a million records per second reach it in two
+/// years. The limit guards against a forged manifest, because every 2^31 empty offsets cost the
+/// cluster a segment.
+constexpr Offset kEndMax{std::int64_t{1} << 46};
 
 enum class Stage : std::uint8_t {
     kAbsent,
-    kBegun,      ///< It is a copy of this backup, and lacks records.
-    kPromoting,  ///< It has all its records, and still refuses producers.
-    kExisting,   ///< It is an ordinary topic, which this restore may have finished before.
+    kBegun,      ///< The restore has created the topic, but records are missing.
+    kPromoting,  ///< The topic has all its records, but still rejects producers.
+    kExisting,   ///< An ordinary topic, possibly completed by an earlier run.
     kFinished,
     kSkipped,
 };
@@ -44,20 +44,20 @@ enum class Stage : std::uint8_t {
 struct Plan {
     const SavedTopic* saved = nullptr;
     Copy copy;
-    /// It was not asked for; another topic needs it.
+    /// True if the topic was not selected, but another topic depends on it.
     bool is_needed_only = false;
     Stage stage = Stage::kAbsent;
-    /// One for each saved partition.
+    /// Where the restore cuts off each saved partition.
     std::vector<Ending> endings = {};
 
     [[nodiscard]] bool takes_records() const { return stage <= Stage::kBegun; }
 };
 
-/// A partition of a plan.
+/// Identifies a saved partition by its topic's restore plan and its index in that plan.
 using Part = std::pair<Plan*, std::size_t>;
 
-/// Removes from `saved` the users, quotas and settings that the cluster has, so that none is set
-/// back.
+/// Removes from `saved` the users, quotas and settings that the cluster already has, so that none
+/// is reverted.
 void keep_present(transfer::ClusterState& saved, const transfer::ClusterState& present) {
     if (saved.credentials && present.credentials) {
         for (const transfer::Credential& own : *present.credentials) {
@@ -65,7 +65,8 @@ void keep_present(transfer::ClusterState& saved, const transfer::ClusterState& p
                 return one.user == own.user && one.mechanism == own.mechanism;
             };
             const auto found = std::ranges::find_if(*saved.credentials, has);
-            // An older password for another mechanism would let its holder in again.
+            // Restoring an older password for another SASL mechanism would make that password valid
+            // again.
             if (found != saved.credentials->end() && *found == own) continue;
             std::erase_if(*saved.credentials,
                           [&](const auto& one) { return one.user == own.user; });
@@ -104,11 +105,11 @@ class Restorer {
     Task<Result<void>> look_at_cluster();
     Task<Result<void>> look_at(Plan* plan);
     void find_missing_dependencies(const std::vector<std::string>& present);
-    Result<void> refuse_existing(Plan& plan, const std::string& why);
+    Result<void> reject_existing(Plan& plan, const std::string& why);
     Task<Result<TransactionSet>> find_later_refreshes();
     Task<Result<void>> find_endings();
     Task<Result<bool>> has_ending(const Plan* plan);
-    Task<Result<void>> check_rights();
+    Task<Result<void>> check_privileges();
     Task<Result<void>> check_view_owners();
     Task<Result<void>> check();
     Task<Result<void>> write();
@@ -137,18 +138,19 @@ Task<Result<Restored>> Restorer::run() {
     DLOG_CO_TRY(plan_topics());
     DLOG_CO_TRY(co_await look_at_cluster());
     DLOG_CO_TRY(co_await find_endings());
-    DLOG_CO_TRY(co_await check_rights());
+    DLOG_CO_TRY(co_await check_privileges());
     DLOG_CO_TRY(co_await check_view_owners());
     DLOG_CO_TRY(co_await check());
     auto written = co_await write();
     if (!written) {
         Error& error = written.error();
-        if (error.hint.empty()) error.hint = "run the command again; it goes on where it stopped";
+        if (error.hint.empty()) error.hint = "run the command again; it resumes where it stopped";
         co_return unexpected(std::move(error));
     }
     for (const Plan& plan : plans_) {
         if (plan.stage == Stage::kSkipped) continue;
-        // This includes finished topics, so that a repeated restore has the same exit code.
+        // Warn about topics that an earlier run restored too, so that a repeated restore has the
+        // same exit code.
         note_surprises(plan);
         RestoredTopic topic{.name = plan.copy.definition.name,
                             .partition_count = plan.copy.definition.partition_count,
@@ -177,7 +179,7 @@ Result<void> Restorer::plan_topics() {
     DLOG_TRY_ASSIGN(const auto wanted, options_.selection.without_excluded(topic_names(manifest_)));
     DLOG_TRY_ASSIGN(const auto names, options_.selection.choose(wanted, "backup " + manifest_.id));
     if (!options_.new_name.empty() && (names.size() != 1 || options_.selection.is_all())) {
-        return failed("only one topic can get another name", "name that topic");
+        return failed("only a single topic can be restored under a new name", "specify that topic");
     }
     std::map<std::string_view, const SavedTopic*> all;
     const std::set<std::string_view> kept(wanted.begin(), wanted.end());
@@ -198,7 +200,7 @@ Result<void> Restorer::plan_topics() {
             return failed(name +
                               " is a continuous query, and a second one would write each row to " +
                               target + " again",
-                          "to look at the saved rows, restore " + target + " under another name");
+                          "to inspect the saved rows, restore " + target + " under another name");
         }
         add(name, options_.new_name.empty() ? name : options_.new_name, false);
     }
@@ -216,9 +218,10 @@ Result<void> Restorer::plan_topics() {
     for (const TopicDefinition& one : order) {
         plans_.push_back(std::move(plans.at(one.name)));
         for (const SavedPartition& saved : plans_.back().saved->partitions) {
-            if (saved.end <= kEndMost) continue;
+            if (saved.end <= kEndMax) continue;
             return failed(one.name + " ends at offset " + std::to_string(saved.end.value) +
-                              ", and a restore reaches only " + std::to_string(kEndMost.value),
+                              ", but a restore supports offsets only up to " +
+                              std::to_string(kEndMax.value),
                           "--exclude " + one.name + " restores the other topics");
         }
     }
@@ -282,24 +285,24 @@ Task<Result<void>> Restorer::look_at(Plan* plan) {
     } else if (source == plan->copy.source + std::string(transfer::kPromotingEnding)) {
         plan->stage = Stage::kPromoting;
     } else if (!source.empty()) {
-        co_return refuse_existing(*plan, " as a copy of " + source);
+        co_return reject_existing(*plan, " as a copy of " + source);
     } else if (shape->id == wanted.id ||
                std::cmp_not_equal(shape->partitions.size(), wanted.partition_count)) {
-        co_return refuse_existing(*plan, "");
+        co_return reject_existing(*plan, "");
     } else {
         plan->stage = Stage::kExisting;
     }
     co_return {};
 }
 
-Result<void> Restorer::refuse_existing(Plan& plan, const std::string& why) {
+Result<void> Restorer::reject_existing(Plan& plan, const std::string& why) {
     const std::string text = "topic " + plan.copy.definition.name + " exists" + why;
     if (!options_.skips_existing && !plan.is_needed_only) {
         return failed(text + ", and a restore overwrites nothing",
                       "--as NAME restores it under another name, --skip-existing restores the "
-                      "other topics, and `dlog topic delete` makes room");
+                      "other topics, and `dlog topic delete` removes it");
     }
-    at_.observer.noted(text + ", and is left as it is");
+    at_.observer.noted(text + ", and is left unchanged");
     plan.stage = Stage::kSkipped;
     return {};
 }
@@ -325,8 +328,9 @@ Task<Result<void>> find_ending_of(Destination at, Part part, std::optional<Times
     co_return {};
 }
 
-/// The rows of a continuous query have the times of its inputs, so they may lie before the cut
-/// while their progress lies behind it. The restored query writes these rows again.
+/// Returns the transactions in which a continuous query recorded progress after the point-in-time
+/// cutoff. Their output rows carry the timestamps of their inputs, and so may precede the cutoff.
+/// The restored query writes these rows again.
 Task<Result<TransactionSet>> Restorer::find_later_refreshes() {
     TransactionSet all;
     if (!options_.time) co_return all;
@@ -354,13 +358,13 @@ Task<Result<void>> Restorer::find_endings() {
         if (plan.stage != Stage::kExisting) continue;
         DLOG_CO_TRY_ASSIGN(const bool is_finished, co_await has_ending(&plan));
         plan.stage = Stage::kFinished;
-        if (!is_finished) DLOG_CO_TRY(refuse_existing(plan, ""));
+        if (!is_finished) DLOG_CO_TRY(reject_existing(plan, ""));
     }
     co_return {};
 }
 
-/// Returns true if an earlier restore has finished the topic. A promoted topic no longer names its
-/// backup, so this compares its last batches with the saved ones.
+/// Returns true if an earlier restore has finished the topic. A finished topic no longer records
+/// which backup it came from, so this compares its last batches with the saved ones.
 Task<Result<bool>> Restorer::has_ending(const Plan* plan) {
     const TopicDefinition& topic = plan->copy.definition;
     if (plan->endings.empty()) co_return false;
@@ -379,7 +383,8 @@ Task<Result<bool>> Restorer::has_ending(const Plan* plan) {
                                                               *ending.last, is_compacted(topic)));
         if (!has_same_batch) co_return false;
     }
-    // Producers may have gone on since. But a topic with later records is not as it was at `time`.
+    // Producers may have appended since the earlier restore. That is acceptable unless a point in
+    // time was requested.
     co_return !has_more || (has_same_batch && !options_.time);
 }
 
@@ -387,7 +392,8 @@ bool Restorer::wants_all_state() const {
     return options_.selection.is_all() && options_.wants_state;
 }
 
-/// A verified topic needs the key that signs for it.
+/// Returns true if the cluster state (users, ACLs, keys, settings) must be restored. A verified
+/// topic needs it for its signing key.
 bool Restorer::needs_state() const {
     const auto is_verified = [](const Plan& plan) {
         return plan.takes_records() && plan.copy.definition.is_verified();
@@ -395,9 +401,9 @@ bool Restorer::needs_state() const {
     return manifest_.state && (wants_all_state() || std::ranges::any_of(plans_, is_verified));
 }
 
-/// Only a super user may restore a live view or an encrypted topic. The cluster checks that too,
-/// but only after the restore has made the other topics.
-Task<Result<void>> Restorer::check_rights() {
+/// Only a super user may restore a live view or an encrypted topic. The cluster also checks this,
+/// but only after the restore has created the other topics.
+Task<Result<void>> Restorer::check_privileges() {
     const auto guarded = std::ranges::find_if(plans_, [](const Plan& plan) {
         const TopicDefinition& topic = plan.copy.definition;
         return plan.takes_records() && (topic.is_live() || topic.is_encrypted());
@@ -405,12 +411,12 @@ Task<Result<void>> Restorer::check_rights() {
     if (guarded == plans_.end()) co_return {};
     DLOG_CO_TRY_ASSIGN(const client::CallerReport caller,
                        co_await client::describe_caller(cluster_, cluster_.default_deadline()));
-    if (transfer::is_super_user(caller)) co_return {};
+    if (access::is_super_user(caller.privileges)) co_return {};
     const TopicDefinition& topic = guarded->copy.definition;
     co_return failed("nothing was restored: " + topic.name +
                          (topic.is_live() ? " is a live view" : " is encrypted") +
                          ", and only a super user may restore it",
-                     "sign in as one, or give --bootstrap unix:DATA_FOLDER/dlog.sock on a node");
+                     "authenticate as one, or use --bootstrap unix:DATA_DIR/dlog.sock on a node");
 }
 
 /// Runs before the first topic is created, so `make_copy` need not check.
@@ -426,14 +432,14 @@ Task<Result<void>> Restorer::check_view_owners() {
 
 Task<Result<void>> Restorer::check() {
     std::vector<Manifest> needed(1);
-    // Asks for the keyrings also if the backup was made without them.
+    // Require the keyrings even if the backup was created without secrets.
     needed.front().has_secrets = true;
     if (needs_state()) needed.front().state = manifest_.state;
     for (const Plan& plan : plans_) {
         if (!plan.takes_records()) continue;
         SavedTopic& topic = needed.front().topics.emplace_back(*plan.saved);
-        // Segments after the cut need no check, except in a verified topic: its signature covers
-        // the whole tree.
+        // Segments after the cutoff need no check, except in a verified topic, whose signature
+        // covers the whole tree.
         if (topic.definition.is_verified()) continue;
         for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
             std::erase_if(topic.partitions[i].segments, [&](const Segment& segment) {
@@ -444,16 +450,16 @@ Task<Result<void>> Restorer::check() {
     const Report report = co_await check_files(at_, &needed);
     if (report.findings.empty()) co_return {};
     std::string text = "nothing was restored, because backup " + manifest_.id + " is not intact:";
-    for (std::size_t i = 0; i < std::min(report.findings.size(), kFindingsShownMost); ++i) {
+    for (std::size_t i = 0; i < std::min(report.findings.size(), kFindingsShownMax); ++i) {
         text += "\n  " + report.findings[i].error.text;
     }
     co_return failed(text,
-                     "`dlog backup verify` shows all damage and the backups without any; "
-                     "the other topics can be restored by their names");
+                     "`dlog backup verify` lists all corrupt files and the intact backups; the "
+                     "other topics can be restored by name");
 }
 
 Task<Result<void>> Restorer::write() {
-    // Rules come first, so that no record is open to users whom they keep out.
+    // Apply the ACLs first, so that no record is ever exposed to a user whom they deny.
     if (needs_state()) DLOG_CO_TRY(co_await apply_state());
     DLOG_CO_TRY(co_await run_each(at_.ports.spawn, plans_.size(),
                                   [this](std::size_t i) { return make_copy(&plans_[i]); }));
@@ -489,7 +495,7 @@ Task<Result<void>> Restorer::apply_state() {
                            co_await transfer::read_cluster_state(
                                cluster_, cluster_.default_deadline(), state.has_secrets()));
         keep_present(state, present);
-        if (!state.credentials) at_.observer.noted("the backup has no passwords of users");
+        if (!state.credentials) at_.observer.noted("the backup contains no user passwords");
     } else {
         state = {.cluster_id = state.cluster_id, .signing_keys = state.signing_keys};
     }
@@ -500,7 +506,7 @@ Task<Result<void>> Restorer::apply_state() {
     note(applied.notes);
     if (applied.is_incomplete) {
         restored_.shortfalls.emplace_back(
-            "some users, keys, rules, quotas or settings are not applied");
+            "some users, keys, ACLs, quotas or settings are not applied");
     }
     co_return {};
 }
@@ -590,9 +596,9 @@ void Restorer::note_surprises(const Plan& plan) {
             "that changed in between may be missing or have older values");
     }
     if (divided > 0) {
-        restored_.shortfalls.push_back(topic.name +
-                                       ": the time lies within committed transactions, of which " +
-                                       "only the earlier records are restored");
+        restored_.shortfalls.push_back(
+            topic.name + ": the target time falls within committed transactions, of which " +
+            "only the earlier records are restored");
     }
 }
 
@@ -603,7 +609,8 @@ void Restorer::note(const transfer::Notes& notes) {
 }  // namespace
 
 Task<Result<Restored>> restore(Destination at, client::Cluster& cluster, RestoreOptions options) {
-    // With a different client id it would get decrypted batches, whose CRCs are not the saved ones.
+    // With any other client id, the broker would return decrypted batches, whose CRCs differ from
+    // the saved ones.
     DLOG_ASSERT(cluster.config().connection.client_id == transfer::kCopyClientId);
     Restorer restorer(at, cluster, std::move(options));
     co_return co_await restorer.run();

@@ -17,33 +17,36 @@
 namespace dlog::backup {
 
 struct RestoreOptions {
-    /// The beginnings of ids. With several, each partition comes from the first that has it.
-    /// Without any, it takes the newest backup that has the topics, or the first one after `time`.
+    /// Backup id prefixes. With several, each partition comes from the first backup that contains
+    /// it. If empty, the restore uses the newest backup that contains the topics, or the first one
+    /// after `time`.
     std::vector<std::string> backups = {};
     Selection selection = {};
-    /// Restores the topics as they were then.
+    /// Restores the topics as of this time.
     std::optional<Timestamp> time = {};
     /// Restores the only selected topic under this name.
     std::string new_name = {};
-    /// These replace the saved ones in every restored topic.
+    /// Overrides for the saved settings of every restored topic.
     transfer::Settings settings = {};
-    /// Without it, a topic that exists is an error, and nothing is restored.
+    /// If false, an existing topic is an error, and nothing is restored.
     bool skips_existing = false;
-    /// Leaves partitions empty that the backups lack.
+    /// Allows partitions that are missing from the backups to stay empty.
     bool allows_partial = false;
     bool wants_groups = true;
-    /// Users, rules, roles, quotas and settings, if all topics are selected.
+    /// Restores users, ACLs, roles, quotas and settings, if all topics are selected.
     bool wants_state = true;
-    /// See `transfer::check_view_owner`. Restoring the users implies it.
+    /// Skips `transfer::check_view_owner`, so views are restored whoever their saved owners are.
+    /// Restoring users implies it.
     bool trusts_view_owners = false;
 };
 
 struct RestoredTopic {
     std::string name;
     std::int32_t partition_count = 0;
-    /// The sum of its partitions' ranges. Compaction and markers make the records fewer.
+    /// The total size of the partitions' offset ranges. Compaction and transaction markers make the
+    /// record count lower.
     std::int64_t offset_count = 0;
-    /// An earlier restore has finished it.
+    /// True if an earlier restore already completed this topic.
     bool was_there = false;
 };
 
@@ -51,14 +54,15 @@ struct Restored {
     std::vector<std::string> backups;
     std::vector<RestoredTopic> topics;
     std::int32_t group_count = 0;
-    /// The users, keys, rules, roles, quotas and settings that were added.
+    /// The number of users, keys, ACLs, roles, quotas and settings that were added.
     std::int32_t state_changes = 0;
     /// One sentence for each known difference between the request and the result.
     std::vector<std::string> shortfalls = {};
 };
 
-/// Changes nothing unless all files are intact and no topic is in the way. Topics refuse producers
-/// until all of them have their records. After an error or a kill, the same call goes on.
+/// Changes nothing unless all files are intact and no existing topic conflicts. The topics reject
+/// producers until all of them are filled. After an error or a crash, the same call resumes the
+/// restore.
 [[nodiscard]] port::Task<Result<Restored>> restore(Destination at, client::Cluster& cluster,
                                                    RestoreOptions options);
 

@@ -66,7 +66,7 @@ class PartitionRestorer {
     }
 
   private:
-    /// Appends the batches that the copy lacks, up to `limit`.
+    /// Appends the batches that the restored partition lacks, up to `limit`.
     Task<Result<void>> append(Buffer batches, Offset limit) {
         for (;;) {
             std::vector<ByteView> wanted;
@@ -84,7 +84,7 @@ class PartitionRestorer {
         }
     }
 
-    /// Without `append.to` it only asks where the copy ends.
+    /// Without `append.to`, this only queries the partition's offset range.
     Task<Result<void>> send(client::CopyAppend append) {
         append.topic = copy_.definition.name;
         append.partition = saved_.number;
@@ -96,7 +96,7 @@ class PartitionRestorer {
             co_await client::append_copy(cluster_, std::move(append), failover_deadline(cluster_)));
         if (range.end < position_ || (must_move && range.end == position_)) {
             co_return failed(client::partition_text(copy_.definition.name, saved_.number) +
-                             " has lost records while it was restored");
+                             " lost records during the restore");
         }
         start_ = range.start;
         position_ = range.end;
@@ -107,7 +107,7 @@ class PartitionRestorer {
     client::Cluster& cluster_;
     const Copy& copy_;
     const SavedPartition& saved_;
-    /// The start and the end of the copy.
+    /// The start and end offsets of the restored partition.
     Offset start_;
     Offset position_;
 };

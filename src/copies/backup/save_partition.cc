@@ -84,7 +84,7 @@ class PartitionSaver {
     Offset position_;
     int restarts_ = 0;
     std::unique_ptr<OpenSegment> open_;
-    /// A segment is synced while the next one is written.
+    /// Syncs the previous segment while the next one is written.
     Background committing_;
 };
 
@@ -96,7 +96,7 @@ Task<Result<void>> PartitionSaver::run() {
         transfer::number_of(topic_, "delete.retention.ms").value_or(kDeleteRetentionMs);
     if (is_continued && restarts_ == 0 && is_compacted(topic_) && !saving_.has_failed &&
         may_lack_deletions(saved_, at_.ports.clock.wall_now(), kept_ms)) {
-        at_.observer.noted(place_ + " is saved whole: it was compacted, and its last backup is " +
+        at_.observer.noted(place_ + " is saved in full: it was compacted, and its last backup is " +
                            "older than delete.retention.ms");
         begin_again(saved_.start);
         DLOG_CO_TRY(co_await copy());
@@ -115,7 +115,7 @@ Task<Result<void>> PartitionSaver::copy() {
         fetcher.assign(topic_.name, saved_.number, position_);
         const auto fetched = co_await fetch_all(&fetcher);
         co_await fetcher.close();
-        // The batches before a failure are kept for the next try.
+        // Keep the batches fetched before a failure for the next attempt.
         const auto closed = co_await close_segment();
         const auto committed = co_await committing_.join();
         const bool is_out_of_range =
@@ -154,7 +154,7 @@ Task<Result<void>> PartitionSaver::fetch_all(client::Fetcher* fetcher) {
     co_return {};
 }
 
-/// Returns the batches of [position_, end_), as few runs of whole batches.
+/// Returns the batches in [position_, end_), joined into as few buffers as possible.
 Result<std::vector<Buffer>> PartitionSaver::clip(const client::Fetched& fetched) const {
     std::vector<Buffer> blocks;
     std::vector<ByteView> run;
@@ -171,13 +171,14 @@ Result<std::vector<Buffer>> PartitionSaver::clip(const client::Fetched& fetched)
                                header.base_offset >= Offset{0} && header.next_offset() <= end_;
         if (header.next_offset() <= next || (!is_inside && header.record_count > 0)) {
             return failed(place_ + " has changed at offset " + std::to_string(next.value) +
-                              " while it was saved",
+                              " during the backup",
                           "run the command again, with --full");
         }
         if (is_inside) {
             run.push_back(batch);
         } else {
-            // Compaction lets one batch without records cover the offsets of many.
+            // After compaction, one empty batch can cover the offsets of many, so clip it to the
+            // range.
             end_run();
             blocks.push_back(record::make_empty_batch(std::max(header.base_offset, next),
                                                       std::min(header.next_offset(), end_),
@@ -268,7 +269,8 @@ Task<Result<void>> PartitionSaver::save_tree() {
     co_return {};
 }
 
-/// Goes on at the log's new start after retention has overtaken the backup.
+/// Restarts at the new log start offset, after retention has deleted records that were not saved
+/// yet.
 Task<Result<void>> PartitionSaver::follow_start() {
     DLOG_CO_TRY_ASSIGN(
         const auto starts,
@@ -276,12 +278,12 @@ Task<Result<void>> PartitionSaver::follow_start() {
                                       client::kEarliestOffset, cluster_.default_deadline()));
     if (starts.empty() || starts.front().offset <= position_) {
         co_return failed(place_ + " has lost the records from offset " +
-                             std::to_string(position_.value) + " on while it was saved",
+                             std::to_string(position_.value) + " onward during the backup",
                          "run the command again");
     }
     begin_again(std::min(starts.front().offset, end_));
     at_.observer.noted(place_ + ": the records before offset " +
-                       std::to_string(saved_.start.value) + " were deleted while it was saved");
+                       std::to_string(saved_.start.value) + " were deleted during the backup");
     co_return {};
 }
 
@@ -292,11 +294,12 @@ void PartitionSaver::begin_again(Offset start) {
     ++restarts_;
 }
 
-/// No name is used twice, since another backup may have taken over the first file of that name.
+/// File names are never reused after a restart, because another backup may already reference the
+/// earlier file.
 std::string PartitionSaver::name_of(Offset first, std::string_view ending) const {
     const std::string again = restarts_ == 0 ? "" : '.' + std::to_string(restarts_);
-    return folder_of(saving_.manifest.id) + topic_.name + '/' + std::to_string(saved_.number) +
-           again + '/' + offset_name(first) + std::string(ending);
+    return dir_of(saving_.manifest.id) + topic_.name + '/' + std::to_string(saved_.number) + again +
+           '/' + offset_name(first) + std::string(ending);
 }
 
 void PartitionSaver::count_written(const File& file) {

@@ -24,13 +24,13 @@ struct Saving {
     Destination at;
     client::Cluster& cluster;
     SaveLimits limits;
-    /// It lists only files that are on stable storage, so it can be written at any moment.
+    /// Lists only files that are on stable storage, so it can be written at any time.
     Manifest manifest = {};
     std::uint64_t written_bytes = 0;
     /// Notified each time a file is written. `has_changed` is then true until `manifest` is stored.
     port::Notifier changed = {};
     bool has_changed = false;
-    /// The backup has failed, so all partitions close their segments and stop.
+    /// Set when the backup has failed. All partitions then close their segments and stop.
     bool has_failed = false;
 };
 

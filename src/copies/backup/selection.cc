@@ -13,7 +13,7 @@ namespace {
 
 Result<pattern::Search> whole_name_search(const std::string& text) {
     auto search = pattern::Search::make("^(?:" + text + ")$", false);
-    if (!search) return failed("the pattern cannot be used: " + search.error());
+    if (!search) return failed("invalid pattern: " + search.error());
     return *std::move(search);
 }
 

@@ -8,19 +8,20 @@
 
 namespace dlog::backup {
 
-/// Chooses all topics if `topics` and `pattern` are empty.
+/// Selects all topics if `topics` and `pattern` are empty.
 struct Selection {
     std::vector<std::string> topics = {};
     /// A regular expression that matches whole names.
     std::string pattern = {};
-    /// Patterns of topics that are left out, also if another topic needs them.
+    /// Patterns of topics to exclude, even if another topic depends on them.
     std::vector<std::string> excluded = {};
-    /// Adds all topics that the selected ones refer to. See `transfer::is_part_of`.
+    /// If true, also selects all topics that the selected ones refer to. See
+    /// `transfer::is_part_of`.
     bool has_dependencies = false;
 
     [[nodiscard]] bool is_all() const { return topics.empty() && pattern.empty(); }
-    /// Returns the chosen ones of `names`, sorted. Fails if a name or the pattern finds nothing.
-    /// The error names `owner`, which is "the cluster" or "backup …".
+    /// Returns the selected subset of `names`, sorted. Fails if a name or the pattern matches
+    /// nothing. The error names `owner`, which is "the cluster" or "backup …".
     [[nodiscard]] Result<std::vector<std::string>> choose(const std::vector<std::string>& names,
                                                           const std::string& owner) const;
     [[nodiscard]] Result<std::vector<std::string>> without_excluded(

@@ -6,7 +6,7 @@
 #include "client/admin/admin.h"
 #include "client/ranges.h"
 #include "port/clock.h"
-#include "transfer/relations.h"
+#include "transfer/referenced_topics.h"
 
 namespace dlog::backup {
 
@@ -15,8 +15,8 @@ using protocol::ErrorCode;
 
 namespace {
 
-/// Uses ListOffsets, which every Kafka broker has. The ends are read at different moments, so a
-/// transaction may have ended in only some of the partitions.
+/// Uses ListOffsets, which every Kafka broker supports. The end offsets are read at different
+/// times, so a transaction may have ended in only some of the partitions.
 Task<Result<void>> add_listed_ranges(client::Cluster& cluster, const SavedTopic* topic,
                                      Ranges* ranges) {
     const std::string& name = topic->definition.name;
@@ -51,7 +51,8 @@ Task<Result<void>> add_ranges(client::Cluster& cluster, std::vector<const SavedT
         }
         co_return {};
     }
-    // Apache Kafka lacks the request, and transactions may overlap without a pause.
+    // Fall back to ListOffsets if the broker lacks this request (Apache Kafka), or if transactions
+    // overlap continuously.
     if (found.error().kind != client::ErrorKind::kUnsupported &&
         found.error().code != ErrorCode::kConcurrentTransactions) {
         co_return unexpected(found.error());
@@ -79,15 +80,16 @@ Task<client::Result<client::Fetched>> poll_until(client::Cluster& cluster, clien
 
 Task<Result<Ranges>> read_ranges(client::Cluster& cluster, const std::vector<SavedTopic>* topics) {
     Ranges ranges;
-    // A continuous query writes its rows and its progress in one transaction. So it is asked
-    // together with its target, and with the other queries that write there.
+    // A continuous query writes its rows and its progress in one transaction. Its range is
+    // therefore requested together with those of its target and of the other queries that write
+    // there.
     const auto output_of = [](const SavedTopic& topic) {
         const std::string target = transfer::target_of(topic.definition);
         return target.empty() ? topic.definition.name : target;
     };
     std::map<std::string, std::vector<const SavedTopic*>> unasked;
     for (const SavedTopic& topic : *topics) unasked[output_of(topic)].push_back(&topic);
-    // A live view is asked before its inputs, so that it is not ahead of them.
+    // Read a live view's range before those of its inputs, so that the view is not ahead of them.
     for (auto topic = topics->rbegin(); topic != topics->rend(); ++topic) {
         if (!topic->definition.is_live()) continue;
         auto together = std::exchange(unasked[output_of(*topic)], {});
@@ -123,7 +125,8 @@ Instant failover_deadline(const client::Cluster& cluster) {
 Task<Result<client::Fetched>> fetch_next(client::Cluster& cluster, client::Fetcher& fetcher,
                                          std::string topic, TopicId id) {
     const Instant deadline = failover_deadline(cluster);
-    // The fetcher retries a deleted topic until its deadline, so the wait is divided.
+    // The fetcher retries a deleted topic until its deadline, so poll in intervals and check for
+    // deletion in between.
     for (Duration wait = seconds(1);; wait = wait * 2) {
         const Instant until = std::min(deadline, cluster.ports().clock.now() + wait);
         auto fetched = co_await poll_until(cluster, fetcher, until);
@@ -139,7 +142,7 @@ Task<Result<client::Fetched>> fetch_next(client::Cluster& cluster, client::Fetch
 }
 
 bool is_same_batch(const BatchMark& saved, const record::BatchHeader& found, bool is_compacted) {
-    // Apache Kafka's compaction leaves gaps, where DLog's leaves batches without records.
+    // Compaction leaves offset gaps in Apache Kafka, and empty batches in DLog.
     if (found.base_offset >= saved.end) return is_compacted || saved.record_count == 0;
     if (found.base_offset == saved.first && found.crc == saved.crc) return true;
     if (saved.record_count == 0) return found.record_count == 0;
@@ -151,7 +154,7 @@ bool is_same_batch(const BatchMark& saved, const record::BatchHeader& found, boo
 
 Task<Result<bool>> has_batch(client::Cluster& cluster, std::string topic, std::int32_t partition,
                              BatchMark saved, bool is_compacted, TopicId id) {
-    // A broker sends the first batch whatever its size (KIP-74).
+    // A broker returns the first batch regardless of the size limit (KIP-74).
     client::Fetcher fetcher(cluster, fetcher_config(1));
     fetcher.assign(topic, partition, saved.end - 1);
     const auto fetched = co_await fetch_next(cluster, fetcher, topic, id);

@@ -1,10 +1,9 @@
-/// Reads logs from a cluster: where they end, their batches, and whether one is still the saved
-/// one.
+/// Reads partitions from a cluster: their offset ranges, their batches, and whether a log still
+/// matches its backup.
 #pragma once
 
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,13 +22,14 @@ struct Range {
 };
 
 struct Ranges {
-    /// By topic, then by the partition's number.
+    /// Keyed by topic, then by partition number.
     std::map<std::string, std::map<std::int32_t, Range>> of;
     bool has_whole_transactions = true;
 };
 
-/// Returns the range of each partition, up to its high watermark. The last stable offset would
-/// leave out committed records after an open transaction. `topics` must be sorted by dependence.
+/// Returns the offset range of each partition, up to its high watermark. The last stable offset
+/// would omit committed records that follow an open transaction. `topics` must be in dependency
+/// order.
 [[nodiscard]] port::Task<Result<Ranges>> read_ranges(client::Cluster& cluster,
                                                      const std::vector<SavedTopic>* topics);
 
@@ -38,11 +38,11 @@ struct Ranges {
 [[nodiscard]] port::Task<Result<Range>> read_range(client::Cluster& cluster, std::string topic,
                                                    std::int32_t partition);
 
-/// Reads every batch, as it is stored, up to the high watermark.
+/// Configures a fetcher to read every batch as stored, up to the high watermark.
 [[nodiscard]] client::FetcherConfig fetcher_config(std::int32_t bytes_max);
 
-/// A node that loses power does not answer, so its request takes the whole timeout. This deadline
-/// leaves as much time again for the next leader.
+/// Returns a deadline that survives a leader failure: a request to a node that lost power uses up
+/// one whole timeout, so it allows a second one for the next leader.
 [[nodiscard]] Instant failover_deadline(const client::Cluster& cluster);
 
 /// Waits for the next batches of the fetcher's only partition, or for its error. Fails early
@@ -51,12 +51,13 @@ struct Ranges {
                                                              client::Fetcher& fetcher,
                                                              std::string topic, TopicId id = {});
 
-/// `found` is the first batch of a log that ends behind the last offset of `saved`. Returns true if
-/// it is the saved batch, or what compaction may have left of it.
+/// Returns true if `found` is the saved batch, or what compaction may have left of it. `found` must
+/// be the log's first batch that ends after the last offset of `saved`.
 [[nodiscard]] bool is_same_batch(const BatchMark& saved, const record::BatchHeader& found,
                                  bool is_compacted);
 
-/// Looks for `saved` in the partition. Returns false if the log does not have its offsets.
+/// Returns true if the partition still contains `saved`. Returns false if its offsets are out of
+/// range.
 [[nodiscard]] port::Task<Result<bool>> has_batch(client::Cluster& cluster, std::string topic,
                                                  std::int32_t partition, BatchMark saved,
                                                  bool is_compacted, TopicId id = {});

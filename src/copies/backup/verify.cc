@@ -32,8 +32,8 @@ struct Tree {
     const SavedPartition* saved = nullptr;
 };
 
-/// Trees of one partition, sorted by their ends. Each is a prefix of the next, so one pass over the
-/// last tree's records checks them all.
+/// One partition's Merkle trees in several backups, sorted by end offset. Each is a prefix of the
+/// next, so one pass over the last tree's records checks them all.
 using TreeLine = std::vector<Tree>;
 
 bool begins_with(const Tree& longer, const Tree& shorter) {
@@ -51,7 +51,7 @@ Task<Result<void>> grow(Destination at, transfer::TreeCheck* tree, const SavedPa
         co_await at.ports.spawn.offload([&] { is_whole = tree->add(batches.view(), end); });
         if (!is_whole) co_return failed(is_whole.error().text());
         if (*is_whole) co_return {};
-        if (lacking == tree->end()) co_return failed("a file of leaves lacks one of them");
+        if (lacking == tree->end()) co_return failed("a Merkle leaf file is missing a leaf");
         lacking = tree->end();
         DLOG_CO_TRY_ASSIGN(Buffer piece, co_await read_leaves_at(at, saved, lacking));
         DLOG_CO_TRY(tree->take_piece(std::move(piece)));
@@ -69,11 +69,11 @@ class Checker {
             return check_file(&files_[i]);
         }));
         std::ranges::sort(report_.findings, {}, &Finding::file);
-        for (const auto& [folder, keyring] : keyrings_) {
+        for (const auto& [dir, keyring] : keyrings_) {
             const auto read = co_await read_keyring(at_, keyring.first);
             if (read) continue;
             report_.findings.push_back(
-                {folder, keyring.first->definition.name, read.error(), keyring.second});
+                {dir, keyring.first->definition.name, read.error(), keyring.second});
         }
         const std::vector<TreeLine> lines = tree_lines();
         if (!lines.empty()) at_.observer.began("hashing", 0);
@@ -98,7 +98,7 @@ class Checker {
                 trees_[{definition.id, saved.number}].push_back({&manifest.id, &topic, &saved});
             }
             if (definition.is_encrypted() && manifest.has_secrets) {
-                auto& keyring = keyrings_[keyring_folder(definition.id)];
+                auto& keyring = keyrings_[keyring_dir(definition.id)];
                 keyring.first = &topic;
                 keyring.second.insert(manifest.id);
             }
@@ -122,7 +122,7 @@ class Checker {
         DLOG_CO_TRY_ASSIGN(const Buffer bytes, co_await read_small(at_, *shared->file));
         if (!shared->topic.empty()) co_return {};
         const auto state = transfer::parse_cluster_state(as_text(bytes.view()));
-        if (!state) co_return failed(shared->file->name + " is damaged: " + state.error().text());
+        if (!state) co_return failed(shared->file->name + " is corrupt: " + state.error().text());
         co_return {};
     }
 
@@ -130,22 +130,22 @@ class Checker {
         auto check = shared->segment ? read_segment(at_, shared->segment, {}) : check_small(shared);
         const auto checked = co_await std::move(check);
         if (checked) co_return {};
-        damaged_.insert(shared->file->name);
+        corrupt_.insert(shared->file->name);
         report_.findings.push_back(
             {shared->file->name, shared->topic, checked.error(), shared->backups});
         co_return {};
     }
 
-    /// Leaves out trees with a damaged file, which is reported already.
+    /// Skips trees with a corrupt file, which has already been reported.
     std::vector<TreeLine> tree_lines() {
         std::vector<TreeLine> lines;
-        const auto is_damaged = [&](const File* file) { return damaged_.contains(file->name); };
+        const auto is_corrupt = [&](const File* file) { return corrupt_.contains(file->name); };
         for (auto& [partition, trees] : trees_) {
             std::ranges::sort(
                 trees, {}, [](const Tree& one) { return std::tie(one.saved->end, *one.backup); });
             const std::size_t lines_before = lines.size();
             for (const Tree& tree : trees) {
-                if (std::ranges::any_of(tree.saved->files(), is_damaged)) continue;
+                if (std::ranges::any_of(tree.saved->files(), is_corrupt)) continue;
                 if (lines.size() == lines_before || !begins_with(tree, lines.back().back())) {
                     lines.emplace_back();
                 }
@@ -155,7 +155,8 @@ class Checker {
         return lines;
     }
 
-    /// Grows `tree`, which has the first `done` segments, up to the end of `saved`.
+    /// Extends `tree`, which covers the first `done` segments, to the end of `saved`, and checks
+    /// its signature.
     Task<Result<void>> check_tree(transfer::TreeCheck* tree, const SavedPartition* saved,
                                   std::size_t done) {
         const BatchSink sink = [=, at = at_](Buffer batches, Offset end) {
@@ -196,7 +197,7 @@ class Checker {
     std::int64_t record_count_ = 0;
     std::map<std::string, std::pair<const SavedTopic*, std::set<std::string>>> keyrings_;
     std::map<std::pair<TopicId, std::int32_t>, std::vector<Tree>> trees_;
-    std::set<std::string> damaged_;
+    std::set<std::string> corrupt_;
 };
 
 }  // namespace

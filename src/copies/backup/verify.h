@@ -14,12 +14,13 @@
 namespace dlog::backup {
 
 struct Finding {
-    /// The damaged or missing file. It is empty if intact files do not give the signed tree.
+    /// The corrupt or missing file. Empty if the files are intact, but their Merkle tree differs
+    /// from the signed one.
     std::string file;
     /// Empty if the file belongs to no topic.
     std::string topic;
     Error error;
-    /// The backups that cannot be restored whole because of it.
+    /// The backups that cannot be fully restored because of this finding.
     std::set<std::string> backups;
 };
 
@@ -28,13 +29,15 @@ struct Report {
     std::vector<Finding> findings;
     std::uint64_t file_count = 0;
     std::uint64_t size_bytes = 0;
-    /// The partitions of verified topics whose trees are the signed ones, once for each backup.
+    /// The number of partitions whose Merkle trees match their signed checkpoints, counted once per
+    /// backup.
     std::uint64_t tree_count = 0;
     /// The public keys that have signed these trees.
     std::set<std::string> signers;
 };
 
-/// Checks the backups whose ids begin with one of `ids`, or all finished ones. Damage is no error.
+/// Checks the backups whose ids start with one of `ids`, or all finished ones. Corruption is
+/// reported as a finding, not as an error.
 [[nodiscard]] port::Task<Result<Report>> verify(Destination at, std::vector<std::string> ids);
 
 /// Checks all files of the manifests, each of them once, and the trees of verified topics.

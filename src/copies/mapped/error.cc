@@ -10,11 +10,11 @@ Error error_of(tablefile::Error error, std::string_view path) {
         case tablefile::Error::kNoTable:
             return {ErrorKind::kUnfit, name + " is not a table file"};
         case tablefile::Error::kNewer:
-            return {ErrorKind::kUnfit, name + " is of a newer version of DLog"};
+            return {ErrorKind::kUnfit, name + " was written by a newer version of DLog"};
         case tablefile::Error::kCut:
-            return {ErrorKind::kDamaged, name + " is cut short"};
-        case tablefile::Error::kDamaged:
-            return {ErrorKind::kDamaged, name + " is damaged"};
+            return {ErrorKind::kCorrupt, name + " is truncated"};
+        case tablefile::Error::kCorrupt:
+            return {ErrorKind::kCorrupt, name + " is corrupt"};
     }
     DLOG_UNREACHABLE();
 }

@@ -1,4 +1,5 @@
-/// Failures of table files, with a text for people.
+/// The error type for table files (memory-mapped key-value copies of a compacted topic), with
+/// user-facing messages.
 #pragma once
 
 #include <cstdint>
@@ -14,16 +15,17 @@
 namespace dlog::mapped {
 
 enum class ErrorKind : std::uint8_t {
-    kFile,      ///< The system could not open, map or write a file.
-    kDamaged,   ///< The file is cut, or has wrong bytes.
-    kUnfit,     ///< This file or this topic cannot be used.
-    kOutdated,  ///< The topic has changed in a way that its records do not tell.
-    kCluster,   ///< See `cause`.
+    kFile,     ///< The system could not open, map or write a file.
+    kCorrupt,  ///< The file is truncated or has invalid contents.
+    kUnfit,    ///< The file or the topic is not usable.
+    /// The topic changed in a way that the file cannot catch up with by reading new records.
+    kOutdated,
+    kCluster,  ///< A request to the cluster failed; see `cause`.
 };
 
 struct Error {
     ErrorKind kind = ErrorKind::kFile;
-    /// One sentence, without a full stop.
+    /// One sentence, without a final period.
     std::string text;
     client::Error cause = {};
 };
@@ -33,10 +35,10 @@ using Result = std::expected<T, Error>;
 
 [[nodiscard]] Error error_of(tablefile::Error error, std::string_view path);
 [[nodiscard]] Error error_of(client::Error error);
-/// For the errors of the room `files`.
+/// Converts an error of the `files` module.
 [[nodiscard]] Error error_of(std::string text);
 
-/// Converts the result of a room below. That of `tablefile` needs the file's `path`.
+/// Converts the result of a lower-level module. A `tablefile` result also needs the file's `path`.
 template <class T, class Other, class... Path>
 [[nodiscard]] Result<T> converted(std::expected<T, Other> result, const Path&... path) {
     if (!result) return std::unexpected(error_of(std::move(result).error(), path...));

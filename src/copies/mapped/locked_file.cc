@@ -15,7 +15,7 @@ using files::OpenFile;
 
 constexpr std::uint64_t kGrowthBytes = 1 << 20;
 
-/// Works on a file whose entries are damaged too: its readers need the new one most.
+/// Also works on a file with corrupt entries, whose readers need the replacement most.
 Result<void> mark_replaced(const std::string& path) {
     if (!files::identity_of(path)) return {};
     DLOG_TRY_ASSIGN(const OpenFile file, converted(OpenFile::open(path, OpenFile::Mode::kChange)));
@@ -31,9 +31,9 @@ Result<void> mark_replaced(const std::string& path) {
 
 Result<std::optional<OpenFile>> try_lock(const std::string& path) {
     std::error_code failed;
-    const std::filesystem::path folder = std::filesystem::path(path).parent_path();
-    if (!folder.empty() && !std::filesystem::exists(folder, failed) && !failed) {
-        return unexpected(error_of("there is no folder " + folder.string()));
+    const std::filesystem::path dir = std::filesystem::path(path).parent_path();
+    if (!dir.empty() && !std::filesystem::exists(dir, failed) && !failed) {
+        return unexpected(error_of("no such directory: " + dir.string()));
     }
     // Symbolic links to one file share its lock.
     const std::filesystem::path target = std::filesystem::canonical(path, failed);
@@ -56,19 +56,20 @@ Result<void> publish(const std::string& path, const tablefile::TableWriter& writ
     return converted(file->publish());
 }
 
-Result<KeptFile> KeptFile::take(std::unique_ptr<MappedFile> file) {
+Result<LockedFile> LockedFile::take(std::unique_ptr<MappedFile> file) {
     const std::string& path = file->file.path();
     DLOG_TRY_ASSIGN(const std::uint64_t used, converted(file->table.tail().file_bytes(), path));
-    // After a loss of power, pages of a tail may be there that the status does not know of.
+    // After a power loss, the file may contain appended pages beyond its recorded end, so truncate
+    // them.
     DLOG_TRY(converted(file->file.cut(used)));
     DLOG_TRY_ASSIGN(const tablefile::TailWriter tail,
                     converted(tablefile::TailWriter::open(file->mapping.bytes(),
                                                           file->table.header(), file->owner),
                               path));
-    return KeptFile(std::move(file), tail, used);
+    return LockedFile(std::move(file), tail, used);
 }
 
-Result<bool> KeptFile::append(const tablefile::Row& row) {
+Result<bool> LockedFile::append(const tablefile::Row& row) {
     const tablefile::Header& header = file_->table.header();
     const std::string& path = file_->file.path();
     if (header.partition_count > 1 || header.has_ranks) {
@@ -86,7 +87,7 @@ Result<bool> KeptFile::append(const tablefile::Row& row) {
     return true;
 }
 
-bool KeptFile::check_name() {
+bool LockedFile::check_name() {
     if (files::identity_of(file_->file.path()) == file_->file.identity()) return true;
     tablefile::set_replaced(file_->mapping.bytes(), file_->table.header(), true);
     return false;

@@ -1,4 +1,5 @@
-/// A table file as its keeper has it: locked, written, and appended to.
+/// Write access to a table file, for the process that keeps it up to date: locking, publishing and
+/// appending.
 #pragma once
 
 #include <cstdint>
@@ -14,29 +15,32 @@
 
 namespace dlog::mapped {
 
-/// Returns the locked file `PATH.lock`, or nothing if another keeper has it. The functions below
-/// are for its holder only.
+/// Locks and returns the file `PATH.lock`, or nothing if another refresher holds it. Only the lock
+/// holder may call the functions below.
 [[nodiscard]] Result<std::optional<files::OpenFile>> try_lock(const std::string& path);
 
-/// Writes a file, and moves the readers of the one that had its name over to it. If it fails, that
-/// one stays.
+/// Writes a new file at `path`, and switches the readers of the old file to it. On failure the old
+/// file stays.
 [[nodiscard]] Result<void> publish(const std::string& path, const tablefile::TableWriter& writer);
 
-class KeptFile {
+class LockedFile {
   public:
-    /// `file` was opened to be changed, and its tail is not foreign.
-    [[nodiscard]] static Result<KeptFile> take(std::unique_ptr<MappedFile> file);
+    /// `file` must be open for writing, and its tail (the rows appended since it was built) must
+    /// not be foreign as defined by `tablefile::Owner`.
+    [[nodiscard]] static Result<LockedFile> take(std::unique_ptr<MappedFile> file);
 
     [[nodiscard]] MappedFile& file() { return *file_; }
     [[nodiscard]] tablefile::TailWriter& tail() { return tail_; }
-    /// Returns false if the tail is full. A row that loses against another partition's is dropped.
+    /// Appends a row to the file's tail, and returns false if the tail is full. A row is dropped if
+    /// one from another partition supersedes it.
     [[nodiscard]] Result<bool> append(const tablefile::Row& row);
-    /// Returns false if the file was removed or moved. Its readers look for the next one then.
+    /// Returns false if the file was removed or renamed. It is then marked as replaced, so that its
+    /// readers reopen the path.
     [[nodiscard]] bool check_name();
 
   private:
-    KeptFile(std::unique_ptr<MappedFile> file, const tablefile::TailWriter& tail,
-             std::uint64_t allocated)
+    LockedFile(std::unique_ptr<MappedFile> file, const tablefile::TailWriter& tail,
+               std::uint64_t allocated)
         : file_(std::move(file)), tail_(tail), allocated_(allocated) {}
 
     std::unique_ptr<MappedFile> file_;

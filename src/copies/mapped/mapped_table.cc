@@ -23,12 +23,13 @@ Result<std::unique_ptr<MappedFile>> MappedFile::open(const std::string& path,
     DLOG_TRY_ASSIGN(files::OpenFile file, converted(files::OpenFile::open(path, mode)));
     DLOG_TRY_ASSIGN(const tablefile::Header header, read_header(file));
     DLOG_TRY_ASSIGN(files::Mapping mapping, converted(file.map(tablefile::Layout(header).end)));
-    // The device's number is left out: containers see other ones.
+    // The device number is omitted, because it differs between containers.
     DLOG_TRY_ASSIGN(const std::string boot, converted(files::boot_id()));
     const tablefile::Owner owner{hashing::hash_key(boot, {.low = file.identity().inode})};
     DLOG_TRY_ASSIGN(tablefile::Table table,
                     converted(tablefile::Table::open(mapping.bytes(), owner), path));
-    // The size is read after the tail's end, since a keeper makes room before it appends.
+    // Read the end of the appended rows before the file size, because the writer grows the file
+    // before it appends.
     DLOG_TRY_ASSIGN(const std::uint64_t needed, converted(table.tail().file_bytes(), path));
     DLOG_TRY_ASSIGN(const std::uint64_t size, converted(file.size()));
     if (size < needed) return unexpected(error_of(tablefile::Error::kCut, path));
@@ -51,7 +52,8 @@ Result<MappedFile*> MappedTable::current() {
     return file_.get();
 }
 
-/// The mark comes a moment before the new file, and stays if the keeper was killed in between.
+/// The "replaced" flag is set just before the new file appears, and stays set if the refresher was
+/// killed in between. So the path may still name the current file.
 Result<void> MappedTable::reopen() {
     const std::optional<files::Identity> named = files::identity_of(path_);
     if (!named || *named == file_->file.identity()) return {};

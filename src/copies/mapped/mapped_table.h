@@ -1,4 +1,4 @@
-/// A table file in a reader's memory.
+/// Reads a table file through a memory mapping.
 #pragma once
 
 #include <memory>
@@ -12,7 +12,8 @@
 
 namespace dlog::mapped {
 
-/// One file, whatever becomes of its name. The mapping leaves room for the whole tail.
+/// One memory-mapped table file, which stays valid if it is renamed or replaced. The mapping
+/// reserves address space for rows appended later.
 struct MappedFile {
     [[nodiscard]] static Result<std::unique_ptr<MappedFile>> open(const std::string& path,
                                                                   files::OpenFile::Mode mode);
@@ -24,14 +25,14 @@ struct MappedFile {
 
 [[nodiscard]] Result<tablefile::Header> read_header(const files::OpenFile& file);
 
-/// The file that a name leads to: if its keeper replaces it, the next call goes on with the new
-/// one. Belongs to one thread. All that it returns is valid until the next call.
+/// The table file at a path. If the refresher replaces the file, the next call switches to the new
+/// one. Not thread-safe. Returned values are valid until the next call.
 class MappedTable {
   public:
     [[nodiscard]] static Result<MappedTable> open(const std::string& path);
 
     [[nodiscard]] Result<MappedFile*> current();
-    /// Returns nothing if the key is not there.
+    /// Returns nothing if the key is absent.
     [[nodiscard]] Result<std::optional<std::string_view>> get(std::string_view key);
     [[nodiscard]] Result<tablefile::Progress> progress();
 
@@ -39,11 +40,11 @@ class MappedTable {
     MappedTable(std::string path, std::unique_ptr<MappedFile> file);
     [[nodiscard]] Result<void> reopen();
 
-    std::string path_;  ///< absolute, since the program may change its folder
+    std::string path_;  ///< Absolute, since the working directory may change.
     std::unique_ptr<MappedFile> file_;
 };
 
-/// Returns the path itself if the current folder is not known.
+/// Returns `path` unchanged if the working directory is unknown.
 [[nodiscard]] std::string absolute(const std::string& path);
 
 }  // namespace dlog::mapped

@@ -19,49 +19,54 @@
 
 namespace dlog::mapped {
 
-struct KeeperConfig {
+struct RefresherConfig {
     std::string topic;
     std::string path;
-    /// If it is not given, a file keeps its builder, and a new one gets the default.
+    /// If unset, an existing file keeps its hash builder, and a new file gets the default.
     std::optional<hashing::Builder> builder = {};
-    /// If it is not given, each file gets a random one.
+    /// If unset, each file gets a random hash secret.
     std::optional<hashing::Secret> secret = {};
     unsigned threads = 1;
-    /// While a topic is read, replaced rows are dropped once all rows have this size.
-    std::uint64_t spooled_bytes_least = 512 << 20;
+    /// While the topic is read, superseded rows are dropped once the on-disk row buffer reaches
+    /// this size.
+    std::uint64_t spooled_bytes_min = 512 << 20;
 };
 
-/// Is told what a keeper does, on the keeper's thread.
+/// Receives the refresher's events, on the refresher's thread.
 class Listener {
   public:
     virtual ~Listener() = default;
-    /// The topic is being read from its start; these are the sums so far.
+    /// Reports the running totals while the topic is read from its start.
     virtual void read(std::uint64_t /*records*/, std::uint64_t /*bytes*/) {}
-    /// The topic may be unfit for a table file: this client may not see its settings.
+    /// Called if the client lacks the privilege to describe the topic's settings, which therefore
+    /// cannot be validated.
     virtual void lacks_settings() {}
-    /// A file was made from all of the topic, of whose keys so many lie in several partitions.
+    /// A file was built from the whole topic. `spread_keys` counts the keys that occur in several
+    /// partitions.
     virtual void built(std::uint64_t /*spread_keys*/) {}
-    /// A value outside its key's partition was skipped. Called once for each pass over the topic.
+    /// Called once per pass over the topic if a record was skipped because its key belongs in
+    /// another partition.
     virtual void skips_misplaced() {}
-    /// The file will be built again, for this reason.
+    /// The file is about to be rebuilt for the given reason.
     virtual void rebuilds(const Error& /*reason*/) {}
     virtual void follows() {}
-    /// The keeper waits for the lock, which a different process holds.
+    /// The refresher is on standby, because another process holds the lock.
     virtual void stands_by() {}
-    /// Returns whether to try again.
+    /// Returns whether to retry.
     [[nodiscard]] virtual bool failed(const Error& /*error*/) { return true; }
 };
 
-/// Belongs to one core, which it blocks while it writes. One call at a time.
-class Keeper {
+/// Belongs to one core, and blocks it during file writes. Only one call may run at a time.
+class Refresher {
   public:
-    Keeper(client::Cluster& cluster, KeeperConfig config, Listener& listener)
+    Refresher(client::Cluster& cluster, RefresherConfig config, Listener& listener)
         : cluster_(cluster), config_(std::move(config)), listener_(listener) {}
 
-    /// Writes the file from all that the topic has now. Fails if another process keeps it.
+    /// Builds the file from the topic's current contents. Fails if another process holds the file's
+    /// lock.
     [[nodiscard]] port::Task<Result<void>> build();
-    /// Goes on with the file that is there, or builds it, and appends each change. Returns when the
-    /// cluster is closed, or with a failure after which the listener wants no other try.
+    /// Resumes the existing file, or builds a new one, and appends each change. Returns when the
+    /// cluster is closed, or with an error that the listener declines to retry.
     [[nodiscard]] port::Task<Result<void>> follow();
 
   private:
@@ -84,14 +89,14 @@ class Keeper {
     [[nodiscard]] hashing::ForEach for_each() const;
 
     client::Cluster& cluster_;
-    KeeperConfig config_;
+    RefresherConfig config_;
     Listener& listener_;
     std::unique_ptr<TopicReader> reader_;
-    std::optional<KeptFile> file_;
-    Duration pause_;  ///< before the next try
+    std::optional<LockedFile> file_;
+    Duration pause_;  ///< The backoff before the next retry.
 };
 
-/// The error for a file that is asked for as the table of another topic.
+/// Fails if `file` was built from a topic other than `topic`.
 [[nodiscard]] Result<void> check_topic(const MappedFile& file, std::string_view topic);
 
 }  // namespace dlog::mapped

@@ -23,7 +23,7 @@ constexpr std::size_t kPartitions = 3;
 struct Process final : Listener {
     Process(port::Ports& ports, const std::string& path)
         : cluster(ports, {.bootstrap = {{"broker", 9092}}}),
-          keeper(cluster, {.topic = "users", .path = path, .spooled_bytes_least = 4000}, *this) {
+          keeper(cluster, {.topic = "users", .path = path, .spooled_bytes_min = 4000}, *this) {
         ports.spawn.spawn(run(this));
     }
     static port::Task<void> run(Process* self) {
@@ -33,7 +33,7 @@ struct Process final : Listener {
     void built(std::uint64_t) override { ++builds; }
 
     client::Cluster cluster;
-    Keeper keeper;
+    Refresher keeper;
     int builds = 0;
     bool has_ended = false;
 };
@@ -66,11 +66,11 @@ struct Scene {
             }
             batch.append(Timestamp{1}, as_bytes(key), value);
         }
-        client::test::FakePartition::Answer answer;
+        client::test::FakePartition::RawResponse answer;
         broker.topics["users"][partition].append(batch.build().value().view(), answer);
     }
 
-    /// Runs until the file says that it is as of now, and compares it with the model.
+    /// Runs until the file is up to date, and compares it with the model.
     void check_current() {
         const Timestamp now = host.ports().clock.wall_now();
         const auto is_current = [&] {
@@ -91,8 +91,8 @@ struct Scene {
         REQUIRE(world.run_until([&] { return process.has_ended; }, seconds(600)));
     }
 
-    reactor::TempFolder folder;
-    const std::string path = folder.file("users.tbl");
+    reactor::TempDirectory dir;
+    const std::string path = dir.file("users.tbl");
     Random random;
     sim::World world;
     client::test::FakeBroker broker;

@@ -11,7 +11,7 @@ constexpr std::size_t kWriteBytes = 256 << 10;
 }  // namespace
 
 Result<Spool> Spool::beside(const std::string& path) {
-    DLOG_TRY_ASSIGN(files::OpenFile file, converted(files::OpenFile::scratch_beside(path)));
+    DLOG_TRY_ASSIGN(files::OpenFile file, converted(files::OpenFile::temporary_near(path)));
     return Spool(std::move(file));
 }
 
@@ -33,11 +33,11 @@ Result<void> Spool::flush() {
 Result<tablefile::Rows> Spool::rows() {
     DLOG_TRY(flush());
     DLOG_TRY_ASSIGN(mapping_, converted(file_.map(written_)));
-    // A table's checksums are computed from these bytes, and would vouch for damage in them.
+    // Verify the spooled rows: the table's checksums are computed from these bytes, and would hide
+    // corruption in them.
     for (const std::uint64_t at : positions_) {
         if (tablefile::read_checked_change(mapping_.bytes().subspan(at))) continue;
-        return unexpected(error_of("the disk of " + file_.path() +
-                                   " has returned other bytes than were written"));
+        return unexpected(error_of("the disk of " + file_.path() + " returned corrupt data"));
     }
     return tablefile::Rows{positions_.size(), [this](std::size_t i) {
                                const ByteView bytes = mapping_.bytes().subspan(positions_[i]);

@@ -1,4 +1,4 @@
-/// Holds rows on the disk until a table file is made of them.
+/// Buffers rows on disk until a table file is built from them.
 #pragma once
 
 #include <cstddef>
@@ -13,14 +13,14 @@
 
 namespace dlog::mapped {
 
-/// Takes 8 bytes of memory for each row. Its file has no name, so it goes with the process.
+/// Uses 8 bytes of memory per row. Its file is unlinked, so it disappears when the process exits.
 class Spool {
   public:
     [[nodiscard]] static Result<Spool> beside(const std::string& path);
 
     [[nodiscard]] std::uint64_t bytes() const { return written_ + unwritten_.size(); }
     [[nodiscard]] Result<void> add(const tablefile::Row& row);
-    /// They are valid until the next call, and until the spool is moved.
+    /// The rows are valid until the next call, or until the spool is moved.
     [[nodiscard]] Result<tablefile::Rows> rows();
 
   private:

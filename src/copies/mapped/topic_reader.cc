@@ -9,28 +9,28 @@
 #include "base/key_partition.h"
 #include "base/result.h"
 #include "client/admin/admin.h"
+#include "client/compaction_strategy.h"
 #include "client/partition_text.h"
 #include "client/ranges.h"
-#include "client/compaction_strategy.h"
 #include "port/clock.h"
 #include "record/batch.h"
 #include "record/error.h"
 #include "record/rank.h"
 #include "schema/columns.h"
-#include "tablefile/words.h"
+#include "tablefile/atomic_words.h"
 
 namespace dlog::mapped {
 
 using port::Task;
-using protocol::ErrorCode;
 
 namespace {
 
-// These two bound how old the time `as_of` gets while nothing is written.
+// These two limits bound how far `as_of`, the time up to which the rows are current, lags while the
+// topic is idle.
 constexpr Duration kWaitMax = milliseconds(250);
 constexpr std::int64_t kShapeAgeMaxMs = 500;
 constexpr Duration kRecheckInterval = seconds(2);
-/// A build waits this long for an open transaction that holds records back.
+/// A build waits this long for an open transaction that blocks later records.
 constexpr std::int64_t kTransactionWaitMs = 1'000;
 
 std::size_t index_of(const client::Fetched& fetched) {
@@ -58,7 +58,7 @@ std::unexpected<Error> TopicReader::outdated(std::string_view change) const {
     return unexpected(Error{ErrorKind::kOutdated, "topic " + topic_ + " " + std::string(change)});
 }
 
-/// Learns the topic's id anew, and returns its number of partitions.
+/// Refreshes the topic's id, and returns its partition count.
 Task<Result<std::size_t>> TopicReader::describe() {
     shape_time_ = now();
     cluster_.forget_topic(topic_);
@@ -81,7 +81,7 @@ Task<Result<void>> TopicReader::check_settings() {
     DLOG_CO_TRY_ASSIGN(const client::SettingValues settings,
                        converted(co_await client::describe_table_settings(
                            cluster_, topic_, std::move(names), cluster_.default_deadline())));
-    // Apache Kafka hides the settings from clients that may only read.
+    // Apache Kafka hides the settings from clients that have only the Read privilege.
     if (!settings.empty()) knows_settings_ = true;
     for (const auto& [name, value] : settings) {
         if (name == schema::kSetting) {
@@ -110,17 +110,18 @@ Task<Result<void>> TopicReader::check_settings() {
 Task<Result<void>> TopicReader::check_shape() {
     const TopicId known = id_;
     DLOG_CO_TRY_ASSIGN(const std::size_t count, co_await describe());
-    if (id_ != known) co_return outdated("was deleted and made again");
+    if (id_ != known) co_return outdated("was deleted and recreated");
     if (count != progress_.partitions.size()) co_return outdated("has more partitions now");
     co_return {};
 }
 
-/// A log that has lost records gives their offsets to others, under a later epoch (KIP-101).
+/// Detects log truncation: the offsets of lost records are reused under a later leader epoch
+/// (KIP-101).
 Task<Result<void>> TopicReader::check_epochs(Instant deadline) {
     std::vector<LeaderEpoch> epochs;
     for (const tablefile::Position& one : progress_.partitions) epochs.push_back(one.epoch);
     const auto ends = co_await client::list_epoch_ends(cluster_, topic_, epochs, deadline);
-    // Apache Kafka does not have this request.
+    // Apache Kafka does not support this request.
     if (!ends && ends.error().kind == client::ErrorKind::kUnsupported) co_return {};
     if (!ends) co_return unexpected(error_of(ends.error()));
     for (std::size_t i = 0; i < epochs.size() && i < ends->size(); ++i) {
@@ -145,7 +146,8 @@ Task<Result<void>> TopicReader::recheck() {
 Task<Result<void>> TopicReader::begin() {
     DLOG_CO_TRY_ASSIGN(const std::size_t count, co_await describe());
     if (count == 0 || count > tablefile::kPartitionsMax || topic_.size() > UINT8_MAX) {
-        co_return unfit("topic " + topic_ + " has a name or partitions that no table file holds");
+        co_return unfit("topic " + topic_ +
+                        " has a name or partition count that table files do not support");
     }
     std::vector<std::int32_t> partitions(count);
     std::iota(partitions.begin(), partitions.end(), 0);
@@ -175,7 +177,7 @@ Task<Result<void>> TopicReader::resume(TopicId id, tablefile::Progress progress)
         co_return outdated("had an open transaction when the file was built");
     }
     if (now().ms - progress_.as_of.ms > delete_retention_ms_) {
-        co_return outdated("was last read longer ago than its delete.retention.ms");
+        co_return outdated("has not been read within its delete.retention.ms");
     }
     DLOG_CO_TRY(co_await check_epochs(cluster_.default_deadline()));
     assign();
@@ -194,7 +196,8 @@ Task<Result<void>> TopicReader::read(Take take) {
     const Timestamp polled_at = now();
     DLOG_CO_TRY_ASSIGN(const std::vector<client::Fetched> answers,
                        converted(co_await fetcher_.poll(cluster_.default_deadline())));
-    // Fetches go by the topic's name. After a failed one, the metadata may be another topic's.
+    // Fetches identify the topic by name. After a failed fetch, the refreshed metadata may belong
+    // to a recreated topic.
     const client::TopicInfoPtr known = cluster_.known_topic(topic_);
     if (known == nullptr || known->id != id_ ||
         std::abs(now().ms - shape_time_.ms) >= kShapeAgeMaxMs) {
@@ -217,16 +220,16 @@ Task<Result<void>> TopicReader::read(Take take) {
 }
 
 Result<void> TopicReader::check_answer(const client::Fetched& fetched) const {
-    if (fetched.error && fetched.error->code == ErrorCode::kOffsetOutOfRange) {
-        return outdated("no longer has the offset that comes next");
+    if (fetched.error && fetched.error->code == protocol::ErrorCode::kOffsetOutOfRange) {
+        return outdated("no longer contains the next offset to read");
     }
     if (fetched.error) return unexpected(error_of(*fetched.error));
-    // Retention, TRUNCATE and DeleteRecords remove keys without a record that says so.
+    // Retention, TRUNCATE and DeleteRecords remove keys without writing tombstones.
     if (fetched.log_start_offset > progress_.partitions[index_of(fetched)].start) {
         return outdated("begins at a later offset now");
     }
     if (std::max(fetched.next_offset, fetched.replicated_end) >= tablefile::kOffsetMax) {
-        return unfit("topic " + topic_ + " has offsets that no table file holds");
+        return unfit("topic " + topic_ + " has offsets too large for a table file");
     }
     return {};
 }
@@ -253,7 +256,7 @@ Result<void> TopicReader::read_batch(const client::Fetched& fetched, ByteView ba
         const auto has_record = reader->next(record);
         if (!has_record) return unreadable(has_record.error());
         if (!*has_record) return {};
-        // A topic may have records without keys from before it was compacted.
+        // Records without a key may date from before compaction was enabled.
         if (record.offset < position.next || !record.key) continue;
         if (record.offset >= fetched.next_offset) return unreadable(record::Error::kCorruptRecord);
         position.last = record.offset;
@@ -279,7 +282,8 @@ void TopicReader::note_answer(const client::Fetched& fetched, Timestamp polled_a
     position.next = std::max(position.next, fetched.next_offset);
     position.end = std::max(fetched.replicated_end, position.next);
 
-    // A reader that never reaches the end still passes the ends that it has seen before.
+    // Remember an end offset and when it was seen. Reaching it advances `as_of`, even if the reader
+    // never catches up with the current end.
     Freshness& freshness = freshness_[index_of(fetched)];
     if (freshness.goal == kNoOffset || position.next == position.end) {
         freshness.goal = position.end;

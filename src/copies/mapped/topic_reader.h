@@ -1,4 +1,4 @@
-/// Reads the committed records of a compacted topic as rows, and knows how far it has come.
+/// Reads the committed records of a compacted topic as rows, and tracks its position.
 #pragma once
 
 #include <cstdint>
@@ -19,44 +19,47 @@
 
 namespace dlog::mapped {
 
-/// Belongs to one core. Its calls fail with kOutdated if the rows that it has returned no longer
-/// add up to the topic. After a failure it can only be closed: `co_await close()` before it is
-/// destroyed.
+/// Belongs to one core. Calls fail with kOutdated if the rows returned so far no longer reflect the
+/// topic. After an error the reader can only be closed. Call `co_await close()` before destroying
+/// it.
 class TopicReader {
   public:
     TopicReader(client::Cluster& cluster, std::string topic);
 
-    /// Begins at the start of the topic.
+    /// Starts reading at the beginning of the topic.
     [[nodiscard]] port::Task<Result<void>> begin();
-    /// Goes on where a file has come to.
+    /// Resumes from the position stored in a table file.
     [[nodiscard]] port::Task<Result<void>> resume(TopicId id, tablefile::Progress progress);
 
-    /// During the call `progress()` includes the row.
+    /// During the callback, `progress()` already includes the row.
     using Take = std::function<Result<void>(const tablefile::Row&)>;
-    /// Hands the rows of the next answers to `take`. Returns within a moment if there are none.
+    /// Passes the rows of the next fetch responses to `take`. Returns after a short wait if there
+    /// are none.
     [[nodiscard]] port::Task<Result<void>> read(Take take);
     [[nodiscard]] port::Task<void> close() { return fetcher_.close(); }
 
     [[nodiscard]] TopicId topic_id() const { return id_; }
     [[nodiscard]] const tablefile::Progress& progress() const { return progress_; }
-    /// True once it has read all that the topic had at `begin`, up to any open transaction.
+    /// True once the reader has read everything that the topic had at `begin`, up to any open
+    /// transaction.
     [[nodiscard]] bool has_caught_up() const { return progress_.as_of != kNoTimestamp; }
-    /// False if the broker has not shown the topic's settings, which were not checked then.
+    /// False if the broker did not return the topic's settings, so they were not validated.
     [[nodiscard]] bool knows_settings() const { return knows_settings_; }
-    /// The topic has a compaction strategy under which a later record can lose.
+    /// True if the topic's compaction strategy lets an earlier record win over a later one.
     [[nodiscard]] bool has_ranks() const { return strategy_.is_ranked(); }
-    /// The topic has a PRIMARY KEY and several partitions, so a key is valid in only one of them.
+    /// True if the topic has a PRIMARY KEY and several partitions, so that a key is valid in only
+    /// one partition.
     [[nodiscard]] bool skips_misplaced() const { return skips_misplaced_; }
-    /// The number of values that were skipped for that reason.
+    /// The number of values skipped because they were in the wrong partition.
     [[nodiscard]] std::uint64_t misplaced_count() const { return misplaced_count_; }
-    /// How long compaction keeps a deletion.
+    /// How long compaction retains a tombstone.
     [[nodiscard]] std::int64_t delete_retention_ms() const { return delete_retention_ms_; }
 
   private:
-    /// Turns offsets into times for one partition.
+    /// Tracks the time up to which one partition has been read.
     struct Freshness {
         Timestamp as_of = kNoTimestamp;
-        /// The request that is under way, or the next one, is not sent before this time.
+        /// A lower bound for the send time of the in-flight or next fetch request.
         Timestamp asked_after;
         /// The partition ended at or before `goal` at `goal_time`.
         Offset goal = kNoOffset;
@@ -91,7 +94,7 @@ class TopicReader {
     std::uint64_t misplaced_count_ = 0;
     Instant recheck_at_;
     std::int64_t delete_retention_ms_ = 86'400'000;
-    /// When the topic was last seen with this id and these partitions.
+    /// When the topic's id and partition count were last confirmed.
     Timestamp shape_time_;
 };
 

@@ -12,13 +12,14 @@ namespace dlog::mirror {
 
 namespace {
 
-/// One batch is too little: after an election a producer may send it again, to the same offset.
+/// Comparing one batch is not enough: after an election, a producer may resend it to the same
+/// offset.
 constexpr std::int64_t kFirstWidth = 32;
 constexpr std::int64_t kWidthFactor = 16;
-/// Evidence::kNoDifference looks no further back than this many offsets.
+/// Evidence::kNoDifference compares at most this many offsets from the end.
 constexpr std::int64_t kWidthWithoutProof = 8192;
 
-/// The records of a log in [next, to), page by page.
+/// Iterates over the records of a log in [next, to), one fetch at a time.
 struct Cursor {
     const LogView* log = nullptr;
     Offset next;
@@ -26,7 +27,8 @@ struct Cursor {
     Fingerprints held = {};
 };
 
-/// Leaves `held` empty only at the end.
+/// Fetches the next record hashes into `cursor->held`, which stays empty only at the end of the
+/// range.
 port::Task<Result<void>> refill(Cursor* cursor) {
     const Place& place = cursor->log->place;
     while (cursor->held.empty() && cursor->next < cursor->to) {

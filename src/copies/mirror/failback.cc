@@ -6,11 +6,10 @@
 #include <optional>
 #include <utility>
 
-#include "base/assert.h"
 #include "base/result.h"
+#include "client/admin/descriptions.h"
 #include "client/consumer/read_committed.h"
 #include "client/copies.h"
-#include "client/admin/descriptions.h"
 #include "client/outcome.h"
 #include "client/partition_text.h"
 #include "mirror/comparison.h"
@@ -28,12 +27,12 @@ namespace {
 constexpr std::size_t kTopicNameBytesMax = 249;
 constexpr std::size_t kIdCharacters = 6;
 
-/// The part of one of the target's logs that the source does not have.
+/// The divergent suffix of a target log: the part that the source lacks.
 struct Branch {
     LogView log;
     OwnRecords own;
-    /// Transactions that began before `own.agreed`, and that the source has aborted after it. The
-    /// target may have committed them.
+    /// Transactions that began before `own.agreed` and that the source aborted after it. The target
+    /// may have committed them.
     std::map<ProducerId, Offset> torn = {};
 
     [[nodiscard]] Offset first() const {
@@ -68,14 +67,14 @@ port::Task<Result<void>> count_records(Branch* branch) {
     co_return Result<void>();
 }
 
-/// The id makes the name the same in each run, and another for each life of the topic.
+/// Including the topic id keeps the name stable across runs, but distinct for a recreated topic.
 std::string saved_name_of(const Side& side) {
     const std::string ending =
         ".saved-" + client::topic_id_text(side.info->id).substr(0, kIdCharacters);
     return side.info->name.substr(0, kTopicNameBytesMax - ending.size()) + ending;
 }
 
-/// A node may take a moment to learn of a new topic.
+/// Retries briefly, because a node may not have the new topic's metadata yet.
 port::Task<Result<client::CopyRange>> append_to_new(client::Cluster* cluster,
                                                     client::CopyAppend append) {
     const Instant deadline = cluster->default_deadline();
@@ -86,7 +85,7 @@ port::Task<Result<client::CopyRange>> append_to_new(client::Cluster* cluster,
     }
 }
 
-/// The saved records keep their offsets, so an interrupted run goes on where it ended.
+/// The saved records keep their offsets, so an interrupted run resumes where it stopped.
 port::Task<Result<void>> save_branch(const Branch* branch, client::CopyAppend append) {
     client::Cluster* const cluster = &branch->log.reader->cluster();
     DLOG_CO_TRY_ASSIGN(client::CopyRange saved, co_await append_to_new(cluster, append));
@@ -108,7 +107,7 @@ port::Task<Result<void>> save_branch(const Branch* branch, client::CopyAppend ap
     co_return Result<void>();
 }
 
-/// By its id, so that a retry never deletes the new copy.
+/// Deletes by topic id, so that a retry never deletes the new mirror topic.
 port::Task<Result<void>> delete_topic(client::Cluster* cluster, client::TopicInfoPtr topic) {
     const Instant deadline = cluster->default_deadline();
     protocol::DeleteTopicsRequest request;
@@ -162,7 +161,7 @@ DivergedTopic summary_of(const TopicPair& pair, const std::vector<Branch>& branc
     return topic;
 }
 
-/// Returns nothing if the partition can follow as it is.
+/// Returns the divergent suffix, or nothing if the partition can be mirrored as it is.
 port::Task<Result<std::optional<Branch>>> Rejoin::branch_of(const TopicPair* pair,
                                                             std::int32_t partition) {
     DLOG_CO_TRY_ASSIGN(const LogView old,
@@ -175,7 +174,8 @@ port::Task<Result<std::optional<Branch>>> Rejoin::branch_of(const TopicPair* pai
         DLOG_CO_TRY_ASSIGN(
             Comparison comparison,
             co_await compare(old, now, is_copy ? Evidence::kNoDifference : Evidence::kProof));
-        // An empty log proves nothing, and would skip the source's first records.
+        // An empty target log proves no match, and mirroring from its end offset would skip the
+        // source's first records.
         const bool would_skip =
             !is_copy && old.range.start == old.range.end && now.range.start < old.range.end;
         if (comparison.is_prefix && !would_skip) co_return std::nullopt;
@@ -253,12 +253,14 @@ port::Task<Result<std::string>> Rejoin::save(const TopicPair* pair,
 port::Task<Result<Rejoined>> Rejoin::run(const Selection* selection, bool saves) {
     DLOG_CO_TRY_ASSIGN(Survey found, co_await survey(sites_, *selection));
     source_cluster_ = found.clusters.source;
-    // This look changes nothing, so a command with the sites exchanged stops no producer.
+    // This first pass is read-only, so running the command with the clusters swapped fences no
+    // producer.
     Rejoined outcome;
     std::vector<TopicPair> pairs;
     std::vector<Fence> fences;
     for (TopicPair& pair : found.topics) {
-        // A source's topic that is fenced for the target is not the one that leads.
+        // Skip a source topic that is not the primary: it mirrors the target, or was made read-only
+        // to do so.
         const auto back = pair.source.origin();
         if (back && back->cluster == found.clusters.target) continue;
         if (pair.source.info == nullptr || pair.target.info == nullptr) continue;
@@ -274,7 +276,7 @@ port::Task<Result<Rejoined>> Rejoin::run(const Selection* selection, bool saves)
     if (!outcome.diverged.empty()) co_return outcome;
     DLOG_CO_TRY(at_target(co_await fence_topics(sites_.target, std::move(fences))));
     for (TopicPair& pair : pairs) {
-        // It may have got more partitions before the fence.
+        // Partitions may have been added before the topic was fenced.
         DLOG_CO_TRY_ASSIGN(const auto info, at_target(co_await sites_.target.shape_of(
                                                 pair.name, sites_.target.default_deadline())));
         if (info->id == pair.target.info->id) pair.target.info = info;
@@ -286,7 +288,7 @@ port::Task<Result<Rejoined>> Rejoin::run(const Selection* selection, bool saves)
         }
         DivergedTopic& topic = outcome.diverged.emplace_back(summary_of(pair, branches));
         if (!saves) {
-            sites_.say(pair.name + " has changed during the comparison, and is fenced now");
+            sites_.say(pair.name + " changed during the comparison, and is now fenced");
             continue;
         }
         DLOG_CO_TRY_ASSIGN(topic.saved_in, at_target(co_await save(&pair, &branches)));

@@ -1,4 +1,5 @@
-/// Makes the topics of a site that has led into copies of the site that leads now.
+/// Failback: turns the topics of the former primary cluster into mirror topics of the current
+/// primary.
 #pragma once
 
 #include <cstdint>
@@ -6,41 +7,41 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "mirror/sites.h"
-#include "mirror/survey.h"
+#include "mirror/clusters.h"
+#include "mirror/topic_pairs.h"
 #include "port/task.h"
 
 namespace dlog::mirror {
 
-/// A partition of the target that is not the beginning of the source's.
+/// A partition of the target cluster that has diverged: its log is not a prefix of the source's.
 struct OwnRecords {
     std::int32_t partition = 0;
-    /// The sites agree before this offset.
+    /// The two clusters' logs match before this offset.
     Offset agreed;
-    /// The records from there on, and earlier ones of transactions that only the source has
-    /// aborted. Markers and records that the target has aborted do not count.
+    /// The number of records from `agreed` on, plus earlier records of transactions that only the
+    /// source aborted. Markers and records that the target aborted do not count.
     std::int64_t count = 0;
-    /// If false, the source may have had some of them, and has compacted or deleted them.
+    /// If false, the source may once have had some of these records, and compacted or deleted them.
     bool is_certain = true;
 };
 
 struct DivergedTopic {
     std::string name;
     std::vector<OwnRecords> partitions;
-    /// The target's topic that has the records now. Empty if none were saved.
+    /// The topic in the target cluster that holds the saved records. Empty if none were saved.
     std::string saved_in = {};
 };
 
 struct Rejoined {
-    /// The topics that have become copies with the records that they had.
+    /// The topics that became mirror topics in place, keeping their records.
     std::vector<std::string> converted;
     std::vector<DivergedTopic> diverged;
 };
 
-/// The target is the old site. A log cannot be cut back, so a topic with records of its own cannot
-/// follow. With `saves` these records go to a topic beside it, and it is deleted for a mirror to
-/// copy it anew. Without `saves` it stays, and if that is clear from the start, no topic changes.
-/// It is safe to repeat.
+/// Runs a failback; the target is the former primary. A log's end cannot be truncated, so a
+/// diverged topic cannot become a mirror topic. With `saves`, its divergent records are saved to a
+/// separate topic, and it is deleted so that a mirror copies it again. Without `saves` it is kept,
+/// and if the first comparison finds divergence, no topic changes. Safe to retry.
 [[nodiscard]] port::Task<Result<Rejoined>> rejoin(Sites& sites, Selection selection, bool saves);
 
 }  // namespace dlog::mirror

@@ -9,15 +9,14 @@
 #include "base/joined.h"
 #include "base/result.h"
 #include "client/admin/admin.h"
-#include "client/copies.h"
 #include "client/admin/groups.h"
-#include "client/partition_text.h"
 #include "client/admin/transaction_admin.h"
+#include "client/copies.h"
 #include "mirror/comparison.h"
 #include "mirror/fence.h"
 #include "port/clock.h"
-#include "transfer/notes.h"
 #include "transfer/requests.h"
+#include "transfer/results.h"
 
 namespace dlog::mirror {
 
@@ -27,7 +26,7 @@ namespace {
 
 constexpr std::size_t kProblemsShown = 10;
 
-/// The ends of all partitions, by topic.
+/// The end offsets of all partitions, by topic.
 using Ends = std::map<std::string, std::vector<Offset>>;
 
 port::Task<Result<void>> read_ends(client::Cluster* cluster, std::string topic,
@@ -50,7 +49,8 @@ port::Task<Result<void>> promote(Sites* sites, std::string topic) {
     co_return Result<void>();
 }
 
-/// Asks the view's leader, which checks the rights before all else.
+/// Probes the view's leader with an empty append, since the leader checks privileges before
+/// anything else.
 port::Task<Result<void>> check_right_to_view(client::Cluster* target, std::string view) {
     std::vector<client::CopyAppend> questions;
     questions.push_back({.topic = view, .partition = 0});
@@ -60,10 +60,10 @@ port::Task<Result<void>> check_right_to_view(client::Cluster* target, std::strin
     if (answer || answer.error().code != protocol::ErrorCode::kTopicAuthorizationFailed) {
         co_return Result<void>();
     }
-    co_return refused("nothing was taken over: " + view +
-                      " is a live view, and only a super user may take it over\n"
-                      "  sign in as one, or give --to unix:DATA_FOLDER/dlog.sock on a node of the "
-                      "target; --exclude leaves it for later");
+    co_return refused(
+        "nothing was failed over: " + view +
+        " is a live view, and only a super user may fail it over\n  authenticate as one, or use "
+        "--to unix:DATA_DIR/dlog.sock on a target node; --exclude skips it");
 }
 
 std::vector<std::string> names_of(const std::vector<TopicPair>& pairs) {
@@ -81,21 +81,21 @@ std::vector<std::string> topics_that_differ(const Ends& one, const Ends& other) 
     return names;
 }
 
-std::unexpected<Error> refuse_for(std::string reason, std::vector<std::string> problems) {
+std::unexpected<Error> reject_for(std::string reason, std::vector<std::string> problems) {
     const std::size_t more = problems.size() - std::min(problems.size(), kProblemsShown);
     problems.resize(problems.size() - more);
     if (more > 0) problems.push_back("and " + std::to_string(more) + " more");
     return refused(std::move(reason) + ":\n  " + joined(problems, "\n  "));
 }
 
-class Takeover {
+class Failover {
   public:
-    Takeover(Sites& sites, MirrorConfig config)
+    Failover(Sites& sites, MirrorConfig config)
         : sites_(sites), config_(std::move(config)), source_(sites.source), target_(sites.target) {
         config_.is_once = true;
     }
 
-    port::Task<Result<TakenOver>> run(Duration quiet);
+    port::Task<Result<FailedOver>> run(Duration quiet);
     port::Task<void> close() {
         co_await source_.close();
         co_await target_.close();
@@ -119,16 +119,16 @@ class Takeover {
     bool has_fenced_ = false;
     ClusterIds clusters_;
     std::vector<TopicPair> pairs_;
-    /// An earlier run has drained these, or has left them out.
+    /// Topics that an earlier run has already drained, or that are skipped.
     std::set<std::string> not_copied_;
 };
 
-bool Takeover::is_fenced(const TopicPair& pair) const {
+bool Failover::is_fenced(const TopicPair& pair) const {
     const auto origin = pair.source.origin();
     return origin && origin->cluster == clusters_.target;
 }
 
-std::vector<Fence> Takeover::fences(Origin::Stage stage) const {
+std::vector<Fence> Failover::fences(Origin::Stage stage) const {
     std::vector<Fence> all;
     for (const TopicPair& pair : pairs_) {
         all.push_back({pair.name, Origin::of(clusters_.target, pair.target.info->id, stage)});
@@ -136,7 +136,7 @@ std::vector<Fence> Takeover::fences(Origin::Stage stage) const {
     return all;
 }
 
-port::Task<Result<bool>> Takeover::has_all_records(const TopicPair* pair) {
+port::Task<Result<bool>> Failover::has_all_records(const TopicPair* pair) {
     if (pair->source.partition_count() > pair->target.partition_count()) co_return false;
     const Evidence evidence = is_fenced(*pair) ? Evidence::kNoDifference : Evidence::kProof;
     for (std::int32_t i = 0; i < pair->source.partition_count(); ++i) {
@@ -149,8 +149,8 @@ port::Task<Result<bool>> Takeover::has_all_records(const TopicPair* pair) {
     co_return true;
 }
 
-/// Fills `pairs_`, or refuses a topic that cannot be taken over without a loss.
-port::Task<Result<void>> Takeover::choose_topics() {
+/// Fills `pairs_`. Fails if a topic cannot fail over without data loss.
+port::Task<Result<void>> Failover::choose_topics() {
     DLOG_CO_TRY_ASSIGN(Survey found, co_await survey(sites_, config_.topics));
     clusters_ = found.clusters;
     pairs_.clear();
@@ -159,40 +159,42 @@ port::Task<Result<void>> Takeover::choose_topics() {
         const Relation relation = pair.relation;
         if (relation == Relation::kDeleted || relation == Relation::kReversed) {
             if (not_copied_.insert(pair.name).second && relation == Relation::kDeleted) {
-                sites_.say(pair.name + " stays a copy: the source no longer has it");
+                sites_.say(pair.name + " stays a mirror topic: the source no longer has it");
             }
             continue;
         }
-        // A source in Kafka has no fence that shows whether an earlier run has promoted its copy.
+        // An Apache Kafka source is never marked read-only, so it cannot show whether an earlier
+        // run already promoted the mirror topic.
         const bool may_be_promoted =
             can_fence_ ? relation == Relation::kTakingOver && is_fenced(pair)
                        : relation == Relation::kTakingOver || relation == Relation::kBothLead;
         if (may_be_promoted) {
             DLOG_CO_TRY_ASSIGN(const bool has_all, co_await has_all_records(&pair));
-            if (!has_all) problems.push_back(pair.name + ": both sites have records of their own");
+            if (!has_all)
+                problems.push_back(pair.name + ": the topic has diverged between the clusters");
             not_copied_.insert(pair.name);
         } else if (relation != Relation::kCopied && relation != Relation::kNew) {
             problems.push_back(pair.name + ": " + std::string(problem_of(relation)));
         } else if (!pair.source.mirror_source.empty() && !is_fenced(pair)) {
-            problems.push_back(pair.name + ": the source's topic is itself a copy, of " +
+            problems.push_back(pair.name + ": the source topic is itself a copy of " +
                                pair.source.mirror_source);
         }
         has_fenced_ = has_fenced_ || is_fenced(pair);
         pairs_.push_back(std::move(pair));
     }
-    if (!problems.empty()) co_return refuse_for("some topics cannot be taken over", problems);
+    if (!problems.empty()) co_return reject_for("some topics cannot fail over", problems);
     co_return Result<void>();
 }
 
-/// Runs a mirror to the end, and returns where the copies end.
-port::Task<Result<Ends>> Takeover::catch_up() {
+/// Runs a mirror until it has caught up, and returns the end offsets of the mirror topics.
+port::Task<Result<Ends>> Failover::catch_up() {
     Mirror mirror(sites_, config_);
     co_await mirror.run();
     Status status = mirror.status();
     std::erase_if(status.topics,
                   [&](const TopicStatus& topic) { return not_copied_.contains(topic.name); });
     if (auto problems = status.all_problems(); !problems.empty()) {
-        co_return refuse_for("the copies cannot catch up", std::move(problems));
+        co_return reject_for("the mirror topics cannot catch up", std::move(problems));
     }
     Ends ends;
     for (const TopicStatus& topic : status.topics) {
@@ -202,7 +204,7 @@ port::Task<Result<Ends>> Takeover::catch_up() {
     co_return ends;
 }
 
-port::Task<Result<Ends>> Takeover::source_ends() {
+port::Task<Result<Ends>> Failover::source_ends() {
     Ends ends;
     std::vector<port::Task<Result<void>>> tasks;
     for (const TopicPair& pair : pairs_) {
@@ -213,8 +215,9 @@ port::Task<Result<Ends>> Takeover::source_ends() {
     co_return ends;
 }
 
-/// Members that stay at the source can commit offsets that are no longer copied.
-port::Task<void> Takeover::tell_of_members() {
+/// Warns about consumers that remain on the source cluster, because their offset commits are no
+/// longer copied.
+port::Task<void> Failover::tell_of_members() {
     client::Cluster& source = sites_.source;
     const auto groups = co_await client::list_groups(source, {}, source.default_deadline());
     if (!groups) co_return;
@@ -228,57 +231,57 @@ port::Task<void> Takeover::tell_of_members() {
         };
         if (!described || std::ranges::none_of(described->members, reads_one)) continue;
         sites_.say("the group " + group.id +
-                   " still has members at the source; at the target it will read again what they "
-                   "commit from now on");
+                   " still has members at the source; their further commits are not copied, so the "
+                   "target will redeliver those records");
     }
 }
 
-port::Task<Result<void>> Takeover::hand_over(Duration quiet) {
+port::Task<Result<void>> Failover::hand_over(Duration quiet) {
     if (can_fence_) {
         has_fenced_ = true;
         DLOG_CO_TRY(
-            at_source(co_await fence_topics(sites_.source, fences(Origin::Stage::kTakeover))));
+            at_source(co_await fence_topics(sites_.source, fences(Origin::Stage::kFailover))));
     }
     DLOG_CO_TRY_ASSIGN(const Ends ends, co_await source_ends());
     if (!can_fence_) co_await port::sleep_for(sites_.ports().clock, quiet);
     DLOG_CO_TRY_ASSIGN(const Ends copied, co_await catch_up());
     DLOG_CO_TRY_ASSIGN(const Ends later, co_await source_ends());
     if (auto grown = topics_that_differ(ends, later); !grown.empty()) {
-        co_return refuse_for(
-            "stop the producers at the source, and run this again; these still grow",
+        co_return reject_for(
+            "stop the producers at the source, and run this again; these topics still grow",
             std::move(grown));
     }
     if (auto short_ones = topics_that_differ(ends, copied); !short_ones.empty()) {
-        co_return refuse_for(
+        co_return reject_for(
             "transactions are open at the source; wait for them or see `dlog txn find-hanging`, "
-            "and run this again; they are in",
+            "and run this again; affected topics",
             std::move(short_ones));
     }
     DLOG_CO_TRY(co_await promote_all(sites_, names_of(pairs_)));
     DLOG_CO_TRY_ASSIGN(const Ends last, co_await source_ends());
     if (auto grown = topics_that_differ(ends, last); !grown.empty()) {
-        co_return refuse_for(
-            "the target leads now, but the source has taken records at the last moment, which the "
-            "target lacks; they are in",
+        co_return reject_for(
+            "the target is now primary, but lacks records that the source accepted at the last "
+            "moment; affected topics",
             std::move(grown));
     }
     if (!can_fence_) co_return Result<void>();
     co_return at_source(co_await set_origins(sites_.source, fences(Origin::Stage::kFollows)));
 }
 
-port::Task<Result<TakenOver>> Takeover::run(Duration quiet) {
+port::Task<Result<FailedOver>> Failover::run(Duration quiet) {
     DLOG_CO_TRY_ASSIGN(can_fence_, at_source(co_await takes_copies(sites_.source)));
-    // Producers go on while most of the work is done, and while anything would make it fail.
+    // Do most of the copying, and every check that can fail, before fencing the producers.
     Result<void> done = co_await choose_topics();
     if (done) {
         if (const auto ends = co_await catch_up(); !ends) done = unexpected(ends.error());
     }
     if (done) done = co_await choose_topics();
     if (done) {
-        // These were made at the source a moment ago.
+        // Skip topics that were just created at the source and have no mirror topic yet.
         std::erase_if(pairs_, [&](const TopicPair& pair) {
             if (pair.relation == Relation::kNew)
-                sites_.say(pair.name + " is new, and stays behind");
+                sites_.say(pair.name + " is new, and is not failed over");
             return pair.relation == Relation::kNew;
         });
         if (!pairs_.empty()) done = co_await hand_over(quiet);
@@ -288,7 +291,7 @@ port::Task<Result<TakenOver>> Takeover::run(Duration quiet) {
     }
     DLOG_CO_TRY(std::move(done));
     co_await tell_of_members();
-    co_return TakenOver{.topics = names_of(pairs_), .is_source_fenced = can_fence_};
+    co_return FailedOver{.topics = names_of(pairs_), .is_source_fenced = can_fence_};
 }
 
 port::Task<Result<CopyAtRisk>> inspect_copy(Reader* reader, const Side* side) {
@@ -315,10 +318,10 @@ port::Task<Result<CopyAtRisk>> inspect_copy(Reader* reader, const Side* side) {
 
 }  // namespace
 
-port::Task<Result<TakenOver>> take_over(Sites& sites, MirrorConfig config, Duration quiet) {
-    Takeover takeover(sites, std::move(config));
-    auto taken = co_await takeover.run(quiet);
-    co_await takeover.close();
+port::Task<Result<FailedOver>> take_over(Sites& sites, MirrorConfig config, Duration quiet) {
+    Failover failover(sites, std::move(config));
+    auto taken = co_await failover.run(quiet);
+    co_await failover.close();
     co_return taken;
 }
 
@@ -331,8 +334,9 @@ port::Task<Result<std::vector<CopyAtRisk>>> copies_at_risk(client::Cluster& targ
         examples.try_emplace(side.origin()->cluster, name + " of " + side.origin()->cluster);
     }
     if (examples.size() > 1) {
-        co_return refused("the copies come from several clusters; --topics chooses those of one: " +
-                          joined(examples, ", ", [](const auto& one) { return one.second; }));
+        co_return refused(
+            "the mirror topics come from several clusters; use --topics to select those of one: " +
+            joined(examples, ", ", [](const auto& one) { return one.second; }));
     }
     Reader reader(target);
     Result<std::vector<CopyAtRisk>> copies;
@@ -352,7 +356,8 @@ port::Task<Result<void>> promote_all(Sites& sites, std::vector<std::string> topi
     client::Cluster& target = sites.target;
     DLOG_CO_TRY_ASSIGN(auto definitions, at_target(co_await transfer::read_definitions(
                                              target, topics, target.default_deadline())));
-    if (definitions.size() != topics.size()) co_return refused("a copy was deleted meanwhile");
+    if (definitions.size() != topics.size())
+        co_return refused("a mirror topic was deleted during the failover");
     transfer::sort_by_dependence(definitions);
     for (const transfer::TopicDefinition& definition : definitions) {
         if (definition.is_live())

@@ -1,4 +1,4 @@
-/// Turns the copies at the target into the topics that clients write to.
+/// Failover: promotes the mirror topics in the target cluster to ordinary, writable topics.
 #pragma once
 
 #include <cstdint>
@@ -8,40 +8,42 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "client/cluster.h"
+#include "mirror/clusters.h"
 #include "mirror/mirror.h"
-#include "mirror/sites.h"
 #include "port/task.h"
 
 namespace dlog::mirror {
 
-struct TakenOver {
+struct FailedOver {
     std::vector<std::string> topics;
-    /// False for Apache Kafka, whose topics still take records.
+    /// False for an Apache Kafka source, whose topics still accept writes.
     bool is_source_fenced = false;
 };
 
-/// Copies the last records and offsets, and promotes the copies. It fences a DLog source before,
-/// whose topics are copies of the target's afterwards. Any other source must not grow for `quiet`.
-/// If it fails, each record is still at a site that will keep it, and it can be run again.
-[[nodiscard]] port::Task<Result<TakenOver>> take_over(Sites& sites, MirrorConfig config,
-                                                      Duration quiet);
+/// Copies the remaining records and group offsets, and promotes the mirror topics. A DLog source is
+/// fenced first, and its topics then become mirror topics of the target. Any other source must
+/// receive no writes for `quiet`. After a failure, every record is still in a cluster that will
+/// keep it, and the call can be retried.
+[[nodiscard]] port::Task<Result<FailedOver>> take_over(Sites& sites, MirrorConfig config,
+                                                       Duration quiet);
 
-/// The state of a copy before a takeover without its source.
+/// The state of a mirror topic, which shows what a failover may lose if the source cluster is
+/// unreachable.
 struct CopyAtRisk {
     std::string topic;
-    std::vector<Offset> ends = {};  ///< By partition.
-    /// The time of the newest batch at the end of any partition.
+    std::vector<Offset> ends = {};  ///< Indexed by partition.
+    /// The newest timestamp among the last batches of all partitions.
     Timestamp newest = kNoTimestamp;
-    /// These will be aborted, though the source may have committed them. A transaction counts once
-    /// in each of its partitions.
+    /// The failover aborts these transactions, although the source may have committed them. A
+    /// transaction counts once in each of its partitions.
     std::int64_t open_transactions = 0;
 };
 
-/// Lists the selected copies that mirrors have made. It fails if they come from several clusters.
+/// Lists the selected mirror topics. Fails if they come from several source clusters.
 [[nodiscard]] port::Task<Result<std::vector<CopyAtRisk>>> copies_at_risk(client::Cluster& target,
                                                                          Selection selection);
 
-/// Promotes the copies, the inputs of live views first. It is safe to repeat.
+/// Promotes the mirror topics, with the inputs of live views first. Safe to retry.
 [[nodiscard]] port::Task<Result<void>> promote_all(Sites& sites, std::vector<std::string> topics);
 
 }  // namespace dlog::mirror

@@ -10,7 +10,7 @@
 #include "client/copies.h"
 #include "client/producer/transactions.h"
 #include "mirror/failback.h"
-#include "mirror/testing_sites.h"
+#include "mirror/testing_clusters.h"
 #include "port/clock.h"
 #include "port/spawn.h"
 
@@ -18,9 +18,9 @@ namespace dlog::mirror::testing {
 
 namespace {
 
-Result<TakenOver> try_takeover(TwoSites& two, Site& from, Site& to,
-                               std::uint64_t calls_max = UINT64_MAX) {
-    Result<TakenOver> taken = transfer::refused("killed");
+Result<FailedOver> try_failover(ClusterPair& two, Site& from, Site& to,
+                                std::uint64_t calls_max = UINT64_MAX) {
+    Result<FailedOver> taken = transfer::refused("killed");
     const auto work = [&](Sites& sites) -> Task<void> {
         taken = co_await take_over(sites, {}, seconds(1));
     };
@@ -28,8 +28,8 @@ Result<TakenOver> try_takeover(TwoSites& two, Site& from, Site& to,
     return taken;
 }
 
-/// The old site is always east.
-Result<Rejoined> try_return(TwoSites& two, bool saves, std::uint64_t calls_max = UINT64_MAX) {
+/// The former primary is always east.
+Result<Rejoined> try_return(ClusterPair& two, bool saves, std::uint64_t calls_max = UINT64_MAX) {
     Result<Rejoined> rejoined = transfer::refused("killed");
     const auto work = [&](Sites& sites) -> Task<void> {
         rejoined = co_await rejoin(sites, Selection(), saves);
@@ -38,7 +38,7 @@ Result<Rejoined> try_return(TwoSites& two, bool saves, std::uint64_t calls_max =
     return rejoined;
 }
 
-void force_takeover(TwoSites& two) {
+void force_failover(ClusterPair& two) {
     two.run_process(two.east, two.west, [](Sites& sites) -> Task<void> {
         const auto promoted = co_await promote_all(sites, Values(1, "t"));
         CHECK_MESSAGE(promoted.has_value(), promoted.error().text());
@@ -51,8 +51,8 @@ Task<bool> begin_with(Application* application, Values values) {
     co_return co_await application->send("t", 0, std::move(values));
 }
 
-/// Leaves the copy of "t" inside a transaction of east's, which has "open" there.
-Application& copy_half_a_transaction(TwoSites& two) {
+/// Leaves the mirror of "t" in the middle of a transaction from east that wrote "open".
+Application& copy_half_a_transaction(ClusterPair& two) {
     two.create(two.east, "t");
     REQUIRE(two.write(two.east, "t", {"shared"}));
     Application& application = two.add_application(two.east, "billing");
@@ -72,7 +72,7 @@ Application& copy_half_a_transaction(TwoSites& two) {
     return application;
 }
 
-/// Writes until the takeover refuses it, or `is_wanted` turns false.
+/// Writes until the failover fences it, or `is_wanted` turns false.
 struct Load {
     Application* application = nullptr;
     std::string name;
@@ -105,7 +105,7 @@ Task<void> write_transactions(Load* load, port::Clock* clock) {
         const Instant deadline = clock->now() + seconds(60);
         if (!is_well || i % 3 == 2) {
             load->aborted.push_back(values[0]);
-            // A producer that is refused leaves its transaction open.
+            // A rejected producer leaves its transaction open.
             if (is_well) is_well = transactions.give_up().has_value();
             if (is_well) is_well = (co_await transactions.abort(deadline)).has_value();
         } else {
@@ -116,9 +116,9 @@ Task<void> write_transactions(Load* load, port::Clock* clock) {
     load->has_ended = true;
 }
 
-/// Starts both loads at east. The destructor waits for their ends.
+/// Starts both loads at east. The destructor waits for them to finish.
 struct Loads {
-    explicit Loads(TwoSites& sites)
+    explicit Loads(ClusterPair& sites)
         : two(sites),
           plain{&two.add_application(two.east), "plain"},
           atomic{&two.add_application(two.east, "billing"), "atomic"} {
@@ -156,13 +156,13 @@ struct Loads {
             CHECK_MESSAGE(!found[0].contains(value), value);
     }
 
-    TwoSites& two;
+    ClusterPair& two;
     Load plain;
     Load atomic;
 };
 
-/// After a takeover west leads, and east follows it from where it was.
-void check_roles(TwoSites& two) {
+/// After a failover, west is primary, and east mirrors it from its previous end offsets.
+void check_roles(ClusterPair& two) {
     CHECK_FALSE(two.write(two.east, "t", {"refused"}));
     CHECK(two.write(two.west, "t", {"at west"}));
     CHECK(two.mirror_once(two.west, two.east).all_problems() == Values());
@@ -171,7 +171,7 @@ void check_roles(TwoSites& two) {
 }
 
 /// Kills a mirror or a node for a while, or resets a connection.
-void cause_fault(TwoSites& two, const std::vector<sim::Host*>& victims) {
+void cause_fault(ClusterPair& two, const std::vector<sim::Host*>& victims) {
     Random& random = two.world.random();
     sim::Host& victim =
         *victims[static_cast<std::size_t>(random.between(0, std::ssize(victims) - 1))];
@@ -191,18 +191,18 @@ TEST_CASE("a takeover that is killed at any step and run again loses nothing") {
     bool was_killed = true;
     for (std::uint64_t calls = 1; was_killed; calls += stride) {
         CAPTURE(calls);
-        TwoSites two(calls);
+        ClusterPair two(calls);
         two.create(two.east, "t", 2);
         Loads loads(two);
         two.world.run_for(milliseconds(200));
         two.commit(two.east, "readers", "t", 1);
-        const auto first = try_takeover(two, two.east, two.west, calls);
+        const auto first = try_failover(two, two.east, two.west, calls);
         was_killed = !first && first.error().text() == "killed";
         REQUIRE_MESSAGE((first || was_killed), first.error().text());
-        // The two sites never lead at once.
+        // The two clusters are never both writable.
         const Relation relation = two.read_status(two.east, two.west).topics.at(0).relation;
         CHECK(relation != Relation::kBothLead);
-        const auto second = try_takeover(two, two.east, two.west);
+        const auto second = try_failover(two, two.east, two.west);
         REQUIRE_MESSAGE(second.has_value(), second.error().text());
         loads.check();
         CHECK(two.committed(two.west, "readers") == 1);
@@ -213,7 +213,7 @@ TEST_CASE("a takeover that is killed at any step and run again loses nothing") {
 TEST_CASE("two mirrors and a takeover lose nothing while nodes and mirrors are killed") {
     for (std::uint64_t seed = 1; seed <= number_from("DLOG_MIRROR_SEEDS", 1); ++seed) {
         CAPTURE(seed);
-        TwoSites two(seed, 3);
+        ClusterPair two(seed, 3);
         two.create(two.east, "t", 2);
         Loads loads(two);
         std::vector<sim::Host*> victims = two.east.hosts;
@@ -226,18 +226,18 @@ TEST_CASE("two mirrors and a takeover lose nothing while nodes and mirrors are k
         }));
         for (int i = 0; i < 4; ++i) cause_fault(two, victims);
         two.world.kill(*victims.back());
-        Result<TakenOver> taken;
+        Result<FailedOver> taken;
         const bool has_taken = two.eventually(
-            [&] { return (taken = try_takeover(two, two.east, two.west)).has_value(); });
+            [&] { return (taken = try_failover(two, two.east, two.west)).has_value(); });
         REQUIRE_MESSAGE(has_taken, taken.error().text());
         loads.check();
         check_roles(two);
-        CHECK_FALSE(two.has_said("deleted the offsets"));
+        CHECK_FALSE(two.has_said("deleted offsets"));
     }
 }
 
 TEST_CASE("a takeover of many topics that is killed between two of them goes on with the others") {
-    TwoSites two;
+    ClusterPair two;
     Values topics;
     while (topics.size() <= kTopicsAtOnce) {
         two.create(two.east, topics.emplace_back("t" + std::to_string(topics.size())));
@@ -259,7 +259,7 @@ TEST_CASE("a takeover of many topics that is killed between two of them goes on 
     await_copies(false);
     two.world.kill(first);
     REQUIRE(count_copies() > 0);
-    const auto taken = try_takeover(two, two.east, two.west);
+    const auto taken = try_failover(two, two.east, two.west);
     REQUIRE_MESSAGE(taken.has_value(), taken.error().text());
     CHECK(count_copies() == 0);
     CHECK(two.read(two.west, topics.back()).committed == Values{"at east"});
@@ -267,13 +267,13 @@ TEST_CASE("a takeover of many topics that is killed between two of them goes on 
 }
 
 TEST_CASE("the old site takes over again") {
-    TwoSites two;
+    ClusterPair two;
     two.create(two.east, "t");
     REQUIRE(two.write(two.east, "t", {"1"}));
-    REQUIRE(try_takeover(two, two.east, two.west).has_value());
+    REQUIRE(try_failover(two, two.east, two.west).has_value());
     REQUIRE(two.write(two.west, "t", {"2"}));
     two.commit(two.west, "readers", "t", 2);
-    REQUIRE(try_takeover(two, two.west, two.east).has_value());
+    REQUIRE(try_failover(two, two.west, two.east).has_value());
     CHECK_FALSE(two.write(two.west, "t", {"refused"}));
     CHECK(two.write(two.east, "t", {"3"}));
     CHECK(two.read(two.east, "t").committed == Values{"1", "2", "3"});
@@ -281,19 +281,19 @@ TEST_CASE("the old site takes over again") {
 }
 
 TEST_CASE("a takeover that cannot succeed fences nothing") {
-    TwoSites two;
+    ClusterPair two;
     two.create(two.east, "t");
     for (Site* const site : {&two.east, &two.west}) two.create(*site, "both");
-    CHECK(try_takeover(two, two.east, two.west).error().text().contains("both: the target has"));
+    CHECK(try_failover(two, two.east, two.west).error().text().contains("both: the target has"));
     CHECK(two.write(two.east, "t", {"a"}));
 }
 
 TEST_CASE("an old site without records of its own follows from where it is") {
-    TwoSites two;
+    ClusterPair two;
     copy_half_a_transaction(two);
-    force_takeover(two);
+    force_failover(two);
     REQUIRE(two.write(two.west, "t", {"at west"}));
-    // Each site aborts the transaction with a marker of its own.
+    // Each cluster aborts the transaction with its own marker.
     const auto rejoined = try_return(two, false);
     REQUIRE_MESSAGE(rejoined.has_value(), rejoined.error().text());
     CHECK(rejoined->converted == Values{"t"});
@@ -306,9 +306,9 @@ TEST_CASE("records that only the old site has are counted, and saved wherever a 
     bool was_killed = true;
     for (std::uint64_t calls = 1; was_killed; calls += stride) {
         CAPTURE(calls);
-        TwoSites two(calls);
+        ClusterPair two(calls);
         Application& application = copy_half_a_transaction(two);
-        force_takeover(two);
+        force_failover(two);
         REQUIRE(two.run(application.producer.transactions().commit(kNever)).has_value());
         REQUIRE(two.write(two.west, "t", {"at west", "more at west", "most at west", "last"}));
         REQUIRE(two.write(two.east, "t", {"at east"}));

@@ -7,10 +7,10 @@
 
 #include "base/result.h"
 #include "client/admin/admin.h"
-#include "client/copies.h"
 #include "client/admin/transaction_admin.h"
+#include "client/copies.h"
 #include "port/clock.h"
-#include "transfer/notes.h"
+#include "transfer/results.h"
 
 namespace dlog::mirror {
 
@@ -19,7 +19,7 @@ namespace {
 constexpr Duration kTimeToCommit = seconds(2);
 constexpr Duration kPause = milliseconds(50);
 
-/// Returns when the leaders of all partitions know of the fence, and have committed their logs.
+/// Returns once all partition leaders have applied the fence and committed their logs.
 port::Task<Result<void>> confirm(client::Cluster* cluster, const Fence* fence) {
     const Instant deadline = cluster->default_deadline();
     cluster->forget_topic(fence->topic);
@@ -52,7 +52,8 @@ port::Task<Result<void>> add_open_producers(client::Cluster* cluster, std::strin
     co_return Result<void>();
 }
 
-/// The transactions in the topics that a coordinator will end. Those of copied producers have none.
+/// Returns the open transactions in the topics that a local coordinator will end. Mirrored
+/// transactions have no coordinator here.
 port::Task<Result<std::vector<client::TransactionSummary>>> unended_transactions(
     client::Cluster* cluster, const std::vector<Fence>* fences) {
     std::set<std::int64_t> producers;
@@ -79,7 +80,8 @@ port::Task<Result<void>> end_transactions(client::Cluster* cluster,
         if (!unended && !unended.error().is_retriable()) co_return unexpected(unended.error());
         if (!co_await cluster->wait(kPause, deadline)) {
             if (!unended) co_return unexpected(unended.error());
-            co_return transfer::refused("the transaction " + unended->front().id + " does not end");
+            co_return transfer::refused("the transaction " + unended->front().id +
+                                        " did not end in time");
         }
         if (!unended || clock.now() < abort_at) continue;
         for (const client::TransactionSummary& one : *unended) {
@@ -116,7 +118,8 @@ port::Task<Result<void>> fence_topics(client::Cluster& cluster, std::vector<Fenc
     DLOG_CO_TRY(co_await for_all(&cluster, &fences, set_origin));
     DLOG_CO_TRY(co_await for_all(&cluster, &fences, confirm));
     DLOG_CO_TRY(co_await end_transactions(&cluster, &fences));
-    // A partition calls a transaction ended before its marker is committed.
+    // Confirm again, because a partition reports a transaction as ended before its marker is
+    // committed.
     co_return co_await for_all(&cluster, &fences, confirm);
 }
 

@@ -1,12 +1,12 @@
-/// Stops the producers of topics in a DLog cluster.
+/// Fences topics in a DLog cluster, so that they reject producers.
 #pragma once
 
 #include <string>
 #include <vector>
 
 #include "client/cluster.h"
+#include "mirror/clusters.h"
 #include "mirror/origin.h"
-#include "mirror/sites.h"
 #include "port/task.h"
 
 namespace dlog::mirror {
@@ -20,9 +20,9 @@ struct Fence {
 [[nodiscard]] port::Task<Result<void>> set_origins(client::Cluster& cluster,
                                                    std::vector<Fence> fences);
 
-/// Makes the topics copies, and ends the transactions that this cluster's producers have open in
-/// them. A producer has a moment to commit; then its transaction is aborted. Afterwards the logs
-/// stand still. It is safe to repeat.
+/// Makes the topics read-only mirror topics, and ends the transactions that this cluster's
+/// producers have open in them. A producer gets a short grace period to commit before its
+/// transaction is aborted. Afterwards the logs no longer grow. Safe to retry.
 [[nodiscard]] port::Task<Result<void>> fence_topics(client::Cluster& cluster,
                                                     std::vector<Fence> fences);
 

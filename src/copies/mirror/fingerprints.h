@@ -1,5 +1,6 @@
-/// Compares the records of two logs by their offsets. Each site compacts by itself, so the same
-/// records may lie in batches with other bytes, and either log may lack records of the other.
+/// Compares two logs record by record, matched by offset. Each cluster compacts independently, so
+/// the same records may be in different batches, and either log may lack records that the other
+/// has.
 #pragma once
 
 #include <cstdint>
@@ -15,28 +16,29 @@ namespace dlog::mirror {
 
 struct Fingerprint {
     Offset offset;
-    /// Covers the producer, time, key, value and headers. For the end of a transaction it covers
-    /// the producer and the outcome only: two sites that abort one write markers of their own.
+    /// A hash of the record's producer id, timestamp, key, value and headers. For a transaction
+    /// marker it covers only the producer id and the outcome, because two clusters that abort the
+    /// same transaction each write their own marker.
     std::uint64_t hash = 0;
     bool is_marker = false;
 };
 using Fingerprints = std::deque<Fingerprint>;
 
-/// Appends the fingerprints of those records of a whole batch that lie in [from, to).
+/// Appends the fingerprints of the batch's records in [from, to). `batch` must be complete.
 [[nodiscard]] record::Result<void> add_fingerprints(Fingerprints& all, ByteView batch, Offset from,
                                                     Offset to, record::ReaderScratch& scratch);
 
-/// The outcome of a comparison so far.
+/// The intermediate result of comparing two logs.
 struct Agreement {
-    /// Both logs have the same record before this offset, so they have the same past up to it.
-    /// Equal markers alone prove nothing.
+    /// The offset after the last matching record; the logs share their history up to there.
+    /// Matching markers alone prove nothing.
     std::optional<Offset> end;
     /// The first offset at which the logs have different records.
     std::optional<Offset> difference;
-    /// One log has records behind `end` for which the other has none.
+    /// True if one log has records after `end` that the other lacks.
     bool has_leftovers = false;
 
-    /// Compares and removes fingerprints, until one side has run out or they differ.
+    /// Compares and consumes fingerprints until one side is empty or they differ.
     void merge(Fingerprints& one, Fingerprints& other);
 };
 

@@ -33,7 +33,7 @@ port::Task<Result<NodeId>> Leaders::find(const Place* place) {
     }
     const auto index = static_cast<std::size_t>(place->partition);
     if (info->id != place->id || index >= info->partitions.size()) {
-        // A node that lags may not know the newest topic or partition yet.
+        // A node with stale metadata may not know the newest topic or partition yet.
         cluster_.forget_topic(place->topic);
         const ErrorCode code = info->id != place->id ? ErrorCode::kUnknownTopicId
                                                      : ErrorCode::kUnknownTopicOrPartition;

@@ -1,4 +1,4 @@
-/// Finds the leaders of partitions for many coroutines at once.
+/// Looks up partition leaders on behalf of many concurrent coroutines.
 #pragma once
 
 #include <cstdint>
@@ -23,10 +23,10 @@ using client::Result;
 /// A partition of one cluster.
 struct Place {
     std::string topic;
-    TopicId id;  ///< Zero if the broker is too old to have ids.
+    TopicId id;  ///< Zero if the broker predates topic ids.
     std::int32_t partition = 0;
 
-    /// "orders partition 3"
+    /// Returns a description such as "orders partition 3".
     [[nodiscard]] std::string text() const;
 };
 
@@ -34,13 +34,12 @@ struct Place {
 template <class T>
 class Promised {
   public:
-    /// Resumes the waiting coroutines before it returns.
+    /// Sets the result, and resumes the waiting coroutines before returning.
     void keep(Result<T> result) {
         DLOG_ASSERT(!result_.has_value());
         result_ = std::move(result);
         kept_.notify_all();
     }
-    [[nodiscard]] bool is_kept() const { return result_.has_value(); }
     [[nodiscard]] port::Task<Result<T>> get() {
         while (!result_) co_await kept_.wait();
         co_return *result_;
@@ -51,12 +50,13 @@ class Promised {
     port::Notifier kept_;
 };
 
-/// The partitions of a topic share one request for its metadata.
+/// Concurrent lookups for the partitions of one topic share one Metadata request.
 class Leaders {
   public:
     explicit Leaders(client::Cluster& cluster) : cluster_(cluster) {}
 
-    /// It does not wait for an election. UNKNOWN_TOPIC_ID: the name belongs to another topic now.
+    /// Does not wait for a leader election. Fails with UNKNOWN_TOPIC_ID if the name now belongs to
+    /// another topic.
     [[nodiscard]] port::Task<Result<NodeId>> find(const Place* place);
 
   private:

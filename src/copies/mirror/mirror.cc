@@ -5,8 +5,8 @@
 #include <string_view>
 #include <utility>
 
-#include "base/assert.h"
 #include "base/result.h"
+#include "base/text.h"
 #include "client/admin/admin.h"
 #include "client/admin/overview.h"
 #include "port/clock.h"
@@ -19,17 +19,18 @@ namespace dlog::mirror {
 namespace {
 
 constexpr Duration kRetryPause = milliseconds(200);
-/// The source's audit log records each question for its users' secrets.
+/// Users are polled rarely, because the source's audit log records every read of their credentials.
 constexpr Duration kUsersInterval = seconds(60);
-/// By duty.
+/// Indexed by `Duty`.
 constexpr std::string_view kDutyFailures[] = {
-    "cannot look for topics: ", "cannot copy the offsets of groups: ", "cannot copy users: "};
+    "cannot list topics: ", "cannot copy group offsets: ", "cannot copy users: "};
 
 bool is_to_copy(Relation relation) {
     return relation == Relation::kNew || relation == Relation::kCopied;
 }
 
-/// A node may know a moment late that another mirror, or an earlier try, has made the copy.
+/// A node with stale metadata may not know yet that another mirror, or an earlier attempt, created
+/// the mirror topic.
 bool is_transient_setup_error(const Error& error) {
     return error.is_retriable() || error.code == protocol::ErrorCode::kTopicAlreadyExists ||
            error.code == protocol::ErrorCode::kPolicyViolation;
@@ -117,10 +118,10 @@ void Mirror::take_survey(Survey found) {
         if (!is_same_copy) topic.forget_copy();
         if (are_all_reversed) {
             say_once(
-                "nothing is copied: the target leads these topics, and the source follows it; for "
-                "the other direction, swap --from and --to");
+                "nothing is copied: the target is primary for these topics, and the source mirrors "
+                "it; for the other direction, swap --from and --to");
         } else if (pair.relation == Relation::kReversed) {
-            say_once(pair.name + " is not copied: the source's topic follows the target's");
+            say_once(pair.name + " is not copied: the source topic mirrors the target");
         }
         topic.pair = std::move(pair);
     }
@@ -134,14 +135,14 @@ port::Task<Result<void>> Mirror::update_topics() {
     take_survey(std::move(found));
     if (topics_.empty()) {
         say_once(
-            "the source has no topic to copy; --from is the site with the records, and --topics "
+            "the source has no topic to copy; --from is the cluster with the records, and --topics "
             "takes a regular expression such as 'shop.*'");
     }
     std::vector<std::string> names;
     for (const auto& [name, topic] : topics_) {
         if (is_to_copy(topic.pair.relation)) names.push_back(name);
     }
-    // If this fails, each topic asks for itself.
+    // If this bulk read fails, each topic's definition is read separately.
     const auto read =
         co_await transfer::read_definitions(sites_.source, names, sites_.source.default_deadline());
     if (!read && read.error().is_retriable()) co_return at_source<void>(unexpected(read.error()));
@@ -188,11 +189,11 @@ port::Task<Result<void>> Mirror::update_copy(Topic* topic, transfer::TopicDefini
                                                      target.default_deadline(), options)));
         if (created.is_being_promoted) topic->pair.relation = Relation::kTakingOver;
         if (created.is_being_promoted) co_return Result<void>();
-        if (created.is_new) sites_.say("created the copy of " + name);
+        if (created.is_new) sites_.say("created the mirror topic " + name);
         for (const std::string& note : created.notes) say_once(note);
         for (const std::string& needed : transfer::needed_topics(definition)) {
             if (config_.topics.has_topic(needed)) continue;
-            say_once(name + " needs the topic " + needed + ", which is not among those to copy");
+            say_once(name + " needs the topic " + needed + ", which is not selected");
         }
         if (topic->partitions.empty()) {
             target.forget_topic(name);
@@ -214,7 +215,8 @@ port::Task<Result<void>> Mirror::update_copy(Topic* topic, transfer::TopicDefini
                                          .is_verified = definition.is_verified()}));
         sites_.ports().spawn.spawn(PartitionCopy::run(copies_.enter(), topic->partitions.back()));
     }
-    // Every gap is checked if the source does not report the setting.
+    // If the source does not report its tombstone retention, check every offset gap for missed
+    // tombstones.
     const std::int64_t retention_ms =
         transfer::number_of(definition, "delete.retention.ms").value_or(0);
     for (const auto& copy : topic->partitions) copy->set_tombstone_retention_ms(retention_ms);
@@ -241,7 +243,7 @@ port::Task<void> Mirror::update_source_ends() {
             failing.push_back(topic.pair.source.info);
         }
     }
-    const auto ends = co_await client::offsets_everywhere(
+    const auto ends = co_await client::list_cluster_offsets(
         sites_.source, failing, client::kLatestOffset, sites_.source.default_deadline());
     for (const auto& [name, end] : ends) {
         const auto found = topics_.find(name.first);
@@ -268,16 +270,16 @@ port::Task<Result<void>> Mirror::update_users() {
     if (!config_.copies_users || source_cluster_.empty() || now < users_due_) {
         co_return Result<void>();
     }
-    // After a takeover the target's users are the newer ones.
+    // After a failover, the target's users are newer than the source's.
     const auto is_copied = [](const auto& named) { return is_to_copy(named.second.pair.relation); };
     if (!topics_.empty() && std::ranges::none_of(topics_, is_copied)) {
-        say_once("users are not copied, since no topic is");
+        say_once("users are not copied, because no topic is copied");
         co_return Result<void>();
     }
     DLOG_CO_TRY_ASSIGN(transfer::ClusterState state,
                        at_source(co_await transfer::read_cluster_state(
                            sites_.source, sites_.source.default_deadline())));
-    // Each site has machines of its own.
+    // Node settings are specific to each cluster's hardware, so they are not copied.
     state.node_settings.reset();
     for (const std::string& note : state.notes) say_once(note);
     if (users_ == nullptr ||
@@ -288,7 +290,7 @@ port::Task<Result<void>> Mirror::update_users() {
                                users_ == nullptr ? transfer::ClusterState() : *users_)));
         for (const std::string& note : applied.notes) say_once(note);
         if (applied.changes > 0) {
-            sites_.say("copied " + counted(applied.changes, "change") + " of users and rules");
+            sites_.say("copied " + plural(applied.changes, "change") + " of users and ACLs");
         }
         users_ = std::make_unique<transfer::ClusterState>(std::move(state));
     }

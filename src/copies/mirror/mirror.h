@@ -10,11 +10,11 @@
 #include <vector>
 
 #include "base/time.h"
-#include "mirror/group_copy.h"
+#include "mirror/clusters.h"
+#include "mirror/group_offset_sync.h"
 #include "mirror/partition_copy.h"
-#include "mirror/sites.h"
 #include "mirror/status.h"
-#include "mirror/survey.h"
+#include "mirror/topic_pairs.h"
 #include "port/stop_signal.h"
 #include "port/sync.h"
 #include "port/task.h"
@@ -29,34 +29,36 @@ namespace dlog::mirror {
 struct MirrorConfig {
     Selection topics = {};
     Selection groups = {};
-    /// Users, rules, roles, quotas, the settings of groups, and signing keys.
+    /// Copies users, ACLs, roles, quotas, group settings and signing keys.
     bool copies_users = false;
-    /// See `transfer::check_view_owner`. `copies_users` implies it.
+    /// Skips `transfer::check_view_owner`, so views are copied whoever their owners are.
+    /// `copies_users` implies it.
     bool trusts_view_owners = false;
-    /// It ends when it has copied what the source had at the start.
+    /// Stops after copying the records that the source had at the start.
     bool is_once = false;
-    /// The pause between two looks at topics, settings and groups.
+    /// The polling interval for topics, settings and groups.
     Duration interval = seconds(5);
 };
 
-/// Belongs to one core, and runs once. It may be killed at any moment: the next one learns from the
-/// target where to go on.
+/// Belongs to one core, and runs once. It may be killed at any time: the next mirror resumes from
+/// the state of the target cluster.
 class Mirror {
   public:
-    /// `sites` outlives it.
+    /// `sites` must outlive the mirror.
     Mirror(Sites& sites, MirrorConfig config);
     ~Mirror();
 
-    /// Returns after `stop`, or with `is_once` at the end. Failures show in `status`.
+    /// Returns after `stop`, or with `is_once` when it has caught up. Errors are reported through
+    /// `status`.
     [[nodiscard]] port::Task<void> run();
-    /// Close the clusters too, or `run` waits for the requests that are under way.
+    /// Also close the clusters, or `run` waits for the in-flight requests.
     void stop();
     [[nodiscard]] Status status() const;
 
   private:
     struct Topic {
         TopicPair pair;
-        /// The definition that the copy was last given.
+        /// The topic definition that was last applied to the mirror topic.
         std::optional<transfer::TopicDefinition> applied = {};
         std::string keyring_version = {};
         TopicId copy_id = {};
@@ -67,7 +69,7 @@ class Mirror {
     };
     enum class Duty : std::uint8_t { kTopics, kGroups, kUsers };
 
-    /// Does the duty again and again. With `is_once`, it does so until it succeeds or time is up.
+    /// Runs the task periodically. With `is_once`, it retries until the task succeeds or times out.
     port::Task<void> attend(port::Gate::Hold hold, Duty duty);
     [[nodiscard]] bool is_worth_retrying(Duty duty) const;
     port::Task<Result<void>> update_topics();

@@ -7,11 +7,11 @@
 
 #include "base/joined.h"
 #include "client/admin/admin.h"
+#include "client/admin/delete_records.h"
 #include "client/coordinator.h"
 #include "client/copies.h"
-#include "client/admin/delete_records.h"
 #include "mirror/failback.h"
-#include "mirror/testing_sites.h"
+#include "mirror/testing_clusters.h"
 #include "mirror/tombstones.h"
 #include "protocol/messages/join_group.h"
 #include "record/builder.h"
@@ -24,18 +24,18 @@ std::string problems_of(const Status& status) {
     return joined(status.all_problems(), "\n");
 }
 
-void erase_before(TwoSites& two, std::string topic, std::int64_t offset) {
+void erase_before(ClusterPair& two, std::string topic, std::int64_t offset) {
     client::Cluster& site = *two.east.client;
     REQUIRE(two.run(client::delete_records(site, topic, 0, Offset(offset), site.default_deadline()))
                 .has_value());
 }
 
-void delete_topic(TwoSites& two, Site& site, std::string topic) {
+void delete_topic(ClusterPair& two, Site& site, std::string topic) {
     REQUIRE(two.run(client::delete_topics(*site.client, {topic}, site.client->default_deadline()))
                 .has_value());
 }
 
-Place place_at(TwoSites& two, Site& site) {
+Place place_at(ClusterPair& two, Site& site) {
     return {"t", two.run(site.client->shape_of("t", site.client->default_deadline())).value()->id};
 }
 
@@ -53,7 +53,7 @@ Task<void> mirror_into(Sites* sites, Status* status) {
     *status = mirror.status();
 }
 
-std::string setting_of(TwoSites& two, Site& site, std::string topic, std::string name) {
+std::string setting_of(ClusterPair& two, Site& site, std::string topic, std::string name) {
     const auto all = two.run(
         client::describe_settings(*site.client, {.name = topic}, site.client->default_deadline()));
     if (!all) return {};
@@ -74,8 +74,8 @@ Task<void> join(client::Cluster* cluster, std::string group) {
     CHECK((answer && (*answer)->error_code == protocol::ErrorCode::kNone));
 }
 
-/// Loses the last records of "t" at the source, which the copy has, by a loss of power.
-void lose_tail(TwoSites& two, sim::Host& mirror) {
+/// Makes the source lose, through a power failure, the last records of "t" that the mirror has.
+void lose_tail(ClusterPair& two, sim::Host& mirror) {
     two.create(two.east, "t", 1, {{"write.caching", "true"}});
     two.create(two.east, "other");
     for (int tries = 0; tries < 20; ++tries) {
@@ -111,7 +111,7 @@ TEST_CASE("a mirror continues after compaction, unless it has missed a tombstone
     SUBCASE("the key has a new record that loses against the deleted one") {
         is_ranked = true;
     }
-    TwoSites two;
+    ClusterPair two;
     two.create(two.east, "t", 1,
                {{"cleanup.policy", "compact"},
                 {"compaction.strategy", is_ranked ? "first" : "offset"},
@@ -157,7 +157,7 @@ TEST_CASE("a mirror continues after compaction, unless it has missed a tombstone
 }
 
 TEST_CASE("a mirror that is killed during its tombstone check leaves the gap to the next one") {
-    TwoSites two;
+    ClusterPair two;
     two.create(two.east, "t", 1,
                {{"cleanup.policy", "compact"},
                 {"delete.retention.ms", "500"},
@@ -175,7 +175,8 @@ TEST_CASE("a mirror that is killed during its tombstone check leaves the gap to 
         REQUIRE(two.write(two.east, "t", {value}));
         two.world.run_for(seconds(20));
     }
-    // Each mirror lives for one more network call, so every step of the check meets a kill.
+    // Each mirror survives one more network call than the last, so every step of the check gets
+    // killed.
     Status status;
     std::uint64_t calls_max = 1;
     const auto mirror = [&](Sites& sites) { return mirror_into(&sites, &status); };
@@ -186,7 +187,7 @@ TEST_CASE("a mirror that is killed during its tombstone check leaves the gap to 
 }
 
 TEST_CASE("a copy has at least the default replication factor of its target") {
-    TwoSites two(1, 3);
+    ClusterPair two(1, 3);
     client::Cluster& east = *two.east.client;
     client::Cluster& west = *two.west.client;
     REQUIRE(two.run(client::create_topics(east, {{"t", 1, 1, {}}}, east.default_deadline())));
@@ -199,11 +200,11 @@ TEST_CASE("a copy has at least the default replication factor of its target") {
 }
 
 TEST_CASE("a mirror follows records, new topics, partitions, settings and deletions") {
-    TwoSites two;
+    ClusterPair two;
     two.create(two.east, "t");
     REQUIRE(two.write(two.east, "t", {"a", "b", "c"}));
     REQUIRE(two.write(two.east, "t", {"d"}));
-    // The start lies inside the first batch.
+    // The log start offset is inside the first batch.
     erase_before(two, "t", 1);
     sim::Host& mirror = two.start_mirror(two.east, two.west);
     CHECK(two.eventually([&] { return two.are_same("t"); }));
@@ -229,7 +230,7 @@ TEST_CASE("a mirror follows records, new topics, partitions, settings and deleti
 
 TEST_CASE(
     "batches that are larger than a read asks for are copied and compared in all partitions") {
-    TwoSites two;
+    ClusterPair two;
     two.create(two.east, "t", 3);
     for (std::int32_t partition = 0; partition < 3; ++partition) {
         REQUIRE(two.write(two.east, "t", {std::string(100'000, 'a')}, partition));
@@ -242,7 +243,7 @@ TEST_CASE(
 }
 
 TEST_CASE("offsets of groups are copied, never beyond the copy nor over members") {
-    TwoSites two;
+    ClusterPair two;
     two.create(two.east, "t");
     REQUIRE(two.write(two.east, "t", {"a", "b", "c"}));
     for (const char* group : {"idle", "busy", "unwanted"}) two.commit(two.east, group, "t", 2);
@@ -264,7 +265,7 @@ TEST_CASE("offsets of groups are copied, never beyond the copy nor over members"
 }
 
 TEST_CASE("records that the source deletes before they are copied are counted") {
-    TwoSites two;
+    ClusterPair two;
     two.create(two.east, "t");
     REQUIRE(two.write(two.east, "t", {"a"}));
     two.mirror_once(two.east, two.west);
@@ -280,7 +281,7 @@ TEST_CASE("records that the source deletes before they are copied are counted") 
 }
 
 TEST_CASE("a source that has lost records is not followed, and the other topics are") {
-    TwoSites two;
+    ClusterPair two;
     sim::Host& mirror = two.start_mirror(two.east, two.west);
     lose_tail(two, mirror);
     const Contents copy = two.read(two.west, "t");
@@ -310,10 +311,10 @@ TEST_CASE("a source that has lost records is not followed, and the other topics 
 }
 
 TEST_CASE("a topic that is deleted or made anew at the source leaves its copy as it is") {
-    TwoSites two;
+    ClusterPair two;
     two.create(two.east, "t");
     REQUIRE(two.write(two.east, "t", {"old"}));
-    // This mirror never looks at the topics again, so only its reads can notice the change.
+    // This mirror never lists the topics again, so only its fetches can detect the change.
     two.start(two.east, two.west, [](Sites& sites) -> Task<void> {
         Mirror mirror(sites, {.interval = seconds(3600)});
         co_await mirror.run();
@@ -325,12 +326,12 @@ TEST_CASE("a topic that is deleted or made anew at the source leaves its copy as
     for (const char* value : {"new", "newer"}) REQUIRE(two.write(two.east, "t", {value}));
     erase_before(two, "t", 1);
     two.world.run_for(seconds(5));
-    CHECK(two.mirror_once(two.east, two.west).topics.at(0).relation == Relation::kMadeAnew);
+    CHECK(two.mirror_once(two.east, two.west).topics.at(0).relation == Relation::kRecreated);
     CHECK(two.read(two.west, "t").committed == Values{"old"});
 }
 
 TEST_CASE("mirrors in opposite directions copy each topic one way, and mix none") {
-    TwoSites two;
+    ClusterPair two;
     two.create(two.east, "e");
     two.create(two.west, "w");
     for (Site* const site : {&two.east, &two.west}) two.create(*site, "both");
@@ -346,11 +347,11 @@ TEST_CASE("mirrors in opposite directions copy each topic one way, and mix none"
     }
     CHECK(two.read(two.east, "e").committed == Values{"a", "b"});
     CHECK(two.read(two.west, "both").committed == Values{"west"});
-    CHECK(problems_of(two.status_of(forth)).starts_with("both: the target has a topic"));
+    CHECK(problems_of(two.status_of(forth)).starts_with("both: the target has a writable"));
 }
 
 TEST_CASE("an encrypted copy rejects plaintext values, and accepts tombstones") {
-    TwoSites two;
+    ClusterPair two;
     two.create(two.west, "t", 1, {{"encryption", "per-key"}, {"mirror.source", "s"}});
     const auto append = [&](std::optional<ByteView> value) {
         record::BatchBuilder batch{record::BatchSpec()};
@@ -371,7 +372,7 @@ TEST_CASE("an encrypted copy rejects plaintext values, and accepts tombstones") 
 }
 
 TEST_CASE("a producer that pins a topic does not write to a later topic of that name") {
-    TwoSites two;
+    ClusterPair two;
     two.create(two.east, "t");
     Application& application = two.add_application(two.east);
     application.producer.pin_topic("t", place_at(two, two.east).id);
@@ -384,7 +385,7 @@ TEST_CASE("a producer that pins a topic does not write to a later topic of that 
 }
 
 TEST_CASE("a full disk at the target is told of, and the mirror goes on when there is room") {
-    TwoSites two;
+    ClusterPair two;
     two.create(two.east, "t");
     sim::Host& mirror = two.start_mirror(two.east, two.west);
     REQUIRE(two.eventually([&] { return two.are_same("t"); }));

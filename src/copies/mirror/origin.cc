@@ -12,7 +12,7 @@ namespace dlog::mirror {
 
 namespace {
 
-/// By stage.
+/// Indexed by `Origin::Stage`.
 constexpr std::string_view kPrefixes[] = {"mirror:", "takeover:", "return:"};
 static_assert(std::size(kPrefixes) == std::to_underlying(Origin::Stage::kReturn) + 1);
 

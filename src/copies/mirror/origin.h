@@ -1,4 +1,4 @@
-/// The value that a mirror gives to a topic's `mirror.source`. It is all the state that a mirror
+/// The value of a mirror topic's `mirror.source` setting, which is the only state that a mirror
 /// keeps.
 #pragma once
 
@@ -11,14 +11,16 @@
 
 namespace dlog::mirror {
 
-/// Names a topic of another cluster. A topic that is deleted and made again has another id, so its
-/// records never go into the copy of the old one.
+/// Identifies a topic in another cluster. A recreated topic has a new id, so its records are never
+/// appended to the mirror of the old one.
 struct Origin {
     enum class Stage : std::uint8_t {
         kFollows,  ///< Mirrors append to this topic.
-        /// This topic is fenced, and the other one gets its last records.
-        kTakeover,
-        /// This topic is fenced, and is compared with the other one before it follows.
+        /// This topic is read-only during a failover, while the topic in the other cluster receives
+        /// its last records.
+        kFailover,
+        /// This topic is read-only during a failback. It is compared with the other cluster's
+        /// topic, and then mirrors it.
         kReturn,
     };
 
@@ -29,14 +31,15 @@ struct Origin {
 
     [[nodiscard]] static Origin of(std::string cluster, TopicId topic,
                                    Stage stage = Stage::kFollows);
-    /// Returns nothing for a text that no mirror has written, such as that of a restore.
+    /// Returns nothing for a value that no mirror wrote, such as that of a restore.
     [[nodiscard]] static std::optional<Origin> parse(std::string_view text);
-    /// "mirror:CLUSTER/TOPIC", or with "takeover:" or "return:".
+    /// Returns "mirror:CLUSTER/TOPIC". The other stages use the prefixes "takeover:" and "return:".
     [[nodiscard]] std::string text() const;
     bool operator==(const Origin&) const = default;
 };
 
-/// Begins the `mirror.source` of a topic with saved records. It stays read-only, and at its site.
+/// The `mirror.source` prefix of a topic that holds records saved by a failback. Such a topic stays
+/// read-only and is never mirrored.
 inline constexpr std::string_view kSavedPrefix = "saved:";
 
 }  // namespace dlog::mirror

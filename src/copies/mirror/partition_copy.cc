@@ -7,8 +7,8 @@
 #include "base/result.h"
 #include "mirror/comparison.h"
 #include "port/clock.h"
-#include "transfer/notes.h"
-#include "transfer/trees.h"
+#include "transfer/merkle_trees.h"
+#include "transfer/results.h"
 
 namespace dlog::mirror {
 
@@ -16,13 +16,13 @@ using protocol::ErrorCode;
 
 namespace {
 
-/// An election takes less, and is no problem to tell of.
+/// Shorter failures, such as a leader election, are not reported as problems.
 constexpr Duration kQuietFailure = seconds(3);
-/// The pause after a failure that will not pass by itself.
+/// The backoff after an error that is not transient.
 constexpr Duration kLongPause = seconds(10);
 constexpr Duration kEmptyPause = milliseconds(200);
 
-/// A node may take a moment to learn that the topic is a copy.
+/// A node with stale metadata may not know yet that the topic is a mirror topic.
 bool is_transient_copy_error(const Error& error) {
     return error.is_retriable() || error.code == ErrorCode::kPolicyViolation;
 }
@@ -77,11 +77,12 @@ port::Task<Result<void>> PartitionCopy::follow() {
         const Result<Page> page = at_source(co_await answered->page.get());
         if (!page) {
             DLOG_CO_TRY_ASSIGN(const Offset start,
-                               co_await offset_after_refusal(answered->from, page.error()));
+                               co_await offset_after_rejection(answered->from, page.error()));
             read = link_.source.begin(config_.source, start, ReadKind::kBulk);
             continue;
         }
-        // A new leader of Kafka's tells an old end until its followers have answered.
+        // A new Apache Kafka leader reports a stale high watermark until its followers have
+        // fetched.
         if (page->log.end < page->next) {
             co_return at_source<void>(unexpected(
                 client::broker_error(ErrorCode::kOffsetNotAvailable, config_.source.text())));
@@ -93,7 +94,7 @@ port::Task<Result<void>> PartitionCopy::follow() {
             co_await port::sleep_for(link_.sites.ports().clock, kEmptyPause);
         }
         const Instant requested_at = std::exchange(next_requested_at, now());
-        // The next page is fetched while this one is appended.
+        // Prefetch the next batches while these are appended.
         if (!link_.is_once || page->next < *goal_) {
             read = link_.source.begin(config_.source, page->next,
                                       is_behind ? ReadKind::kBulk : ReadKind::kWait);
@@ -117,9 +118,10 @@ port::Task<Result<void>> PartitionCopy::follow() {
     co_return Result<void>();
 }
 
-/// Returns the source's start if it has passed the offset. Every other refusal is an error.
-port::Task<Result<Offset>> PartitionCopy::offset_after_refusal(Offset asked, Error refusal) {
-    if (refusal.code != ErrorCode::kOffsetOutOfRange) co_return unexpected(std::move(refusal));
+/// Handles a failed fetch. Returns the source's log start offset if it has advanced past `asked`;
+/// anything else is an error.
+port::Task<Result<Offset>> PartitionCopy::offset_after_rejection(Offset asked, Error rejection) {
+    if (rejection.code != ErrorCode::kOffsetOutOfRange) co_return unexpected(std::move(rejection));
     DLOG_CO_TRY_ASSIGN(const Range source,
                        at_source(co_await link_.source.range_of(config_.source)));
     source_end_ = source.end;
@@ -127,16 +129,17 @@ port::Task<Result<Offset>> PartitionCopy::offset_after_refusal(Offset asked, Err
     if (source.start > asked) co_return source.start;
     DLOG_CO_TRY(co_await check(source));
     co_return unexpected(
-        client::broker_error(ErrorCode::kOffsetNotAvailable, std::move(refusal.detail)));
+        client::broker_error(ErrorCode::kOffsetNotAvailable, std::move(rejection.detail)));
 }
 
 port::Task<Result<void>> PartitionCopy::check(Range source) {
-    // The target's retention may have moved the copy's start.
+    // Retention at the target may have advanced the mirror's log start offset.
     DLOG_CO_TRY_ASSIGN(
         const client::CopyRange range,
         at_target(co_await link_.writer.append(config_.target, {.source = config_.mirror_source})));
     copy_.start = std::min(range.start, copy_.end);
-    // If the logs have differed once, it is not enough that retention removes the difference.
+    // Once the logs have diverged, require proof of a match, since retention may merely have
+    // removed the differing records.
     const Evidence evidence = has_diverged_ ? Evidence::kProof : Evidence::kNoDifference;
     DLOG_CO_TRY_ASSIGN(const Comparison comparison,
                        co_await compare({&link_.target, config_.target, copy_},
@@ -146,9 +149,9 @@ port::Task<Result<void>> PartitionCopy::check(Range source) {
     co_return Result<void>();
 }
 
-/// Runs before the page is appended, so that the next mirror meets the same gap and stops too.
-/// A check reads both logs. So after the first gap, the next check waits until the last gap
-/// that the first has seen: if this mirror is killed meanwhile, the next one meets that gap.
+/// Checks for missed tombstones before the fetched batches are appended, so that a restarted mirror
+/// hits the same offset gap and stops too. A check reads both logs in full, so the next one is
+/// deferred until the last gap that this one saw. A mirror restarted in between also hits that gap.
 port::Task<Result<void>> PartitionCopy::check_tombstones(const Page* page, Instant requested_at) {
     if (copy_.start == copy_.end) {
         complete_at_ = requested_at;
@@ -173,7 +176,8 @@ port::Task<Result<void>> PartitionCopy::check_tombstones(const Page* page, Insta
 
 port::Task<Result<bool>> PartitionCopy::append(const Page* page) {
     const Offset from = copy_.end;
-    // The source's start may lie inside a batch, so the copy must not end there without that batch.
+    // The source's log start offset may be inside a batch, so the mirror may advance its own only
+    // once it has that batch.
     const bool is_at_batch_end = !page->batches.empty() || page->next == page->log.end;
     const Offset to = is_at_batch_end ? page->next : from;
     DLOG_ASSERT(to >= from, to, from);
@@ -195,13 +199,13 @@ port::Task<Result<bool>> PartitionCopy::append(const Page* page) {
     copy_ = {.start = range.start, .end = range.end};
     if (range.end != to) co_return false;
     link_.copied_bytes += static_cast<std::int64_t>(page->bytes.size());
-    // A new copy begins where the source begins, and has missed nothing.
+    // A new mirror starts at the source's start offset, and has missed nothing.
     const Offset resumed = std::min(first, start);
     if (resumed > from && (has_followed_ || from > Offset{0})) {
         missed_ += resumed.since(from);
-        link_.sites.say(config_.source.text() + ": the source has deleted the offsets " +
+        link_.sites.say(config_.source.text() + ": the source deleted offsets " +
                         std::to_string(from.value) + " to " + std::to_string(resumed.value - 1) +
-                        " before they were copied; the copy goes on behind them");
+                        " before they were copied; the mirror continues after them");
     }
     co_return true;
 }

@@ -1,4 +1,4 @@
-/// Keeps the copy of one partition up to date.
+/// Replicates one partition to its mirror topic.
 #pragma once
 
 #include <cstdint>
@@ -9,8 +9,8 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "client/copies.h"
+#include "mirror/clusters.h"
 #include "mirror/reader.h"
-#include "mirror/sites.h"
 #include "mirror/status.h"
 #include "mirror/tombstones.h"
 #include "mirror/writer.h"
@@ -35,14 +35,15 @@ struct Link {
     Reader target;
     Writer writer;
     TombstoneCheck tombstones;
-    /// Each partition ends when it has the records that the source had at its first answer.
+    /// If true, each partition stops once it has the records that the source had at its first fetch
+    /// response.
     const bool is_once;
     std::int64_t copied_bytes = 0;
 };
 
-/// It appends only records that continue the copy. A source can lose records only through an
-/// election or a restart, and these change the leader epoch of its next batch or the connection. So
-/// after either, and after every failure, it compares the copy's last records with the source.
+/// Appends only source records that continue the mirror's log. The source can lose records only in
+/// an election or a restart, which shows as a new leader epoch or a new connection. After either,
+/// and after every error, the mirror's last records are therefore compared with the source.
 class PartitionCopy {
   public:
     struct Config {
@@ -54,26 +55,26 @@ class PartitionCopy {
 
     PartitionCopy(Link& link, Config config);
 
-    /// Retries after failures. With `Link::is_once` it gives up after the time of one request.
+    /// Retries after errors. With `Link::is_once`, it gives up after one request timeout.
     static port::Task<void> run(port::Gate::Hold hold, std::shared_ptr<PartitionCopy> self);
     void stop() { stopping_.raise(); }
 
     [[nodiscard]] PartitionStatus status() const;
-    /// The copy's end, if the source is known to have the same records before it.
+    /// Returns the mirror's end offset, if the source is known to have the same records before it.
     [[nodiscard]] std::optional<Offset> checked_end() const;
-    /// Keeps the lag true while the partition cannot be read or written.
+    /// Keeps the reported lag accurate while the partition cannot be read or written.
     void note_source_end(Offset end);
     /// Sets the source's delete.retention.ms.
     void set_tombstone_retention_ms(std::int64_t ms) { tombstone_retention_ms_ = ms; }
     [[nodiscard]] bool is_failing() const { return error_.has_value(); }
 
   private:
-    /// The source's log as of the last comparison.
+    /// The source's connection and leader epoch at the last comparison.
     struct Witness {
         std::uint64_t connection = 0;
         std::optional<LeaderEpoch> epoch = {};
     };
-    /// The source had this end at this time.
+    /// The source's end offset at a point in time.
     struct Mark {
         Offset end;
         Instant time;
@@ -81,7 +82,7 @@ class PartitionCopy {
 
     /// Returns early, without an error, if another mirror has appended.
     port::Task<Result<void>> follow();
-    port::Task<Result<Offset>> offset_after_refusal(Offset asked, Error refusal);
+    port::Task<Result<Offset>> offset_after_rejection(Offset asked, Error rejection);
     port::Task<Result<void>> check(Range source);
     port::Task<Result<void>> check_tombstones(const Page* page, Instant requested_at);
     /// Returns false if another mirror has appended.
@@ -103,11 +104,12 @@ class PartitionCopy {
     Instant failing_since_;
     std::int64_t missed_ = 0;
     std::int64_t tombstone_retention_ms_ = 0;
-    /// At this time the copy was empty or had all stable records, so it lacked no tombstone.
+    /// The last time at which the mirror was empty or had reached the source's last stable offset,
+    /// and so lacked no tombstone.
     std::optional<Instant> complete_at_;
-    /// The source has a gap at or after this offset.
+    /// Compaction has removed source records at or after this offset.
     Offset last_gap_ = kNoOffset;
-    /// The copy's end when a missed tombstone was found.
+    /// The mirror's end offset when a missed tombstone was detected.
     Offset stale_end_ = kNoOffset;
     bool has_unchecked_gaps_ = false;
     bool has_followed_ = false;

@@ -29,15 +29,15 @@ constexpr std::int32_t kFetchRequestBytes = 8 << 20;
 constexpr std::size_t kHeldBytesMax = 128 << 20;
 constexpr std::int16_t kLastVersionWithNames = 12;
 
-/// While records flow, the broker holds a request only briefly. A partition that is busy with its
-/// last page is not in that request, and has to wait for the next.
+/// While records are flowing, use a short fetch wait: a partition that is still processing its last
+/// batches misses the current request, and must wait for the next.
 constexpr Duration kBusyWait = milliseconds(20);
 constexpr Duration kIdleWait = milliseconds(500);
-/// Each request names all partitions that wait. The pause bounds the work for many idle ones.
-constexpr Duration kPauseLeast = milliseconds(5);
+/// Each request lists all waiting partitions. This pause bounds the cost of many idle partitions.
+constexpr Duration kPauseMin = milliseconds(5);
 constexpr Duration kPauseForEach = microseconds(50);
 
-/// Takes the reads of one request. A request names no partition twice.
+/// Dequeues the reads for one request, at most one per partition.
 std::vector<Reader::ReadPtr> take_reads(std::deque<Reader::ReadPtr>& queue) {
     std::vector<Reader::ReadPtr> reads;
     std::set<std::pair<std::string_view, std::int32_t>> named;
@@ -74,10 +74,10 @@ FetchRequest request_for(const std::vector<Reader::ReadPtr>& reads, ReadKind kin
     return request;
 }
 
-/// The partitions of an answer, which names their topics either by id or by name.
-class Answers {
+/// Indexes the partitions of a Fetch response, which identifies topics either by id or by name.
+class FetchResponses {
   public:
-    explicit Answers(const FetchResponse& response) {
+    explicit FetchResponses(const FetchResponse& response) {
         for (const auto& topic : response.responses) {
             for (const auto& data : topic.partitions) {
                 all_[{topic.topic, topic.topic_id, data.partition_index}] = &data;
@@ -100,8 +100,8 @@ class Answers {
     std::map<Key, const FetchResponse::PartitionData*> all_;
 };
 
-/// Half a batch at the end is normal: brokers cut at a number of bytes. A damaged batch ends the
-/// page, and is an error if it is the first.
+/// A partial batch at the end is normal, because brokers cut responses at a byte limit. A corrupt
+/// batch ends the page, and is an error if it is the first.
 Result<Page> page_of(const Reader::Read& read, const Buffer& frame,
                      const FetchResponse::PartitionData& data) {
     if (data.error_code != ErrorCode::kNone) {
@@ -140,7 +140,7 @@ Result<Page> page_of(const Reader::Read& read, const Buffer& frame,
     return page;
 }
 
-/// Keeps the read alive until its page has come.
+/// Keeps the read alive until its result arrives.
 port::Task<Result<Page>> await_page(Reader::ReadPtr read) {
     co_return co_await read->page.get();
 }
@@ -211,16 +211,16 @@ port::Task<void> Reader::enqueue([[maybe_unused]] port::Gate::Hold hold, ReadPtr
 port::Task<void> Reader::serve([[maybe_unused]] port::Gate::Hold hold, Line* line) {
     port::Clock& clock = cluster_.ports().clock;
     while (!line->queue.empty()) {
-        // Other partitions may begin their reads in this turn of the loop.
+        // Yield, so that other partitions can queue their reads in this event loop iteration.
         co_await port::yield(cluster_.ports().spawn);
         co_await port::SleepUntil(clock, line->next_request);
         while (line->kind != ReadKind::kProbe && holds_too_much() && !cluster_.is_closed()) {
-            co_await port::sleep_for(clock, kPauseLeast);
+            co_await port::sleep_for(clock, kPauseMin);
         }
         const std::vector<ReadPtr> reads = take_reads(line->queue);
         if (reads.empty()) continue;
         if (line->kind == ReadKind::kWait) {
-            line->next_request = clock.now() + kPauseLeast + kPauseForEach * std::ssize(reads);
+            line->next_request = clock.now() + kPauseMin + kPauseForEach * std::ssize(reads);
         }
         const auto fetched = co_await fetch(line, &reads);
         if (fetched) continue;
@@ -229,7 +229,7 @@ port::Task<void> Reader::serve([[maybe_unused]] port::Gate::Hold hold, Line* lin
     line->is_served = false;
 }
 
-/// Answers each read, or puts it back into the queue. After an error it has done neither.
+/// Completes or requeues each read. On an error it does neither.
 port::Task<Result<void>> Reader::fetch(Line* line, const std::vector<ReadPtr>* reads) {
     port::Clock& clock = cluster_.ports().clock;
     const bool waits = line->kind == ReadKind::kWait;
@@ -251,11 +251,11 @@ port::Task<Result<void>> Reader::fetch(Line* line, const std::vector<ReadPtr>* r
     if (answer->error_code != ErrorCode::kNone) {
         co_return unexpected(client::broker_error(answer->error_code, "Fetch"));
     }
-    // A broker that holds a client to its quota answers for no partition (KIP-219).
+    // A broker that throttles a client returns a response without partitions (KIP-219).
     const Duration throttle = std::min(milliseconds(answer->throttle_time_ms), seconds(30));
     line->next_request = std::max(line->next_request, clock.now() + throttle);
     if (line->kind != ReadKind::kProbe) frames_.push_back(answer.frame);
-    const Answers answers(answer.message);
+    const FetchResponses answers(answer.message);
     std::vector<ReadPtr> unserved;
     bool has_records = false;
     for (const ReadPtr& read : *reads) {
@@ -271,7 +271,7 @@ port::Task<Result<void>> Reader::fetch(Line* line, const std::vector<ReadPtr>* r
             fail(*read, std::move(page).error());
             continue;
         }
-        // Only the first partition with records is sure to get a whole batch (KIP-74).
+        // Only the first partition with records is guaranteed a complete batch (KIP-74).
         if (!waits && has_records && page->bytes.empty() && read->from < page->log.end) {
             read->bytes_max = std::min(read->bytes_max * 4, kBulkBytes);
             unserved.push_back(read);

@@ -1,5 +1,6 @@
-/// Reads single partitions for many coroutines, and gathers their reads into few requests. Unlike
-/// `client::Fetcher` it names topics by their ids, and each read fails by itself.
+/// Reads individual partitions for many coroutines, and batches their reads into few Fetch
+/// requests. Unlike `client::Fetcher`, it identifies topics by id, and each read fails
+/// independently.
 #pragma once
 
 #include <cstddef>
@@ -27,27 +28,27 @@ struct Range {
     Offset end = kNoOffset;
 };
 
-/// The answer to one read.
+/// The batches and offsets that one fetch returned for one partition.
 struct Page {
-    /// Whole batches whose CRCs were checked. The first may begin before the offset that was read.
+    /// Complete batches with verified CRCs. The first may start before the requested offset.
     Buffer bytes = {};
-    std::vector<record::BatchSplitter::Item> batches = {};  ///< They view `bytes`.
+    std::vector<record::BatchSplitter::Item> batches = {};  ///< Views into `bytes`.
     Offset next;                                            ///< The offset to read next.
-    Range log;                                              ///< It ends at the high watermark.
-    Offset stable_end;  ///< The first offset of an open transaction, or the end.
+    Range log;          ///< The log's offset range, which ends at the high watermark.
+    Offset stable_end;  ///< The last stable offset.
     /// The aborted transactions that the batches may belong to, with their first offsets.
     std::vector<std::pair<ProducerId, Offset>> aborted = {};
-    /// It changes with the leader, and with each new connection to it.
+    /// A number that changes with the leader, and with each new connection to it.
     std::uint64_t connection = 0;
 };
 
 enum class ReadKind : std::uint8_t {
-    kProbe,  ///< A few batches before the high watermark, at once.
-    kBulk,   ///< Many batches before the stable end, at once.
-    kWait,   ///< Like kBulk, but the broker waits a moment for new records.
+    kProbe,  ///< Reads a few batches up to the high watermark, without waiting.
+    kBulk,   ///< Reads many batches up to the last stable offset, without waiting.
+    kWait,   ///< Like kBulk, but the broker waits briefly for new records.
 };
 
-/// Belongs to one core. `co_await close()` before it is destroyed.
+/// Belongs to one core. Call `co_await close()` before destroying it.
 class Reader {
   public:
     struct Read {
@@ -62,23 +63,23 @@ class Reader {
     explicit Reader(client::Cluster& cluster) : cluster_(cluster), leaders_(cluster) {}
 
     [[nodiscard]] client::Cluster& cluster() { return cluster_; }
-    /// Starts a read that is tried once. Dropping the pointer gives it up. Unless it is a probe, it
-    /// waits while the pages of earlier reads hold too much memory.
+    /// Starts a read without retries. Dropping the pointer cancels it. Unless it is a probe, it
+    /// waits while the results of earlier reads hold too much memory.
     [[nodiscard]] ReadPtr begin(Place place, Offset from, ReadKind kind);
-    /// Retries after failures that may pass, for the time that a request has.
+    /// Retries transient errors for up to one request timeout.
     [[nodiscard]] port::Task<Result<Page>> read(Place place, Offset from, ReadKind kind);
     [[nodiscard]] port::Task<Result<Range>> range_of(Place place);
-    /// Waits until no request is under way.
+    /// Waits until no request is in flight.
     [[nodiscard]] port::Task<void> close();
 
   private:
-    /// The reads of one kind from one leader. At most one request is under way.
+    /// The queued reads of one kind for one leader. At most one request is in flight.
     struct Line {
         NodeId leader;
         ReadKind kind = ReadKind::kProbe;
         std::deque<ReadPtr> queue = {};
         bool is_served = false;
-        Instant busy_until = {};  ///< Records came a short while ago.
+        Instant busy_until = {};  ///< Until then, fetches use the short wait.
         Instant next_request = {};
         std::weak_ptr<client::Connection> connection = {};
     };
@@ -94,7 +95,7 @@ class Reader {
     std::map<std::pair<NodeId, ReadKind>, Line> lines_;
     std::map<NodeId, std::uint64_t> connections_;  ///< Page::connection, by leader.
     std::uint64_t last_connection_ = 0;
-    std::vector<Buffer> frames_;  ///< Answers that pages may still hold.
+    std::vector<Buffer> frames_;  ///< Response buffers that pages may still reference.
     port::Gate gate_;
 };
 

@@ -24,7 +24,8 @@ struct Readers {
     TombstoneCheck tombstones;
 };
 
-/// The age of the first record that the copy lacks. Producers choose the times of records.
+/// Returns the age of the first record that the mirror lacks. It relies on timestamps that
+/// producers set.
 port::Task<Result<Duration>> age_at(const LogView* log, Offset offset) {
     DLOG_CO_TRY_ASSIGN(const Page page,
                        co_await log->reader->read(log->place, offset, ReadKind::kProbe));
@@ -36,7 +37,8 @@ port::Task<Result<Duration>> age_at(const LogView* log, Offset offset) {
     co_return Duration();
 }
 
-/// A mirror that finds a missed tombstone stops before a page with gaps.
+/// Checks for missed tombstones if the next batches to copy have offset gaps, because a running
+/// mirror would stop there.
 port::Task<Result<bool>> lacks_tombstones(Readers* readers, const LogView* copy,
                                           const LogView* source) {
     const Offset end = copy->range.end;
@@ -50,7 +52,8 @@ port::Task<Result<bool>> lacks_tombstones(Readers* readers, const LogView* copy,
 
 port::Task<Result<void>> inspect_partition(Readers* readers, const TopicPair* pair,
                                            std::int32_t partition, PartitionStatus* status) {
-    // The copy comes first, so that it cannot have passed the source's end that is read.
+    // Read the mirror's range first, so that it cannot be ahead of the source end offset that is
+    // read next.
     LogView copy{.range = {Offset{0}, Offset{0}}};
     if (partition < pair->target.partition_count()) {
         DLOG_CO_TRY_ASSIGN(
@@ -120,10 +123,9 @@ struct TopicMetric {
     std::string (*value_of)(const Totals&);
 };
 constexpr TopicMetric kTopicMetrics[] = {
-    {"dlog_mirror_lag_records", "gauge", "Offsets that the copy lacks.",
+    {"dlog_mirror_lag_records", "gauge", "Offsets not yet copied to the mirror topic.",
      [](const Totals& totals) { return std::to_string(totals.lag); }},
-    {"dlog_mirror_behind_seconds", "gauge",
-     "The copy has everything that the source had this long ago.",
+    {"dlog_mirror_behind_seconds", "gauge", "Time by which the mirror topic lags the source.",
      [](const Totals& totals) { return std::to_string(totals.behind.seconds()); }},
     {"dlog_mirror_missed_records_total", "counter",
      "Offsets that the source deleted before they were copied.",
@@ -167,14 +169,14 @@ std::vector<std::string> Status::all_problems() const {
 
 std::string divergence_text(const Comparison& comparison, Range copy, Range source) {
     const std::string fact =
-        comparison.difference ? "the source has other records than the copy at offset " +
+        comparison.difference ? "the source and the mirror differ at offset " +
                                     std::to_string(comparison.difference->value)
         : copy.end > source.end ? "the source ends at offset " + std::to_string(source.end.value) +
-                                      " and the copy at " + std::to_string(copy.end.value)
-                                : "the source no longer has the copy's last records";
+                                      " and the mirror at " + std::to_string(copy.end.value)
+                                : "the source no longer has the mirror's last records";
     return fact +
-           ", so the source has lost records; the copy keeps them and takes no more; "
-           "`dlog mirror return --save` saves them and copies the topic anew";
+           ", so the source has lost records; the mirror keeps them and has stopped; `dlog mirror "
+           "failback --save` saves them and copies the topic again";
 }
 
 port::Task<Result<Status>> read_status(Sites& sites, Selection selection) {
@@ -220,7 +222,7 @@ std::string status_metrics(const Status& status) {
                     metric.value_of(totals) + '\n';
         }
     }
-    text += metric_head("dlog_mirror_problems", "gauge", "Things that are not copied now.");
+    text += metric_head("dlog_mirror_problems", "gauge", "Current problems that prevent copying.");
     text += "dlog_mirror_problems " + std::to_string(status.all_problems().size()) + '\n';
     text += metric_head("dlog_mirror_copied_bytes_total", "counter", "Bytes of copied batches.");
     return text + "dlog_mirror_copied_bytes_total " + std::to_string(status.copied_bytes) + '\n';

@@ -1,4 +1,4 @@
-/// How far the copies are, for people and for monitoring.
+/// The replication status of mirror topics, for users and for monitoring.
 #pragma once
 
 #include <cstdint>
@@ -7,25 +7,25 @@
 
 #include "base/ids.h"
 #include "base/time.h"
+#include "mirror/clusters.h"
 #include "mirror/comparison.h"
-#include "mirror/sites.h"
-#include "mirror/survey.h"
+#include "mirror/topic_pairs.h"
 #include "port/task.h"
 
 namespace dlog::mirror {
 
 struct PartitionStatus {
-    /// Either may be kNoOffset: its site has not answered.
+    /// Either offset is kNoOffset if its cluster has not responded.
     Offset source_end = kNoOffset;
     Offset copy_end = kNoOffset;
-    /// The copy has everything that the source had this long ago.
+    /// The time lag: the mirror has everything that the source had this long ago.
     Duration behind = {};
-    /// Offsets that the source has deleted before they were copied.
+    /// The number of offsets that the source deleted before they were copied.
     std::int64_t missed = 0;
-    /// Says why nothing is copied. Empty if all is well.
+    /// The reason why replication has stopped. Empty if the partition is healthy.
     std::string problem = {};
 
-    /// The offsets that the copy lacks.
+    /// Returns the number of offsets that the mirror lacks.
     [[nodiscard]] std::int64_t lag() const;
 };
 
@@ -33,7 +33,7 @@ struct TopicStatus {
     std::string name;
     Relation relation = Relation::kNew;
     std::string problem = {};
-    std::vector<PartitionStatus> partitions = {};  ///< By number.
+    std::vector<PartitionStatus> partitions = {};  ///< Indexed by partition.
 };
 
 struct Totals {
@@ -47,25 +47,25 @@ struct Totals {
 
 struct Status {
     std::vector<TopicStatus> topics = {};
-    /// Sentences about problems that belong to none of `topics`.
+    /// Problems that concern none of `topics`.
     std::vector<std::string> problems = {};
     /// The bytes that this mirror has appended.
     std::int64_t copied_bytes = 0;
 
     [[nodiscard]] Totals totals() const;
-    /// All problems as sentences that name their topics.
+    /// Returns all problems, each prefixed with its topic or partition if it has one.
     [[nodiscard]] std::vector<std::string> all_problems() const;
 };
 
-/// Asks both sites, and compares the last records of each copy with the source. It needs no running
-/// mirror.
+/// Queries both clusters, and compares the last records of each mirror topic with the source. Needs
+/// no running mirror.
 [[nodiscard]] port::Task<Result<Status>> read_status(Sites& sites, Selection selection);
 
-/// Says that a copy is not the beginning of its source, and what to do.
+/// Builds the message for a mirror that has diverged from its source, including what to do.
 [[nodiscard]] std::string divergence_text(const Comparison& comparison, Range copy, Range source);
 
 [[nodiscard]] std::string status_json(const Status& status);
-/// In Prometheus' text format.
+/// Formats the status in the Prometheus text format.
 [[nodiscard]] std::string status_metrics(const Status& status);
 
 }  // namespace dlog::mirror

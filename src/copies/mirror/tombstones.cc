@@ -9,9 +9,9 @@
 #include <utility>
 
 #include "base/result.h"
+#include "client/compaction_strategy.h"
 #include "client/consumer/read_committed.h"
 #include "client/partition_text.h"
-#include "client/compaction_strategy.h"
 #include "mirror/comparison.h"
 #include "port/spawn.h"
 #include "record/rank.h"
@@ -21,8 +21,9 @@ namespace dlog::mirror {
 
 namespace {
 
-/// The live keys and open transactions of the copy that were not yet found at the source.
-/// It holds the keys of one range of hashes, and halves that range whenever they are too many.
+/// The mirror's live keys and open transactions that have not been found at the source yet. To
+/// bound memory, it tracks only keys in one hash range, and halves the range when there are too
+/// many.
 class Unmatched {
   public:
     enum class Log : std::uint8_t { kCopy, kSource };
@@ -39,7 +40,7 @@ class Unmatched {
         return true;
     }
 
-    /// Takes all pages of the copy in order, and then those of the source.
+    /// Must be called with all pages of the mirror in order, and then with those of the source.
     record::Result<void> take(const Page& page, Log log) {
         client::AbortedTransactions aborted;
         for (const auto& [producer, first] : page.aborted) aborted.add(producer, first);
@@ -51,7 +52,8 @@ class Unmatched {
         return {};
     }
 
-    /// Records before the source's `start` do not count: the mirror deletes them in the copy too.
+    /// Ignores records before the source's log start offset `start`, because the mirror deletes
+    /// those too.
     [[nodiscard]] bool has_any_from(Offset start) const {
         return std::ranges::any_of(keys_,
                                    [&](const auto& key) { return key.second.offset >= start; }) ||
@@ -105,14 +107,14 @@ class Unmatched {
     std::size_t first_hash_ = 0;
     std::size_t last_hash_ = SIZE_MAX;
     std::unordered_map<std::size_t, Winner> keys_;
-    /// The last offset of each in the copy.
+    /// For each open transaction, the offset of its last batch in the mirror.
     std::map<ProducerId, Offset> transactions_;
     record::ReaderScratch scratch_;
 };
 
 using Finding = TombstoneCheck::Finding;
 
-/// The finding has a meaning only for the source.
+/// The returned finding is meaningful only when scanning the source.
 port::Task<Result<Finding>> scan_keys(LogView log, Unmatched::Log which, Unmatched* unmatched) {
     DLOG_CO_TRY_ASSIGN(log.range, co_await log.reader->range_of(log.place));
     Offset last_gap = kNoOffset;
@@ -163,7 +165,8 @@ bool has_gaps(const Page& page, Offset from) {
 port::Task<Result<Finding>> TombstoneCheck::run(Place source, Place copy) {
     while (is_busy_) co_await finished_.wait();
     is_busy_ = true;
-    // The callers' readers could block forever: waiting callers hold pages of their memory budget.
+    // Use dedicated readers. The callers' readers could deadlock, because waiting callers hold
+    // pages that count against their memory budget.
     Reader copy_reader(sites_.target);
     Reader source_reader(sites_.source);
     auto finding = co_await match_keys({&source_reader, std::move(source), {}},

@@ -1,38 +1,39 @@
 /// Detects tombstones and transaction markers that the source's compaction removed before they were
-/// copied (KIP-534). A copy that continued without them would keep deleted keys.
+/// copied (KIP-534). A mirror that continued without them would keep deleted keys.
 #pragma once
 
 #include <cstddef>
 #include <string_view>
 
 #include "base/ids.h"
+#include "mirror/clusters.h"
 #include "mirror/reader.h"
-#include "mirror/sites.h"
 #include "port/sync.h"
 #include "port/task.h"
 
 namespace dlog::mirror {
 
 inline constexpr std::string_view kMissedTombstones =
-    "the copy was behind for longer than delete.retention.ms, and the source has compacted away "
+    "the mirror lagged for longer than delete.retention.ms, and the source has compacted away "
     "tombstones or transaction markers that it lacks; delete the topic at the target, so that the "
     "mirror copies it again";
 
-/// Returns true if compaction has removed records from a page that was read at `from`.
+/// Returns true if compaction has removed records from the batches fetched at offset `from`.
 [[nodiscard]] bool has_gaps(const Page& page, Offset from);
 
-/// Compaction keeps the winner of every key that is not deleted. So a tombstone was missed if a key
-/// has a value in the copy, and the source has neither that record nor one that replaces it. The
-/// check handles one partition at a time. Belongs to one core.
+/// Compaction keeps the winning record of every key that is not deleted. So a tombstone was missed
+/// if a key has a value in the mirror, and the source has neither that record nor one that
+/// supersedes it. Checks one partition at a time. Belongs to one core.
 class TombstoneCheck {
   public:
     struct Finding {
         bool has_missed = false;
-        /// The first offset of the source's last page with gaps, if it has one.
+        /// The first offset of the last fetch from the source that had offset gaps, if any.
         Offset last_gap = kNoOffset;
     };
 
-    /// It reads both logs once for each share of at most `keys_max` keys, of about 60 bytes each.
+    /// Reads both logs once for each group of at most `keys_max` keys. A key takes about 60 bytes
+    /// of memory.
     explicit TombstoneCheck(Sites& sites, std::size_t keys_max = 1 << 21)
         : sites_(sites), keys_max_(keys_max) {}
 

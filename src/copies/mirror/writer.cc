@@ -38,7 +38,8 @@ port::Task<void> Writer::close() {
 
 port::Task<void> Writer::serve([[maybe_unused]] port::Gate::Hold hold, Line* line) {
     while (!line->queue.empty()) {
-        // The other partitions of one fetch begin their appends in this turn of the loop.
+        // Yield, so that the other partitions of the same fetch can queue their appends in this
+        // event loop iteration.
         co_await port::yield(cluster_.ports().spawn);
         std::vector<std::shared_ptr<Write>> writes;
         std::vector<client::CopyAppend> appends;

@@ -1,4 +1,4 @@
-/// Appends to copies for many coroutines, and gathers their appends into few requests.
+/// Appends to mirror topics for many coroutines, and batches their appends into few requests.
 #pragma once
 
 #include <deque>
@@ -14,13 +14,13 @@
 
 namespace dlog::mirror {
 
-/// Belongs to one core. Each leader has at most one request under way, so a slow node delays no
-/// other. `co_await close()` before it is destroyed.
+/// Belongs to one core. Each leader has at most one request in flight, so a slow node does not
+/// delay the others. Call `co_await close()` before destroying it.
 class Writer {
   public:
     explicit Writer(client::Cluster& cluster) : cluster_(cluster), leaders_(cluster) {}
 
-    /// Tries once. It sets the topic and the partition of `append`.
+    /// Appends without retries. Fills in the topic and partition of `append` from `place`.
     [[nodiscard]] port::Task<Result<client::CopyRange>> append(Place place,
                                                                client::CopyAppend append);
     [[nodiscard]] port::Task<void> close();

@@ -11,8 +11,8 @@
 #include "base/result.h"
 #include "base/split.h"
 #include "client/admin/admin.h"
-#include "client/copies.h"
 #include "client/admin/groups.h"
+#include "client/copies.h"
 #include "client/producer/producer.h"
 #include "client/producer/transactions.h"
 #include "metadata/config_definition.h"
@@ -37,20 +37,21 @@ using transfer::value_in;
 namespace {
 
 constexpr std::size_t kTransactionBytes = 8 << 20;
-/// The old topic is fenced when so few offsets are left to copy.
+/// The old topic is fenced once at most this many offsets remain to be copied.
 constexpr std::int64_t kCaughtUpOffsets = 1000;
 constexpr const char* kBeginAgain =
-    "\n  if no client has written to the copy, delete it and begin again";
+    "\n  if no client has written to the copy, delete it and start again";
 
 using Offsets = std::vector<Offset>;
 
-/// The old topic and the new one, which exists.
+/// The old topic and the new one, after the new one has been created.
 struct Topics {
     transfer::TopicDefinition source;
     TopicId target_id;
-    /// The old topic's `mirror.source` after the takeover.
+    /// The `mirror.source` value that makes the old topic read-only at the cutover.
     mirror::Origin fence;
-    /// An earlier run has set it. Since then the new topic may be in use, with settings of its own.
+    /// True if an earlier run has set `fence`. The new topic may since be in use, with its own
+    /// settings.
     bool is_fenced = false;
 };
 
@@ -80,12 +81,12 @@ Task<Result<TopicId>> make_target(client::Cluster* cluster, const Plan* plan,
     DLOG_CO_TRY_ASSIGN(const auto described,
                        co_await transfer::describe_topic(*cluster, plan->to, deadline));
     if (value_in(described.own, metadata::kMirrorOriginSetting) != origin) {
-        co_return refused(plan->to + " exists already, and is no copy of " + plan->from);
+        co_return refused(plan->to + " already exists, and is not a copy of " + plan->from);
     }
     cluster->forget_topic(plan->to);
     DLOG_CO_TRY_ASSIGN(const auto target, co_await cluster->shape_of(plan->to, deadline));
     if (std::ssize(target->partitions) != plan->partition_count) {
-        co_return refused("the copy " + plan->to + " was begun with --partitions " +
+        co_return refused("the copy " + plan->to + " was started with --partitions " +
                           std::to_string(target->partitions.size()));
     }
     co_return target->id;
@@ -98,7 +99,7 @@ Task<Result<transfer::TopicDefinition>> read_source(client::Cluster* cluster, co
     DLOG_CO_TRY_ASSIGN(auto found, co_await transfer::read_definitions(
                                        *cluster, std::vector(1, plan->from), deadline));
     if (found.empty()) co_return refused(plan->from + " has been deleted");
-    if (const std::string fault = fault_of_source(found.front()); !fault.empty()) {
+    if (const std::string fault = source_problem(found.front()); !fault.empty()) {
         co_return refused(plan->from + " cannot be repartitioned: " + fault);
     }
     co_return std::move(found.front());
@@ -110,7 +111,7 @@ Task<Result<Topics>> prepare(client::Cluster* cluster, const Plan* plan) {
     DLOG_CO_TRY_ASSIGN(const std::string cluster_id,
                        co_await transfer::read_cluster_id(*cluster, deadline));
     const auto fence_for = [&](TopicId target) {
-        return mirror::Origin::of(cluster_id, target, mirror::Origin::Stage::kTakeover);
+        return mirror::Origin::of(cluster_id, target, mirror::Origin::Stage::kFailover);
     };
     DLOG_CO_TRY_ASSIGN(const std::string fenced,
                        co_await transfer::source_of(*cluster, plan->from, deadline));
@@ -120,7 +121,7 @@ Task<Result<Topics>> prepare(client::Cluster* cluster, const Plan* plan) {
             co_return unexpected(target.error());
         }
         if (!target || fenced != fence_for((*target)->id).text()) {
-            co_return refused(plan->from + " is a copy, or another topic has taken over from it" +
+            co_return refused(plan->from + " is a copy, or has been replaced by another topic" +
                               "\n  its mirror.source is " + fenced);
         }
     }
@@ -135,7 +136,7 @@ client::ProducerConfig producer_config(const Plan& plan, const transfer::TopicDe
                                   .may_create_topics = false,
                                   .transactional_id = writer_of(plan.to)};
     for (const transfer::Settings* settings : {&source.settings, &source.inherited}) {
-        // Half of it leaves room for a batch that compression makes larger.
+        // Use half the limit, to leave space for a batch that grows when compressed.
         if (const auto most = metadata::parse_integer(value_in(*settings, "max.message.bytes"))) {
             config.batch_bytes_max =
                 std::min(config.batch_bytes_max, static_cast<std::size_t>(*most / 2));
@@ -144,7 +145,7 @@ client::ProducerConfig producer_config(const Plan& plan, const transfer::TopicDe
     return config;
 }
 
-/// One run. Its functions run one after the other.
+/// One repartitioning run. Its methods never run concurrently.
 class Copier final : client::DeliveryListener {
   public:
     Copier(client::Cluster& cluster, Plan plan, Topics topics, Observer observer)
@@ -158,19 +159,19 @@ class Copier final : client::DeliveryListener {
     Task<Result<Copied>> run() {
         producer_.start();
         const Result<void> done = co_await copy_all();
-        // An open transaction would hold up the readers of the new topic.
+        // An open transaction would block read_committed consumers of the new topic.
         if (!done && producer_.transactions().give_up()) {
             (void)co_await producer_.transactions().abort(cluster_.default_deadline());
         }
         co_await producer_.close();
         if (!done) co_return unexpected(done.error());
         copied_.sequences = transfer::needed_topics(topics_.source);
-        std::erase(copied_.sequences, plan_.from + std::string(schema::kCompanionEnding));
+        std::erase(copied_.sequences, plan_.from + std::string(schema::kConflictTableEnding));
         co_return std::move(copied_);
     }
 
   private:
-    /// The commit tells of failures.
+    /// Delivery failures are reported by the commit.
     void delivered(const client::Delivery&) override {}
 
     Task<Result<void>> copy_all() {
@@ -178,7 +179,8 @@ class Copier final : client::DeliveryListener {
         DLOG_CO_TRY(co_await resume());
         DLOG_CO_TRY(co_await check_starts());
         DLOG_CO_TRY(co_await follow_settings());
-        // If the writers are faster than the copy, waiting only leaves more for the end.
+        // Stop catching up if the producers are faster than the copy, because the backlog would
+        // only grow.
         for (std::int64_t before = INT64_MAX;;) {
             DLOG_CO_TRY(co_await update_ends());
             const std::int64_t left = behind();
@@ -195,13 +197,13 @@ class Copier final : client::DeliveryListener {
         DLOG_CO_TRY_ASSIGN(auto source, co_await read_source(&cluster_, &plan_));
         if (source.id != topics_.source.id ||
             source.partition_count != topics_.source.partition_count) {
-            co_return refused(plan_.from + " has other partitions than when the copy began" +
+            co_return refused(plan_.from + " was recreated or got more partitions during the copy" +
                               kBeginAgain);
         }
         const Instant deadline = cluster_.default_deadline();
         DLOG_CO_TRY_ASSIGN(const auto copy,
                            co_await transfer::describe_topic(cluster_, plan_.to, deadline));
-        if (const std::string fault = fault_of_copy(source, copy.own); !fault.empty()) {
+        if (const std::string fault = copy_problem(source, copy.own); !fault.empty()) {
             co_return refused(plan_.to + " cannot follow " + plan_.from + ": " + fault +
                               kBeginAgain);
         }
@@ -225,7 +227,7 @@ class Copier final : client::DeliveryListener {
         DLOG_CO_TRY_ASSIGN(const Offsets written,
                            co_await list_ends(client::Isolation::kReadUncommitted));
         if (ends_ != written) {
-            co_return refused("a transaction hangs in " + plan_.from +
+            co_return refused("there is a hanging transaction in " + plan_.from +
                               "\n  `dlog txn find-hanging` shows it; abort it, and run this again");
         }
         DLOG_CO_TRY(co_await copy_to_ends());
@@ -234,7 +236,8 @@ class Copier final : client::DeliveryListener {
                                                   false, cluster_.default_deadline());
     }
 
-    /// A commit is answered before the partitions know of it. The next reader must see it.
+    /// Waits until the copied records are visible. A commit is acknowledged before its markers
+    /// reach the partitions.
     Task<Result<void>> wait_until_visible() {
         using enum client::Isolation;
         DLOG_CO_TRY_ASSIGN(const Offsets written, co_await list_target_ends(kReadUncommitted));
@@ -246,8 +249,9 @@ class Copier final : client::DeliveryListener {
         }
     }
 
-    /// The copy cannot follow a truncation, because its partitions mix the old ones. Kafka's
-    /// protocol does not say whether retention or DeleteRecords has moved a start offset.
+    /// Checks the old topic's log start offsets. Deletions there cannot be applied to the new
+    /// topic, whose partitions each mix records of several old ones. Kafka's protocol does not
+    /// reveal whether retention or DeleteRecords moved a start offset.
     Task<Result<void>> check_starts() {
         DLOG_CO_TRY_ASSIGN(Offsets starts, co_await list_starts());
         for (std::size_t i = 0; i < starts.size(); ++i) {
@@ -259,8 +263,8 @@ class Copier final : client::DeliveryListener {
             if (plan_.assumes_retention) continue;
             co_return refused("retention or `dlog topic erase` has deleted records of " +
                               plan_.from + " that " + plan_.to + " would keep" +
-                              "\n  if nobody has erased records, continue with --assume-retention" +
-                              "\n  otherwise delete " + plan_.to + " and begin again");
+                              "\n  if no records were erased, continue with --assume-retention" +
+                              "\n  otherwise delete " + plan_.to + " and start again");
         }
         starts_ = std::move(starts);
         co_return {};
@@ -284,9 +288,9 @@ class Copier final : client::DeliveryListener {
                         isolation);
     }
 
-    /// Finds where to go on. The offsets name the new topic's id, since a topic that is deleted
-    /// and made again begins anew. The id is followed by the old partition's start offset and
-    /// `tombstones_kept_until_`.
+    /// Finds the resume position in the committed offsets. Their metadata starts with the new
+    /// topic's id, so a recreated topic starts from scratch. The id is followed by the old
+    /// partition's start offset and `tombstones_kept_until_`.
     Task<Result<void>> resume() {
         const Instant deadline = cluster_.default_deadline();
         DLOG_CO_TRY_ASSIGN(starts_, co_await list_starts());
@@ -317,20 +321,22 @@ class Copier final : client::DeliveryListener {
         DLOG_CO_TRY_ASSIGN(const Offsets written,
                            co_await list_target_ends(client::Isolation::kReadUncommitted));
         if (std::ranges::any_of(written, [](Offset end) { return end.value > 0; })) {
-            co_return refused("no offsets say how far " + plan_.to + " is copied" + kBeginAgain);
+            co_return refused("no committed offsets record how far " + plan_.to + " was copied" +
+                              kBeginAgain);
         }
         for (const Offset start : starts_) {
             sources_.emplace_back(cluster_, plan_.from, static_cast<std::int32_t>(sources_.size()),
                                   start);
         }
-        // So there are offsets even if the first transaction with records is aborted.
+        // Commit the start offsets now, so that they exist even if the first transaction with
+        // records aborts.
         DLOG_CO_TRY(producer_.transactions().begin());
         co_return co_await commit();
     }
 
-    /// Returns the time until which the old topic keeps each tombstone that a copy needs, if that
-    /// copy was complete or empty at `complete_at` (KIP-534). The margin allows for a compaction
-    /// pass that began earlier, and for clock drift.
+    /// Returns the time until which the old topic is sure to keep all tombstones that are not
+    /// copied yet, given that none was missing at `complete_at` (KIP-534). The margin allows for a
+    /// compaction pass that began earlier, and for clock drift.
     [[nodiscard]] Timestamp tombstone_deadline(Timestamp complete_at) const {
         const auto kept_ms = tombstone_retention_ms(topics_.source);
         return {kept_ms ? complete_at.ms + *kept_ms / 2 : INT64_MAX};
@@ -339,7 +345,7 @@ class Copier final : client::DeliveryListener {
     /// After the deadline, an offset without a record may have been a tombstone.
     [[nodiscard]] Result<void> check_tombstones(bool has_gaps) {
         if (has_gaps && now().ms >= tombstones_kept_until_.ms) {
-            return refused("the copy has been behind for half of the delete.retention.ms of " +
+            return refused("the copy has lagged for half of the delete.retention.ms of " +
                            plan_.from + ", and may have missed deletions: raise that setting" +
                            kBeginAgain);
         }
@@ -362,7 +368,8 @@ class Copier final : client::DeliveryListener {
         return sum;
     }
 
-    /// The number of offsets that were passed without a record, plus a constant.
+    /// The number of offsets read so far that had no record, plus a constant. Only its changes are
+    /// meaningful.
     [[nodiscard]] std::int64_t skipped_offsets() const {
         std::int64_t sum = 0;
         for (const Source& source : sources_) sum += source.position().value;
@@ -383,7 +390,8 @@ class Copier final : client::DeliveryListener {
         co_return {};
     }
 
-    /// Sends the oldest records first: `AT (TIMESTAMP)` counts on times that rise in a partition.
+    /// Sends the oldest records first, because `AT (TIMESTAMP)` relies on ascending timestamps
+    /// within a partition.
     Task<Result<void>> send_some() {
         std::set<std::pair<std::int64_t, std::int32_t>> next;
         const auto add = [&](Source& source) {
@@ -414,7 +422,7 @@ class Copier final : client::DeliveryListener {
         co_return {};
     }
 
-    /// The result views the source's record and `headers_`.
+    /// The result points into the source's record and `headers_`.
     [[nodiscard]] std::optional<client::ProducerRecord> copy_of(const Source& source) {
         const record::Record& record = *source.record();
         const auto partition = router_.route(record.key, source.partition());
@@ -422,7 +430,7 @@ class Copier final : client::DeliveryListener {
         headers_.clear();
         for (record::RecordHeaders rest = record.headers; rest.count() > 0;) {
             const record::RecordHeader header = rest.next();
-            // A condition names an offset of the old topic.
+            // Drop the conditional-write header, because it refers to an offset in the old topic.
             if (as_text(header.key) != record::kExpectHeader) headers_.push_back(header);
         }
         return client::ProducerRecord{.topic = plan_.to,
@@ -453,7 +461,7 @@ class Copier final : client::DeliveryListener {
     const Observer observer_;
     const Router router_;
     client::Producer producer_;
-    /// By partition, as are `starts_` and `ends_`.
+    /// Indexed by partition, like `starts_` and `ends_`.
     std::deque<Source> sources_;
     Offsets starts_;
     Offsets ends_;

@@ -17,7 +17,7 @@ using transfer::value_in;
 
 namespace {
 
-/// Settings that would change or refuse old records, with their values during the copy.
+/// Settings that would alter or reject old records, with the values that they have during the copy.
 constexpr std::pair<const char*, const char*> kHeldBack[] = {
     {"message.timestamp.after.max.ms", "9223372036854775807"},
     {"message.timestamp.before.max.ms", "9223372036854775807"},
@@ -53,18 +53,18 @@ transfer::Settings settings_during_copy(const transfer::TopicDefinition& source,
 
 }  // namespace
 
-std::string fault_of_source(const transfer::TopicDefinition& source) {
+std::string source_problem(const transfer::TopicDefinition& source) {
     const transfer::Settings& settings = source.settings;
-    if (!transfer::is_copied(source.name)) return "it is the brokers' own";
+    if (!transfer::is_copied(source.name)) return "it is an internal topic";
     if (source.is_live() || !value_in(settings, "view").empty()) return "it is a view";
     if (!value_in(settings, "sequence").empty()) return "it is a sequence";
-    if (source.is_encrypted()) return "the keys of its encrypted values belong to it alone";
-    if (source.is_verified()) return "its proofs are about its offsets, which would change";
+    if (source.is_encrypted()) return "its encryption keys are bound to this topic";
+    if (source.is_verified()) return "its proofs depend on its offsets, which would change";
     const auto constraints =
         schema::parse_constraints(value_in(settings, schema::kConstraintsSetting));
     if (constraints && std::ranges::any_of(*constraints, needs_other_topics)) {
-        return "other topics know its unique indexes and foreign keys\n  drop these, and add "
-               "them to the new table afterwards";
+        return "its unique indexes and foreign keys have state in other topics\n  drop them, and "
+               "add them to the new table afterwards";
     }
     return {};
 }
@@ -94,8 +94,8 @@ client::NewTopic target_of(const transfer::TopicDefinition& source, std::string 
             .configs = {settings.begin(), settings.end()}};
 }
 
-std::string fault_of_copy(const transfer::TopicDefinition& source, const transfer::Settings& copy) {
-    // The router has chosen the partitions of the copied records by this.
+std::string copy_problem(const transfer::TopicDefinition& source, const transfer::Settings& copy) {
+    // The partitions of the records already copied depend on whether there is a PRIMARY KEY.
     if (has_primary_key(source.settings) == has_primary_key(copy)) return {};
     return "only one of them has a PRIMARY KEY";
 }

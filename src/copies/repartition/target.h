@@ -1,4 +1,5 @@
-/// Decides what the new topic of a repartitioning looks like, and where each record goes. Pure.
+/// Pure functions that choose the new topic's settings in a repartitioning, and the partition of
+/// each record.
 #pragma once
 
 #include <cstdint>
@@ -12,14 +13,15 @@
 
 namespace dlog::repartition {
 
-/// Says why a copy of the topic's records would not be the same topic; empty if it would be.
-[[nodiscard]] std::string fault_of_source(const transfer::TopicDefinition& source);
+/// Returns the reason why the topic cannot be repartitioned by copying its records, or an empty
+/// string if it can.
+[[nodiscard]] std::string source_problem(const transfer::TopicDefinition& source);
 
-/// The copy's transactional id, and the name of the group that holds its progress.
+/// Returns the copy's transactional id, which is also the consumer group that stores its progress.
 [[nodiscard]] std::string writer_of(const std::string& target);
 
-/// Whether retention may have deleted a partition's records before `start`. It is not the likely
-/// cause if all records before `copied_end` are gone at once.
+/// Returns true if retention may have deleted a partition's records before `start`. Retention is an
+/// unlikely cause if all records before `copied_end` disappeared at once.
 [[nodiscard]] bool may_be_retention(const transfer::TopicDefinition& source, Offset start,
                                     Offset copied_end);
 
@@ -27,18 +29,19 @@ namespace dlog::repartition {
 [[nodiscard]] std::optional<std::int64_t> tombstone_retention_ms(
     const transfer::TopicDefinition& source);
 
-/// The new topic while it is filled: it takes old timestamps, and records that fit no schema.
-/// `origin` is its `mirror.origin`.
+/// Defines the new topic as it is during the copy, when it accepts old timestamps and skips schema
+/// validation. `origin` is its `mirror.origin`.
 [[nodiscard]] client::NewTopic target_of(const transfer::TopicDefinition& source, std::string name,
                                          std::int32_t partition_count, const std::string& origin);
-/// Says why a copy that was begun with the settings `copy` cannot go on; empty if it can.
-[[nodiscard]] std::string fault_of_copy(const transfer::TopicDefinition& source,
-                                        const transfer::Settings& copy);
-/// Turns the settings `copy` into those that `target_of` would choose now.
+/// Returns the reason why a copy that was started with the settings `copy` cannot continue, or an
+/// empty string if it can.
+[[nodiscard]] std::string copy_problem(const transfer::TopicDefinition& source,
+                                       const transfer::Settings& copy);
+/// Returns the changes that turn the settings `copy` into those that `target_of` would choose now.
 [[nodiscard]] std::vector<client::SettingChange> changes_to_follow(
     const transfer::TopicDefinition& source, const std::string& target,
     const transfer::Settings& copy);
-/// Gives the new topic the settings that `target_of` has held back.
+/// Returns the setting changes that restore the values which `target_of` overrode during the copy.
 [[nodiscard]] std::vector<client::SettingChange> last_changes(
     const transfer::TopicDefinition& source);
 
@@ -47,8 +50,9 @@ class Router {
   public:
     Router(const transfer::TopicDefinition& source, std::int32_t partition_count);
 
-    /// If the topic has a PRIMARY KEY, a record outside its key's partition is no row, and must
-    /// not replace one. It stays outside. Returns nothing if there is no other partition for it.
+    /// Returns the record's new partition. With a PRIMARY KEY, a record outside its key's partition
+    /// is not a table row and must not replace one, so it goes to a wrong partition again, or
+    /// nowhere if the new topic has only one.
     [[nodiscard]] std::optional<std::int32_t> route(std::optional<ByteView> key,
                                                     std::int32_t old_partition) const;
 

@@ -18,7 +18,7 @@ using client::RoleChange;
 
 namespace {
 
-/// Leaves out rules that no cluster can have.
+/// Skips invalid ACLs.
 Rules rules_of(const ClusterState& state) {
     Rules rules;
     for (const Rule& rule : state.rules.value_or(std::vector<Rule>())) {
@@ -50,7 +50,7 @@ void plan_additions(const ClusterState& wanted, Rules& next, AccessPlan& plan) {
     }
     for (const Rule& rule : wanted.rules.value_or(std::vector<Rule>())) {
         if (const auto checked = access::check_rule(rule); !checked) {
-            plan.notes.push_back("the rule \"" + printable(rule.text()) +
+            plan.notes.push_back("the ACL \"" + printable(rule.text()) +
                                  "\" is left out: " + printable(checked.error()));
         } else if (!next.contains(rule)) {
             plan.added.push_back(rule);
@@ -86,12 +86,12 @@ void plan_removals(const ClusterState& wanted, const ClusterState& earlier, Rule
     }
 }
 
-/// Returns a right that the caller has by `now` and not by `next`, in words. Rights differ only for
-/// names that some rule has, and the wildcard stands for all other names.
+/// Describes a privilege that the caller has under `now` but not under `next`. It suffices to check
+/// the names that appear in some ACL, plus the wildcard for all other names.
 std::optional<std::string> find_lost_right(const Rules& now, const Rules& next,
                                            const client::CallerReport& caller) {
     const access::Policy policy{.is_open_without_rules =
-                                    caller.rights == access::Reason::kNoRulesAtAll};
+                                    caller.privileges == access::Reason::kNoRulesAtAll};
     std::set<std::pair<ResourceType, std::string>> resources = {
         {ResourceType::kCluster, std::string(access::kClusterName)},
         {ResourceType::kTopic, std::string(access::kWildcard)},
@@ -114,7 +114,8 @@ std::optional<std::string> find_lost_right(const Rules& now, const Rules& next,
     return std::nullopt;
 }
 
-/// Many rules take several requests, and the first rule closes an open cluster.
+/// The order matters, because the ACLs may take several requests, and a cluster allows all access
+/// only until it has its first ACL.
 void order_additions(const Rules& next, const access::Caller& caller, std::vector<Rule>& added) {
     std::set<std::string> own = {caller.principal.text(), std::string(access::kEveryUser)};
     for (const std::string& role : next.roles_of(caller)) {
@@ -128,10 +129,6 @@ void order_additions(const Rules& next, const access::Caller& caller, std::vecto
 
 }  // namespace
 
-bool is_super_user(const client::CallerReport& caller) {
-    return caller.rights == access::Reason::kOwner || caller.rights == access::Reason::kSuperUser;
-}
-
 AccessPlan plan_access(const ClusterState& present, const ClusterState& wanted,
                        const ClusterState& earlier, const client::CallerReport& caller) {
     DLOG_ASSERT(present.rules && present.roles);
@@ -141,15 +138,14 @@ AccessPlan plan_access(const ClusterState& present, const ClusterState& wanted,
     plan_additions(wanted, next, plan);
     plan_removals(wanted, earlier, next, plan);
     order_additions(next, caller.caller, plan.added);
-    if (is_super_user(caller)) return plan;
+    if (access::is_super_user(caller.privileges)) return plan;
     const auto lost = find_lost_right(now, next, caller);
     if (!lost) return plan;
     AccessPlan nothing;
-    nothing.notes.push_back("NO RULE AND NO ROLE WAS APPLIED, because " +
-                            printable(caller.caller.principal.text()) + " would lose the right " +
-                            *lost +
-                            ": apply them as a super user, or through the socket in a node's data "
-                            "folder");
+    nothing.notes.push_back(
+        "NO ACL AND NO ROLE WAS APPLIED, because " + printable(caller.caller.principal.text()) +
+        " would lose the privilege " + *lost +
+        ": apply them as a super user, or through the socket in a node's data directory");
     return nothing;
 }
 

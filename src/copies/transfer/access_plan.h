@@ -1,4 +1,4 @@
-/// Decides which rules and roles a cluster gets and loses when a state is applied to it.
+/// Plans the ACL and role changes that are needed to apply a saved state to a cluster.
 #pragma once
 
 #include <string>
@@ -17,22 +17,19 @@ struct RoleStep {
     bool operator==(const RoleStep&) const = default;
 };
 
-/// The steps are taken in the order of the members. So the client gets its new rights before it
+/// The steps run in the order of these fields, so the client gains its new privileges before it
 /// loses old ones.
 struct AccessPlan {
     std::vector<RoleStep> grants;
-    /// First those that concern the client, then those that deny.
+    /// Ordered with the client's own ACLs first, and DENY before ALLOW.
     std::vector<access::Rule> added;
     std::vector<access::Rule> removed;
     std::vector<RoleStep> revocations;
     Notes notes;
 };
 
-/// Returns true for a super user and for the node's owner. No rule limits their rights.
-[[nodiscard]] bool is_super_user(const client::CallerReport& caller);
-
-/// `present` is the target's state, with its rules and roles. The plan has no steps if they would
-/// take from `caller` a right to the cluster, to topics or to groups.
+/// `present` is the target's state, and must include ACLs and roles. The plan is empty if `caller`
+/// would lose a privilege on the cluster, a topic or a group.
 [[nodiscard]] AccessPlan plan_access(const ClusterState& present, const ClusterState& wanted,
                                      const ClusterState& earlier,
                                      const client::CallerReport& caller);

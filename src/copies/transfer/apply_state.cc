@@ -22,7 +22,7 @@ using protocol::ImportSecretsRequest;
 
 namespace {
 
-/// Nodes take no more credentials in one request.
+/// The maximum number of credentials that a node accepts in one request.
 constexpr std::size_t kItemsPerRequest = 1'000;
 
 using QuotaValues = std::map<std::string, double>;
@@ -36,7 +36,7 @@ std::map<client::QuotaEntity, QuotaValues> by_entity(const ClusterState& state) 
     return all;
 }
 
-/// Returns the values to set, and without a value the names to remove.
+/// Returns the values to set. An entry without a value is a name to remove.
 template <class Map, class Value = typename Map::mapped_type>
 std::vector<std::pair<std::string, std::optional<Value>>> changes_of(const Map& present,
                                                                      const Map& wanted,
@@ -63,7 +63,7 @@ access::RuleFilter filter_of(const access::Rule& rule) {
             .permission = rule.permission};
 }
 
-/// One call of `apply_cluster_state`. Its functions run one after the other.
+/// The state of one `apply_cluster_state` call. Its methods never run concurrently.
 class Application {
   public:
     Application(client::Cluster& cluster, ClusterState wanted, ClusterState earlier,
@@ -76,7 +76,8 @@ class Application {
     Task<Result<AppliedState>> run() {
         DLOG_CO_TRY_ASSIGN(caller_, co_await client::describe_caller(cluster_, deadline_));
         DLOG_CO_TRY_ASSIGN(present_, co_await read_cluster_state(cluster_, deadline_, false));
-        // The rules come first, so that no new user enters a cluster that is still open.
+        // Apply the ACLs before creating users, because a cluster without ACLs would give them full
+        // access.
         if (wanted_.rules || wanted_.roles) DLOG_CO_TRY(co_await apply_access());
         if (wanted_.has_secrets()) DLOG_CO_TRY(co_await apply_secrets());
         if (wanted_.node_settings) DLOG_CO_TRY(co_await apply_node_settings());
@@ -86,12 +87,12 @@ class Application {
     }
 
   private:
-    /// Counts changes that were made, and notes those that the cluster has refused.
+    /// Counts successful changes, and records a note for each that the cluster rejected.
     Result<void> count(const Result<void>& changed, const std::string& subject,
                        std::size_t changes = 1) {
         if (changed) {
             outcome_.changes += static_cast<std::int32_t>(changes);
-        } else if (is_refusal(changed.error())) {
+        } else if (is_rejection(changed.error())) {
             outcome_.is_incomplete = true;
             outcome_.notes.push_back(printable(subject) +
                                      " is not applied: " + printable(changed.error().text()));
@@ -108,13 +109,14 @@ class Application {
                                  " may not read those of this cluster");
     }
 
-    // Rules and roles. After an error here nothing goes on: half of them may allow too much.
+    // The functions below apply ACLs and roles. An error here aborts the whole call, because a
+    // partial set may allow too much.
 
     Task<Result<void>> alter_roles(std::vector<RoleStep> steps) {
         for (const RoleStep& step : steps) {
             const auto altered = co_await client::alter_role(cluster_, step.change, step.role,
                                                              step.member, deadline_);
-            // The node that told the present roles may have been behind.
+            // The node that listed the current roles may have had stale metadata.
             const bool is_so = !altered && (altered.error().code == ErrorCode::kDuplicateResource ||
                                             altered.error().code == ErrorCode::kResourceNotFound);
             if (!altered && !is_so) co_return altered;
@@ -149,7 +151,7 @@ class Application {
 
     Task<Result<void>> apply_access() {
         if (!present_.rules || !present_.roles) {
-            note_unreadable("rules and roles");
+            note_unreadable("ACLs and roles");
             co_return Result<void>();
         }
         const AccessPlan plan = plan_access(present_, wanted_, earlier_, caller_);
@@ -157,17 +159,17 @@ class Application {
         if (!plan.notes.empty()) outcome_.is_incomplete = true;
         const auto done = co_await carry_out(&plan);
         if (done || done.error().code != ErrorCode::kClusterAuthorizationFailed) co_return done;
-        co_return count(done, "the change of rules and roles");
+        co_return count(done, "the change of ACLs and roles");
     }
 
-    // Secrets.
+    // The functions below import user credentials and signing keys.
 
     [[nodiscard]] bool is_caller(const std::string& user) const {
         const access::Caller& caller = caller_.caller;
         return !caller.is_owner && caller.principal == access::Principal{.name = user};
     }
 
-    /// `subjects` name the credentials of the request, or its key.
+    /// `subjects` describe the request's credentials or its key, for use in notes.
     Task<Result<void>> send_import(ImportSecretsRequest request,
                                    std::vector<std::string> subjects) {
         DLOG_CO_TRY_ASSIGN(const auto answer,
@@ -186,7 +188,7 @@ class Application {
         std::vector<Credential> all = *wanted_.credentials;
         if (std::erase_if(all, [&](const Credential& one) { return is_caller(one.user); }) > 0) {
             outcome_.notes.push_back("the password of " + printable(caller_.caller.principal.name) +
-                                     " stays as it is here, because that user applies the others");
+                                     " is left unchanged, because that user is applying the state");
         }
         for (std::size_t first = 0; first < all.size(); first += kItemsPerRequest) {
             ImportSecretsRequest request;
@@ -225,11 +227,11 @@ class Application {
     }
 
     Task<Result<void>> apply_secrets() {
-        if (!is_super_user(caller_)) {
+        if (!access::is_super_user(caller_.privileges)) {
             outcome_.is_incomplete = true;
             outcome_.notes.emplace_back(
-                "users and signing keys are not applied: only super users may do that; sign in as "
-                "one, or connect through the socket in a node's data folder");
+                "users and signing keys are not applied: only super users may do that; "
+                "authenticate as one, or connect through the socket in a node's data directory");
             co_return Result<void>();
         }
         if (wanted_.credentials) DLOG_CO_TRY(co_await import_credentials());
@@ -245,14 +247,14 @@ class Application {
         co_return Result<void>();
     }
 
-    // Settings and quotas.
+    // The functions below apply settings and quotas.
 
-    /// Tries all changes together first, because one may be right only with another.
+    /// Tries all changes together first, because one may be valid only in combination with another.
     Task<Result<void>> alter(ConfigTarget target, std::vector<client::SettingChange> changes) {
         if (changes.empty()) co_return Result<void>();
         const auto all =
             co_await client::alter_settings(cluster_, target, changes, false, deadline_);
-        if (all || !is_refusal(all.error())) co_return count(all, "", changes.size());
+        if (all || !is_rejection(all.error())) co_return count(all, "", changes.size());
         const std::string owner = target.name.empty() ? "nodes" : "group " + target.name;
         for (const client::SettingChange& change : changes) {
             const std::vector<client::SettingChange> one(1, change);
@@ -263,11 +265,12 @@ class Application {
         co_return Result<void>();
     }
 
-    /// A node would store settings that it does not know, such as Kafka's, without effect.
+    /// Returns the names of the dynamic node settings. A node would accept unknown settings, such
+    /// as Apache Kafka's, and ignore them.
     Task<Result<std::set<std::string>>> read_changeable_settings() {
         DLOG_CO_TRY(co_await cluster_.all_topics(deadline_));
         const std::vector<NodeId> nodes = cluster_.known_brokers();
-        if (nodes.empty()) co_return refused("the cluster names none of its nodes");
+        if (nodes.empty()) co_return refused("the cluster's metadata lists no nodes");
         const ConfigTarget node{.kind = ConfigTarget::Kind::kBroker,
                                 .name = std::to_string(nodes.front().value)};
         DLOG_CO_TRY_ASSIGN(const auto settings,
@@ -281,7 +284,7 @@ class Application {
 
     Task<Result<void>> apply_node_settings() {
         if (!present_.node_settings) {
-            note_unreadable("the settings of nodes");
+            note_unreadable("node settings");
             co_return Result<void>();
         }
         const auto found = changes_of(*present_.node_settings, *wanted_.node_settings,
@@ -293,9 +296,8 @@ class Application {
             if (known.contains(name)) {
                 changes.push_back({name, value});
             } else {
-                outcome_.notes.push_back(
-                    "the setting " + printable(name) +
-                    " of nodes is left out: running nodes here do not take it");
+                outcome_.notes.push_back("the node setting " + printable(name) +
+                                         " is left out: it cannot be changed at runtime here");
             }
         }
         const ConfigTarget every_node{.kind = ConfigTarget::Kind::kBroker, .name = ""};
@@ -304,7 +306,7 @@ class Application {
 
     Task<Result<void>> apply_group_settings() {
         if (!present_.group_settings) {
-            note_unreadable("the settings of groups");
+            note_unreadable("group settings");
             co_return Result<void>();
         }
         auto& wanted = *wanted_.group_settings;

@@ -22,16 +22,16 @@ using protocol::ErrorCode;
 
 namespace {
 
-/// A note names so many users.
-constexpr std::size_t kNamesMost = 10;
+/// The maximum number of users listed in a note.
+constexpr std::size_t kNamesMax = 10;
 
-/// Stores a part. If the cluster has refused it, notes that instead.
+/// Stores one part of the state, or adds a note if the cluster rejected the request.
 template <class Part>
 Result<void> keep(Result<Part> read, std::optional<Part>& part, std::string_view name,
                   Notes& notes) {
     if (read) {
         part = *std::move(read);
-    } else if (is_refusal(read.error())) {
+    } else if (is_rejection(read.error())) {
         notes.push_back(std::string(name) + " are left out: " + read.error().text());
     } else {
         return unexpected(read.error());
@@ -39,7 +39,8 @@ Result<void> keep(Result<Part> read, std::optional<Part>& part, std::string_view
     return {};
 }
 
-/// Unlike `client::describe_rules`, it goes on after a rule that DLog has no words for.
+/// Unlike `client::describe_rules`, this skips an ACL that DLog cannot represent, instead of
+/// failing.
 Task<Result<std::vector<access::Rule>>> read_rules(client::Cluster* cluster, Notes* notes,
                                                    Instant deadline) {
     protocol::DescribeAclsRequest request;
@@ -52,7 +53,7 @@ Task<Result<std::vector<access::Rule>>> read_rules(client::Cluster* cluster, Not
     request.permission_type = std::to_underlying(access::Permission::kAny);
     DLOG_CO_TRY_ASSIGN(const auto answer, co_await cluster->call_any(std::move(request), deadline));
     std::vector<access::Rule> rules;
-    // Kafka says so if it has no authorizer.
+    // Apache Kafka returns this error if it has no authorizer.
     if (answer->error_code == ErrorCode::kSecurityDisabled) co_return rules;
     DLOG_CO_TRY(client::outcome(answer->error_code, std::nullopt));
     for (const auto& resource : answer->resources) {
@@ -68,7 +69,7 @@ Task<Result<std::vector<access::Rule>>> read_rules(client::Cluster* cluster, Not
                 rules.push_back(*rule);
                 continue;
             }
-            notes->push_back("a rule for " + printable(acl.principal) + " on " +
+            notes->push_back("an ACL for " + printable(acl.principal) + " on " +
                              printable(resource.resource_name) + " is left out: " + rule.error());
         }
     }
@@ -117,8 +118,8 @@ Task<Result<void>> export_secrets(client::Cluster* cluster, ClusterState* state,
                        co_await cluster->call_any(protocol::ExportSecretsRequest(), deadline));
     if (answer->error_code == ErrorCode::kClusterAuthorizationFailed) {
         co_return refused(
-            "only super users get them: sign in as one, or use the address "
-            "unix:DATA_FOLDER/dlog.sock on a node");
+            "only super users may read them: authenticate as one, or use the address "
+            "unix:DATA_DIR/dlog.sock on a node");
     }
     DLOG_CO_TRY(client::outcome(answer->error_code, answer->error_message));
     const auto bytes_of = [](ByteView bytes) { return digest::Bytes(bytes.begin(), bytes.end()); };
@@ -140,18 +141,18 @@ Task<Result<void>> export_secrets(client::Cluster* cluster, ClusterState* state,
     co_return Result<void>();
 }
 
-/// Kafka tells the names of its users, and never their credentials (KIP-554).
+/// Apache Kafka returns the names of its users, but never their credentials (KIP-554).
 Task<Result<void>> note_kafkas_users(client::Cluster* cluster, Notes* notes, Instant deadline) {
     auto users = co_await client::describe_users(*cluster, deadline);
-    if (!users && !is_refusal(users.error())) co_return unexpected(users.error());
+    if (!users && !is_rejection(users.error())) co_return unexpected(users.error());
     if (!users || users->empty()) co_return Result<void>();
     const std::size_t count = users->size();
     std::ranges::sort(*users, {}, &client::User::name);
-    users->resize(std::min(count, kNamesMost));
+    users->resize(std::min(count, kNamesMax));
     const std::string names =
         joined(*users, ", ", [](const client::User& user) { return printable(user.name); });
-    notes->push_back("Kafka does not give out the credentials of its users (" + names +
-                     (count > kNamesMost ? ", ..." : "") +
+    notes->push_back("Kafka does not export the credentials of its users (" + names +
+                     (count > kNamesMax ? ", ..." : "") +
                      "): give each of them a password with `dlog user add`");
     co_return Result<void>();
 }
@@ -160,7 +161,7 @@ Task<Result<void>> read_users(client::Cluster* cluster, ClusterState* state, boo
                               Instant deadline) {
     if (!is_dlog) co_return co_await note_kafkas_users(cluster, &state->notes, deadline);
     const auto exported = co_await export_secrets(cluster, state, deadline);
-    if (exported || !is_refusal(exported.error())) co_return exported;
+    if (exported || !is_rejection(exported.error())) co_return exported;
     state->notes.push_back("users and signing keys are left out: " + exported.error().text());
     co_return Result<void>();
 }
@@ -181,14 +182,14 @@ Task<Result<ClusterState>> read_cluster_state(client::Cluster& cluster, Instant 
             keep(co_await client::describe_roles(cluster, deadline), state.roles, "roles", notes));
     } else if (state.rules && !state.rules->empty()) {
         notes.push_back(
-            "Kafka's super.users and allow.everyone.if.no.acl.found are no rules, and are left "
+            "Kafka's super.users and allow.everyone.if.no.acl.found are not ACLs, and are left "
             "out");
     }
     DLOG_CO_TRY(keep(co_await read_quotas(&cluster, deadline), state.quotas, "quotas", notes));
     DLOG_CO_TRY(keep(co_await read_node_settings(&cluster, deadline), state.node_settings,
-                     "the settings of nodes", notes));
+                     "node settings", notes));
     DLOG_CO_TRY(keep(co_await read_group_settings(&cluster, deadline), state.group_settings,
-                     "the settings of groups", notes));
+                     "group settings", notes));
     co_return state;
 }
 

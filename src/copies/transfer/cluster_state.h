@@ -1,5 +1,5 @@
-/// Everything of a cluster beside its topics and offsets: users, rules, roles, quotas, settings,
-/// and the keys that sign for verified topics.
+/// A cluster's state apart from topics and offsets: users, ACLs, roles, quotas, settings, and the
+/// signing keys of verified topics.
 #pragma once
 
 #include <cstdint>
@@ -12,16 +12,16 @@
 #include "access/rule.h"
 #include "base/time.h"
 #include "client/admin/access.h"
-#include "client/cluster.h"
 #include "client/admin/quotas.h"
+#include "client/cluster.h"
 #include "port/task.h"
 #include "sasl/scram_credential.h"
-#include "transfer/notes.h"
+#include "transfer/results.h"
 #include "transfer/topics.h"
 
 namespace dlog::transfer {
 
-/// The data that checks a user's password (RFC 5802 §3). It is not the password.
+/// A user's SCRAM credential (RFC 5802 §3), which verifies the password but does not contain it.
 struct Credential {
     std::string user;
     sasl::ScramMechanism mechanism = sasl::ScramMechanism::kSha256;
@@ -29,59 +29,61 @@ struct Credential {
     bool operator==(const Credential&) const = default;
 };
 
-/// The key that signs the checkpoints of the topics that began in one cluster.
+/// The key that signs the checkpoints of all topics that originated in one cluster.
 struct SigningKey {
-    /// The public keys so far, as `proof::KeyChain::text` writes them.
+    /// All public keys so far, in the format of `proof::KeyChain::text`.
     std::string chain;
-    /// The newest private key, as `proof::SignerKey::text` writes it.
+    /// The newest private key, in the format of `proof::SignerKey::text`.
     std::string private_key;
     bool operator==(const SigningKey&) const = default;
 };
 
-/// A part without a value could not be read, and `notes` says why. Reset a part to keep it out of a
-/// backup or a target. Delegation tokens, and the cluster's secret that makes them, are never read.
+/// An unset part could not be read, and `notes` says why. Reset a part to exclude it from a backup
+/// or a target. Delegation tokens, and the cluster secret from which they derive, are never read.
 struct ClusterState {
     std::string cluster_id;
-    /// These two are secrets, which only DLog's super users get.
+    /// These two fields are secrets, which DLog returns only to super users.
     std::optional<std::vector<Credential>> credentials = {};
     std::optional<std::vector<SigningKey>> signing_keys = {};
 
     std::optional<std::vector<access::Rule>> rules = {};
     std::optional<std::vector<client::Role>> roles = {};
     std::optional<std::vector<client::Quota>> quotas = {};
-    /// The settings that were set for all nodes while they ran.
+    /// The dynamic, cluster-wide node settings.
     std::optional<Settings> node_settings = {};
-    /// By group.
+    /// Keyed by group id.
     std::optional<std::map<std::string, Settings>> group_settings = {};
     Notes notes = {};
 
     [[nodiscard]] bool has_secrets() const { return credentials || signing_keys; }
 };
 
-/// Reads from DLog or Apache Kafka. A part that the cluster refuses or lacks is no error. Without
-/// `wants_secrets` it does not ask for them; DLog's audit log records each such question.
+/// Reads the state from DLog or Apache Kafka. A part that the cluster denies or lacks is not an
+/// error. Secrets are requested only with `wants_secrets`, and DLog's audit log records each such
+/// request.
 [[nodiscard]] port::Task<Result<ClusterState>> read_cluster_state(client::Cluster& cluster,
                                                                   Instant deadline,
                                                                   bool wants_secrets = true);
 
-/// Indented JSON. Equal states have equal texts. `parse_cluster_state` takes hostile text.
+/// Returns indented JSON that is identical for equal states. `parse_cluster_state` accepts
+/// untrusted input.
 [[nodiscard]] std::string cluster_state_json(const ClusterState& state);
 [[nodiscard]] Result<ClusterState> parse_cluster_state(std::string_view json);
 
 struct AppliedState {
-    /// The users, keys, rules, roles, members, quotas and settings that were changed.
+    /// The number of users, keys, ACLs, roles, members, quotas and settings that were changed.
     std::int32_t changes = 0;
     Notes notes = {};
     /// The cluster has rejected a change, or the caller lacks a privilege. `notes` has the details.
     bool is_incomplete = false;
 };
 
-/// Adds to the cluster what `state` has, and replaces values that differ. It removes only what
-/// `earlier` has and `state` lacks. Pass the state of the last call to follow a source, or the
-/// target's own state to make the two the same. It is safe to repeat.
+/// Adds everything in `state` to the cluster, and replaces values that differ. It removes only what
+/// is in `earlier` but not in `state`. As `earlier`, pass the previous call's state to follow a
+/// source, or the target's own state to make the two identical. Safe to retry.
 ///
-/// It never locks its client out. The client's own password stays. If the new rules and roles would
-/// take rights from the client, none of them is applied, and a note says so.
+/// It never locks out the calling client, whose own password is left unchanged. If the new ACLs and
+/// roles would cost the client a privilege, none of them is applied, and a note says so.
 [[nodiscard]] port::Task<Result<AppliedState>> apply_cluster_state(client::Cluster& cluster,
                                                                    ClusterState state,
                                                                    Instant deadline,

@@ -1,4 +1,4 @@
-/// Creates the copy of a topic, or brings its partitions and settings up to date.
+/// Creates a mirror or restored topic, or updates the partitions and settings of an existing one.
 #include <algorithm>
 #include <optional>
 #include <utility>
@@ -10,9 +10,9 @@
 #include "base/text.h"
 #include "client/admin/access.h"
 #include "client/admin/admin.h"
+#include "client/admin/topic_check.h"
 #include "client/copies.h"
 #include "client/outcome.h"
-#include "client/admin/topic_check.h"
 #include "metadata/config_definition.h"
 #include "metadata/copy_origin.h"
 #include "protocol/messages/create_topics.h"
@@ -32,8 +32,8 @@ namespace {
 
 using Changes = std::vector<SettingChange>;
 
-/// Without one of these the records of a copy would mean something else, or be deleted early.
-/// Without `sql.authors` its views and defaults would get the privileges of the user who copies.
+/// Without one of these settings, the copied records would be misinterpreted or deleted early.
+/// Without `sql.authors`, views and defaults would run with the privileges of the copying user.
 constexpr std::string_view kEssential[] = {"compaction.strategy",
                                            "compaction.strategy.field",
                                            "compaction.strategy.header",
@@ -55,7 +55,7 @@ constexpr std::string_view kEssential[] = {"compaction.strategy",
                                            "verification",
                                            "view"};
 
-/// An update leaves these alone: they are chosen when a topic is made, or are the target's own.
+/// Settings that an update skips, because they are fixed at creation or specific to the target.
 constexpr std::string_view kNotUpdated[] = {"compaction.strategy",
                                             "compaction.strategy.field",
                                             "compaction.strategy.header",
@@ -83,7 +83,7 @@ std::optional<CompactionStrategy> strategy_in(const Settings& settings) {
                           value_in(settings, kStrategyFieldSetting));
 }
 
-/// One call of `create_copy`. Its functions run one after the other.
+/// The state of one `create_copy` call. Its methods never run concurrently.
 class CopyMaker {
   public:
     CopyMaker(client::Cluster& cluster, TopicDefinition definition, std::string source,
@@ -123,8 +123,8 @@ class CopyMaker {
     void note(const std::string& text) { outcome_.notes.push_back(subject() + ": " + text); }
 
     [[nodiscard]] std::unexpected<client::Error> exists_already(std::string_view source) const {
-        auto error = refused(subject() + " exists already, and is " +
-                             (source.empty() ? "no copy" : "a copy of " + printable(source)));
+        auto error = refused(subject() + " already exists, and is " +
+                             (source.empty() ? "not a copy" : "a copy of " + printable(source)));
         error.error().code = ErrorCode::kTopicAlreadyExists;
         return error;
     }
@@ -138,12 +138,11 @@ class CopyMaker {
         if (strategy_in(present) != strategy_in(wanted_.settings)) other = kStrategySetting;
         if (other.empty()) return {};
         return refused(subject() + " differs from its source in the setting " + std::string(other) +
-                       ", which cannot be changed: delete the topic here, and copy it anew");
+                       ", which cannot be changed: delete the topic here, and copy it again");
     }
 
-    /// The node takes the owner of a view, and the origin of a verified topic, from super users
-    /// only.
-    Task<Result<void>> fit_to_rights() {
+    /// Only super users may set the owner of a live view or the origin of a verified topic.
+    Task<Result<void>> fit_to_privileges() {
         const std::string origin(metadata::kMirrorOriginSetting);
         if (!metadata::copy_origin_of(wanted_.name, wanted_.settings))
             wanted_.settings.erase(origin);
@@ -151,22 +150,23 @@ class CopyMaker {
         if (!wanted_.is_live() && !signs_as_origin) co_return Result<void>();
         DLOG_CO_TRY_ASSIGN(const client::CallerReport caller,
                            co_await client::describe_caller(cluster_, deadline_));
-        if (is_super_user(caller)) co_return Result<void>();
+        if (access::is_super_user(caller.privileges)) co_return Result<void>();
         if (wanted_.is_live()) {
-            auto error = refused(subject() +
-                                 " is a live view, and only super users may copy one: sign in as "
-                                 "one, or connect through the socket in a node's data folder");
+            auto error =
+                refused(subject() +
+                        " is a live view, and only super users may copy one: authenticate as one, "
+                        "or connect through the socket in a node's data directory");
             error.error().code = ErrorCode::kTopicAuthorizationFailed;
             co_return error;
         }
         wanted_.settings.erase(origin);
         note(
             "its checkpoints will have a new name and this cluster's key, because only a super "
-            "user can have it go on as the same log");
+            "user can continue it as the same log");
         co_return Result<void>();
     }
 
-    /// Returns true if it has lowered the setting.
+    /// Lowers `min.insync.replicas` to `replicas` if it is higher. Returns true if it did.
     bool fit_min_insync(std::int64_t replicas) {
         const auto wanted = metadata::parse_integer(value_in(wanted_.settings, kMinInsync));
         if (replicas <= 0 || !wanted || *wanted <= replicas) return false;
@@ -183,7 +183,7 @@ class CopyMaker {
         return topic;
     }
 
-    /// Asks whether the target would take the changes.
+    /// Validates the changes at the target without applying them.
     Task<Result<void>> try_out(Changes changes, bool is_new) {
         const auto ask = [&] {
             if (is_new) return client::check_new_topic(cluster_, new_topic(changes), deadline_);
@@ -192,7 +192,7 @@ class CopyMaker {
         co_return co_await retry(cluster_, deadline_, ask);
     }
 
-    /// Returns the changes that the target takes, and notes the others.
+    /// Returns the changes that the target accepts, and adds a note for each of the others.
     Task<Result<Changes>> choose(Changes all, bool is_new) {
         const Result<void> whole = co_await try_out(all, is_new);
         if (whole) co_return all;
@@ -203,7 +203,7 @@ class CopyMaker {
             (is_among(kEssential, one.name) ? taken : open).push_back(std::move(one));
         }
         DLOG_CO_TRY(co_await try_out(taken, is_new));
-        // A value may be right only together with a later one, so each gets a second try.
+        // A setting may be valid only together with a later one, so each is tried twice.
         for (const bool is_last : {false, true}) {
             for (const SettingChange& one : std::exchange(open, {})) {
                 taken.push_back(one);
@@ -227,7 +227,8 @@ class CopyMaker {
         wanted_.settings.erase(change.name);
     }
 
-    /// A dry run reports the default (KIP-525), and needs no privilege on the cluster's settings.
+    /// A validate-only CreateTopics reports the default replication factor (KIP-525), and needs no
+    /// privilege on the cluster's settings.
     Task<Result<std::int16_t>> read_default_replicas() {
         protocol::CreateTopicsRequest request;
         request.validate_only = true;
@@ -241,7 +242,7 @@ class CopyMaker {
         co_return topic.replication_factor;
     }
 
-    /// A copy of a single node's topic must be as durable as the target's other topics.
+    /// A topic copied from a single-node cluster must be as durable as the target's other topics.
     Task<Result<void>> raise_replicas() {
         std::int16_t& factor = wanted_.replication_factor;
         const auto least =
@@ -258,9 +259,10 @@ class CopyMaker {
         co_return Result<void>();
     }
 
-    /// Clients are not told of nodes that are down, so the cluster is asked how many replicas fit.
+    /// Metadata responses omit nodes that are down, so probe for the highest replication factor
+    /// that the cluster accepts.
     Task<void> fit_replicas() {
-        // This tells which brokers there are.
+        // Refresh the broker list.
         (void)co_await cluster_.all_topics(deadline_);
         const auto serving = std::ssize(cluster_.known_brokers());
         const std::int16_t asked = wanted_.replication_factor;
@@ -268,16 +270,17 @@ class CopyMaker {
         while (serving > 0 && factor > serving) {
             const Result<void> tried = co_await try_out({}, true);
             if (tried || tried.error().code != ErrorCode::kInvalidReplicationFactor) break;
-            // A cluster that answers has most of its nodes.
+            // A cluster that responds has a majority of its nodes up, so it has at most twice as
+            // many nodes as are serving.
             factor = static_cast<std::int16_t>(std::min<std::int64_t>(factor - 1, 2 * serving));
         }
         if (factor == asked) co_return;
-        note("it has " + std::to_string(factor) + " replicas here and not " +
+        note("it has " + std::to_string(factor) + " replicas here instead of " +
              std::to_string(asked) + ", because there are no more nodes");
     }
 
     Task<Result<void>> create(CopyOptions options) {
-        DLOG_CO_TRY(co_await fit_to_rights());
+        DLOG_CO_TRY(co_await fit_to_privileges());
         if (!options.trusts_view_owners)
             DLOG_CO_TRY(co_await check_view_owner(cluster_, wanted_, deadline_));
         DLOG_CO_TRY(co_await raise_replicas());
@@ -290,7 +293,8 @@ class CopyMaker {
             if (name != client::kMirrorSourceSetting) settings.push_back({name, value});
         }
         settings.push_back({std::string(client::kMirrorSourceSetting), source_});
-        // The rules for tables and views look at the policy, which the target may not inherit.
+        // Validation of tables and views depends on the cleanup policy, and the target's default
+        // may differ.
         const std::string_view policy = value_in(wanted_.inherited, "cleanup.policy");
         if (policy.contains("compact") && !wanted_.settings.contains("cleanup.policy")) {
             settings.push_back({"cleanup.policy", std::string(policy)});
@@ -298,12 +302,13 @@ class CopyMaker {
         auto taken = co_await choose(std::move(settings), true);
         Result<void> created = taken ? Result<void>() : unexpected(taken.error());
         if (taken) created = co_await send_creation(new_topic(*taken));
-        // The source has chosen the query and its owner, so the user has to learn of both.
+        // The source cluster chose the view's query and owner, so warn the user about both.
         if (created && wanted_.is_live()) {
-            note("its query will read and write this cluster's topics with the rights of " +
+            note("its query will read and write this cluster's topics with the privileges of " +
                  printable(value_in(wanted_.settings, schema::kLiveOwnerSetting)));
         }
-        // The topic exists if a second mirror made it, or an answer was lost. `run` checks which.
+        // The topic already exists if a second mirror created it, or a response was lost. `run`
+        // checks which.
         if (!created && created.error().code == ErrorCode::kTopicAlreadyExists) created = {};
         co_return created;
     }
@@ -318,7 +323,7 @@ class CopyMaker {
         const std::vector<client::NewTopic> topics(1, topic);
         DLOG_CO_TRY_ASSIGN(const auto outcomes,
                            co_await client::create_topics(cluster_, topics, deadline_));
-        if (outcomes.size() != 1) co_return refused("CreateTopics has no answer");
+        if (outcomes.size() != 1) co_return refused("the CreateTopics response is empty");
         co_return outcomes.front().result;
     }
 
@@ -340,7 +345,8 @@ class CopyMaker {
                 changes.push_back({name, std::nullopt});
             }
         }
-        // Only a conversion sets it. An update must not undo a promotion that has come in between.
+        // Set `mirror.source` only when converting an ordinary topic, so that an update cannot undo
+        // a concurrent promotion.
         if (value_in(present.own, client::kMirrorSourceSetting) != source_) {
             changes.push_back({std::string(client::kMirrorSourceSetting), source_});
         }
@@ -370,7 +376,7 @@ class CopyMaker {
         if (count < wanted_.partition_count) {
             const auto grown = co_await client::create_partitions(
                 cluster_, wanted_.name, wanted_.partition_count, deadline_);
-            // The node that was asked may not have known that it has them already.
+            // The partitions may already exist, if the metadata read above was stale.
             if (!grown && grown.error().code != ErrorCode::kInvalidPartitions) co_return grown;
         }
         co_return Result<void>();
@@ -409,7 +415,7 @@ Task<Result<CreatedCopy>> create_copy(client::Cluster& cluster, TopicDefinition 
     DLOG_ASSERT(!source.empty());
     if (!is_copied(definition.name)) {
         co_return refused("topic " + printable(definition.name) +
-                          " is the brokers' own, and cannot be copied");
+                          " is internal, and cannot be copied");
     }
     CopyMaker maker(cluster, std::move(definition), std::move(source), deadline);
     co_return co_await maker.run(options);

@@ -12,7 +12,6 @@
 namespace dlog::transfer {
 
 using client::ConfigTarget;
-using metadata::ConfigSource;
 using port::Task;
 using protocol::ErrorCode;
 
@@ -22,7 +21,7 @@ constexpr std::size_t kResourcesPerRequest = 200;
 
 std::int8_t own_source_of(ConfigTarget::Kind kind) {
     if (kind == ConfigTarget::Kind::kTopic) return std::to_underlying(client::ConfigOrigin::kTopic);
-    if (kind == kGroupResource) return static_cast<std::int8_t>(ConfigSource::kGroup);
+    if (kind == kGroupResource) return static_cast<std::int8_t>(metadata::ConfigSource::kGroup);
     return std::to_underlying(client::ConfigOrigin::kDynamicDefaultBroker);
 }
 
@@ -87,7 +86,7 @@ bool is_encrypted(const Settings& settings) {
     return trim(value_in(settings, "encryption")) == "per-key";
 }
 
-bool is_refusal(const client::Error& error) {
+bool is_rejection(const client::Error& error) {
     using client::ErrorKind;
     return error.kind == ErrorKind::kUnsupported || error.kind == ErrorKind::kBadRequest ||
            error.kind == ErrorKind::kRefused ||

@@ -18,28 +18,28 @@ namespace dlog::transfer {
 inline constexpr auto kGroupResource = static_cast<client::ConfigTarget::Kind>(32);
 
 struct Described {
-    /// The values that were set on the topic or group itself, or for all nodes.
+    /// The values set explicitly on the topic or group, or cluster-wide for nodes.
     Settings own;
     /// The values in effect. Brokers hide sensitive ones.
     Settings all;
 };
 
-/// Returns the settings by name, without topics that do not exist.
+/// Returns the settings by resource name. Topics that do not exist are omitted.
 [[nodiscard]] port::Task<Result<std::map<std::string, Described>>> describe_all(
     client::Cluster& cluster, client::ConfigTarget::Kind kind, std::vector<std::string> names,
     Instant deadline);
 
-/// Like `describe_all`, for one topic. It waits a moment for a new one, and then fails with
-/// UNKNOWN_TOPIC_OR_PARTITION.
+/// Like `describe_all`, for one topic. Retries briefly in case the topic is new, and then fails
+/// with UNKNOWN_TOPIC_OR_PARTITION.
 [[nodiscard]] port::Task<Result<Described>> describe_topic(client::Cluster& cluster,
                                                            std::string topic, Instant deadline);
 
-/// Empty if the setting is not there.
+/// Returns an empty string if the setting is absent.
 [[nodiscard]] std::string_view value_in(const Settings& settings, std::string_view name);
 [[nodiscard]] bool is_verified(const Settings& settings);
 [[nodiscard]] bool is_encrypted(const Settings& settings);
 
-/// Returns true if the cluster has answered, and will answer the same again.
-[[nodiscard]] bool is_refusal(const client::Error& error);
+/// Returns true if the cluster rejected the request, and a retry would fail too.
+[[nodiscard]] bool is_rejection(const client::Error& error);
 
 }  // namespace dlog::transfer

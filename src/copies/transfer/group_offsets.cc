@@ -17,10 +17,10 @@ using protocol::ErrorCode;
 
 namespace {
 
-/// By topic and partition.
+/// End offsets, by topic and partition.
 using Ends = std::map<std::string, std::vector<Offset>>;
 
-/// Returns no ends for a topic that does not exist.
+/// Returns an empty list for a topic that does not exist.
 Task<Result<std::vector<Offset>>> read_ends(client::Cluster* cluster, std::string topic,
                                             Instant deadline) {
     const auto info = co_await cluster->shape_of(topic, deadline);
@@ -31,7 +31,8 @@ Task<Result<std::vector<Offset>>> read_ends(client::Cluster* cluster, std::strin
     co_return co_await read_high_watermarks(*cluster, topic, (*info)->partitions.size(), deadline);
 }
 
-/// Removes the offsets of partitions that do not exist. Returns how many it has lowered.
+/// Removes the offsets of nonexistent partitions, and caps the rest at the end offsets. Returns how
+/// many it lowered.
 std::int32_t clamp(std::vector<client::CommittedOffset>& offsets, const Ends& ends) {
     std::erase_if(offsets, [&](const client::CommittedOffset& one) {
         return one.partition < 0 || one.partition >= std::ssize(ends.at(one.topic)) ||
@@ -57,12 +58,13 @@ Task<Result<std::vector<GroupOffsets>>> read_group_offsets(client::Cluster& clus
     DLOG_CO_TRY_ASSIGN(const auto groups, co_await retry(cluster, deadline, list_groups));
     std::vector<GroupOffsets> found;
     for (const client::GroupSummary& group : groups) {
-        // Two brokers list a group whose coordinator is moving.
+        // Two brokers may both list a group while its coordinator moves.
         if (!found.empty() && found.back().group == group.id) continue;
         const auto read = [&] { return client::committed_offsets(cluster, group.id, deadline); };
         auto offsets = co_await retry(cluster, deadline, read);
         if (!offsets) {
-            // Kafka does not find share groups, which have no offsets of this kind.
+            // Apache Kafka returns GROUP_ID_NOT_FOUND for share groups, which have no committed
+            // offsets.
             const ErrorCode code = offsets.error().code;
             if (code == ErrorCode::kGroupIdNotFound) continue;
             if (code == ErrorCode::kGroupAuthorizationFailed) continue;
@@ -94,7 +96,7 @@ Task<Result<CommittedGroups>> commit_group_offsets(client::Cluster& cluster,
             continue;
         }
         const client::Error& error = committed.error();
-        if (!is_refusal(error)) co_return unexpected(error);
+        if (!is_rejection(error)) co_return unexpected(error);
         const bool has_members = error.code == ErrorCode::kUnknownMemberId;
         outcome.notes.push_back(
             "the offsets of group " + printable(group.group) +

@@ -1,4 +1,4 @@
-/// Takes the committed offsets of consumer groups from DLog or Apache Kafka to the copies of their
+/// Copies the committed offsets of consumer groups from DLog or Apache Kafka to mirror or restored
 /// topics.
 #pragma once
 
@@ -7,10 +7,10 @@
 #include <vector>
 
 #include "base/time.h"
-#include "client/cluster.h"
 #include "client/admin/groups.h"
+#include "client/cluster.h"
 #include "port/task.h"
-#include "transfer/notes.h"
+#include "transfer/results.h"
 
 namespace dlog::transfer {
 
@@ -26,13 +26,14 @@ struct GroupOffsets {
 
 struct CommittedGroups {
     std::int32_t groups = 0;
-    /// The offsets that lay behind the end of their partition, and were set to it.
+    /// The number of offsets that were past their partition's end, and were lowered to it.
     std::int32_t clamped_offsets = 0;
-    /// Names the groups that were left alone, because they have members or the client lacks rights.
+    /// Names the groups that were skipped, because they have members or the client lacks
+    /// privileges.
     Notes notes = {};
 };
 
-/// Commits the offsets, each at most at the end of its partition. It skips partitions that do not
+/// Commits the offsets, each capped at its partition's end offset. Skips partitions that do not
 /// exist.
 [[nodiscard]] port::Task<Result<CommittedGroups>> commit_group_offsets(
     client::Cluster& cluster, std::vector<GroupOffsets> groups, Instant deadline);

@@ -1,5 +1,5 @@
-/// Definitions of topics and states of clusters as JSON. A name or value that is not UTF-8 is
-/// written as {"base64": "..."}, so settings are lists of pairs and not objects.
+/// JSON encoding of topic definitions and cluster states. A name or value that is not UTF-8 is
+/// written as {"base64": "..."}, so settings are lists of pairs instead of objects.
 #include <cmath>
 #include <nlohmann/json.hpp>
 #include <utility>
@@ -18,13 +18,13 @@ using nlohmann::json;
 namespace {
 
 constexpr std::int64_t kStateVersion = 1;
-constexpr std::size_t kJsonBytesMost = 64 << 20;
-/// No text of ours is nested so deeply.
-constexpr int kDepthMost = 16;
-/// No cluster holds more partitions of one topic.
-constexpr std::int64_t kPartitionsMost = 1'000'000;
+constexpr std::size_t kJsonBytesMax = 64 << 20;
+/// Deeper than any document that this file writes.
+constexpr int kDepthMax = 16;
+/// More partitions than any cluster allows for one topic.
+constexpr std::int64_t kPartitionsMax = 1'000'000;
 
-// Writing.
+// The functions below write JSON.
 
 json text_json(std::string_view text) {
     if (is_utf8(text)) return text;
@@ -87,25 +87,26 @@ json group_json(const std::pair<const std::string, Settings>& group) {
     return {{"group", text_json(group.first)}, {"settings", settings_json(group.second)}};
 }
 
-// Reading.
+// The code below parses JSON.
 
-/// Remembers the first member that is missing or wrong, and goes on with empty values.
+/// Remembers the first missing or invalid member, and continues with empty values.
 class JsonReader {
   public:
     explicit JsonReader(std::string_view text) {
         bool is_too_deep = false;
         const auto limit = [&](int depth, json::parse_event_t, json&) {
-            is_too_deep = is_too_deep || depth > kDepthMost;
+            is_too_deep = is_too_deep || depth > kDepthMax;
             return !is_too_deep;
         };
-        if (text.size() <= kJsonBytesMost) root_ = json::parse(text, limit, false);
-        if (is_too_deep || !root_.is_object()) fault_ = "it is no JSON object";
+        if (text.size() <= kJsonBytesMax) root_ = json::parse(text, limit, false);
+        if (is_too_deep || !root_.is_object()) fault_ = "it is not a JSON object";
     }
 
     [[nodiscard]] const json& root() const { return root_; }
     [[nodiscard]] const std::string& fault() const { return fault_; }
     void fail(std::string_view name) {
-        if (fault_.empty()) fault_ = "its member \"" + std::string(name) + "\" is missing or wrong";
+        if (fault_.empty())
+            fault_ = "its member \"" + std::string(name) + "\" is missing or invalid";
     }
 
     /// Returns null if there is no such member.
@@ -203,7 +204,7 @@ access::Rule read_rule(JsonReader& reader, const json& one) {
 }
 
 std::string read_text(JsonReader& reader, const json& one) {
-    return reader.text_of(one, "a text in a list");
+    return reader.text_of(one, "a string in a list");
 }
 
 client::Role read_role(JsonReader& reader, const json& one) {
@@ -250,15 +251,15 @@ Result<TopicDefinition> parse_definition(std::string_view text) {
         .name = reader.text(root, "name"),
         .id = reader.parsed(root, "id", metadata::parse_topic_id_hex),
         .partition_count =
-            static_cast<std::int32_t>(reader.integer(root, "partitions", 1, kPartitionsMost)),
+            static_cast<std::int32_t>(reader.integer(root, "partitions", 1, kPartitionsMax)),
         .replication_factor =
             static_cast<std::int16_t>(reader.integer(root, "replication_factor", -1, INT16_MAX)),
         .settings = read_settings(reader, root, "settings"),
         .inherited = read_settings(reader, root, "inherited")};
-    // Callers make the names of files of it.
+    // Validate the topic name, because callers use it in file names.
     if (!metadata::check_topic_name(definition.name)) reader.fail("name");
     if (reader.fault().empty()) return definition;
-    return refused("the definition of a topic is damaged: " + reader.fault());
+    return refused("the topic definition is corrupt: " + reader.fault());
 }
 
 std::string cluster_state_json(const ClusterState& state) {
@@ -280,7 +281,7 @@ Result<ClusterState> parse_cluster_state(std::string_view text) {
     JsonReader reader(text);
     const json& root = reader.root();
     if (reader.integer(root, "version", 1, INT32_MAX) > kStateVersion) {
-        return refused("the state of the cluster was written by a newer version of DLog");
+        return refused("the cluster state was written by a newer version of DLog");
     }
     ClusterState state{.cluster_id = reader.text(root, "cluster_id"),
                        .notes = reader.list(root, "notes", read_text)};
@@ -300,7 +301,7 @@ Result<ClusterState> parse_cluster_state(std::string_view text) {
         state.group_settings.emplace(groups.begin(), groups.end());
     }
     if (reader.fault().empty()) return state;
-    return refused("the state of the cluster is damaged: " + reader.fault());
+    return refused("the cluster state is corrupt: " + reader.fault());
 }
 
 }  // namespace dlog::transfer

@@ -1,13 +1,13 @@
-// A backup's files in any bytes: a state or a definition that is read is written back the same, and
-// a piece gives a tree no leaf that it lacks.
+// Fuzzes a backup's files. A state or definition that parses must round-trip, and a piece must not
+// give a tree a leaf that it does not contain.
 #include <cstddef>
 #include <cstdint>
 #include <cstdlib>
 
 #include "transfer/access_plan.h"
 #include "transfer/cluster_state.h"
+#include "transfer/merkle_trees.h"
 #include "transfer/topics.h"
-#include "transfer/trees.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     using namespace dlog::transfer;

@@ -21,19 +21,19 @@ client::Error error_of(const CopyKeyringResponse& response, const std::string& t
         return {.kind = client::ErrorKind::kRefused,
                 .code = response.error_code,
                 .detail = "topic " + topic +
-                          " is encrypted, and only super users may copy its keyring: sign in as "
-                          "one, or connect through the socket in a node's data folder"};
+                          " is encrypted, and only super users may copy its keyring: authenticate "
+                          "as one, or connect through the socket in a node's data directory"};
     }
     std::string detail = "the keyring of topic " + topic;
     if (response.error_message) detail += ": " + *response.error_message;
     return client::broker_error(response.error_code, std::move(detail));
 }
 
-/// A node may not know a new topic or its new setting yet, so these two errors get a few more
-/// tries.
-Task<Result<client::Answer<CopyKeyringResponse>>> ask(client::Cluster* cluster,
-                                                      CopyKeyringRequest request,
-                                                      Instant deadline) {
+/// A node with stale metadata may not know a new topic or setting yet, so those two errors are
+/// retried a few times.
+Task<Result<client::RawResponse<CopyKeyringResponse>>> ask(client::Cluster* cluster,
+                                                           CopyKeyringRequest request,
+                                                           Instant deadline) {
     client::Backoff backoff(cluster->config(), cluster->random());
     for (int tries = 1;; ++tries) {
         request.timeout_ms = client::wire_ms(deadline - cluster->ports().clock.now());
@@ -52,7 +52,7 @@ Task<Result<client::Answer<CopyKeyringResponse>>> ask(client::Cluster* cluster,
 
 Result<sealing::Keyring> decode(ByteView bytes) {
     auto keyring = sealing::Keyring::decode(bytes);
-    if (!keyring) return refused("the keyring is damaged: " + keyring.error());
+    if (!keyring) return refused("the keyring is corrupt: " + keyring.error());
     return *std::move(keyring);
 }
 
@@ -71,7 +71,7 @@ Task<Result<ExportedKeyring>> export_keyring(client::Cluster& cluster, std::stri
 
 Task<Result<void>> import_keyring(client::Cluster& cluster, std::string topic, std::string source,
                                   Buffer keyring, Instant deadline) {
-    // The node would take the request for one that reads.
+    // The node would interpret a request with an empty keyring as an export.
     if (keyring.empty()) co_return refused("the keyring of topic " + topic + " is empty");
     CopyKeyringRequest request;
     request.topic = std::move(topic);
@@ -79,11 +79,6 @@ Task<Result<void>> import_keyring(client::Cluster& cluster, std::string topic, s
     request.keyring = keyring.view();
     DLOG_CO_TRY(co_await ask(&cluster, std::move(request), deadline));
     co_return Result<void>();
-}
-
-Result<void> check_keyring(ByteView keyring) {
-    DLOG_TRY(decode(keyring));
-    return {};
 }
 
 Result<Buffer> merge_keyrings(ByteView one, ByteView other) {

@@ -1,12 +1,12 @@
-/// Turns a copy into an ordinary topic.
+/// Promotes a mirror or restored topic to an ordinary topic.
 #include <algorithm>
 #include <utility>
 
 #include "base/result.h"
 #include "client/admin/admin.h"
+#include "client/admin/transaction_admin.h"
 #include "client/copies.h"
 #include "client/partition_text.h"
-#include "client/admin/transaction_admin.h"
 #include "port/clock.h"
 #include "record/batch.h"
 #include "record/end_marker.h"
@@ -22,10 +22,10 @@ using protocol::ErrorCode;
 
 namespace {
 
-/// A promotion does not wait longer for the trees of a topic: its producers do not need them.
+/// The longest that a promotion waits for a topic's Merkle trees, which producers do not need.
 constexpr Duration kTreePatience = seconds(10);
 
-/// One call of `promote`. Its functions run one after the other.
+/// The state of one `promote` call. Its methods never run concurrently.
 class Promotion {
   public:
     Promotion(client::Cluster& cluster, std::string topic, Instant deadline)
@@ -71,7 +71,8 @@ class Promotion {
         co_return co_await client::append_copies(cluster_, std::move(questions), deadline_);
     }
 
-    /// Waits until all leaders know the new source. From then on no mirror adds anything.
+    /// Waits until all leaders have the new `mirror.source`, after which no mirror can append.
+    /// Returns the end offsets.
     Task<Result<std::vector<Offset>>> read_ends() {
         client::Backoff backoff(cluster_.config(), cluster_.random());
         while (true) {
@@ -90,7 +91,8 @@ class Promotion {
         }
     }
 
-    /// Returns false if the partition does not end at `*end`, which is moved on otherwise.
+    /// Appends an abort marker and advances `*end`. Returns false if the partition does not end at
+    /// `*end`.
     Task<Result<bool>> append_marker(client::OpenTransaction open, Offset* end) {
         Buffer marker =
             record::build_end_marker({.producer_id = ProducerId(open.producer_id),
@@ -112,7 +114,8 @@ class Promotion {
         co_return true;
     }
 
-    /// No coordinator here knows the copied transactions, so nobody else would end them.
+    /// No coordinator in this cluster knows the copied transactions, so they would otherwise stay
+    /// open forever.
     Task<Result<void>> abort_transactions(std::vector<Offset> ends) {
         client::Backoff backoff(cluster_.config(), cluster_.random());
         while (true) {
@@ -153,7 +156,7 @@ class Promotion {
         }
     }
 
-    /// A leader takes producers once it refuses copies.
+    /// Waits until every leader rejects mirror appends, which means that it accepts producers.
     Task<Result<void>> await_leaders() {
         client::Backoff backoff(cluster_.config(), cluster_.random());
         const auto is_open = [](const Result<client::CopyRange>& range) {

@@ -1,4 +1,4 @@
-/// Small requests that backups and mirrors share, and the loop that repeats a failed request.
+/// Small requests that backups and mirrors share, and their retry loop.
 #pragma once
 
 #include <cstddef>
@@ -10,12 +10,12 @@
 #include "base/time.h"
 #include "client/cluster.h"
 #include "port/task.h"
-#include "transfer/notes.h"
+#include "transfer/results.h"
 
 namespace dlog::transfer {
 
-/// Repeats `attempt`, which returns a `Task<Result<T>>`, with a backoff while its error is
-/// retriable. Returns the last result if the deadline comes or the cluster is closed.
+/// Retries `attempt`, which returns a `Task<Result<T>>`, with backoff while its error is retriable.
+/// Returns the last result once the deadline passes or the cluster is closed.
 template <class Attempt>
 [[nodiscard]] std::invoke_result_t<Attempt&> retry(client::Cluster& cluster, Instant deadline,
                                                    Attempt attempt) {
@@ -27,7 +27,7 @@ template <class Attempt>
     }
 }
 
-/// Returns an empty text if the broker does not tell the id.
+/// Returns an empty string if the broker does not report a cluster id.
 [[nodiscard]] port::Task<Result<std::string>> read_cluster_id(client::Cluster& cluster,
                                                               Instant deadline);
 

@@ -11,11 +11,11 @@
 
 #include "broker/testing_node.h"
 #include "client/admin/admin.h"
-#include "client/copies.h"
 #include "client/admin/forget_keys.h"
-#include "client/proofs.h"
 #include "client/admin/transaction_admin.h"
-#include "proof/growth.h"
+#include "client/copies.h"
+#include "client/proofs.h"
+#include "proof/consistency_proof.h"
 #include "proof/key_chain.h"
 #include "proof/receipt.h"
 #include "protocol/messages/delete_records.h"
@@ -27,9 +27,9 @@
 #include "transfer/describe_configs.h"
 #include "transfer/group_offsets.h"
 #include "transfer/keyrings.h"
+#include "transfer/merkle_trees.h"
 #include "transfer/topics.h"
 #include "transfer/tree_calls.h"
-#include "transfer/trees.h"
 
 namespace dlog::transfer {
 namespace {
@@ -53,12 +53,13 @@ Task<void> store(Task<T> task, std::optional<T>* result) {
     result->emplace(co_await std::move(task));
 }
 
-/// Sends the request to the leader of the topic's first partition, until `is_done` for the answer.
+/// Sends the request to the leader of the topic's first partition, until the response satisfies
+/// `is_done`.
 template <class Request, class IsDone>
-Task<Result<client::Answer<typename Request::Response>>> ask_leader(Cluster* cluster,
-                                                                    std::string topic,
-                                                                    Request request,
-                                                                    IsDone is_done) {
+Task<Result<client::RawResponse<typename Request::Response>>> ask_leader(Cluster* cluster,
+                                                                         std::string topic,
+                                                                         Request request,
+                                                                         IsDone is_done) {
     const Instant deadline = cluster->default_deadline();
     do {
         cluster->forget_topic(topic);
@@ -143,7 +144,7 @@ struct Sites {
         const client::NewTopic topic{.name = "t", .partition_count = 1, .configs = settings};
         REQUIRE(must(client::create_topics(source, {topic}, soon())).at(0).result);
     }
-    /// The copy is to have three replicas.
+    /// The definition for a copy with three replicas.
     TopicDefinition definition() {
         TopicDefinition found = must(read_definitions(source, {"t"}, soon())).at(0);
         found.replication_factor = 3;
@@ -206,15 +207,15 @@ struct Sites {
         append.batches = fetch(copier, "t", append.from);
         CHECK(must(client::append_copy(target, append, soon())).end == append.to);
     }
-    /// Lets all nodes of the target hear of a change.
+    /// Lets a change propagate to all nodes of the target.
     void settle() { world.run_for(milliseconds(200)); }
-    /// All nodes of the target lose their power, and start again.
+    /// All nodes of the target lose power and restart.
     void cut_power() {
         for (sim::Host* const host : std::span(hosts).subspan(1)) world.crash(*host);
         world.run_for(milliseconds(10));
         for (sim::Host* const host : std::span(hosts).subspan(1)) world.restart(*host);
         await_start();
-        // The simulator resets no connection of a machine that has lost its power.
+        // The simulator does not reset the connections of a host that has lost power.
         const client::ClusterConfig config = target.config();
         target.close();
         world.run_for(seconds(3));
@@ -364,10 +365,10 @@ TEST_CASE("a state arrives whole, changes nothing the second time, and its remov
     CHECK(sites.read(sites.source, "__audit").contains("\"action\":\"ExportSecrets\""));
     ClusterState state = parse_cluster_state(text).value();
     const auto applied = sites.must(apply_cluster_state(sites.target, state, sites.soon()));
-    // Two credentials, a key, a role, a member, a rule, a quota and two settings.
+    // Two credentials, a key, a role, a member, an ACL, a quota and two settings.
     CHECK(applied.changes == 9);
     CHECK(applied.notes.size() == 1);
-    CHECK(has_note(applied.notes, "the password of ANONYMOUS stays"));
+    CHECK(has_note(applied.notes, "the password of ANONYMOUS is left unchanged"));
     sites.settle();
     CHECK(sites.must(apply_cluster_state(sites.target, state, sites.soon())).changes == 0);
 
@@ -401,7 +402,7 @@ TEST_CASE("a key that is not its chain's, and a credential that cannot be, are r
     const auto applied = sites.must(apply_cluster_state(sites.target, state, sites.soon()));
     CHECK(applied.changes == 0);
     CHECK(has_note(applied.notes, "the password of eve is not applied"));
-    CHECK(has_note(applied.notes, "its private key is not that of its newest public key"));
+    CHECK(has_note(applied.notes, "its private key does not match its newest public key"));
 }
 
 TEST_CASE("only super users get secrets, or have a topic signed under another's name") {
@@ -436,7 +437,7 @@ TEST_CASE("only super users get secrets, or have a topic signed under another's 
 
     state.rules->push_back({.resource_name = "t", .principal = "User:ann"});
     CHECK(has_note(sites.must(apply_cluster_state(sites.target, state, sites.soon())).notes,
-                   "NO RULE"));
+                   "NO ACL"));
     CHECK(sites.must(client::describe_rules(sites.target, {}, sites.soon())).empty());
 }
 
@@ -471,13 +472,13 @@ TEST_CASE("no rule gives secrets, and the reader of a topic gains nothing by the
         {.resource_name = "*"},
         {.resource_name = "t", .operation = Operation::kRead}};
     sites.must(client::create_rules(sites.source, rules, sites.soon()));
-    const std::vector<ErrorCode> refusals(5, ErrorCode::kClusterAuthorizationFailed);
-    CHECK(ask_for_secrets(sites) == refusals);
+    const std::vector<ErrorCode> rejections(5, ErrorCode::kClusterAuthorizationFailed);
+    CHECK(ask_for_secrets(sites) == rejections);
     const LeafOffer offer{.place = {"t", 0}, .source = kSource};
     CHECK(sites.must(offer_leaves(sites.copier, offer, sites.soon())).is_complete());
 
     sites.must(client::delete_rules(sites.source, {{.operation = Operation::kAll}}, sites.soon()));
-    CHECK(ask_for_secrets(sites) == refusals);
+    CHECK(ask_for_secrets(sites) == rejections);
     CHECK(sites.outcome(offer_leaves(sites.copier, offer, sites.soon())).error().code ==
           ErrorCode::kTopicAuthorizationFailed);
     CHECK(sites
@@ -527,7 +528,7 @@ TEST_CASE("a copy decrypts with its source's keyring, and no import brings a key
     const std::string expected = "ann=null bob=in Oslo ann=in Paris ";
     CHECK(sites.read(sites.target) == expected);
 
-    // An old backup is restored beside the topic, under another name.
+    // An old backup is restored under another name, while the topic still exists.
     definition.name = "old";
     sites.must(create_copy(sites.target, definition, kSource, sites.soon()));
     sites.must(import_keyring(sites.target, "old", kSource, old.bytes, sites.soon()));
@@ -541,7 +542,7 @@ TEST_CASE("a copy decrypts with its source's keyring, and no import brings a key
     CHECK(sites.read(sites.target) == "ann=null bob=null ann=in Paris cem=in Bern ");
 }
 
-/// Leaves "t" with a deleted start, and with many small gaps behind it. Returns a receipt.
+/// Leaves "t" with its first records deleted, and many small gaps after them. Returns a receipt.
 proof::Receipt fill_with_gaps(Sites& sites) {
     sites.create({{"verification", "true"},
                   {"cleanup.policy", "compact,delete"},
@@ -564,7 +565,7 @@ proof::Receipt fill_with_gaps(Sites& sites) {
     return proof::parse_receipt(receipt).value();
 }
 
-/// Has the target prove that its log continues the receipt's, to somebody who trusts only its key.
+/// Verifies that the target's log extends the receipt's, trusting only the receipt's key.
 proof::Result<proof::SignedCheckpoint> follow(Sites& sites, const proof::Receipt& receipt) {
     const proof::SignedCheckpoint old = proof::verify_receipt(receipt, {}).value().log;
     const Offset size(static_cast<std::int64_t>(old.checkpoint.tree.size));
@@ -585,7 +586,7 @@ TEST_CASE("records and saved leaves come to the root that the source has signed"
     CHECK(gaps.size() >= 30);
     const Piece piece = sites.must(read_leaves(sites.source, {"t", 0}, &gaps, sites.soon()));
     CHECK(gaps.empty());
-    // The checkpoint is of a longer log than the backup.
+    // The checkpoint covers a longer log than the backup does.
     sites.put(sites.source, {{"later", "v"}});
     sites.must(client::prove_record(sites.source, "t", 0, end, sites.soon()));
     const SignedTree signed_tree =
@@ -635,7 +636,7 @@ TEST_CASE("the copy of a verified topic goes on as the same log, also with anoth
     sites.must(sites.target.call_any(protocol::RotateLogKeyRequest(), sites.soon()));
     sites.settle();
     CHECK_FALSE(follow(sites, receipt).value().log_key == before.log_key);
-    // The way back: the first cluster takes its own key, as the second has changed it.
+    // Failback: the first cluster imports its own key, which the second has rotated.
     const ClusterState back = sites.must(read_cluster_state(sites.target, sites.soon()));
     CHECK(sites.must(apply_cluster_state(sites.source, back, sites.soon())).changes == 2);
     CHECK(sites.must(read_cluster_state(sites.source, sites.soon())).signing_keys->at(0) ==
@@ -644,7 +645,7 @@ TEST_CASE("the copy of a verified topic goes on as the same log, also with anoth
     sites.must(sites.target.call_any(protocol::RotateLogKeyRequest(), sites.soon()));
     const ClusterState parted = sites.must(read_cluster_state(sites.source, sites.soon()));
     CHECK(has_note(sites.must(apply_cluster_state(sites.target, parted, sites.soon())).notes,
-                   "changed both here and at its source"));
+                   "rotated both here and at its source"));
 }
 
 TEST_CASE("a promotion says so if a tree lacks leaves") {

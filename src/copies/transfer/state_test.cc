@@ -1,4 +1,4 @@
-// The parts of this room that need no cluster.
+// Tests of the parts of this module that need no cluster.
 #include <doctest/doctest.h>
 
 #include <string>
@@ -6,8 +6,8 @@
 
 #include "transfer/access_plan.h"
 #include "transfer/cluster_state.h"
+#include "transfer/merkle_trees.h"
 #include "transfer/topics.h"
-#include "transfer/trees.h"
 
 namespace dlog::transfer {
 namespace {
@@ -21,7 +21,7 @@ ClusterState state_of(std::vector<Rule> rules, std::vector<client::Role> roles =
     return {.cluster_id = "c", .rules = std::move(rules), .roles = std::move(roles)};
 }
 
-std::vector<Rule> all_rights_of(const std::string& principal) {
+std::vector<Rule> all_privileges_of(const std::string& principal) {
     return {{.resource_type = ResourceType::kCluster,
              .resource_name = "kafka-cluster",
              .principal = principal},
@@ -29,8 +29,11 @@ std::vector<Rule> all_rights_of(const std::string& principal) {
             {.resource_type = ResourceType::kGroup, .resource_name = "*", .principal = principal}};
 }
 
-client::CallerReport ann(access::Reason rights) {
-    return {.caller = {.principal = {.name = "ann"}}, .proof = "", .roles = {}, .rights = rights};
+client::CallerReport ann(access::Reason privileges) {
+    return {.caller = {.principal = {.name = "ann"}},
+            .proof = "",
+            .roles = {},
+            .privileges = privileges};
 }
 
 const Rule kBobReads{.resource_name = "t", .principal = "User:bob", .operation = Operation::kRead};
@@ -49,7 +52,7 @@ TEST_CASE("rules that would close an open cluster to their client are not applie
 TEST_CASE("the client's own rules come first, also those that it has by a new role") {
     std::vector<Rule> rules = {kBobReads, kBobReads};
     rules[1].permission = Permission::kDeny;
-    for (const Rule& rule : all_rights_of("Role:admins")) rules.push_back(rule);
+    for (const Rule& rule : all_privileges_of("Role:admins")) rules.push_back(rule);
     const AccessPlan plan = plan_access(state_of({}), state_of(rules, {{"admins", {"User:ann"}}}),
                                         {}, ann(access::Reason::kNoRulesAtAll));
     REQUIRE(plan.added.size() == 5);
@@ -59,7 +62,8 @@ TEST_CASE("the client's own rules come first, also those that it has by a new ro
 }
 
 TEST_CASE("neither a denial nor the end of a role takes a right from the client") {
-    const ClusterState present = state_of(all_rights_of("Role:admins"), {{"admins", {"User:ann"}}});
+    const ClusterState present =
+        state_of(all_privileges_of("Role:admins"), {{"admins", {"User:ann"}}});
     const auto caller = ann(access::Reason::kNoRule);
     const Rule denial{.resource_name = "secret", .permission = Permission::kDeny};
     CHECK(plan_access(present, state_of({denial}), {}, caller).added.empty());

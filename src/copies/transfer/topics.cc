@@ -17,7 +17,7 @@
 #include "schema/constraints.h"
 #include "schema/live.h"
 #include "transfer/describe_configs.h"
-#include "transfer/relations.h"
+#include "transfer/referenced_topics.h"
 #include "transfer/requests.h"
 
 namespace dlog::transfer {
@@ -26,12 +26,13 @@ using port::Task;
 
 namespace {
 
-/// A copy that took these from other brokers could delete records early, or refuse producers.
+/// With the target's defaults for these settings, a copy could delete records early or reject
+/// producers.
 constexpr std::string_view kInherited[] = {
     "cleanup.policy",        "delete.retention.ms", "max.message.bytes", "message.timestamp.type",
     "min.compaction.lag.ms", "retention.bytes",     "retention.ms"};
 
-/// These describe the state of one cluster, and name its nodes.
+/// Settings that are specific to one cluster's state or nodes, and are never copied.
 constexpr std::string_view kLocal[] = {client::kMirrorSourceSetting, schema::kLiveErrorSetting,
                                        "leader.replication.throttled.replicas",
                                        "follower.replication.throttled.replicas"};
@@ -43,7 +44,7 @@ TopicDefinition define(const client::TopicInfo& topic, Described described,
         .id = topic.id,
         .partition_count = static_cast<std::int32_t>(topic.partitions.size()),
         .settings = std::move(described.own)};
-    // A partition that moves has its old and its new replicas, so the smallest number counts.
+    // A partition under reassignment lists both old and new replicas, so use the smallest count.
     for (const client::PartitionInfo& partition : topic.partitions) {
         const auto count = static_cast<std::int16_t>(partition.replicas.size());
         std::int16_t& factor = definition.replication_factor;
@@ -79,7 +80,7 @@ void add_constraints(const TopicDefinition& table, std::vector<std::string>& top
     const auto constraints =
         schema::parse_constraints(value_in(table.settings, schema::kConstraintsSetting));
     if (!constraints || constraints->empty()) return;
-    topics.push_back(table.name + std::string(schema::kCompanionEnding));
+    topics.push_back(table.name + std::string(schema::kConflictTableEnding));
     for (const schema::Constraint& one : *constraints) {
         if (one.kind == schema::ConstraintKind::kIdentity) topics.push_back(one.name);
         if (one.kind == schema::ConstraintKind::kForeignKey) topics.push_back(one.table);
@@ -113,7 +114,8 @@ void name_authors(const Settings& wanted, std::vector<client::SettingChange>& ch
 }
 
 bool is_copied(std::string_view topic) {
-    // Notifications are for the sessions of one cluster, and only for a moment.
+    // Notification topics are not copied: their records are short-lived, and meant only for one
+    // cluster's sessions.
     return !metadata::is_internal_topic(topic) && !metadata::is_for_super_users(topic) &&
            topic != "__notifications" && topic != "__remote_log_metadata";
 }
@@ -141,7 +143,8 @@ Task<Result<std::vector<TopicDefinition>>> read_definitions(client::Cluster& clu
     std::vector<TopicDefinition> definitions;
     for (const std::string& name : names) {
         if (!described.contains(name)) continue;
-        // The list lacks topics that have an error at the moment. They must not be left out.
+        // The topic list omits topics that currently have an error. They must not be skipped
+        // silently.
         Result<client::TopicInfoPtr> topic = topics[name];
         if (*topic == nullptr) topic = co_await cluster.shape_of(name, deadline);
         if (!topic && topic.error().code == protocol::ErrorCode::kUnknownTopicOrPartition) continue;
@@ -163,7 +166,7 @@ std::vector<std::string> needed_topics(const TopicDefinition& definition) {
         if (!target.empty()) topics.push_back(target);
         topics.push_back(schema::late_topic_of(definition.name));
     }
-    sort_without_repeats(topics);
+    sort_unique(topics);
     std::erase(topics, definition.name);
     return topics;
 }
@@ -182,7 +185,7 @@ void sort_by_dependence(std::vector<TopicDefinition>& definitions) {
                 return name != target && waiting.contains(name);
             });
         };
-        // Only a damaged backup has views that read each other.
+        // Only a corrupt backup can have a cycle of views.
         const bool is_circle = std::ranges::none_of(views, is_ready);
         for (TopicDefinition& view : std::exchange(views, {})) {
             (is_circle || is_ready(view) ? definitions : views).push_back(std::move(view));

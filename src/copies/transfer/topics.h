@@ -1,5 +1,5 @@
-/// Reads the definitions of topics from DLog or Apache Kafka, creates their copies in DLog, and
-/// turns copies into ordinary topics.
+/// Reads topic definitions from DLog or Apache Kafka, creates copies (mirror or restored topics) in
+/// DLog, and promotes copies to ordinary topics.
 #pragma once
 
 #include <cstdint>
@@ -15,53 +15,53 @@
 #include "client/cluster.h"
 #include "port/task.h"
 #include "protocol/copy_client.h"
-#include "transfer/notes.h"
+#include "transfer/results.h"
 
 namespace dlog::transfer {
 
-/// The `client_id` for the source's `ConnectionConfig`. DLog sends such a client the values of a
-/// topic with encryption=per-key as they are stored. A copy must have them so.
+/// Clients that copy topics must use the `client_id` below. DLog then does not decrypt the values
+/// of a topic with encryption=per-key, so the copy stores them encrypted.
 using protocol::kCopyClientId;
 
 using Settings = std::map<std::string, std::string, std::less<>>;
 
-/// Tables, indexes, constraints, sequences and views are topics with settings, so this defines them
-/// too.
+/// A topic's name, partitions and settings. It also defines tables, indexes, constraints, sequences
+/// and views, since these are topics with settings.
 struct TopicDefinition {
-    /// Change it to make a copy under another name.
+    /// Change this to create the copy under another name.
     std::string name;
     TopicId id;
     std::int32_t partition_count = 0;
-    /// -1 takes the default of the target.
+    /// -1 uses the target's default.
     std::int16_t replication_factor = -1;
-    /// The settings of the topic itself, without `mirror.source`. From DLog it has
-    /// `mirror.origin`, which names the first topic in a line of copies.
+    /// The topic-level settings, without `mirror.source`. For a DLog source they include
+    /// `mirror.origin`, which names the first topic in a chain of copies.
     Settings settings = {};
-    /// Values that the topic takes from its brokers, and that decide which records it keeps and
-    /// takes. The copy gets those that the target's nodes have otherwise.
+    /// Broker defaults that determine which records the topic accepts and retains. The copy sets
+    /// them explicitly where the target's defaults differ.
     Settings inherited = {};
 
-    /// Its copy needs the keyring: `keyrings.h`.
+    /// If true, a copy also needs the keyring (see `keyrings.h`).
     [[nodiscard]] bool is_encrypted() const;
-    /// Its copy needs the leaves of deleted records: `trees.h`.
+    /// If true, a copy also needs the Merkle leaves of deleted records (see `merkle_trees.h`).
     [[nodiscard]] bool is_verified() const;
     /// A materialized view or a continuous query.
     [[nodiscard]] bool is_live() const;
     bool operator==(const TopicDefinition&) const = default;
 };
 
-/// Makes `sql.authors` name an author, known or not, for the view and each default. Otherwise the
-/// user who creates a copy with these settings would become the author.
+/// Ensures that `sql.authors` has an entry, even if the author is unknown, for the view and each
+/// column default. Otherwise the user who creates the copy would become their author.
 void complete_authors(Settings& settings);
-/// Makes changes to a copy name the authors in its completed settings, and never delete them: that
-/// would adopt the definitions.
+/// Adds the `sql.authors` of `wanted` to a non-empty list of changes, and drops any deletion of it.
+/// Otherwise the caller would become the author of the definitions.
 void name_authors(const Settings& wanted, std::vector<client::SettingChange>& changes);
 
-/// One JSON object. `parse_definition` takes hostile text.
+/// Returns one JSON object. `parse_definition` accepts untrusted input.
 [[nodiscard]] std::string definition_json(const TopicDefinition& definition);
 [[nodiscard]] Result<TopicDefinition> parse_definition(std::string_view json);
 
-/// Returns false for topics that brokers keep for themselves, such as `__consumer_offsets`.
+/// Returns false for internal topics, such as `__consumer_offsets`.
 [[nodiscard]] bool is_copied(std::string_view topic);
 
 /// Returns the names of all topics for which `is_copied` holds, sorted.
@@ -72,70 +72,70 @@ void name_authors(const Settings& wanted, std::vector<client::SettingChange>& ch
 [[nodiscard]] port::Task<Result<std::vector<TopicDefinition>>> read_definitions(
     client::Cluster& cluster, std::vector<std::string> names, Instant deadline);
 
-/// Returns the other topics that this one needs in order to work: its companion for constraints,
-/// its sequences, the tables of its foreign keys, and the inputs of a live view. Some may not
-/// exist.
+/// Returns the topics that this one depends on: its conflict table, its sequences, the tables that
+/// its foreign keys reference, and the inputs of a live view. Some may not exist.
 [[nodiscard]] std::vector<std::string> needed_topics(const TopicDefinition& definition);
 
-/// Puts live views behind the topics that they read. Promote copies in this order. Read the ends of
-/// the sources in the opposite order, so that no view is ahead of its inputs. Copies can be created
-/// in any order.
+/// Sorts live views after the topics that they read. Promote copies in this order. Read the
+/// sources' end offsets in the reverse order, so that no view is ahead of its inputs. Copies can be
+/// created in any order.
 void sort_by_dependence(std::vector<TopicDefinition>& definitions);
 
 struct CopyOptions {
-    /// Makes a copy of a topic that exists and is no copy of this source: its producers are refused
-    /// from then on. Without it, such a topic is an error with the code TOPIC_ALREADY_EXISTS.
+    /// Converts an existing topic that is not a copy of this source into one, after which it
+    /// rejects producers. If false, such a topic fails with TOPIC_ALREADY_EXISTS.
     bool converts_existing = false;
     /// Skips `check_view_owner`.
     bool trusts_view_owners = false;
 };
 
-/// The source chooses the query and the owner of a live view, and so could act as any user of this
-/// cluster. Fails for a live view unless its owner is anonymous and the cluster has no access
-/// rules.
+/// Fails for a materialized view or continuous query, unless its owner is anonymous and the cluster
+/// has no ACLs. The source cluster chooses both query and owner, and so could act as any user of
+/// this cluster.
 [[nodiscard]] port::Task<Result<void>> check_view_owner(client::Cluster& cluster,
                                                         TopicDefinition definition,
                                                         Instant deadline);
 
 struct CreatedCopy {
     bool is_new = false;
-    /// A `promote` has begun and not ended. Nothing was changed, and the copy takes no records.
+    /// A `promote` has started but not finished. Nothing was changed, and the copy accepts no
+    /// records.
     bool is_being_promoted = false;
     Notes notes = {};
 };
 
-/// Creates the topic with `mirror.source` = `source`, or gives the copy that exists the partitions
-/// and settings of the definition. Settings that the target refuses are left out and noted, unless
-/// they decide what the records mean or how long they stay: then it fails. It is safe to repeat.
+/// Creates the topic with `mirror.source` = `source`, or updates the partitions and settings of the
+/// existing copy. Settings that the target rejects are skipped with a note, unless they determine
+/// how records are interpreted or retained; then the call fails. Safe to retry.
 [[nodiscard]] port::Task<Result<CreatedCopy>> create_copy(client::Cluster& cluster,
                                                           TopicDefinition definition,
                                                           std::string source, Instant deadline,
                                                           CopyOptions options = {});
 
-/// Returns the topic's `mirror.source`, which is empty if the topic is no copy.
+/// Returns the topic's `mirror.source`, which is empty for an ordinary topic.
 [[nodiscard]] port::Task<Result<std::string>> source_of(client::Cluster& cluster, std::string topic,
                                                         Instant deadline);
 
-/// `promote` first appends this to `mirror.source`, so that a running mirror writes no more.
+/// `promote` first appends this suffix to `mirror.source`, which fences any running mirror.
 inline constexpr std::string_view kPromotingEnding = " (being promoted)";
 
 struct Promoted {
-    /// False if the topic was no copy. Nothing was done then.
+    /// False if the topic was already an ordinary topic, in which case nothing was done.
     bool was_copy = false;
-    /// The end of each partition before the markers of aborted transactions were appended. Up to
-    /// here the topic is the same as its source.
+    /// Each partition's end offset before abort markers were appended. Up to here the topic matches
+    /// its source.
     std::vector<Offset> copied_ends = {};
-    /// One for each partition that a transaction was open in.
+    /// A transaction counts once for each partition in which it was open.
     std::int32_t aborted_transactions = 0;
     Notes notes = {};
 };
 
-/// Stops all writers of the copy, aborts its open transactions, and removes `mirror.source`.
-/// Returns when the leaders take producers. It is safe to repeat.
+/// Fences all writers of the copy, aborts its open transactions, and removes `mirror.source`.
+/// Returns once the leaders accept producers. Safe to retry.
 [[nodiscard]] port::Task<Result<Promoted>> promote(client::Cluster& cluster, std::string topic,
                                                    Instant deadline);
 
-/// The topic's own value of a setting, or that of its brokers; empty if there is neither.
+/// Returns the topic-level value of a setting, else the broker default, else an empty string.
 [[nodiscard]] std::string setting_of(const TopicDefinition& topic, std::string_view name);
 [[nodiscard]] std::optional<std::int64_t> number_of(const TopicDefinition& topic,
                                                     std::string_view name);

@@ -1,4 +1,4 @@
-/// Asks the leader of a copy how far its Merkle tree is.
+/// Queries the progress of a copied partition's Merkle tree, and sends it missing leaves.
 #pragma once
 
 #include <string>
@@ -9,16 +9,16 @@
 #include "client/cluster.h"
 #include "port/task.h"
 #include "proof/tree.h"
-#include "transfer/trees.h"
+#include "transfer/merkle_trees.h"
 
 namespace dlog::transfer {
 
 struct TreeState {
     proof::TreeHead head;
-    /// The end of the partition.
+    /// The partition's end offset.
     Offset end;
 
-    /// The tree waits for this leaf unless it is complete.
+    /// The offset of the next leaf that an incomplete tree needs.
     [[nodiscard]] Offset next() const { return Offset(static_cast<std::int64_t>(head.size)); }
     [[nodiscard]] bool is_complete() const { return next() >= end; }
 };
@@ -27,11 +27,11 @@ struct LeafOffer {
     TreePlace place;
     std::string source;
     Buffer piece = {};
-    /// A complete tree is reported only once most replicas have it.
+    /// Reports a complete tree only once a majority of replicas has it.
     bool waits_for_replicas = true;
 };
 
-/// Retries until the deadline while the leader moves.
+/// Retries across leader changes until the deadline.
 [[nodiscard]] port::Task<Result<TreeState>> offer_leaves(client::Cluster& cluster, LeafOffer offer,
                                                          Instant deadline);
 

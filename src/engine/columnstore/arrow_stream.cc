@@ -23,11 +23,11 @@ void pad(std::string& bytes, std::size_t alignment) {
     bytes.resize((bytes.size() + alignment - 1) / alignment * alignment, '\0');
 }
 
-/// Writes a flatbuffer from its root on: what a field refers to is written later than the field
-/// (FlatBuffers' documentation, "Internals"). Places count from the start of the buffer.
+/// Writes a flatbuffer starting at its root, so a referenced object follows the field that refers
+/// to it (FlatBuffers' documentation, "Internals"). Positions count from the start of the buffer.
 class FlatWriter {
   public:
-    /// Where the reference to the root table lies.
+    /// The position of the reference to the root table.
     static constexpr std::size_t kRoot = 0;
     static constexpr std::size_t kFieldsMax = 8;
 
@@ -36,8 +36,8 @@ class FlatWriter {
         [[nodiscard]] std::size_t operator[](std::size_t field) const { return fields[field]; }
     };
 
-    /// Adds a table of zeros, to which the field at `from` refers. `widths` are its fields' bytes,
-    /// 0 for one that is left out.
+    /// Adds a zero-filled table and points the field at `from` to it. `widths` are the field sizes
+    /// in bytes, with 0 for an omitted field.
     Table table(std::size_t from, std::initializer_list<std::size_t> widths) {
         pad(bytes_, sizeof(std::uint32_t));
         const std::size_t vtable = bytes_.size();
@@ -66,10 +66,10 @@ class FlatWriter {
         return table;
     }
 
-    /// Adds `count` elements of zeros, and returns where the first lies.
+    /// Adds `count` zero-filled elements and returns the position of the first.
     std::size_t vector(std::size_t from, std::size_t count, std::size_t width) {
         pad(bytes_, sizeof(std::uint32_t));
-        // The count stands right before the elements.
+        // The count directly precedes the elements, which must be aligned.
         if (width >= kAlignment && bytes_.size() % kAlignment == 0) bytes_.append(4, '\0');
         refer(from, bytes_.size());
         append(static_cast<std::uint32_t>(count));
@@ -107,7 +107,7 @@ class FlatWriter {
     std::string bytes_ = std::string(sizeof(std::uint32_t), '\0');
 };
 
-// Numbers of Message.fbs and Schema.fbs.
+// Constants from Arrow's Message.fbs and Schema.fbs.
 
 constexpr std::int16_t kVersion5 = 4;
 enum class MessageHeader : std::uint8_t { kSchema = 1, kRecordBatch = 3 };
@@ -130,14 +130,14 @@ enum class ArrowKind : std::uint8_t {
 };
 constexpr std::int16_t kMonthDayNano = 2;
 
-/// A type as the C data interface writes it, "d:18,2".
+/// A parsed format string of the C data interface, such as "d:18,2".
 struct ArrowType {
     ArrowKind kind = ArrowKind::kNone;
-    /// Bytes of a value; 0 for what has offsets, members or bits.
+    /// The size of a value in bytes; 0 for variable-length, nested and bit-packed types.
     std::size_t width = 0;
 };
 
-/// The numbers behind the colon.
+/// Parses the numbers after the colon of a format string.
 std::array<std::int32_t, 2> numbers_of(std::string_view format) {
     std::array<std::int32_t, 2> numbers = {};
     const char* at = format.data() + format.find(':') + 1;
@@ -149,7 +149,7 @@ std::array<std::int32_t, 2> numbers_of(std::string_view format) {
     return numbers;
 }
 
-/// "s", "m", "u", "n": seconds and less.
+/// Maps "s", "m", "u" and "n" to Arrow's time units, from seconds to nanoseconds.
 std::int16_t time_unit_of(char sign) {
     return static_cast<std::int16_t>(std::string_view("smun").find(sign));
 }
@@ -172,7 +172,7 @@ ArrowType parse_arrow_type(std::string_view format) {
     if (format.starts_with("tt")) return {ArrowKind::kTime, time_unit_of(format[2]) < 2 ? 4U : 8U};
     if (format.starts_with("ts")) return {ArrowKind::kTimestamp, 8};
     if (format.starts_with("+w:")) return {ArrowKind::kFixedSizeList};
-    refuse("Arrow's type \"" + std::string(format) + "\" is not written");
+    reject("Arrow's type \"" + std::string(format) + "\" is not supported");
 }
 
 void write_type(FlatWriter& out, std::size_t from, std::string_view format) {
@@ -213,7 +213,7 @@ void write_type(FlatWriter& out, std::size_t from, std::string_view format) {
         case ArrowKind::kFixedSizeList:
             return out.put(out.table(from, {4})[0], numbers_of(format)[0]);
         case ArrowKind::kDate:
-            // Days, whose number is 0.
+            // The unit stays 0, which means days.
             (void)out.table(from, {2});
             return;
         default:
@@ -223,7 +223,7 @@ void write_type(FlatWriter& out, std::size_t from, std::string_view format) {
 }
 
 void write_field(FlatWriter& out, std::size_t from, const ArrowSchema& field) {
-    // name, nullable, type's kind, type, dictionary, children
+    // Fields: name, nullable, type tag, type, dictionary, children.
     const auto table = out.table(from, {4, 1, 1, 4, 0, 4});
     out.text(table[0], field.name == nullptr ? "" : field.name);
     out.put(table[1], static_cast<std::uint8_t>((field.flags & ARROW_FLAG_NULLABLE) != 0 ? 1 : 0));
@@ -235,9 +235,9 @@ void write_field(FlatWriter& out, std::size_t from, const ArrowSchema& field) {
         write_field(out, children + at * 4, *field.children[at]);
 }
 
-/// Begins a message; its table has the header's place at 2.
+/// Begins a message. Field 2 of the returned table is for the header.
 FlatWriter::Table begin_message(FlatWriter& out, MessageHeader header, std::size_t body_bytes) {
-    // version, header's kind, header, length of the body
+    // Fields: version, header tag, header, body length.
     const auto table = out.table(FlatWriter::kRoot, {2, 1, 4, 8});
     out.put(table[0], kVersion5);
     out.put(table[1], static_cast<std::uint8_t>(header));
@@ -254,7 +254,7 @@ void append_message(std::string& to, FlatWriter& message) {
     to += bytes;
 }
 
-/// A batch's columns, each before its members, as the message lists them.
+/// The body of a record batch. Each column precedes its members, as in the message metadata.
 struct Body {
     struct Node {
         std::int64_t length = 0;
@@ -273,7 +273,7 @@ struct Body {
     }
 
     void add(const ArrowSchema& field, const ArrowArray& array) {
-        if (array.offset != 0) refuse("a column does not begin at its first value");
+        if (array.offset != 0) reject("an Arrow array with a nonzero offset is not supported");
         const auto length = static_cast<std::size_t>(array.length);
         nodes.push_back({.length = array.length, .null_count = array.null_count});
         const std::size_t bit_bytes = (length + 7) / 8;
@@ -311,7 +311,7 @@ void write_structs(FlatWriter& out, std::size_t from, const std::vector<Struct>&
 void append_arrow_schema(std::string& to, const ArrowSchema& schema) {
     FlatWriter out;
     const auto message = begin_message(out, MessageHeader::kSchema, 0);
-    // endianness (little is 0), fields
+    // Fields: endianness (0 is little-endian), schema fields.
     const auto table = out.table(message[2], {2, 4});
     const auto count = static_cast<std::size_t>(schema.n_children);
     const std::size_t fields = out.vector(table[1], count, 4);
@@ -326,7 +326,7 @@ void append_arrow_batch(std::string& to, const ArrowSchema& schema, const ArrowA
         body.add(*schema.children[at], *array.children[at]);
     FlatWriter out;
     const auto message = begin_message(out, MessageHeader::kRecordBatch, body.bytes.size());
-    // rows, nodes, buffers
+    // Fields: row count, nodes, buffers.
     const auto table = out.table(message[2], {8, 4, 4});
     out.put(table[0], array.length);
     write_structs(out, table[1], body.nodes);

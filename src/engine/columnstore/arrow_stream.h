@@ -1,6 +1,6 @@
-/// Arrow's IPC streaming format: a schema, batches of rows, and an end (Arrow's columnar format,
-/// "Serialization and Interprocess Communication"). Pure: what DuckDB gives by Arrow's C data
-/// interface becomes bytes.
+/// Serializes data from Arrow's C data interface into Arrow's IPC streaming format: a schema,
+/// record batches, and an end marker (Arrow's columnar format, "Serialization and Interprocess
+/// Communication"). It does no I/O.
 #pragma once
 
 #include <string>
@@ -9,9 +9,9 @@
 
 namespace dlog::duck {
 
-/// Throws if a column's type is not among those that answers have.
+/// Throws if a column has a type that query results cannot contain.
 void append_arrow_schema(std::string& to, const ArrowSchema& schema);
-/// `array` is a struct whose members are the columns, as `schema` says.
+/// `array` is a struct array with one member per column, as described by `schema`.
 void append_arrow_batch(std::string& to, const ArrowSchema& schema, const ArrowArray& array);
 void append_arrow_end(std::string& to);
 

@@ -15,14 +15,14 @@ namespace dlog::duck {
 namespace {
 
 using columnar::FileName;
-using columnar::Stretch;
+using columnar::OffsetSpan;
 using Target = ColumnCopies::Target;
 
 constexpr std::size_t kColumnCopyPieceBytes = 1 << 20;
-/// After a gap had no copy, nobody is asked for it for so long.
+/// The backoff after no other engine could supply a file for a missing offset range.
 constexpr std::int64_t kMissPauseMs = 2'000;
 
-/// Holds its file, so that the file stays on disk.
+/// Streams a column file, and holds a reference to it so that it stays on disk.
 class ColumnFileCopy final : public contract::TableCopy {
   public:
     ColumnFileCopy(std::string head, ColumnFilePtr file)
@@ -35,7 +35,7 @@ class ColumnFileCopy final : public contract::TableCopy {
         piece_.resize(kColumnCopyPieceBytes);
         stream_.read(piece_.data(), kColumnCopyPieceBytes);
         piece_.resize(static_cast<std::size_t>(stream_.gcount()));
-        // After an error it ends early, which the receiver finds by the checksum.
+        // A read error ends the stream early. The receiver detects that by the checksum.
         if (piece_.empty()) return std::nullopt;
         return piece_;
     }
@@ -47,11 +47,11 @@ class ColumnFileCopy final : public contract::TableCopy {
     bool has_named_ = false;
 };
 
-/// Whether the log has all records of the file, and the same ones.
+/// Whether the log still contains exactly the records that the file was built from.
 bool fits_log(const Target& target, const FileName& name) {
     if (name.generation != target.topic->cleanup_generation) return false;
-    Stretch log = target.offsets;
-    // The file may be newer than what the keeper knows of the log.
+    OffsetSpan log = target.offsets;
+    // The file may be newer than the maintainer's cached end offset.
     if (name.offsets.end > log.end) {
         const auto ranges = value_or_raise(target.log.ranges({&target.topic, 1}));
         log.end = ranges.at(0).at(static_cast<std::size_t>(target.partition)).end;
@@ -61,12 +61,12 @@ bool fits_log(const Target& target, const FileName& name) {
                                                {.end = name.offsets.end, .epoch = name.epoch}));
 }
 
-/// Returns the bytes of the files that this one would replace. Returns nothing if offsets would
-/// lose their file by that: the copies of two engines could then replace each other for ever.
+/// Returns the total size of the files that `name` would replace. Returns nothing if that would
+/// leave offsets uncovered, because two engines' copies could then replace each other forever.
 std::optional<std::int64_t> replaced_bytes(const Target& target, const FileName& name) {
     std::int64_t bytes = 0;
     for (const ColumnFilePtr& file : target.store.files(name.topic_id, name.partition)) {
-        const Stretch offsets = file->name().offsets;
+        const OffsetSpan offsets = file->name().offsets;
         if (!offsets.overlaps(name.offsets)) continue;
         if (file->name().columns == name.columns && offsets.within(name.offsets) != offsets)
             return std::nullopt;
@@ -75,17 +75,17 @@ std::optional<std::int64_t> replaced_bytes(const Target& target, const FileName&
     return bytes;
 }
 
-/// Adds the file to the store if it is of use, and if its bytes are those that its name says.
+/// Adds the file to the store if it is usable and its contents match the checksum in its name.
 bool receive(contract::TableCopy& copy, const Target& target, const FileName& name) {
     const std::optional<std::int64_t> replaced = replaced_bytes(target, name);
     if (!replaced || !fits_log(target, name)) return false;
     return receive_file(copy, target.store, name, *replaced, target.pause) != nullptr;
 }
 
-std::vector<Stretch> find_gaps(const Target& target, bool wants_all) {
+std::vector<OffsetSpan> find_gaps(const Target& target, bool wants_all) {
     const auto known = known_files(target.store.files(target.topic->id, target.partition),
                                    hash_of_columns(*target.topic));
-    const std::vector<Stretch> wanted =
+    const std::vector<OffsetSpan> wanted =
         wants_all ? std::vector{target.offsets}
                   : target.store.read_at_least(target.topic->id, target.partition, 1);
     return columnar::find_gaps({.log = target.offsets, .files = known, .wanted = wanted});
@@ -101,7 +101,7 @@ ColumnFilePtr find_requested(ColumnStore& store, const std::string& topic_id,
 }
 
 std::unique_ptr<contract::TableCopy> copy_requested(ColumnStore& store, const std::string& topic_id,
-                                                  const columnar::CopyRequest& request) {
+                                                    const columnar::CopyRequest& request) {
     ColumnFilePtr file = find_requested(store, topic_id, request);
     if (!file || !store.check_bytes(file)) return nullptr;
     return stream_file(file->name().text(), file);
@@ -131,14 +131,14 @@ ColumnFilePtr receive_file(contract::TableCopy& copy, ColumnStore& store, const 
 bool ColumnCopies::fetch(const Target& target, std::int64_t offset) {
     const columnar::CopyRequest request{
         .partition = target.partition, .offset = offset, .columns = hash_of_columns(*target.topic)};
-    // A copy that was refused is not fetched again, but a longer one is.
-    const std::int64_t least = std::max(offset, offset == refused_.first ? refused_.end : 0) + 1;
+    // A file that was rejected is not fetched again, so request one that ends at a later offset.
+    const std::int64_t least = std::max(offset, offset == rejected_.first ? rejected_.end : 0) + 1;
     const auto copy = target.log.find_copy(target.topic, request.text(), least);
     if (!copy) return false;
     const auto name = columnar::parse_file_name(next_piece(*copy, target.pause).value_or(""));
     if (!name || name->topic_id != target.topic->id || !request.fits(*name)) return false;
     if (receive(*copy, target, *name)) return true;
-    refused_ = {offset, name->offsets.end};
+    rejected_ = {offset, name->offsets.end};
     return false;
 }
 
@@ -146,7 +146,7 @@ bool ColumnCopies::fetch_first_gap(const Target& target, bool wants_all, std::in
     const std::int64_t read_count = target.store.read_count(target.topic->id);
     if (miss_ && now_ms - miss_->at_ms < kMissPauseMs) return false;
     if (miss_ && !wants_all && read_count == miss_->read_count) return false;
-    const std::vector<Stretch> gaps = find_gaps(target, wants_all);
+    const std::vector<OffsetSpan> gaps = find_gaps(target, wants_all);
     if (gaps.empty()) return false;
     if (fetch(target, gaps.front().first)) {
         miss_.reset();
@@ -156,8 +156,8 @@ bool ColumnCopies::fetch_first_gap(const Target& target, bool wants_all, std::in
     return false;
 }
 
-Stretch ColumnCopies::aligned(Stretch made) const {
-    return made.first == refused_.first && !refused_.is_empty() ? made.within(refused_) : made;
+OffsetSpan ColumnCopies::aligned(OffsetSpan made) const {
+    return made.first == rejected_.first && !rejected_.is_empty() ? made.within(rejected_) : made;
 }
 
 }  // namespace dlog::duck

@@ -1,5 +1,5 @@
-/// Column files on their way from one engine to another. A copy is the file's name as its first
-/// piece, and then its bytes.
+/// Transfers column files between SQL engines. The first piece of a transfer is the file name, and
+/// the remaining pieces are the file's contents.
 #pragma once
 
 #include <cstdint>
@@ -16,59 +16,62 @@
 
 namespace dlog::duck {
 
-/// Returns null if no file fits the request. It reads no bytes.
+/// Returns null if no file matches the request. Does not read the file.
 [[nodiscard]] ColumnFilePtr find_requested(ColumnStore& store, const std::string& topic_id,
                                            const columnar::CopyRequest& request);
-/// Returns null if no file fits the request, or if that file is damaged.
+/// Returns null if no file matches the request, or if the matching file is corrupt.
 [[nodiscard]] std::unique_ptr<contract::TableCopy> copy_requested(
     ColumnStore& store, const std::string& topic_id, const columnar::CopyRequest& request);
 
-/// Returns `head` as the first piece, and then the file's bytes, if there is a file.
-[[nodiscard]] std::unique_ptr<contract::TableCopy> stream_file(std::string head, ColumnFilePtr file);
+/// Streams `head` as the first piece, followed by the contents of `file` if it is not null.
+[[nodiscard]] std::unique_ptr<contract::TableCopy> stream_file(std::string head,
+                                                               ColumnFilePtr file);
 /// Waits for the next bytes. Returns nothing at the end, after an error, or if `pause` returns
 /// false.
 [[nodiscard]] std::optional<std::string_view> next_piece(contract::TableCopy& copy,
                                                          const std::function<bool()>& pause);
-/// Adds the rest of `copy` to the store. Returns null if the bytes do not match the name's
-/// checksum. Throws if the store cannot write them.
+/// Adds the remaining bytes of `copy` to the store as a column file. Returns null if they do not
+/// match the checksum in the file name. Throws if the store cannot write them.
 [[nodiscard]] ColumnFilePtr receive_file(contract::TableCopy& copy, ColumnStore& store,
                                          const columnar::FileName& name,
                                          std::int64_t replaced_bytes,
                                          const std::function<bool()>& pause);
 
-/// Fetches the files of one partition from other engines. Its functions return whether the store
-/// has a new file, and throw if the store cannot write it. For one thread at a time.
+/// Fetches the column files of one partition from other engines. The fetch functions return whether
+/// the store gained a file, and throw if the store cannot write it. Not thread-safe.
 class ColumnCopies {
   public:
-    /// The partition as it is now.
+    /// The partition for which column files are fetched, with its current state.
     struct Target {
         ColumnStore& store;
         contract::Log& log;
         const contract::TopicPtr& topic;
         std::int32_t partition = 0;
-        columnar::Stretch offsets;
-        /// As `contract::ColumnKeeper::Turn::pause`.
+        columnar::OffsetSpan offsets;
+        /// See `contract::ColumnMaintainer::Turn::pause`.
         const std::function<bool()>& pause;
     };
 
-    /// Asks for the file that has this offset.
+    /// Requests the file that contains `offset`.
     [[nodiscard]] bool fetch(const Target& target, std::int64_t offset);
-    /// Asks for the first gap, unless it has just done so in vain. Without `wants_all`, only
-    /// offsets that a statement has read are gaps, and it asks once after each statement.
+    /// Requests a file for the first offset range that has none, unless a recent request failed.
+    /// Without `wants_all`, it considers only offsets that a statement has read, and retries only
+    /// once after each statement.
     [[nodiscard]] bool fetch_first_gap(const Target& target, bool wants_all, std::int64_t now_ms);
 
-    /// Shortens the offsets of a file that is about to be made, so that it ends where a refused
-    /// copy does. The next copy then begins at its end.
-    [[nodiscard]] columnar::Stretch aligned(columnar::Stretch made) const;
+    /// Shortens the offset range of a file that this engine will build, so that it ends where
+    /// another engine's rejected file ends. That engine's next file can then be fetched without
+    /// overlap.
+    [[nodiscard]] columnar::OffsetSpan aligned(columnar::OffsetSpan made) const;
 
   private:
     struct Miss {
         std::int64_t at_ms = 0;
-        std::int64_t read_count = 0;  ///< `ColumnStore::read_count` at that time
+        std::int64_t read_count = 0;  ///< `ColumnStore::read_count` when the fetch failed
     };
     std::optional<Miss> miss_;
-    /// From the offset that was asked for to the end of the file that came and was of no use.
-    columnar::Stretch refused_;
+    /// The range from the requested offset to the end of the last rejected copy.
+    columnar::OffsetSpan rejected_;
 };
 
 }  // namespace dlog::duck

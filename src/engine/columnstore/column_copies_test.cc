@@ -1,5 +1,5 @@
-// Engines of several nodes over one log, whose leader changes: each gets its files from the others
-// if it can, and makes them if it cannot.
+// Several nodes' engines share one log, whose leader changes. Each fetches its column files from
+// the others if it can, and builds them otherwise.
 #include "columnstore/column_copies.h"
 
 #include <doctest/doctest.h>
@@ -35,7 +35,7 @@ class ListedCopy final : public TableCopy {
     std::size_t next_ = 0;
 };
 
-/// The log of all nodes. `asker` is the node whose turn it is.
+/// The log shared by all nodes. `asker` is the node that is currently running.
 struct ClusterLog : TestingLog {
     Result<std::vector<std::vector<OffsetRange>>> ranges(
         std::span<const TopicPtr> topics) override {
@@ -72,35 +72,35 @@ struct ClusterLog : TestingLog {
 
 struct CopyingNodes {
     CopyingNodes(std::size_t count, ColumnPolicy policy) {
-        REQUIRE(::mkdtemp(folder.data()) != nullptr);
+        REQUIRE(::mkdtemp(dir.data()) != nullptr);
         log->add_topic(
             {.name = "t", .fields = {{"n", "BIGINT"}}, .id = "topic", .columns = policy});
         for (std::size_t node = 0; node < count; ++node) {
-            std::filesystem::create_directory(folder_of(node));
+            std::filesystem::create_directory(dir_of(node));
             log->engines.push_back(
-                open_engine({.columns_folder = folder_of(node), .column_group_rows = kGroupRows})
+                open_engine({.columns_dir = dir_of(node), .column_group_rows = kGroupRows})
                     .value());
         }
         log->is_down.resize(count);
     }
     ~CopyingNodes() {
         log->engines.clear();
-        std::filesystem::remove_all(folder);
+        std::filesystem::remove_all(dir);
     }
 
-    [[nodiscard]] std::string folder_of(std::size_t node) const {
-        return folder + '/' + std::to_string(node);
+    [[nodiscard]] std::string dir_of(std::size_t node) const {
+        return dir + '/' + std::to_string(node);
     }
     [[nodiscard]] FileNames files(std::size_t node) const {
         FileNames names;
-        for (const auto& entry : std::filesystem::directory_iterator(folder_of(node)))
+        for (const auto& entry : std::filesystem::directory_iterator(dir_of(node)))
             if (columnar::parse_file_name(entry.path().filename().string()))
                 names.push_back(entry.path().filename());
         std::ranges::sort(names);
         return names;
     }
     [[nodiscard]] ColumnUsage usage(std::size_t node) const {
-        return log->engines[node]->column_keeper()->usage();
+        return log->engines[node]->column_maintainer()->usage();
     }
 
     void append(std::int64_t count) {
@@ -113,19 +113,19 @@ struct CopyingNodes {
         log->lose_end("t", 0, end);
         values.resize(static_cast<std::size_t>(end));
     }
-    /// The last node has the first turn, so that the first leader does not come first.
+    /// The last node runs first, so that the initial leader is not also the first to run.
     void run(std::int64_t seconds) {
         for (const std::int64_t end = now_ms + seconds * 1000; now_ms < end; now_ms += kTurnMs) {
             for (std::size_t node = log->engines.size(); node-- > 0;) {
                 if (log->is_down[node]) continue;
                 log->asker = node;
                 const auto kept =
-                    log->engines[node]->column_keeper()->keep({.log = *log, .now_ms = now_ms});
+                    log->engines[node]->column_maintainer()->keep({.log = *log, .now_ms = now_ms});
                 REQUIRE_MESSAGE(kept.has_value(), kept.error().message);
             }
         }
     }
-    /// Checks the node's answer, and returns how many records it has read for it.
+    /// Checks the node's query result, and returns how many records it read.
     std::int64_t ask(std::size_t node) {
         log->asker = node;
         const std::int64_t before = log->records_read();
@@ -136,7 +136,7 @@ struct CopyingNodes {
         return log->records_read() - before;
     }
 
-    std::string folder = std::filesystem::temp_directory_path() / "dlog-copies-XXXXXX";
+    std::string dir = std::filesystem::temp_directory_path() / "dlog-copies-XXXXXX";
     const std::shared_ptr<ClusterLog> log = std::make_shared<ClusterLog>();
     std::vector<std::int64_t> values;
     std::int64_t last_value = 0;
@@ -171,7 +171,7 @@ TEST_CASE("a node makes its own column files if the leader's do not come, and wa
     CHECK(nodes.files(1).empty());
     nodes.run(20);
     CHECK(nodes.usage(1).made_rows == 2000);
-    // The leader does not make them again.
+    // The leader does not rebuild the files.
     nodes.log->is_down[0] = false;
     nodes.run(10);
     CHECK(nodes.usage(0).made_rows == 0);
@@ -240,7 +240,7 @@ TEST_CASE("a node whose column files end elsewhere than the leader's finds back 
     nodes.append(200);
     nodes.log->is_down[1] = true;
     nodes.run(10);
-    // Node 1 makes the offsets before 300 while it cannot reach node 0.
+    // Node 1 builds a file for the offsets before 300 while it cannot reach node 0.
     nodes.append(100);
     nodes.log->is_down = {true, false};
     nodes.run(70);

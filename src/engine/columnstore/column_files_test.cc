@@ -11,8 +11,8 @@
 
 #include "base/random.h"
 #include "columnar/file_name.h"
-#include "instance/testing_session.h"
 #include "contract/column_maintainer.h"
+#include "instance/testing_session.h"
 
 namespace dlog::contract {
 namespace {
@@ -34,18 +34,18 @@ class ShrinkingLog : public TestingLog {
     }
     void charge(std::int64_t bytes) override { charged += bytes; }
 
-    /// Of partition 0 of each topic.
+    /// The log start offset of partition 0 of each topic.
     std::int64_t first = 0;
     std::atomic<std::int64_t> charged = 0;
 };
 
-/// An engine with a folder for column files, and beside it one without.
+/// Two engines: one with a directory for column files, and one without.
 class Lake {
   public:
     explicit Lake(std::vector<Field> fields, ColumnPolicy policy = ColumnPolicy::kAlways,
                   std::int32_t partition_count = 1) {
         std::string name = fs::temp_directory_path() / "columns-a=b-XXXXXX";
-        folder = ::mkdtemp(name.data());
+        dir = ::mkdtemp(name.data());
         log->add_topic({.name = "t",
                         .partition_count = partition_count,
                         .fields = std::move(fields),
@@ -58,28 +58,28 @@ class Lake {
     ~Lake() {
         session.reset();
         engine.reset();
-        fs::remove_all(folder);
+        fs::remove_all(dir);
     }
 
-    void restart(std::int64_t bytes_most = std::int64_t{1} << 30) {
+    void restart(std::int64_t bytes_max = std::int64_t{1} << 30) {
         session.reset();
         engine.reset();
         engine = open_engine({.memory_bytes = memory_bytes,
                               .threads = 2,
-                              .columns_folder = folder,
-                              .columns_bytes = bytes_most,
+                              .columns_dir = dir,
+                              .columns_bytes = bytes_max,
                               .column_group_rows = kRowGroup})
                      .value();
         session = std::make_unique<TestingSession>(log, *engine);
     }
-    /// One turn of the keeper, after so many milliseconds.
+    /// Advances the clock by this many milliseconds, and runs the maintainer once.
     Result<bool> turn(
         std::int64_t later_ms = 0, std::function<bool()> pause = [] { return true; }) {
         now_ms += later_ms;
-        return engine->column_keeper()->keep(
+        return engine->column_maintainer()->keep(
             {.log = *log, .now_ms = now_ms, .pause = std::move(pause)});
     }
-    /// Lets the keeper do all that it would do within some minutes.
+    /// Runs the maintainer for several simulated minutes.
     void keep() {
         for (int round = 0; round < 3; ++round) {
             now_ms += 600'000;
@@ -98,7 +98,7 @@ class Lake {
         log->append("t", partition, std::move(records));
     }
 
-    /// Checks that both engines answer the same. Returns how many records this one has read.
+    /// Checks that both engines return the same result. Returns how many records this one read.
     std::int64_t compare(const std::string& sql) {
         const std::string wanted = plain(sql);
         const std::int64_t read_before = log->records_read();
@@ -115,13 +115,13 @@ class Lake {
     }
     [[nodiscard]] std::vector<fs::path> files() const {
         std::vector<fs::path> found;
-        for (const auto& entry : fs::directory_iterator(folder))
+        for (const auto& entry : fs::directory_iterator(dir))
             if (columnar::parse_file_name(entry.path().filename().string()))
                 found.push_back(entry.path());
         std::ranges::sort(found);
         return found;
     }
-    /// Such as "0-2048 2048-4096", without sorted copies.
+    /// Returns the files' offset ranges, such as "0-2048 2048-4096", without sorted copies.
     [[nodiscard]] std::string stretches() const {
         std::map<std::int64_t, std::int64_t> ends;
         for (const fs::path& file : files()) {
@@ -133,12 +133,12 @@ class Lake {
             text += (text.empty() ? "" : " ") + std::to_string(first) + '-' + std::to_string(end);
         return text;
     }
-    [[nodiscard]] ColumnUsage usage() const { return engine->column_keeper()->usage(); }
+    [[nodiscard]] ColumnUsage usage() const { return engine->column_maintainer()->usage(); }
 
     const std::shared_ptr<ShrinkingLog> log = std::make_shared<ShrinkingLog>();
     TestingSession plain{log};
     std::size_t memory_bytes = Options().memory_bytes;
-    std::string folder;
+    std::string dir;
     std::unique_ptr<Engine> engine;
     std::unique_ptr<TestingSession> session;
     std::int64_t now_ms = 0;
@@ -258,7 +258,7 @@ TEST_CASE("each flipped bit of a file is found before its first use") {
         const fs::path file = lake.files().at(0);
         flip_bit(file, random.below(8 * fs::file_size(file)));
         REQUIRE(lake.compare(kSumOfIds) == 300);
-        REQUIRE(lake.usage().damaged_files == i);
+        REQUIRE(lake.usage().corrupt_files == i);
     }
 }
 
@@ -269,11 +269,11 @@ TEST_CASE("a job that is given up leaves nothing, and a start tidies up after a 
     CHECK(lake.files().empty());
     lake.keep();
     const fs::path whole = lake.files().at(0);
-    const fs::path kept = lake.folder + "/kept";
+    const fs::path kept = lake.dir + "/kept";
     fs::copy_file(whole, kept);
     lake.log->first = 1000;
     lake.keep();
-    // A kill has come between the new file's name and the old one's removal.
+    // Simulates a crash between renaming the new file and removing the old one.
     lake.log->first = 0;
     lake.session.reset();
     lake.engine.reset();
@@ -299,7 +299,7 @@ TEST_CASE("files stay within their bound") {
     CHECK(lake.turn(1) == false);
     lake.compare(kSumOfIds);
 
-    // While jobs fail, records that the log drops still leave the files.
+    // Even while jobs fail, records that the log deletes are removed from the files.
     for (int i = 0; i < 5; ++i) CHECK(!lake.turn(600'000).has_value());
     lake.log->first = 19'000;
     CHECK(lake.turn(5'000) == false);
@@ -319,7 +319,7 @@ TEST_CASE("files serve the columns that they have when the schema changes") {
     for (int i = 0; i < 3; ++i) lake.compare("SELECT count(_error) FROM t");
     lake.keep();
     CHECK(lake.compare("SELECT count(_error) FROM t") == 0);
-    // The records have had this member all along.
+    // The records already had this member before the column was added.
     REQUIRE(lake.plain("ALTER TABLE t ADD COLUMN word VARCHAR") == "");
     CHECK(lake.compare(kSumOfIds) == 3000);
 }
@@ -348,7 +348,7 @@ TEST_CASE("an index of a topic is a sorted copy beside each file") {
     CHECK(rows_where("id = 7919") == 1);
     CHECK(rows_where("id = 7919 AND _offset > 1") == 0);
     CHECK(rows_where("id IN (7919, 15838, 5)") == 2);
-    // More rows come from the row groups that have them.
+    // With more matches, the rows are read from their row groups.
     for (const char* const where : {"id = 5", "id < 2000", "id > 100", "id IS NULL"})
         CHECK(rows_where(where) == 0);
     REQUIRE(lake.plain("DROP INDEX t_id_idx") == "");
@@ -387,13 +387,13 @@ TEST_CASE("a topic of hundreds of columns gets its files in little memory") {
     CHECK(lake.compare(kSumOfIds) == 0);
 }
 
-// ---- Random records and questions
+// ---- Random records and queries
 
 struct TypeSamples {
     const char* type;
-    /// As JSON. Some do not fit.
+    /// JSON values. Some are invalid for the type.
     std::vector<const char*> values;
-    /// As SQL.
+    /// SQL literals.
     std::vector<const char*> constants;
 };
 
@@ -459,7 +459,7 @@ TEST_CASE("a sorted copy finds the rows of each type") {
                 lake.compare("SELECT _offset FROM t WHERE " + name + sign + constant);
     }
     CHECK(copy_count == 16);
-    CHECK(lake.usage().damaged_files == 0);
+    CHECK(lake.usage().corrupt_files == 0);
 }
 
 class RandomLake {
@@ -476,17 +476,17 @@ class RandomLake {
                                 std::max<std::int64_t>(end_of(1) - random_.between(0, 3000), 0));
         if (what == 10) REQUIRE(lake_.log->set_fields(topic(), choose_fields()));
         if (what == 11) REQUIRE(lake_.log->set_indexes(topic(), "i btree (" + column() + ")"));
-        if (what == 12 || what == 13) damage();
+        if (what == 12 || what == 13) corruption();
         if (what == 14 && random_.chance(1, 3)) lake_.restart();
         for (std::uint64_t turns = random_.below(6); turns > 0; --turns) {
             const Result<bool> kept = lake_.turn(20'000);
             REQUIRE_MESSAGE(kept.has_value(), kept.error().message);
         }
         for (int i = 0; i < 4; ++i) spared_ += lake_.compare(question()) == 0 ? 1 : 0;
-        // A file that is taken for damaged changes no answer, and could hide a fault.
-        REQUIRE(lake_.usage().damaged_files <= damaged_);
+        // A file wrongly treated as corrupt changes no result, and could hide a bug.
+        REQUIRE(lake_.usage().corrupt_files <= corrupt_);
     }
-    /// The questions for which no record was read.
+    /// The number of queries that read no records.
     [[nodiscard]] int spared() const { return spared_; }
 
   private:
@@ -534,10 +534,10 @@ class RandomLake {
         lake_.log->append("t", static_cast<std::int32_t>(random_.below(2)), std::move(records));
     }
 
-    void damage() {
+    void corruption() {
         const std::vector<fs::path> files = lake_.files();
         if (files.empty()) return;
-        ++damaged_;
+        ++corrupt_;
         const fs::path file = one_of(files);
         const std::uint64_t how = random_.below(3);
         if (how == 0) fs::remove(file);
@@ -589,7 +589,7 @@ class RandomLake {
     Lake lake_;
     std::int64_t time_ = 0;
     int spared_ = 0;
-    int damaged_ = 0;
+    int corrupt_ = 0;
 };
 
 std::uint64_t number_from_environment(const char* name, std::uint64_t otherwise) {

@@ -9,9 +9,9 @@
 #include "base/bytes.h"
 #include "base/trim.h"
 #include "codec/crc32c.h"
+#include "tables/table_indexes.h"
 #include "types/json_fields.h"
 #include "types/jsonb_type.h"
-#include "tables/table_indexes.h"
 
 namespace dlog::duck {
 namespace {
@@ -20,19 +20,20 @@ using duckdb::LogicalType;
 using duckdb::LogicalTypeId;
 using duckdb::Value;
 
-/// Changes when a record would give another row: older files then serve no declared column.
+/// Change this when the mapping from records to rows changes. The declared columns of older files
+/// are then ignored.
 constexpr std::string_view kColumnFormat = "1";
-/// Lower ids are those of the columns that every topic has. Iceberg keeps the highest for itself.
-constexpr std::uint32_t kHashedLeast = 1 << 10;
+/// Lower field ids belong to the system columns. Iceberg reserves the highest ids.
+constexpr std::uint32_t kHashedMin = 1 << 10;
 constexpr std::uint32_t kHashedCount = 1 << 30;
 
-/// The time that DuckDB takes to read a nested column doubles with each level.
+/// DuckDB's time to read a nested column doubles with each nesting level.
 constexpr int kColumnDepthMax = 8;
-/// DuckDB's writer takes memory for each column, however empty it is.
-constexpr std::int64_t kWidthMost = 1000;
+/// DuckDB's writer allocates memory for every column, even an empty one.
+constexpr std::int64_t kWidthMax = 1000;
 
 std::int32_t hashed_id(const std::string& text) {
-    return static_cast<std::int32_t>(kHashedLeast + codec::crc32c(as_bytes(text)) % kHashedCount);
+    return static_cast<std::int32_t>(kHashedMin + codec::crc32c(as_bytes(text)) % kHashedCount);
 }
 
 std::string describe_field(const contract::Field& field) {
@@ -40,7 +41,7 @@ std::string describe_field(const contract::Field& field) {
            decoding_revision(field.type);
 }
 
-/// Returns false if the column or a part of it has an id that is taken.
+/// Returns false if the field id of the column or of one of its children is already taken.
 bool take_ids(const LogicalType& type, std::int32_t id, std::set<std::int32_t>& taken) {
     return taken.insert(id).second &&
            std::ranges::all_of(children_of(type), [&](const auto& child) {
@@ -48,7 +49,7 @@ bool take_ids(const LogicalType& type, std::int32_t id, std::set<std::int32_t>& 
            });
 }
 
-/// DuckDB's option FIELD_IDS keeps such names for itself.
+/// DuckDB's FIELD_IDS option reserves names with this prefix.
 bool is_reserved(const std::string& name) {
     return lower_ascii(name).starts_with("__duckdb");
 }
@@ -109,7 +110,7 @@ std::int64_t width_of(const contract::Topic& topic) {
 }
 
 bool is_too_wide(const contract::Topic& topic) {
-    return width_of(topic) > kWidthMost;
+    return width_of(topic) > kWidthMax;
 }
 
 bool may_have_files(const contract::Topic& topic) {
@@ -189,7 +190,7 @@ std::vector<Source> sorted_columns(const contract::Topic& topic) {
     std::set<Source> sources;
     const auto add = [&](std::string_view name) {
         const contract::Field* const field = topic.find_field(name);
-        if (field != nullptr && sources.size() < kSortedMost)
+        if (field != nullptr && sources.size() < kSortedMax)
             sources.insert(source_of_field(static_cast<std::size_t>(field - topic.fields.data())));
     };
     for (const std::string& name : duckdb::StringUtil::Split(topic.clustering, ','))

@@ -1,4 +1,5 @@
-/// The columns of a topic's column files, and the numbers by which readers know them.
+/// The columns of a topic's column files (Parquet), and the field ids that identify them to
+/// readers.
 #pragma once
 
 #include <cstddef>
@@ -7,9 +8,9 @@
 #include <string_view>
 #include <vector>
 
+#include "contract/log.h"
 #include "duck/duckdb.h"
 #include "tables/table.h"
-#include "contract/log.h"
 
 namespace dlog::duck {
 
@@ -21,46 +22,47 @@ struct FileColumn {
     Source source = Source::kRow;
 };
 
-/// The field id of a column. That of a declared column is a hash of its name and type, so it never
-/// changes and needs no list. Returns 0 for `Source::kRow`.
+/// Returns the field id of a column, or 0 for `Source::kRow`. The id of a declared column is a hash
+/// of its name and type, so it is stable and need not be stored.
 [[nodiscard]] std::int32_t field_id(const contract::Topic& topic, Source source);
-/// The field id of a part of a nested column: "element", "key", "value", or a member's name.
+/// Returns the field id of a nested column's child: "element", "key", "value", or a member name.
 [[nodiscard]] std::int32_t child_field_id(std::int32_t parent, std::string_view name);
-/// The parts of a nested type, by the names that Parquet has for them.
+/// Returns the children of a nested type, with their Parquet names.
 [[nodiscard]] duckdb::child_list_t<duckdb::LogicalType> children_of(
     const duckdb::LogicalType& type);
-/// As `FileName::columns`.
+/// Hashes the topic's declared columns, for `FileName::columns`.
 [[nodiscard]] std::uint32_t hash_of_columns(const contract::Topic& topic);
 
-/// The sizes of row groups and files are meant for up to so many columns.
+/// The sizes of row groups and files are tuned for at most this many columns.
 inline constexpr std::int64_t kUsualWidth = 16;
-/// About how many columns a file has for the declared ones, if each member of a STRUCT counts.
+/// Estimates how many Parquet columns the declared columns need, counting each STRUCT member.
 [[nodiscard]] std::int64_t width_of(const contract::Topic& topic);
-/// Then no file is made, of its records or of its rows.
+/// Whether the topic has too many columns for a column file of its records or of its rows.
 [[nodiscard]] bool is_too_wide(const contract::Topic& topic);
-/// Whether the topic's records may get column files. Without declared columns a file spares no
-/// parsing, so it has to be asked for.
+/// Whether the topic is eligible for column files. Without declared columns a file saves no
+/// parsing, so such a topic must enable them explicitly.
 [[nodiscard]] bool may_have_files(const contract::Topic& topic);
 
-/// The columns that Parquet has for a column of this type.
+/// Returns the number of Parquet leaf columns for a column of this type.
 [[nodiscard]] std::int64_t count_leaves(const duckdb::LogicalType& type);
-/// Whether a column of this type comes back from Parquet with the same type and values.
+/// Whether this type and its values survive a round trip through Parquet.
 [[nodiscard]] bool fits_file(const duckdb::LogicalType& type);
 
-/// `_partition`, `_offset`, `_timestamp`, `_key`, `_headers`, `_error`, `_rest`, then the declared
-/// columns that fit. `_rest` is an object of the members that are in none of these, or NULL. A
-/// topic without declared columns has `_value` in the place of `_error` and `_rest`. Needs a
-/// session's transaction.
+/// Returns `_partition`, `_offset`, `_timestamp`, `_key`, `_headers`, `_error`, `_rest`, and then
+/// the declared columns that Parquet supports. `_rest` is a JSON object of the remaining members,
+/// or NULL. A topic without declared columns has `_value` instead of `_error` and `_rest`. Requires
+/// an active transaction.
 [[nodiscard]] std::vector<FileColumn> file_columns(duckdb::ClientContext& context,
                                                    const contract::Topic& topic);
 
-/// A sorted copy takes 12 bytes a record, which may be more than all of its file.
-inline constexpr std::size_t kSortedMost = 8;
-/// The declared columns that get sorted copies: those of `clustering.columns`, and the first of
-/// each index. Each is there once, and there are at most kSortedMost.
+/// Limits the sorted copies per file. Each takes 12 bytes per record, which can exceed the size of
+/// the column file.
+inline constexpr std::size_t kSortedMax = 8;
+/// Returns the declared columns that get sorted copies: those in `clustering.columns`, and the
+/// first column of each index. The result has no duplicates and at most kSortedMax entries.
 [[nodiscard]] std::vector<Source> sorted_columns(const contract::Topic& topic);
 
-/// The value of the option FIELD_IDS of DuckDB's writer.
+/// Returns the value of the FIELD_IDS option for DuckDB's Parquet writer.
 [[nodiscard]] duckdb::Value field_ids_option(const std::vector<FileColumn>& columns);
 
 }  // namespace dlog::duck

@@ -16,6 +16,7 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "codec/crc32c.h"
 #include "columnar/disk_reserve.h"
 
@@ -23,10 +24,10 @@ namespace dlog::duck {
 namespace {
 
 using columnar::FileName;
-using columnar::Stretch;
+using columnar::OffsetSpan;
 
-/// A file that was used within this time does not make room for a new one.
-constexpr std::chrono::minutes kIdleLeast(10);
+/// A file that was used within this time is not evicted for a new one.
+constexpr std::chrono::minutes kIdleMin(10);
 constexpr std::size_t kStorePieceBytes = 256 << 10;
 
 std::optional<std::uint32_t> checksum_of(const std::string& path) {
@@ -42,7 +43,7 @@ std::optional<std::uint32_t> checksum_of(const std::string& path) {
     return file.eof() ? std::optional(checksum) : std::nullopt;
 }
 
-/// Whether both were made of the same records for the same columns.
+/// Whether both files were built from the same records and for the same columns.
 bool has_same_rows(const FileName& one, const FileName& other) {
     return one.offsets == other.offsets && one.epoch == other.epoch &&
            one.columns == other.columns && one.generation == other.generation;
@@ -50,21 +51,21 @@ bool has_same_rows(const FileName& one, const FileName& other) {
 
 std::unexpected<contract::Error> write_error() {
     const bool is_full = errno == ENOSPC || errno == EDQUOT;
-    return std::unexpected(contract::Error{
-        .sqlstate = is_full ? "53100" : "58030",
-        .message = "a column file cannot be written: " + std::generic_category().message(errno)});
+    return contract::fail(is_full ? sqlstate::kDiskFull : sqlstate::kIoError,
+                          "cannot write a column file: " + std::generic_category().message(errno));
 }
 
 }  // namespace
 
-ColumnFile::ColumnFile(const std::string& folder, FileName name)
+ColumnFile::ColumnFile(const std::string& dir, FileName name)
     : name_(std::move(name)),
-      path_(folder + '/' + name_.text()),
+      path_(dir + '/' + name_.text()),
       stamp_(stamp_of(path_)),
       confirmed_epoch_(name_.epoch) {}
 
 ColumnFile::~ColumnFile() {
-    // A file that is made again gets the same name. If that has happened, the new file stays.
+    // A rebuilt file gets the same name, so compare inode, size and modification time to avoid
+    // deleting the new file.
     if (is_removed_ && stamp_of(path_) == stamp_) ::unlink(path_.c_str());
 }
 
@@ -92,18 +93,18 @@ std::vector<columnar::KnownFile> known_files(const std::vector<ColumnFilePtr>& f
     return known;
 }
 
-ColumnStore::Disk ColumnStore::measure_disk(const std::string& folder) {
+ColumnStore::Disk ColumnStore::measure_disk(const std::string& dir) {
     struct statfs found{};
-    if (::statfs(folder.c_str(), &found) != 0) return {};
+    if (::statfs(dir.c_str(), &found) != 0) return {};
     return {.capacity = static_cast<std::int64_t>(found.f_blocks) * found.f_bsize,
             .free = static_cast<std::int64_t>(found.f_bavail) * found.f_bsize};
 }
 
-ColumnStore::ColumnStore(std::string folder, std::int64_t bytes_most, MeasureDisk measure)
-    : folder_(std::move(folder)), bytes_most_(bytes_most), measure_(std::move(measure)) {
+ColumnStore::ColumnStore(std::string dir, std::int64_t bytes_max, MeasureDisk measure)
+    : dir_(std::move(dir)), bytes_max_(bytes_max), measure_(std::move(measure)) {
     std::vector<FileName> names;
-    std::error_code ignored;  // Without a folder there are no files, and none can be made.
-    for (const auto& entry : std::filesystem::directory_iterator(folder_, ignored)) {
+    std::error_code ignored;  // If the directory is missing, no files exist or can be created.
+    for (const auto& entry : std::filesystem::directory_iterator(dir_, ignored)) {
         const std::string text = entry.path().filename();
         if (text.contains(columnar::kUnfinishedMark)) std::filesystem::remove(entry, ignored);
         if (auto name = columnar::parse_file_name(text)) names.push_back(*std::move(name));
@@ -112,7 +113,7 @@ ColumnStore::ColumnStore(std::string folder, std::int64_t bytes_most, MeasureDis
     std::ranges::sort(names, {}, [](const FileName& name) {
         return std::tuple(name.sorted_by, name.offsets.size(), name.epoch);
     });
-    for (FileName& name : names) add(std::make_shared<ColumnFile>(folder_, std::move(name)));
+    for (FileName& name : names) add(std::make_shared<ColumnFile>(dir_, std::move(name)));
 }
 
 ColumnStore::Partition* ColumnStore::find(const std::string& topic_id, std::int32_t partition) {
@@ -137,12 +138,13 @@ std::vector<std::string> ColumnStore::topic_ids() {
 
 bool ColumnStore::check_bytes(const ColumnFilePtr& file) {
     if (file->is_intact()) return true;
-    remove_damaged(file);
+    remove_corrupt(file);
     return false;
 }
 
 contract::Result<bool> ColumnStore::check_records(const ColumnFilePtr& file, contract::Log& log,
-                                                const contract::TopicPtr& topic, std::int32_t epoch) {
+                                                  const contract::TopicPtr& topic,
+                                                  std::int32_t epoch) {
     const FileName& name = file->name();
     if (name.generation != topic->cleanup_generation) {
         remove(file);
@@ -208,10 +210,10 @@ void ColumnStore::remove(const ColumnFilePtr& file) {
     remove_locked(*file);
 }
 
-void ColumnStore::remove_damaged(const ColumnFilePtr& file) {
+void ColumnStore::remove_corrupt(const ColumnFilePtr& file) {
     const std::lock_guard lock(mutex_);
     if (file->is_removed_) return;
-    ++usage_.damaged_files;
+    ++usage_.corrupt_files;
     ::unlink(file->path().c_str());
     remove_locked(*file);
 }
@@ -239,31 +241,29 @@ void ColumnStore::evict(std::int64_t bytes, ColumnFile::Clock::time_point used_b
 
 void ColumnStore::make_room() {
     if (usage().file_count == 0) return;
-    const Disk disk = measure_(folder_);
+    const Disk disk = measure_(dir_);
     const std::lock_guard lock(mutex_);
-    evict(std::max(usage_.bytes - bytes_most_, columnar::disk_reserve(disk.capacity) - disk.free),
+    evict(std::max(usage_.bytes - bytes_max_, columnar::disk_reserve(disk.capacity) - disk.free),
           ColumnFile::Clock::time_point::max());
 }
 
 bool ColumnStore::is_disk_short() const {
-    const Disk disk = measure_(folder_);
+    const Disk disk = measure_(dir_);
     return disk.free < columnar::disk_reserve(disk.capacity);
 }
 
 contract::Result<void> ColumnStore::find_room(std::int64_t bytes, std::int64_t replaced_bytes) {
-    if (const Disk disk = measure_(folder_); disk.free < 2 * columnar::disk_reserve(disk.capacity))
-        return std::unexpected(contract::Error{
-            .sqlstate = "53100", .message = "the disk is too full for another column file"});
+    if (const Disk disk = measure_(dir_); disk.free < 2 * columnar::disk_reserve(disk.capacity))
+        return contract::fail(sqlstate::kDiskFull, "the disk is too full for another column file");
     const std::lock_guard lock(mutex_);
-    const auto excess = [&] { return usage_.bytes + bytes - replaced_bytes - bytes_most_; };
-    evict(excess(), ColumnFile::Clock::now() - kIdleLeast);
+    const auto excess = [&] { return usage_.bytes + bytes - replaced_bytes - bytes_max_; };
+    evict(excess(), ColumnFile::Clock::now() - kIdleMin);
     if (excess() <= 0) return {};
-    return std::unexpected(contract::Error{.sqlstate = "53100",
-                                         .message = "the column files have reached their bound",
-                                         .hint = "Raise sql.columns.bytes."});
+    return contract::fail(sqlstate::kDiskFull, "the column files have reached their size limit",
+                          "Raise sql.columns.bytes.");
 }
 
-void ColumnStore::note_read(const std::string& topic_id, std::int32_t partition, Stretch read) {
+void ColumnStore::note_read(const std::string& topic_id, std::int32_t partition, OffsetSpan read) {
     const std::lock_guard lock(mutex_);
     Topic& topic = topics_[topic_id];
     ++topic.read_count;
@@ -276,11 +276,11 @@ std::int64_t ColumnStore::read_count(const std::string& topic_id) {
     return topic == topics_.end() ? 0 : topic->second.read_count;
 }
 
-std::vector<Stretch> ColumnStore::read_at_least(const std::string& topic_id, std::int32_t partition,
-                                                int times) {
+std::vector<OffsetSpan> ColumnStore::read_at_least(const std::string& topic_id,
+                                                   std::int32_t partition, int times) {
     const std::lock_guard lock(mutex_);
     const Partition* const found = find(topic_id, partition);
-    return found == nullptr ? std::vector<Stretch>() : found->demand.read_at_least(times);
+    return found == nullptr ? std::vector<OffsetSpan>() : found->demand.read_at_least(times);
 }
 
 contract::ColumnUsage ColumnStore::usage() {
@@ -292,7 +292,7 @@ NewColumnFile::NewColumnFile(ColumnStore& store, FileName name, std::int64_t rep
     : store_(store),
       name_(std::move(name)),
       replaced_bytes_(replaced_bytes),
-      path_(store.folder() + '/' + name_.text() + columnar::kUnfinishedMark),
+      path_(store.dir() + '/' + name_.text() + columnar::kUnfinishedMark),
       descriptor_(::open(path_.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666)) {
     name_.checksum = 0;
 }
@@ -304,9 +304,7 @@ NewColumnFile::~NewColumnFile() {
 }
 
 contract::Result<void> NewColumnFile::append(std::string_view bytes) {
-    if (descriptor_ < 0)
-        return std::unexpected(
-            contract::Error{.sqlstate = "58030", .message = "a column file cannot be created"});
+    if (descriptor_ < 0) return contract::fail(sqlstate::kIoError, "cannot create a column file");
     bytes_ += static_cast<std::int64_t>(bytes.size());
     DLOG_TRY(store_.find_room(bytes_, replaced_bytes_));
     name_.checksum = codec::extend_crc32c(name_.checksum, as_bytes(bytes));
@@ -315,17 +313,17 @@ contract::Result<void> NewColumnFile::append(std::string_view bytes) {
         if (written < 0 && errno != EINTR) return write_error();
         bytes.remove_prefix(static_cast<std::size_t>(std::max<ssize_t>(written, 0)));
     }
-    // A sync with much to write would hold up the log's appends (decisions/0015).
+    // Sync each piece, because one large fsync would delay log appends (decisions/0015).
     if (::fdatasync(descriptor_) != 0) return write_error();
     return {};
 }
 
 contract::Result<ColumnFilePtr> NewColumnFile::finish() {
     DLOG_ASSERT(bytes_ > 0 && !name_.offsets.is_empty(), path_);
-    // The folder is not synced: a name that a crash takes back costs only the work.
-    if (::rename(path_.c_str(), (store_.folder() + '/' + name_.text()).c_str()) != 0)
+    // The directory is not fsynced: if a crash undoes the rename, the file is just rebuilt.
+    if (::rename(path_.c_str(), (store_.dir() + '/' + name_.text()).c_str()) != 0)
         return write_error();
-    auto file = std::make_shared<ColumnFile>(store_.folder(), name_);
+    auto file = std::make_shared<ColumnFile>(store_.dir(), name_);
     store_.add(file);
     return file;
 }

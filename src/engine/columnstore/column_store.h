@@ -1,4 +1,5 @@
-/// The folder of an engine's column files, and which stretches statements would like a file for.
+/// Manages an engine's directory of column files, and tracks demand: the offset ranges in which
+/// statements would have benefited from a file.
 #pragma once
 
 #include <atomic>
@@ -21,13 +22,13 @@
 
 namespace dlog::duck {
 
-/// A finished file. If the store has let it go, it leaves the disk with its last holder: DuckDB
-/// opens files late and again. Any thread may call it.
+/// A complete column file. After its removal from the store, it stays on disk until the last
+/// reference is dropped, because DuckDB opens files lazily and repeatedly. Thread-safe.
 class ColumnFile {
   public:
     using Clock = std::chrono::steady_clock;
 
-    ColumnFile(const std::string& folder, columnar::FileName name);
+    ColumnFile(const std::string& dir, columnar::FileName name);
     ColumnFile(const ColumnFile&) = delete;
     ColumnFile& operator=(const ColumnFile&) = delete;
     ~ColumnFile();
@@ -38,7 +39,7 @@ class ColumnFile {
     [[nodiscard]] bool is_sorted_copy() const { return name_.sorted_by != 0; }
     /// Whether the bytes match the checksum in the name.
     [[nodiscard]] bool is_intact();
-    /// Says that it is in use, so others make room first.
+    /// Marks the file as recently used, so that other files are evicted first.
     void touch() { used_at_ = Clock::now(); }
 
   private:
@@ -57,70 +58,74 @@ class ColumnFile {
     const std::string path_;
     const Stamp stamp_;
     std::mutex mutex_;
-    std::optional<Stamp> checked_;  ///< as it was when its checksum was right
-    /// While the log ends in this epoch, it is known to have the file's records.
+    std::optional<Stamp> checked_;  ///< the stamp when the checksum was last verified
+    /// The leader epoch in which the log was last confirmed to contain the file's records. No new
+    /// check is needed until the epoch changes.
     std::atomic<std::int32_t> confirmed_epoch_;
     std::atomic<Clock::time_point> used_at_ = Clock::now();
     std::atomic<bool> is_removed_ = false;
 };
 using ColumnFilePtr = std::shared_ptr<ColumnFile>;
 
-/// Describes the files of a partition for `columnar/jobs.h`, without their sorted copies. `columns`
-/// is the hash of the topic's present columns.
+/// Describes a partition's files for `columnar/jobs.h`, omitting sorted copies. `columns` is the
+/// hash of the topic's current columns.
 [[nodiscard]] std::vector<columnar::KnownFile> known_files(const std::vector<ColumnFilePtr>& files,
                                                            std::uint32_t columns);
 
-/// Any thread may call it.
+/// The column files of one engine, by topic and partition. Thread-safe.
 class ColumnStore {
   public:
     struct Disk {
         std::int64_t capacity = 0;
         std::int64_t free = 0;
     };
-    using MeasureDisk = std::function<Disk(const std::string& folder)>;
-    [[nodiscard]] static Disk measure_disk(const std::string& folder);
+    using MeasureDisk = std::function<Disk(const std::string& dir)>;
+    [[nodiscard]] static Disk measure_disk(const std::string& dir);
 
-    /// Takes the files that the folder has. It removes unfinished ones, and of files that overlap
-    /// all but the longest. Files of other kinds stay as they are.
-    ColumnStore(std::string folder, std::int64_t bytes_most, MeasureDisk measure = measure_disk);
+    /// Loads the column files in `dir`. Removes unfinished files, and keeps only the longest of
+    /// overlapping files. Unrelated files are left alone.
+    ColumnStore(std::string dir, std::int64_t bytes_max, MeasureDisk measure = measure_disk);
 
-    [[nodiscard]] const std::string& folder() const { return folder_; }
-    /// In order of offsets. The sorted copies of a file follow it.
+    [[nodiscard]] const std::string& dir() const { return dir_; }
+    /// Returns the files in offset order, each followed by its sorted copies.
     [[nodiscard]] std::vector<ColumnFilePtr> files(const std::string& topic_id,
                                                    std::int32_t partition);
-    /// The topics that have files or demand.
+    /// Returns the topics that have files or recorded demand.
     [[nodiscard]] std::vector<std::string> topic_ids();
 
-    /// Whether the file's bytes are those that were written. To be asked before each use; it reads
-    /// them only at the first, and if the file has changed. A damaged file is removed.
+    /// Verifies the file's checksum, and removes the file if it is corrupt. Call this before each
+    /// use; it reads the file only the first time and after a modification.
     [[nodiscard]] bool check_bytes(const ColumnFilePtr& file);
-    /// Whether the partition, which ends in `epoch`, still has the records that the file was made
-    /// of. If it has lost them, the file is removed.
-    [[nodiscard]] contract::Result<bool> check_records(const ColumnFilePtr& file, contract::Log& log,
-                                                     const contract::TopicPtr& topic,
-                                                     std::int32_t epoch);
+    /// Checks that the partition, whose last leader epoch is `epoch`, still contains the records
+    /// that the file was built from. Removes the file otherwise.
+    [[nodiscard]] contract::Result<bool> check_records(const ColumnFilePtr& file,
+                                                       contract::Log& log,
+                                                       const contract::TopicPtr& topic,
+                                                       std::int32_t epoch);
 
-    /// Also removes its sorted copies.
+    /// Removes the file and its sorted copies.
     void remove(const ColumnFilePtr& file);
     /// Like `remove`, for a file that cannot be read.
-    void remove_damaged(const ColumnFilePtr& file);
-    /// Removes its files and its demand.
+    void remove_corrupt(const ColumnFilePtr& file);
+    /// Removes the topic's files and recorded demand.
     void remove_topic(const std::string& topic_id);
-    /// Removes files, the least recently used first, until they fit their bound and the disk has
-    /// room for the log.
+    /// Evicts files in LRU order until they fit the size limit and the disk has enough free space
+    /// for the log.
     void make_room();
-    /// Whether the disk lacks the room that is kept for the log.
+    /// Whether free disk space is below the reserve for the log.
     [[nodiscard]] bool is_disk_short() const;
 
-    /// A statement has read these offsets from records, and a file would have helped it.
-    void note_read(const std::string& topic_id, std::int32_t partition, columnar::Stretch read);
-    /// The calls of `note_read` for the topic.
+    /// Records demand: a statement read these offsets from the log, and a file would have been
+    /// faster.
+    void note_read(const std::string& topic_id, std::int32_t partition, columnar::OffsetSpan read);
+    /// Returns the number of `note_read` calls for the topic.
     [[nodiscard]] std::int64_t read_count(const std::string& topic_id);
-    /// As `Demand::read_at_least`.
-    [[nodiscard]] std::vector<columnar::Stretch> read_at_least(const std::string& topic_id,
-                                                               std::int32_t partition, int times);
+    /// See `Demand::read_at_least`.
+    [[nodiscard]] std::vector<columnar::OffsetSpan> read_at_least(const std::string& topic_id,
+                                                                  std::int32_t partition,
+                                                                  int times);
 
-    /// The numbers that the store knows: those of jobs are 0.
+    /// Returns the store's counters. The job counters are left at 0.
     [[nodiscard]] contract::ColumnUsage usage();
 
   private:
@@ -135,45 +140,46 @@ class ColumnStore {
         std::int64_t read_count = 0;
     };
 
-    /// It takes the place of the files that it overlaps. A sorted copy needs its file.
+    /// Adds a file, replacing those that it overlaps. A sorted copy is dropped if its column file
+    /// is missing.
     void add(const ColumnFilePtr& file);
-    /// Whether a new file may have so many bytes. Removes idle files if that is needed.
+    /// Checks that there is space for a new file of `bytes`. Evicts idle files if necessary.
     [[nodiscard]] contract::Result<void> find_room(std::int64_t bytes, std::int64_t replaced_bytes);
 
-    // These need the mutex.
+    // The following functions require `mutex_` to be held.
     [[nodiscard]] Partition* find(const std::string& topic_id, std::int32_t partition);
     void remove_if(Partition& partition, const std::function<bool(const ColumnFile&)>& is_gone);
     void remove_locked(const ColumnFile& file);
-    /// Frees up to so many bytes of files that were last used before `used_before`.
+    /// Frees up to `bytes` by evicting files that were last used before `used_before`.
     void evict(std::int64_t bytes, ColumnFile::Clock::time_point used_before);
 
-    const std::string folder_;
-    const std::int64_t bytes_most_;
+    const std::string dir_;
+    const std::int64_t bytes_max_;
     const MeasureDisk measure_;
     std::mutex mutex_;
     std::map<std::string, Topic> topics_;
     contract::ColumnUsage usage_;
 };
 
-/// A file that is being written. Unless it is finished, it goes with the object.
+/// A column file that is being written. The destructor deletes it unless `finish` succeeded.
 class NewColumnFile {
   public:
-    /// `name.checksum` is filled in later. `replaced_bytes` are those of the files that will go
-    /// when this one is there.
+    /// `name.checksum` is filled in later. `replaced_bytes` is the size of the files that this one
+    /// will replace.
     NewColumnFile(ColumnStore& store, columnar::FileName name, std::int64_t replaced_bytes = 0);
     NewColumnFile(const NewColumnFile&) = delete;
     NewColumnFile& operator=(const NewColumnFile&) = delete;
     ~NewColumnFile();
 
-    /// Writes and syncs. Fails with 53100 if the disk is nearly full, or the files would exceed
-    /// their bound.
+    /// Writes and fsyncs. Fails with SQLSTATE 53100 if the disk is nearly full, or if the column
+    /// files would exceed their size limit.
     [[nodiscard]] contract::Result<void> append(std::string_view bytes);
     [[nodiscard]] std::int64_t bytes() const { return bytes_; }
-    /// The name as it would be now.
+    /// Returns the file's final name, whose checksum covers the bytes written so far.
     [[nodiscard]] const columnar::FileName& name() const { return name_; }
-    /// The file ends before the offsets that it was begun for.
+    /// Shortens the file's offset range to end at `end`.
     void end_at(std::int64_t end) { name_.offsets.end = end; }
-    /// Gives the file its name, and adds it to the store.
+    /// Renames the file to its final name and adds it to the store.
     [[nodiscard]] contract::Result<ColumnFilePtr> finish();
 
   private:

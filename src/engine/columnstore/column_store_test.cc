@@ -22,8 +22,8 @@ struct StoreDirectory {
     std::string path;
 };
 
-contract::Result<ColumnFilePtr> write(ColumnStore& store, columnar::Stretch offsets,
-                                    std::int32_t sorted_by = 0) {
+contract::Result<ColumnFilePtr> write(ColumnStore& store, columnar::OffsetSpan offsets,
+                                      std::int32_t sorted_by = 0) {
     NewColumnFile file(store, {.topic_id = "t", .offsets = offsets, .sorted_by = sorted_by});
     if (const auto appended = file.append(std::string(100, 'x')); !appended)
         return std::unexpected(appended.error());
@@ -31,8 +31,8 @@ contract::Result<ColumnFilePtr> write(ColumnStore& store, columnar::Stretch offs
 }
 
 TEST_CASE("a file that is replaced stays on disk while a statement holds it") {
-    const StoreDirectory folder;
-    ColumnStore store(folder.path, 1000);
+    const StoreDirectory dir;
+    ColumnStore store(dir.path, 1000);
     ColumnFilePtr held = write(store, {0, 10}).value();
     const std::string path = held->path();
     const std::string sorted_path = write(store, {0, 10}, 7).value()->path();
@@ -46,8 +46,8 @@ TEST_CASE("a file that is replaced stays on disk while a statement holds it") {
 }
 
 TEST_CASE("the last holder of a removed file leaves a newer one of the same name") {
-    const StoreDirectory folder;
-    ColumnStore store(folder.path, 1000);
+    const StoreDirectory dir;
+    ColumnStore store(dir.path, 1000);
     ColumnFilePtr held = write(store, {0, 10}).value();
     store.remove(held);
     const ColumnFilePtr again = write(store, {0, 10}).value();
@@ -56,9 +56,9 @@ TEST_CASE("the last holder of a removed file leaves a newer one of the same name
 }
 
 TEST_CASE("when the disk fills, no file is finished, and the least recently used ones go") {
-    const StoreDirectory folder;
+    const StoreDirectory dir;
     ColumnStore::Disk disk{.capacity = 20'000, .free = 10'000};
-    ColumnStore store(folder.path, 1000, [&](const std::string&) { return disk; });
+    ColumnStore store(dir.path, 1000, [&](const std::string&) { return disk; });
     REQUIRE(write(store, {0, 10}));
     REQUIRE(write(store, {10, 20}));
     store.files("t", 0).front()->touch();
@@ -69,7 +69,7 @@ TEST_CASE("when the disk fills, no file is finished, and the least recently used
         CHECK(file.append("more").error().sqlstate == "53100");
     }
     store.make_room();
-    CHECK(std::distance(fs::directory_iterator(folder.path), {}) == 2);
+    CHECK(std::distance(fs::directory_iterator(dir.path), {}) == 2);
     disk.free = 950;
     store.make_room();
     REQUIRE(store.files("t", 0).size() == 1);

@@ -4,26 +4,26 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "columnstore/sorted_copy.h"
 #include "duck/errors.h"
 #include "duck/parquet_file.h"
 #include "tables/record_columns.h"
-#include "columnstore/sorted_copy.h"
 
 namespace dlog::duck {
 namespace {
 
-using columnar::Stretch;
+using columnar::OffsetSpan;
 using duckdb::Value;
 
-/// A row group ends early if its rows take so much memory.
-constexpr std::size_t kGroupBytesMost = 24 << 20;
-/// A file that is made of records ends soon after its rows have taken so much memory, so that other
-/// topics get their turn.
-constexpr std::size_t kMadeBytesMost = 512 << 20;
-/// A sorted copy is written and synced in such pieces.
+/// A row group ends early when its rows take this much memory.
+constexpr std::size_t kGroupBytesMax = 24 << 20;
+/// A file built from records ends soon after its rows total this much memory, so that other topics
+/// are not starved.
+constexpr std::size_t kMadeBytesMax = 512 << 20;
+/// A sorted copy is written and fsynced in pieces of this size.
 constexpr std::size_t kSyncPieceBytes = 2 << 20;
 
-/// A row group's columns share these limits, because DuckDB reserves each dictionary beforehand.
+/// A row group's columns share these limits, because DuckDB preallocates each dictionary.
 constexpr std::int64_t kDictionaryEntries = 24'576 * kUsualWidth;
 constexpr std::int64_t kDictionaryBytes = 32 << 20;
 
@@ -53,8 +53,8 @@ GroupWriter::Append append_to(NewColumnFile& file) {
     return [&file](std::string_view bytes) { value_or_raise(file.append(bytes)); };
 }
 
-/// Hands these columns of the file's rows at `offsets` to `take`, in order.
-void read_rows(duckdb::ClientContext& context, const ColumnFile& stored, Stretch offsets,
+/// Passes `columns` of the file's rows within `offsets` to `take`, in offset order.
+void read_rows(duckdb::ClientContext& context, const ColumnFile& stored, OffsetSpan offsets,
                const std::vector<FileColumn>& columns,
                const std::function<void(duckdb::DataChunk&)>& take) {
     ParquetFile file(context, stored.path());
@@ -90,7 +90,7 @@ void GroupWriter::add(duckdb::DataChunk& rows) {
     if (!group_) group_ = duckdb::make_uniq<duckdb::ColumnDataCollection>(context_, types());
     group_->Append(rows);
     row_count_ += static_cast<std::int64_t>(rows.size());
-    if (group_->Count() < group_rows_ && group_->SizeInBytes() < kGroupBytesMost) return;
+    if (group_->Count() < group_rows_ && group_->SizeInBytes() < kGroupBytesMax) return;
     row_bytes_ += group_->SizeInBytes();
     writer_->write(std::move(group_));
     append_(writer_->take());
@@ -103,8 +103,8 @@ void GroupWriter::finish() {
     append_(writer_->take());
 }
 
-BuiltFile ColumnMaker::make(contract::Log& log) const {
-    const Stretch offsets = target.offsets;
+BuiltFile ColumnWriter::make(contract::Log& log) const {
+    const OffsetSpan offsets = target.offsets;
     const std::vector<FileColumn> columns = file_columns(context, *topic);
     std::vector<Source> sources;
     for (const FileColumn& column : columns) sources.push_back(column.source);
@@ -127,7 +127,7 @@ BuiltFile ColumnMaker::make(contract::Log& log) const {
     rows.Initialize(context, writer.types());
     while (records.read(rows)) {
         writer.add(rows);
-        if (writer.row_bytes() < kMadeBytesMost) continue;
+        if (writer.row_bytes() < kMadeBytesMax) continue;
         file.end_at(rows.GetValue(offset_place, rows.size() - 1).GetValue<std::int64_t>() + 1);
         break;
     }
@@ -135,20 +135,21 @@ BuiltFile ColumnMaker::make(contract::Log& log) const {
     return {.file = value_or_raise(file.finish()), .row_count = writer.row_count()};
 }
 
-BuiltFile ColumnMaker::merge(const std::vector<ColumnFilePtr>& files) const {
-    const Stretch offsets = target.offsets;
+BuiltFile ColumnWriter::merge(const std::vector<ColumnFilePtr>& files) const {
+    const OffsetSpan offsets = target.offsets;
     const std::vector<FileColumn> columns = file_columns(context, *topic);
     NewColumnFile file(store, target, replaced_bytes);
     GroupWriter writer(context, columns, group_rows, append_to(file), pause);
     std::int64_t next = offsets.first;
     for (const ColumnFilePtr& each : files) {
-        const Stretch part = each->name().offsets.within(offsets);
+        const OffsetSpan part = each->name().offsets.within(offsets);
         DLOG_ASSERT(part.first == next && each->name().columns == file.name().columns,
                     each->path());
         read_rows(context, *each, part, columns,
                   [&](duckdb::DataChunk& rows) { writer.add(rows); });
-        // The new checksum must not vouch for bytes that changed while they were read.
-        if (!each->is_intact()) throw duckdb::IOException("a column file is damaged");
+        // Verify the input again: if it changed while it was read, the new file would have corrupt
+        // rows and a valid checksum.
+        if (!each->is_intact()) throw duckdb::IOException("a column file is corrupt");
         next = part.end;
     }
     DLOG_ASSERT(next == offsets.end, next, offsets.end);
@@ -156,7 +157,7 @@ BuiltFile ColumnMaker::merge(const std::vector<ColumnFilePtr>& files) const {
     return {.file = value_or_raise(file.finish()), .row_count = writer.row_count()};
 }
 
-BuiltFile ColumnMaker::sort(const ColumnFile& file) const {
+BuiltFile ColumnWriter::sort(const ColumnFile& file) const {
     const std::vector<FileColumn> all = file_columns(context, *topic);
     const auto column = std::ranges::find(all, target.sorted_by, &FileColumn::id);
     DLOG_ASSERT(column != all.end(), target.sorted_by);

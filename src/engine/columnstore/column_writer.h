@@ -1,4 +1,4 @@
-/// Writes column files: from records, from other files, and as sorted copies.
+/// Writes column files from records or by merging other files, and writes sorted copies.
 #pragma once
 
 #include <cstdint>
@@ -6,20 +6,19 @@
 #include <memory>
 #include <vector>
 
-#include "columnar/offset_span.h"
-#include "columnstore/result_file.h"
 #include "columnstore/column_layout.h"
 #include "columnstore/column_store.h"
-#include "duck/duckdb.h"
+#include "columnstore/result_file.h"
 #include "contract/log.h"
+#include "duck/duckdb.h"
 
 namespace dlog::duck {
 
-/// As `ColumnKeeper::Turn::pause`.
+/// A callback that throttles the writer; false cancels it. See `ColumnMaintainer::Turn::pause`.
 using Pause = std::function<bool()>;
 
-/// Makes the bytes of a Parquet file of rows: version 2, zstd, with field ids. Throws DuckDB's
-/// exceptions, and an interrupt if a pause says so.
+/// Encodes rows as a Parquet file (version 2, zstd, with field ids). Throws DuckDB's exceptions,
+/// including an interrupt if `pause` returns false.
 class GroupWriter {
   public:
     using Append = std::function<void(std::string_view bytes)>;
@@ -29,7 +28,7 @@ class GroupWriter {
 
     [[nodiscard]] const duckdb::vector<duckdb::LogicalType>& types() const;
     [[nodiscard]] std::int64_t row_count() const { return row_count_; }
-    /// The memory that the row groups had which are written.
+    /// The total in-memory size of the row groups written so far.
     [[nodiscard]] std::size_t row_bytes() const { return row_bytes_; }
     void add(duckdb::DataChunk& rows);
     /// Appends the last row group and the footer.
@@ -49,28 +48,29 @@ class GroupWriter {
 struct BuiltFile {
     ColumnFilePtr file;
     std::int64_t row_count = 0;
-    /// Only for a keyed table: the records that the rows were made of, by partition.
+    /// Only for a keyed table: the offset range that the rows reflect, by partition.
     std::vector<contract::OffsetRange> ranges = {};
 };
 
-/// Each function adds the file `target` to the store. They throw as
-/// `GroupWriter` does, and then leave nothing behind.
-struct ColumnMaker {
-    /// It has a transaction.
+/// Each function adds the file `target` to the store. On failure it throws like `GroupWriter`, and
+/// leaves no partial file.
+struct ColumnWriter {
+    /// Must have an active transaction.
     duckdb::ClientContext& context;
     ColumnStore& store;
     contract::TopicPtr topic;
     columnar::FileName target;
-    /// As for `NewColumnFile`.
+    /// The size of the files that `target` will replace.
     std::int64_t replaced_bytes = 0;
     std::int64_t group_rows = 0;
     Pause pause;
 
-    /// The file ends earlier if the records are large.
+    /// Builds the file from records. It covers fewer offsets than `target` if the records are
+    /// large.
     BuiltFile make(contract::Log& log) const;
-    /// `files` have the topic's present columns and cover the target's offsets, in order.
+    /// `files` must have the topic's current columns and cover the target's offsets, in order.
     BuiltFile merge(const std::vector<ColumnFilePtr>& files) const;
-    /// `file` has the topic's present columns.
+    /// Builds a sorted copy of `file`, which must have the topic's current columns.
     BuiltFile sort(const ColumnFile& file) const;
 };
 

@@ -8,29 +8,30 @@
 
 #include "base/assert.h"
 #include "columnstore/column_layout.h"
-#include "types/jsonb_type.h"
 #include "columnstore/sorted_copy.h"
+#include "types/jsonb_type.h"
 
 namespace dlog::duck {
 namespace {
 
-using columnar::Stretch;
+using columnar::OffsetSpan;
 using duckdb::idx_t;
-using duckdb::TableFilter;
 using duckdb::Value;
 using Offsets = std::vector<std::int64_t>;
 
-/// If a sorted copy finds more rows, nearly every row group has some.
-constexpr std::size_t kFoundMost = 256;
-/// The record of a row costs less than its row group does, unless several rows share that.
-constexpr std::size_t kFetchedMost = 8;
-/// Rows within so many offsets mostly share a batch, and cost as much as one does.
+/// If a sorted copy finds more rows than this, nearly every row group contains one.
+constexpr std::size_t kFoundMax = 256;
+/// Up to this many rows are always fetched from the log: a record is cheaper to read than a row
+/// group, unless several rows share the group.
+constexpr std::size_t kFetchedMax = 8;
+/// Rows within this many offsets usually share a record batch, and cost as much as one row.
 constexpr std::int64_t kBatchOffsets = 512;
 
-/// The cost of a row group grows with the columns that are read, and that of a batch does not. So
-/// the spans of a trace come from their records.
+/// Whether reading the found records from the log is cheaper than reading their row groups. A row
+/// group's cost grows with the number of columns read and a record batch's does not, so the spans
+/// of a trace, for example, are read from the log.
 bool are_records_cheaper(const Offsets& found, std::size_t column_count) {
-    if (found.size() <= kFetchedMost) return true;
+    if (found.size() <= kFetchedMax) return true;
     std::size_t batch_count = 0;
     std::int64_t batch_end = 0;
     for (const std::int64_t offset : found) {
@@ -38,7 +39,7 @@ bool are_records_cheaper(const Offsets& found, std::size_t column_count) {
         ++batch_count;
         batch_end = offset + kBatchOffsets;
     }
-    return column_count >= kFetchedMost && batch_count <= column_count;
+    return column_count >= kFetchedMax && batch_count <= column_count;
 }
 
 void append_offsets(duckdb::DataChunk& rows, Offsets& offsets) {
@@ -50,11 +51,11 @@ void append_offsets(duckdb::DataChunk& rows, Offsets& offsets) {
 
 idx_t expect_column(const ParquetFile& file, const contract::Topic& topic, Source source) {
     const auto column = file.find(field_id(topic, source));
-    if (!column) throw duckdb::IOException("a column file lacks a column that each has");
+    if (!column) throw duckdb::IOException("a column file lacks a system column");
     return *column;
 }
 
-/// Asks the sorted copies among `files`, until one has few enough rows for its column's filter.
+/// Searches the sorted copies in `files` until one finds few enough rows for its column's filter.
 std::optional<Offsets> find_sorted(ColumnStore& store, const ScanRequest& request,
                                    const std::vector<ColumnFilePtr>& files) {
     for (std::size_t place = 0; place < request.sources.size(); ++place) {
@@ -65,37 +66,37 @@ std::optional<Offsets> find_sorted(ColumnStore& store, const ScanRequest& reques
             if (file->name().sorted_by != id || !store.check_bytes(file)) continue;
             file->touch();
             auto found = find_in_sorted_copy(*file, request.types[place], *request.filter_at(place),
-                                             kFoundMost);
+                                             kFoundMax);
             if (found) return found;
         }
     }
     return std::nullopt;
 }
 
-/// Lets the scan pass over the row groups that have none of these offsets.
-duckdb::unique_ptr<TableFilter> groups_with(const Offsets& offsets) {
+/// Returns a filter that skips the row groups that contain none of these offsets.
+duckdb::unique_ptr<duckdb::TableFilter> groups_with(const Offsets& offsets) {
     duckdb::vector<Value> values;
     for (const std::int64_t offset : offsets) values.push_back(Value::BIGINT(offset));
     return duckdb::make_uniq<duckdb::OptionalFilter>(
         duckdb::make_uniq<duckdb::InFilter>(std::move(values)));
 }
 
-/// Where the file has the column as the table knows it now.
+/// Returns the column's position in the file, if the file has it with its current definition.
 std::optional<idx_t> find_file_column(const ParquetFile& file, const columnar::FileName& name,
                                       const ScanRequest& request, std::size_t place) {
     const contract::Topic& topic = *request.data.table.topic();
     const Source source = request.sources[place];
-    // Each declared column can be the reason of an error, also one that has been dropped.
+    // `_error` depends on every declared column, including those dropped since.
     if (source == Source::kError && name.columns != hash_of_columns(topic)) return std::nullopt;
     const auto column = file.find(field_id(topic, source));
-    // A file has JSONB as the records have it, so no filter can be asked there.
+    // The file stores JSONB as unnormalized JSON, so filters on it cannot be pushed down.
     const bool is_json = is_jsonb(request.types[place]) && request.filter_at(place) == nullptr;
     const duckdb::LogicalType type = is_json ? duckdb::LogicalType::JSON() : request.types[place];
     return column && file.types()[*column] == type ? column : std::nullopt;
 }
 
-/// Whether a column that the file lacks is NULL in all its rows. ADD COLUMN shows members that old
-/// records have had all along, and those would be in `_rest`.
+/// Whether a column that the file lacks is NULL in all its rows. ADD COLUMN can expose members that
+/// old records already had, and those would be in `_rest`.
 bool is_null_throughout(duckdb::ClientContext& context, const ParquetFile& file,
                         const ScanRequest& request, std::size_t place) {
     const contract::Topic& topic = *request.data.table.topic();
@@ -106,9 +107,9 @@ bool is_null_throughout(duckdb::ClientContext& context, const ParquetFile& file,
     return rest && file.is_all_null(context, *rest);
 }
 
-/// Adds the conditions that are no filters of DuckDB's, since the scan of records keeps to them by
-/// itself.
-void add_bounds(ParquetFile& file, const ScanData& data, Stretch in_file, Stretch wanted) {
+/// Adds filters for the offset and timestamp bounds. They are not among DuckDB's filters, because
+/// the record scan enforces them itself.
+void add_bounds(ParquetFile& file, const ScanData& data, OffsetSpan in_file, OffsetSpan wanted) {
     const contract::Topic& topic = *data.table.topic();
     if (wanted != in_file)
         file.filter(expect_column(file, topic, Source::kOffset),
@@ -128,7 +129,7 @@ bool ScanRequest::has(Source source) const {
     return std::ranges::find(sources, source) != sources.end();
 }
 
-const TableFilter* ScanRequest::filter_at(std::size_t place) const {
+const duckdb::TableFilter* ScanRequest::filter_at(std::size_t place) const {
     if (!filters) return nullptr;
     const auto found = filters->filters.find(place);
     return found == filters->filters.end() ? nullptr : found->second.get();
@@ -138,7 +139,7 @@ bool ScanRequest::is_unread(std::size_t place) const {
     return sources[place] == Source::kRow && types[place] != duckdb::LogicalType::ROW_TYPE;
 }
 
-bool ScanRequest::gains_by_files() const {
+bool ScanRequest::benefits_from_files() const {
     const bool has_fields = !data.table.topic()->fields.empty();
     bool has_all = true;
     for (std::size_t place = 0; place < sources.size(); ++place) {
@@ -153,7 +154,8 @@ bool ScanRequest::gains_by_files() const {
 
 std::unique_ptr<FileScan> FileScan::open(duckdb::ClientContext& context, ColumnStore& store,
                                          const ScanRequest& request,
-                                         const std::vector<ColumnFilePtr>& files, Stretch offsets) {
+                                         const std::vector<ColumnFilePtr>& files,
+                                         OffsetSpan offsets) {
     const ColumnFile& stored = *files.front();
     DLOG_ASSERT(offsets == offsets.within(stored.name().offsets), offsets.first, offsets.end);
     auto scan = std::make_unique<FileScan>();

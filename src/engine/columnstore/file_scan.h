@@ -1,4 +1,4 @@
-/// Reads what a statement wants of one column file.
+/// Scans one column file for the columns and rows that a statement needs.
 #pragma once
 
 #include <cstdint>
@@ -18,47 +18,47 @@ struct ScanRequest {
     const ScanData& data;
     std::vector<Source> sources;
     duckdb::vector<duckdb::LogicalType> types;             ///< one for each source
-    duckdb::optional_ptr<duckdb::TableFilterSet> filters;  ///< by place in `sources`
+    duckdb::optional_ptr<duckdb::TableFilterSet> filters;  ///< keyed by position in `sources`
 
     [[nodiscard]] bool has(Source source) const;
-    /// Null if the column at this place has none.
+    /// Returns null if the column at this position has no filter.
     [[nodiscard]] const duckdb::TableFilter* filter_at(std::size_t place) const;
-    /// The column without a name, which count(*) asks for and never reads.
+    /// Whether this is the unnamed column that count(*) requests but never reads.
     [[nodiscard]] bool is_unread(std::size_t place) const;
-    /// Whether a file that is made now would give the rows, or find their offsets.
-    [[nodiscard]] bool gains_by_files() const;
+    /// Whether a newly built column file could return the rows, or at least find their offsets.
+    [[nodiscard]] bool benefits_from_files() const;
 };
 
-/// Several threads may share it, each with a `ParquetFile::Reader` of `file()`.
+/// A scan of one column file. Threads may share it, each with its own `ParquetFile::Reader`.
 class FileScan {
   public:
-    /// `files` are a file that was checked, and its sorted copies. Returns null if the file has
-    /// neither all wanted columns nor one with a filter. Throws if it cannot be read.
+    /// `files` are a verified column file and its sorted copies. Returns null if the file lacks a
+    /// requested column and has no filtered column either. Throws if it cannot be read.
     static std::unique_ptr<FileScan> open(duckdb::ClientContext& context, ColumnStore& store,
                                           const ScanRequest& request,
                                           const std::vector<ColumnFilePtr>& files,
-                                          columnar::Stretch offsets);
+                                          columnar::OffsetSpan offsets);
 
-    /// Null if a sorted copy has found so few rows that their records are to be read.
+    /// Null if a sorted copy found so few rows that reading their records from the log is cheaper.
     [[nodiscard]] ParquetFile* file() const { return file_.get(); }
-    /// The offsets of those rows, in order.
+    /// The offsets that the sorted copy found, in ascending order. Used if `file()` is null.
     [[nodiscard]] const std::vector<std::int64_t>& found() const { return found_; }
-    /// If false, the file only finds the offsets of the rows, and their records have to be read.
+    /// If false, the file yields only offsets, and the records must be read from the log.
     [[nodiscard]] bool has_rows() const { return !places_.empty(); }
-    /// Whether a sorted copy has narrowed the scan.
+    /// Whether a sorted copy (a column's index) has reduced the rows to scan.
     [[nodiscard]] bool is_narrowed() const { return is_narrowed_; }
     /// An estimate of the bytes that the scan reads, for the user's quota.
     [[nodiscard]] std::int64_t bytes() const { return bytes_; }
 
-    /// Makes `out` show the rows that a reader has returned. Needs `has_rows`.
+    /// Makes `out` reference the rows that a reader returned in `read`. Requires `has_rows()`.
     void show(duckdb::DataChunk& read, duckdb::DataChunk& out) const;
-    /// Reads one row group, and returns the offsets of its rows that pass the filters, in order.
-    /// Not for a scan that `has_rows`.
+    /// Reads one row group, and returns the offsets of the rows that pass the filters, in order.
+    /// Requires `!has_rows()`.
     [[nodiscard]] static std::vector<std::int64_t> read_offsets(ParquetFile::Reader& reader);
 
   private:
     std::unique_ptr<ParquetFile> file_;
-    /// For each wanted column its place in the chunks that are read. Not set: it is NULL.
+    /// The position of each requested column in the chunks that are read. Unset for a NULL column.
     std::vector<std::optional<duckdb::idx_t>> places_;
     std::vector<std::int64_t> found_;
     bool is_narrowed_ = false;

@@ -12,8 +12,7 @@ namespace {
 
 using duckdb::LogicalType;
 
-/// Iceberg has no unsigned numbers. It has TIME, but Spark refuses a whole table with such a
-/// column.
+/// Iceberg has no unsigned integers. It has TIME, but Spark rejects any table with such a column.
 std::optional<std::string> iceberg_type_name(const LogicalType& type) {
     using enum duckdb::LogicalTypeId;
     switch (type.id()) {

@@ -1,4 +1,4 @@
-/// The columns of column files as those of an Iceberg table.
+/// Maps the columns of column files to an Iceberg schema.
 #pragma once
 
 #include <cstdint>
@@ -9,11 +9,10 @@
 
 namespace dlog::duck {
 
-/// False for the types that Iceberg or its readers lack (docs/iceberg.md).
+/// Returns false for types that Iceberg or its readers do not support (docs/iceberg.md).
 [[nodiscard]] bool fits_iceberg(const duckdb::LogicalType& type);
 
-/// Leaves out the columns that do not fit.
-/// `columns_hash` is `FileName::columns` of the files.
+/// Omits the columns of unsupported types. `columns_hash` is `FileName::columns` of the files.
 [[nodiscard]] iceberg::Schema iceberg_schema(const std::vector<FileColumn>& columns,
                                              std::uint32_t columns_hash);
 

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "iceberg/catalog.h"
 #include "iceberg/file_names.h"
@@ -35,8 +36,7 @@ iceberg::Footer read_footer(const ColumnFile& stored) {
     const auto length = iceberg::footer_bytes(read_before(file, stored.bytes(), kTrailer));
     auto footer =
         iceberg::parse_footer(read_before(file, stored.bytes() - kTrailer, length.value_or(0)));
-    if (!footer)
-        raise({.sqlstate = "58030", .message = "the footer of a column file cannot be read"});
+    if (!footer) raise(sqlstate::kIoError, "cannot read the footer of a column file");
     return *std::move(footer);
 }
 
@@ -68,7 +68,7 @@ void IcebergSnapshots::publish(SnapshotContents contents, iceberg::Schema schema
     }
 }
 
-/// Reads the footers of only those files that the current snapshot lacks.
+/// Reads the footers only of files that are not in the current snapshot.
 std::vector<iceberg::DataFile> IcebergSnapshots::describe(
     const std::vector<ColumnFilePtr>& files) const {
     std::map<std::string_view, const iceberg::Footer*> known;
@@ -87,7 +87,7 @@ std::vector<iceberg::DataFile> IcebergSnapshots::describe(
     return described;
 }
 
-/// Each file is written before the one that names it.
+/// Each metadata file is written before the file that references it.
 void IcebergSnapshots::write_current(iceberg::Schema schema) {
     const Held& current = held_.back();
     const iceberg::SnapshotNames names = iceberg::snapshot_names(topic_id_, current.snapshot.id);
@@ -98,7 +98,7 @@ void IcebergSnapshots::write_current(iceberg::Schema schema) {
                                                             .bytes = std::ssize(manifest),
                                                             .totals = current.snapshot.totals}));
     iceberg::Table table{.topic_id = topic_id_,
-                         .location = "file://" + folder_,
+                         .location = "file://" + dir_,
                          .schema = std::move(schema),
                          .snapshots = {}};
     for (const Held& each : held_)
@@ -133,9 +133,9 @@ void IcebergSnapshots::withdraw() {
     DLOG_ASSERT(held_.empty(), topic_id_);
 }
 
-/// Does not sync the file, because the next process publishes the table again.
+/// Does not fsync the file, because the table is published again after a restart.
 void IcebergSnapshots::write(const std::string& name, std::string_view bytes) const {
-    const std::string path = folder_ + '/' + name;
+    const std::string path = dir_ + '/' + name;
     const std::string unfinished = path + columnar::kUnfinishedMark;
     std::ofstream file(unfinished, std::ios::binary);
     file.write(bytes.data(), std::ssize(bytes));
@@ -143,15 +143,15 @@ void IcebergSnapshots::write(const std::string& name, std::string_view bytes) co
     if (file && std::rename(unfinished.c_str(), path.c_str()) == 0) return;
     const std::string reason = std::generic_category().message(errno);
     remove(name + columnar::kUnfinishedMark);
-    raise({.sqlstate = "58030", .message = "Iceberg's metadata cannot be written: " + reason});
+    raise(sqlstate::kIoError, "cannot write Iceberg metadata: " + reason);
 }
 
 void IcebergSnapshots::remove(const std::string& name) const {
-    (void)std::remove((folder_ + '/' + name).c_str());
+    (void)std::remove((dir_ + '/' + name).c_str());
 }
 
 std::string IcebergSnapshots::location_of(const std::string& name) const {
-    return "file://" + folder_ + '/' + name;
+    return "file://" + dir_ + '/' + name;
 }
 
 }  // namespace dlog::duck

@@ -1,4 +1,4 @@
-/// The files of one Iceberg table's snapshots, and the column files that these keep on the disk.
+/// Writes the metadata files of one Iceberg table's snapshots, and pins their column files on disk.
 #pragma once
 
 #include <cstdint>
@@ -12,44 +12,44 @@
 
 namespace dlog::duck {
 
-/// The files of a snapshot, and the offsets at which they end.
+/// The column files of a snapshot, and its end offsets.
 struct SnapshotContents {
-    /// As `FileName::columns`.
+    /// The hash of the declared columns, as in `FileName::columns`.
     std::uint32_t columns = 0;
     std::vector<ColumnFilePtr> files = {};
-    /// By partition: the first offset that it does not show.
+    /// By partition: the first offset that the snapshot does not include.
     std::vector<std::int64_t> ends = {};
 
     bool operator==(const SnapshotContents&) const = default;
 };
 
-/// For one thread at a time. Its files stay when it is destroyed. Times are `Turn::now_ms`.
+/// Not thread-safe. The destructor leaves the files on disk. Times come from `Turn::now_ms`.
 class IcebergSnapshots {
   public:
-    /// How long readers can go on with a snapshot after the next one has come.
+    /// How long a snapshot stays readable after the next one is published.
     static constexpr std::int64_t kHoldMs = 300'000;
 
-    /// `folder` is an absolute path.
-    IcebergSnapshots(std::string folder, std::string topic_id)
-        : folder_(std::move(folder)), topic_id_(std::move(topic_id)) {}
+    /// `dir` is an absolute path.
+    IcebergSnapshots(std::string dir, std::string topic_id)
+        : dir_(std::move(dir)), topic_id_(std::move(topic_id)) {}
 
     [[nodiscard]] bool shows(const SnapshotContents& contents) const;
-    /// Makes it the current snapshot. If that fails, it withdraws the table and throws: an older
-    /// snapshot would hold its files for ever.
+    /// Publishes `contents` as the current snapshot. On failure it withdraws the table and throws,
+    /// because the previous snapshot would otherwise pin its files forever.
     void publish(SnapshotContents contents, iceberg::Schema schema, const std::string& topic_name,
                  std::int64_t now_ms);
-    /// Asks for each file of the older snapshots until when they may hold it at the latest.
+    /// Brings the expiry of each older snapshot forward to the earliest `latest_ms` of its files.
     void limit_holds(const std::function<std::int64_t(const ColumnFilePtr&)>& latest_ms);
-    /// Removes the older snapshots whose time has ended by then.
+    /// Removes the older snapshots that have expired by `now_ms`.
     void expire(std::int64_t now_ms);
-    /// Removes the table from the catalog, and all its snapshots.
+    /// Removes the table from the catalog and deletes all its snapshots.
     void withdraw();
 
   private:
     struct Held {
         iceberg::Snapshot snapshot;
         SnapshotContents contents;
-        std::vector<iceberg::DataFile> data_files = {};  ///< only of the current one
+        std::vector<iceberg::DataFile> data_files = {};  ///< only for the current snapshot
         std::int64_t until_ms = INT64_MAX;
     };
 
@@ -60,9 +60,9 @@ class IcebergSnapshots {
     void remove(const std::string& name) const;
     [[nodiscard]] std::string location_of(const std::string& name) const;
 
-    const std::string folder_;
+    const std::string dir_;
     const std::string topic_id_;
-    std::deque<Held> held_;  ///< The last is the current one.
+    std::deque<Held> held_;  ///< The last entry is the current snapshot.
     std::int64_t last_id_ = 0;
 };
 

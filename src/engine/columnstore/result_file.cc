@@ -1,7 +1,6 @@
 #include "columnstore/result_file.h"
 
 #include <algorithm>
-#include <string_view>
 #include <utility>
 
 #include <duckdb/catalog/catalog_entry/copy_function_catalog_entry.hpp>
@@ -11,7 +10,6 @@
 #include <duckdb/main/client_data.hpp>
 
 #include "columnstore/arrow_stream.h"
-#include "duck/errors.h"
 #include "types/jsonb_type.h"
 
 namespace dlog::duck {
@@ -21,13 +19,10 @@ using duckdb::LogicalType;
 using duckdb::LogicalTypeId;
 using Types = duckdb::vector<LogicalType>;
 
-/// The size of one piece of an answer.
-constexpr std::size_t kAnswerPieceBytes = 64 << 10;
-
-/// The type in a file of what no reader, or not each, has a type for.
+/// Replaces a type that some or all file readers do not support.
 LogicalType plain_type(const LogicalType& type) {
     switch (type.id()) {
-        // DuckDB would write them to Parquet as floating-point numbers.
+        // DuckDB would write 128-bit integers to Parquet as floating-point numbers.
         case LogicalTypeId::HUGEINT:
         case LogicalTypeId::UHUGEINT:
             return LogicalType::DECIMAL(38, 0);
@@ -47,15 +42,14 @@ LogicalType plain_type(const LogicalType& type) {
     }
 }
 
-/// Parquet has no lists of a fixed size, and DuckDB 1.5 miscounts the elements of those that are
-/// NULL.
+/// Parquet has no fixed-size lists, and DuckDB 1.5 miscounts the elements of NULL arrays.
 LogicalType plain_parquet_type(const LogicalType& type) {
     if (is_jsonb(type)) return LogicalType::JSON();
     if (type.id() != LogicalTypeId::ARRAY) return plain_type(type);
     return LogicalType::LIST(duckdb::ArrayType::GetChildType(type));
 }
 
-/// Arrow has neither JSON nor UUIDs but as extensions that few readers know.
+/// Arrow has JSON and UUID only as extension types, which few readers support.
 LogicalType plain_arrow_type(const LogicalType& type) {
     const bool is_text = holds_json(type) || type.id() == LogicalTypeId::UUID;
     return is_text ? LogicalType::VARCHAR : plain_type(type);
@@ -69,8 +63,8 @@ Types replaced(const Types& types, const Replace& replace) {
     return all;
 }
 
-/// A file that is handed on as it is written, and never lies anywhere. DuckDB's writer for Parquet
-/// knows only files.
+/// A file system that appends all writes to a string instead of storing them. DuckDB's Parquet
+/// writer can write only to a file.
 class PassingFiles : public duckdb::FileSystem {
   public:
     explicit PassingFiles(std::string& to) : to_(to) {}
@@ -99,7 +93,7 @@ class PassingFiles : public duckdb::FileSystem {
     std::int64_t size_ = 0;
 };
 
-/// Has DuckDB's own COPY function write, a row group at a time.
+/// Writes Parquet through DuckDB's COPY function, one row group at a time.
 class ParquetWriter final : public FileWriter {
   public:
     ParquetWriter(duckdb::ClientContext& context, const duckdb::vector<std::string>& names,
@@ -118,8 +112,8 @@ class ParquetWriter final : public FileWriter {
         });
     }
 
-    /// As DuckDB writes them, unless rows are large.
-    Group group_most() const override { return {.rows = 122'880, .bytes = 16 << 20}; }
+    /// DuckDB's default row group size, with a byte limit for large rows.
+    Group group_max() const override { return {.rows = 122'880, .bytes = 16 << 20}; }
     void write(duckdb::unique_ptr<duckdb::ColumnDataCollection> group) override {
         const auto prepared =
             function_->prepare_batch(context_, *bound_, *state_, std::move(group));
@@ -128,8 +122,8 @@ class ParquetWriter final : public FileWriter {
     void finish() override { function_->copy_to_finalize(context_, *bound_, *state_); }
 
   private:
-    /// The function opens its file through the session, which may open none. For this one moment
-    /// the session has `files_` instead.
+    /// The COPY function opens its file through the session's file system, which denies all access.
+    /// So `files_` replaces that file system during the call.
     void open() {
         auto& session_files = duckdb::ClientData::Get(context_).client_file_system;
         struct Swap {
@@ -180,7 +174,7 @@ class ArrowWriter final : public FileWriter {
         append_arrow_schema(bytes_, *schema_);
     }
 
-    Group group_most() const override { return {.rows = 65'536, .bytes = 4 << 20}; }
+    Group group_max() const override { return {.rows = 65'536, .bytes = 4 << 20}; }
     void write(duckdb::unique_ptr<duckdb::ColumnDataCollection> group) override {
         duckdb::ArrowAppender appender(types(), group->Count(), properties_, {});
         for (duckdb::DataChunk& rows : group->Chunks())
@@ -194,85 +188,6 @@ class ArrowWriter final : public FileWriter {
   private:
     duckdb::ClientProperties properties_;
     Owned<ArrowSchema> schema_;
-};
-
-class FileRows final : public contract::Rows {
-  public:
-    FileRows(std::unique_ptr<RunningQuery> query, std::unique_ptr<FileWriter> writer)
-        : query_(std::move(query)), writer_(std::move(writer)) {
-        chunk_ = {.row_count = 1, .columns = {{.data = &piece_}}};
-    }
-
-    /// The first call runs the statement far enough that most failures show.
-    contract::Result<const contract::Chunk*> next() override {
-        while (sent_ == bytes_.size()) {
-            if (is_finished_) return nullptr;
-            if (auto written = write_group(); !written)
-                return std::unexpected(std::move(written).error());
-            bytes_ = writer_->take();
-            sent_ = 0;
-        }
-        piece_ = std::string_view(bytes_).substr(sent_, kAnswerPieceBytes);
-        sent_ += piece_.size();
-        return &chunk_;
-    }
-    std::uint64_t affected() const override { return row_count_; }
-
-  private:
-    /// Takes the next rows for a group, or ends the file.
-    contract::Result<void> write_group() {
-        auto group =
-            duckdb::make_uniq<duckdb::ColumnDataCollection>(query_->context(), writer_->types());
-        const FileWriter::Group most = writer_->group_most();
-        while (group->Count() < most.rows && group->SizeInBytes() < most.bytes) {
-            auto rows = query_->next();
-            if (!rows) return std::unexpected(std::move(rows).error());
-            is_finished_ = !*rows;
-            if (is_finished_) break;
-            if (auto kept = guarded([&] { keep(*group, **rows); }); !kept) return kept;
-        }
-        return guarded([&] {
-            if (group->Count() > 0) writer_->write(std::move(group));
-            if (is_finished_) writer_->finish();
-        });
-    }
-
-    template <class Act>
-    contract::Result<void> guarded(const Act& act) {
-        try {
-            act();
-            return {};
-        } catch (const std::exception& thrown) {
-            return std::unexpected(query_->fail(duckdb::ErrorData(thrown)));
-        }
-    }
-
-    void keep(duckdb::ColumnDataCollection& group, duckdb::DataChunk& rows) {
-        duckdb::DataChunk cast;
-        cast.InitializeEmpty(writer_->types());
-        cast.SetCardinality(rows.size());
-        for (std::size_t i = 0; i < cast.ColumnCount(); ++i) {
-            if (rows.data[i].GetType() == writer_->types()[i]) {
-                cast.data[i].Reference(rows.data[i]);
-                continue;
-            }
-            duckdb::Vector column(writer_->types()[i], rows.size());
-            duckdb::VectorOperations::Cast(query_->context(), rows.data[i], column, rows.size());
-            cast.data[i].Reference(column);
-        }
-        group.Append(cast);
-        row_count_ += rows.size();
-    }
-
-    /// The writer uses the session that the query runs in.
-    std::unique_ptr<RunningQuery> query_;
-    std::unique_ptr<FileWriter> writer_;
-    std::string bytes_;
-    std::size_t sent_ = 0;  ///< of `bytes_`
-    std::uint64_t row_count_ = 0;
-    bool is_finished_ = false;
-    std::string_view piece_;
-    contract::Chunk chunk_;
 };
 
 }  // namespace
@@ -291,11 +206,6 @@ std::unique_ptr<FileWriter> make_parquet_writer(duckdb::ClientContext& context,
                                                 const duckdb::vector<std::string>& names,
                                                 Types types, const ParquetOptions& options) {
     return std::make_unique<ParquetWriter>(context, names, std::move(types), options);
-}
-
-std::unique_ptr<contract::Rows> file_rows(std::unique_ptr<RunningQuery> query,
-                                        std::unique_ptr<FileWriter> writer) {
-    return std::make_unique<FileRows>(std::move(query), std::move(writer));
 }
 
 }  // namespace dlog::duck

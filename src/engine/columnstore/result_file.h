@@ -1,13 +1,12 @@
-/// Answers as files: Parquet, and Arrow's IPC stream.
+/// Encodes query results as Parquet or as an Arrow IPC stream.
 #pragma once
 
 #include <map>
 #include <memory>
 #include <string>
 
-#include "duck/duckdb.h"
-#include "session/running_query.h"
 #include "contract/engine.h"
+#include "duck/duckdb.h"
 
 namespace dlog::duck {
 
@@ -19,12 +18,12 @@ class FileWriter {
     FileWriter& operator=(const FileWriter&) = delete;
     virtual ~FileWriter() = default;
 
-    /// A group is written when it has so many rows, or bytes in memory.
+    /// A group is written when it reaches this many rows, or this many bytes in memory.
     struct Group {
         std::size_t rows = 0;
         std::size_t bytes = 0;
     };
-    [[nodiscard]] virtual Group group_most() const = 0;
+    [[nodiscard]] virtual Group group_max() const = 0;
     virtual void write(duckdb::unique_ptr<duckdb::ColumnDataCollection> group) = 0;
     virtual void finish() = 0;
 
@@ -40,7 +39,7 @@ class FileWriter {
     const duckdb::vector<duckdb::LogicalType> types_;
 };
 
-/// Must not outlive `context`.
+/// The writer must not outlive `context`.
 std::unique_ptr<FileWriter> make_file_writer(duckdb::ClientContext& context,
                                              contract::FileFormat format,
                                              duckdb::vector<std::string> names,
@@ -48,14 +47,10 @@ std::unique_ptr<FileWriter> make_file_writer(duckdb::ClientContext& context,
 
 /// The options of DuckDB's `COPY ... TO` for Parquet.
 using ParquetOptions = std::map<std::string, duckdb::Value>;
-/// Like `make_file_writer`, but it takes names and types as they are.
+/// Like `make_file_writer`, but uses the names and types unchanged.
 std::unique_ptr<FileWriter> make_parquet_writer(duckdb::ClientContext& context,
                                                 const duckdb::vector<std::string>& names,
                                                 duckdb::vector<duckdb::LogicalType> types,
                                                 const ParquetOptions& options);
-
-/// The rows of `query` as `writer` writes them, piece after piece.
-std::unique_ptr<contract::Rows> file_rows(std::unique_ptr<RunningQuery> query,
-                                        std::unique_ptr<FileWriter> writer);
 
 }  // namespace dlog::duck

@@ -1,5 +1,5 @@
-/// Answers as Parquet and Arrow. How readers of these formats understand them is tested in
-/// tests/clients/answer_files_test.py.
+/// Query results as Parquet and Arrow. tests/clients/result_files_test.py tests them with real
+/// readers of these formats.
 #include <doctest/doctest.h>
 
 #include "instance/testing_session.h"
@@ -17,7 +17,7 @@ std::shared_ptr<TestingLog> log_with_null() {
 
 struct File {
     std::string bytes;
-    std::size_t longest = 0;  ///< of its pieces
+    std::size_t longest = 0;  ///< the size of the largest piece
     std::uint64_t rows = 0;
     std::string sqlstate;
 };
@@ -83,7 +83,7 @@ TEST_CASE("a file whose statement fails, or is left, holds nothing afterwards") 
         CHECK(sql("SELECT 2") == "2\n");
         CHECK(file_of(sql, "CREATE TEMP TABLE x (a INTEGER)", format).sqlstate == "0A000");
         CHECK(sql("SELECT * FROM x").starts_with("42P01"));
-        // The session may still open no file of its own.
+        // The session still may not open files itself.
         CHECK(sql("COPY (SELECT 1) TO 'answer.parquet'").starts_with("42501"));
         CHECK(sql("COPY (SELECT 1) TO '/dev/stdout' (FORMAT parquet)").starts_with("42501"));
     }

@@ -15,7 +15,6 @@
 #include <duckdb/planner/filter/constant_filter.hpp>
 #include <duckdb/planner/filter/in_filter.hpp>
 #include <duckdb/planner/filter/optional_filter.hpp>
-#include <duckdb/storage/buffer_manager.hpp>
 
 #include "base/assert.h"
 #include "base/bytes.h"
@@ -26,22 +25,21 @@ namespace {
 
 using duckdb::ExpressionType;
 using duckdb::PhysicalType;
-using duckdb::TableFilter;
 using duckdb::TableFilterType;
 using OrderKey = std::uint64_t;
 
-/// As it lies in the file.
+/// The on-disk layout of an entry.
 struct SortEntry {
     std::uint32_t key_low;
     std::uint32_t key_high;
-    /// Counted from the first offset of the column file.
+    /// Relative to the first offset of the column file.
     std::uint32_t offset;
 
     [[nodiscard]] OrderKey key() const { return OrderKey{key_high} << 32U | key_low; }
 };
 static_assert(sizeof(SortEntry) == 12 && std::endian::native == std::endian::little);
 
-/// The file begins with it. It is as long as an entry.
+/// The magic string at the start of the file. It has the size of one entry.
 constexpr std::string_view kHead = "DLOGSORTED1\n";
 static_assert(kHead.size() == sizeof(SortEntry));
 
@@ -65,13 +63,13 @@ OrderKey order_key_of(T value) {
     }
 }
 
-/// Whether the keys of the type are in the order of its values. Otherwise they are hashes.
+/// Whether the type's sort keys preserve the order of its values. Otherwise they are hashes.
 bool has_ordered_keys(const duckdb::LogicalType& type) {
     return type.InternalType() != PhysicalType::VARCHAR &&
            type.InternalType() != PhysicalType::INT128;
 }
 
-/// `values` is flat, and has a value in this row.
+/// `values` must be flat, and not NULL in this row.
 OrderKey key_at(duckdb::Vector& values, std::size_t row) {
     const auto as = [&]<class T>(T) {
         return order_key_of(duckdb::FlatVector::GetData<T>(values)[row]);
@@ -104,7 +102,7 @@ OrderKey key_at(duckdb::Vector& values, std::size_t row) {
         case PhysicalType::VARCHAR:
             return as(duckdb::string_t{});
         default:
-            throw duckdb::NotImplementedException("a sorted copy of %s",
+            throw duckdb::NotImplementedException("a sorted copy does not support the type %s",
                                                   values.GetType().ToString());
     }
 }
@@ -115,10 +113,10 @@ OrderKey key_of_value(const duckdb::Value& value) {
     return key_at(vector, 0);
 }
 
-/// The keys that a filter allows at most.
+/// A superset of the sort keys that a filter accepts.
 struct WantedKeys {
     OrderKey from = 0;
-    OrderKey to = ~OrderKey{0};  ///< included
+    OrderKey to = ~OrderKey{0};  ///< inclusive
     std::optional<std::vector<OrderKey>> list = {};
 };
 
@@ -135,9 +133,9 @@ void narrow_by_comparison(const duckdb::ConstantFilter& filter, WantedKeys& want
         wanted.to = std::min(wanted.to, key);
 }
 
-/// DuckDB calls IN optional, since it checks that once more above the scan. The rows that it
-/// refuses are of no use all the same.
-void narrow_wanted_keys(const TableFilter& filter, const duckdb::LogicalType& type,
+/// DuckDB marks IN filters as optional, because it evaluates them again above the scan. The rows
+/// that they reject can still be skipped.
+void narrow_wanted_keys(const duckdb::TableFilter& filter, const duckdb::LogicalType& type,
                         WantedKeys& wanted) {
     const auto fits = [&](const duckdb::Value& value) {
         return !value.IsNull() && value.type() == type;
@@ -170,7 +168,7 @@ class SortedCopyReader {
         if (descriptor_ >= 0) ::close(descriptor_);
     }
 
-    /// The first entries whose keys are from `from` to `to`: at most `most` of them.
+    /// Returns the first `most` entries with keys from `from` to `to`, inclusive.
     [[nodiscard]] std::vector<SortEntry> find(OrderKey from, OrderKey to, std::size_t most) const {
         std::size_t low = 0;
         for (std::size_t high = count_; low < high;) {
@@ -191,7 +189,7 @@ class SortedCopyReader {
         const std::size_t size = count * sizeof(SortEntry);
         const auto at = static_cast<off_t>(kHead.size() + first * sizeof(SortEntry));
         if (::pread(descriptor_, entries.data(), size, at) != static_cast<ssize_t>(size))
-            throw duckdb::IOException("a sorted copy cannot be read");
+            throw duckdb::IOException("cannot read a sorted copy");
         return entries;
     }
 
@@ -205,7 +203,7 @@ std::span<SortEntry> entries_in(duckdb::AllocatedData& memory, std::size_t count
 
 }  // namespace
 
-SortedCopyBuilder::SortedCopyBuilder(duckdb::ClientContext& context, columnar::Stretch offsets)
+SortedCopyBuilder::SortedCopyBuilder(duckdb::ClientContext& context, columnar::OffsetSpan offsets)
     : offsets_(offsets) {
     if (offsets.size() > std::numeric_limits<std::uint32_t>::max())
         throw duckdb::IOException("a column file has too many offsets for a sorted copy");
@@ -238,7 +236,7 @@ std::string_view SortedCopyBuilder::finish() {
 
 std::optional<std::vector<std::int64_t>> find_in_sorted_copy(const ColumnFile& copy,
                                                              const duckdb::LogicalType& type,
-                                                             const TableFilter& filter,
+                                                             const duckdb::TableFilter& filter,
                                                              std::size_t most) {
     DLOG_ASSERT(copy.is_sorted_copy(), copy.path());
     WantedKeys wanted;
@@ -247,7 +245,7 @@ std::optional<std::vector<std::int64_t>> find_in_sorted_copy(const ColumnFile& c
     if (wanted.list && wanted.list->size() <= most) {
         for (const OrderKey key : *wanted.list) ranges.emplace_back(key, key);
     } else {
-        // Without a bound the filter may also allow NULL, which is in no copy.
+        // A filter without bounds may also accept NULL, which sorted copies omit.
         if (wanted.from == WantedKeys().from && wanted.to == WantedKeys().to) return std::nullopt;
         ranges.emplace_back(wanted.from, wanted.to);
     }

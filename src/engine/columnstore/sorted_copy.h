@@ -1,8 +1,8 @@
-/// Sorted copies: for one column of a column file, a key of each value with its row's offset, in
-/// the order of the keys (docs/formats/column-files.md).
+/// A sorted copy indexes one column of a column file. It holds a sort key and an offset for each
+/// value, in key order (docs/formats/column-files.md).
 ///
-/// They are not Parquet, because DuckDB takes a millisecond to open such a file, and some
-/// microseconds for each row group that it passes over. A binary search takes twenty short reads.
+/// It is not Parquet, because DuckDB takes a millisecond to open a Parquet file, and some
+/// microseconds for each row group that it skips. A binary search takes twenty short reads.
 #pragma once
 
 #include <cstdint>
@@ -15,27 +15,27 @@
 
 namespace dlog::duck {
 
-/// Makes the bytes of a sorted copy. Its memory counts as DuckDB's.
+/// Builds a sorted copy in memory, which counts against DuckDB's memory limit.
 class SortedCopyBuilder {
   public:
-    /// `offsets` are those of the column file.
-    SortedCopyBuilder(duckdb::ClientContext& context, columnar::Stretch offsets);
+    /// `offsets` is the offset range of the column file.
+    SortedCopyBuilder(duckdb::ClientContext& context, columnar::OffsetSpan offsets);
 
-    /// `rows` have the values, whose type `is_sortable`, and then their offsets.
+    /// `rows` has two columns: the value, whose type must satisfy `is_sortable`, and its offset.
     void add(duckdb::DataChunk& rows);
     [[nodiscard]] std::int64_t row_count() const { return static_cast<std::int64_t>(count_); }
-    /// The bytes live as long as the builder.
+    /// The returned bytes are valid for the lifetime of the builder.
     [[nodiscard]] std::string_view finish();
 
   private:
-    const columnar::Stretch offsets_;
+    const columnar::OffsetSpan offsets_;
     duckdb::AllocatedData memory_;
     std::size_t count_ = 0;
 };
 
-/// Returns offsets among which are those of all rows that pass the filter of the copy's column, in
-/// order. Returns nothing if the copy cannot serve this filter, or if there are more than `most`.
-/// Throws if the file cannot be read.
+/// Returns, in ascending order, a superset of the offsets of the rows that pass `filter`. Returns
+/// nothing if the copy cannot evaluate the filter, or finds more than `most` offsets. Throws if the
+/// file cannot be read.
 [[nodiscard]] std::optional<std::vector<std::int64_t>> find_in_sorted_copy(
     const ColumnFile& copy, const duckdb::LogicalType& type, const duckdb::TableFilter& filter,
     std::size_t most);

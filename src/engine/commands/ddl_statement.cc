@@ -4,37 +4,39 @@
 #include <vector>
 
 #include "base/result.h"
+#include "base/sqlstate.h"
+#include "commands/index_statement.h"
+#include "contract/client.h"
 #include "ddl/statement.h"
 #include "ddl/syntax.h"
-#include "tables/authors.h"
-#include "tables/column_origins.h"
-#include "session/constraint_checks.h"
-#include "session/constraint_keys.h"
-#include "translate/dependencies.h"
 #include "duck/errors.h"
-#include "commands/index_statement.h"
+#include "duck/missing_entries.h"
+#include "duck/transaction_hooks.h"
 #include "operators/keyed_scan.h"
 #include "operators/keyed_write.h"
-#include "duck/missing_entries.h"
 #include "operators/plan_privileges.h"
-#include "session/retries.h"
+#include "session/conflict_retries.h"
+#include "session/constraint_checks.h"
+#include "session/constraint_keys.h"
 #include "session/sequences.h"
 #include "session/session.h"
 #include "session/statement.h"
+#include "session/transaction_block.h"
+#include "tables/authors.h"
+#include "tables/column_origins.h"
 #include "tables/table_expressions.h"
-#include "duck/transaction_hooks.h"
-#include "operators/written_rows.h"
-#include "contract/client.h"
+#include "tables/written_rows.h"
+#include "translate/dependencies.h"
 
 namespace dlog::duck {
 namespace {
 
-using ddl::Done;
-using duckdb::CatalogType;
 using contract::Result;
 using contract::TopicPtr;
+using ddl::Done;
+using duckdb::CatalogType;
 
-/// ON COMMIT DROP
+/// Drops a temporary table that was created with ON COMMIT DROP.
 class DroppedAtCommit : public TransactionPart {
   public:
     explicit DroppedAtCommit(const std::string& table)
@@ -63,15 +65,18 @@ class SessionDatabase : public ddl::Database {
         return in_transaction([&] { explain_missing(transaction().log(), lookup); }).error();
     }
     bool may_alter(const std::string& name) override {
-        // If the node does not respond, the change itself fails.
-        return session_.state().log->is_granted("", contract::Privilege::kAlter, name).value_or(true);
+        // If the node does not respond, assume that the privilege is granted. The DDL request
+        // itself then fails.
+        return session_.state()
+            .log->is_granted("", contract::Privilege::kAlter, name)
+            .value_or(true);
     }
     Done create(contract::NewTopic topic) override {
         return in_transaction([&] {
-            if (is_of_server(context_, CatalogType::TABLE_ENTRY, topic.name))
-                raise({.sqlstate = "42P07",
-                       .message = "the server has " + ddl::quoted(topic.name) + " already",
-                       .hint = "Choose another name."});
+            if (is_builtin_entry(context_, CatalogType::TABLE_ENTRY, topic.name))
+                raise(sqlstate::kDuplicateTable,
+                      "a built-in object named " + ddl::quoted(topic.name) + " already exists",
+                      "Choose another name.");
             value_or_raise(transaction().log().create(std::move(topic)));
         });
     }
@@ -107,7 +112,7 @@ class SessionDatabase : public ddl::Database {
         DLOG_TRY_ASSIGN(const auto rows, caught([&] { return run_inner_query(context_, query); }));
         return in_transaction([&] {
             KeyedTable* const target = find_keyed_table(context_, "public", table);
-            if (target == nullptr) refuse(ddl::quoted(table) + " is not a table");
+            if (target == nullptr) reject(ddl::quoted(table) + " is not a table");
             insert_copies(context_, *target, rows->Collection());
         });
     }
@@ -120,8 +125,9 @@ class SessionDatabase : public ddl::Database {
         auto name = in_transaction([&] {
             return duckdb::TransformStringToLogicalType(std::string(type), context_).ToString();
         });
-        if (name || name.error().sqlstate == "0A000") return name;
-        return ddl::fail("42704", "type " + ddl::quoted(type.substr(0, 200)) + " does not exist");
+        if (name || name.error().sqlstate == sqlstate::kFeatureNotSupported) return name;
+        return ddl::fail(sqlstate::kUndefinedObject,
+                         "type " + ddl::quoted(type.substr(0, 200)) + " does not exist");
     }
     Done check_expression(const TopicPtr& table, const std::string& sql) override {
         return in_transaction([&] { check_row_expression(context_, table, sql); });
@@ -144,7 +150,8 @@ class SessionDatabase : public ddl::Database {
     }
     void notice(std::string message) override {
         if (contract::Client* const client = session_.state().client)
-            client->notice({.sqlstate = "00000", .message = std::move(message)});
+            client->notice(
+                {.sqlstate = sqlstate::kSuccessfulCompletion, .message = std::move(message)});
     }
 
     Result<ddl::SequenceValue> value_of(const TopicPtr& sequence) override {
@@ -167,7 +174,7 @@ class SessionDatabase : public ddl::Database {
                                          .GetEntry(context_, DEFAULT_SCHEMA, {type, name},
                                                    duckdb::OnEntryNotFound::RETURN_NULL));
         };
-        // If the transaction has failed, the next call says so.
+        // If the transaction has failed, the next call reports the error.
         return in_transaction(
                    [&] { return has(CatalogType::TABLE_ENTRY) || has(CatalogType::INDEX_ENTRY); })
             .value_or(false);
@@ -176,13 +183,14 @@ class SessionDatabase : public ddl::Database {
         return in_transaction([&] { return declared_type_of(temporary_table(table), column); })
             .value_or("");
     }
-    /// DuckDB copies a table's tags to each new version of its entry, so a rollback restores them.
+    /// Stores the declared type in a tag of the temporary table. DuckDB versions tags with the
+    /// catalog entry, so a rollback restores them.
     Done set_temporary_type(const std::string& table, const std::string& column,
                             const std::string& type) override {
         return in_transaction([&] { temporary_table(table).tags[column] = type; });
     }
     void drop_at_commit(const std::string& temporary_table) override {
-        join_transaction(session_, std::make_shared<DroppedAtCommit>(temporary_table));
+        session_.block().join(std::make_shared<DroppedAtCommit>(temporary_table));
     }
     const schema::Sequence* temporary_sequence(const std::string& name) override {
         return duck::temporary_sequence(context_, name);
@@ -195,7 +203,8 @@ class SessionDatabase : public ddl::Database {
   private:
     LogTransaction& transaction() { return LogTransaction::of(context_); }
 
-    /// The room `ddl` knows no exceptions. Its SQL is not the client's, so errors get no position.
+    /// Converts exceptions to errors, because the `ddl` module uses no exceptions. Errors get no
+    /// position, since the SQL is not the client's.
     template <class Body, class T = std::invoke_result_t<Body>>
     static Result<T> caught(const Body& body) {
         try {
@@ -209,7 +218,7 @@ class SessionDatabase : public ddl::Database {
             return std::unexpected(error_from(duckdb::ErrorData(thrown), {}));
         }
     }
-    /// Catches within DuckDB's call, which would give up the transaction for an exception.
+    /// Catches inside DuckDB's callback, because an escaping exception would abort the transaction.
     template <class Body, class T = std::invoke_result_t<Body>>
     Result<T> in_transaction(const Body& body) {
         std::optional<Result<T>> result;

@@ -7,6 +7,7 @@
 
 #include "base/ascii.h"
 #include "base/quotes.h"
+#include "base/sqlstate.h"
 #include "base/text.h"
 #include "duck/errors.h"
 
@@ -15,9 +16,9 @@ namespace {
 
 using ColumnNames = std::span<const std::string>;
 
-/// These say where a record was and how it was read. The new topic decides that anew.
+/// These columns hold a record's position and parse error. The target topic assigns its own.
 constexpr std::array<std::string_view, 3> kPlaces = {"_partition", "_offset", "_error"};
-/// The parts of a record beside its value.
+/// The fields of a record other than its value.
 constexpr std::array<std::string_view, 3> kRecordParts = {"_timestamp", "_key", "_headers"};
 
 template <class Range>
@@ -37,7 +38,7 @@ std::string format_names(ColumnNames names) {
 }
 
 [[noreturn]] void raise_mismatch(std::string message, ColumnNames in_file, std::string hint) {
-    raise({.sqlstate = "42703",
+    raise({.sqlstate = sqlstate::kUndefinedColumn,
            .message = std::move(message),
            .detail = "The file has the columns " + format_names(in_file) + ".",
            .hint = std::move(hint)});
@@ -53,15 +54,15 @@ std::vector<ImportedColumn> match_listed(ColumnNames listed, ColumnNames in_file
     std::vector<ImportedColumn> columns;
     for (const std::string& name : listed) {
         if (position_of_name(listed, name) != columns.size())
-            raise({.sqlstate = "42701",
-                   .message = "column " + in_quotes(name, '"') + " specified more than once"});
+            raise(sqlstate::kDuplicateColumn,
+                  "column " + in_quotes(name, '"') + " specified more than once");
         if (const auto at = position_of_name(in_file, name)) {
             columns.push_back({*at, name});
             continue;
         }
         if (listed.size() == in_file.size()) return by_position(listed);
         raise_mismatch("the file has no column " + in_quotes(name, '"'), in_file,
-                       "List names that the file has, or one column for each of the file's.");
+                       "List columns that the file has, or exactly as many columns as it has.");
     }
     return columns;
 }
@@ -86,7 +87,7 @@ std::vector<ImportedColumn> match_all(const ImportTarget& target, ColumnNames in
             columns.push_back({at, name});
             continue;
         }
-        // SELECT * shows the columns of such a topic without their underscores.
+        // For a topic without declared columns, SELECT * omits the leading underscores.
         if (target.kind == ImportTarget::Kind::kTopicOfRawValues && !name.starts_with('_'))
             name.insert(0, "_");
         const bool is_part = position_of_name(kRecordParts, name).has_value();
@@ -106,7 +107,7 @@ std::vector<ImportedColumn> match_all(const ImportTarget& target, ColumnNames in
 }  // namespace
 
 std::vector<ImportedColumn> match_columns(const ImportTarget& target, ColumnNames in_file) {
-    if (in_file.empty()) raise({.sqlstate = "42703", .message = "the file has no columns"});
+    if (in_file.empty()) raise(sqlstate::kUndefinedColumn, "the file has no columns");
     return target.listed.empty() ? match_all(target, in_file)
                                  : match_listed(target.listed, in_file);
 }

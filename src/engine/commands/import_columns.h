@@ -1,4 +1,4 @@
-/// Which column of an imported file goes to which column of the table.
+/// Maps the columns of an imported file to the columns of the target table.
 #pragma once
 
 #include <cstddef>
@@ -12,7 +12,7 @@ namespace dlog::duck {
 struct ImportTarget {
     enum class Kind : std::uint8_t {
         kRows,              ///< a table with a PRIMARY KEY, or a temporary one
-        kTopic,             ///< takes `_key`, `_timestamp` and so on beside its columns
+        kTopic,             ///< also accepts `_key`, `_timestamp` and so on
         kTopicOfRawValues,  ///< declares no columns
     };
     Kind kind = Kind::kRows;
@@ -28,8 +28,8 @@ struct ImportedColumn {
     std::string in_table;
 };
 
-/// Matches by name if the names allow it, else by position. Never returns an empty list, nor a
-/// column of the file twice. Throws 42703 if neither way is possible.
+/// Matches columns by name if possible, otherwise by position. The result is never empty and has no
+/// file column twice. Throws 42703 if neither method applies.
 [[nodiscard]] std::vector<ImportedColumn> match_columns(const ImportTarget& target,
                                                         std::span<const std::string> in_file);
 

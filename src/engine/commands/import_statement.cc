@@ -10,15 +10,16 @@
 
 #include "base/quotes.h"
 #include "base/sql_lexer.h"
-#include "duck/errors.h"
+#include "base/sqlstate.h"
 #include "commands/import_columns.h"
-#include "tables/plan_copies.h"
-#include "session/postgres_names.h"
 #include "commands/received_file.h"
 #include "commands/received_rows.h"
+#include "contract/parquet_import.h"
+#include "duck/errors.h"
+#include "session/postgres_names.h"
 #include "session/session.h"
 #include "session/statement.h"
-#include "contract/parquet_import.h"
+#include "tables/plan_copies.h"
 
 namespace dlog::duck {
 namespace {
@@ -28,7 +29,7 @@ using duckdb::LogicalType;
 
 constexpr const char* kImportFunction = "imported_rows";
 
-/// The columns that the function returns. The session has this state while its import inserts.
+/// The columns that the table function returns. This session state exists only during the INSERT.
 struct Import : duckdb::ClientContextState {
     const ReceivedFile* file = nullptr;
     duckdb::vector<duckdb::column_t> columns;
@@ -44,8 +45,8 @@ struct ImportScan : duckdb::GlobalTableFunctionState {
 
 duckdb::shared_ptr<Import> import_of(ClientContext& context) {
     if (auto import = context.registered_state->Get<Import>(kImportFunction)) return import;
-    raise({.sqlstate = "42883",
-           .message = std::string("function ") + kImportFunction + "() does not exist"});
+    raise(sqlstate::kUndefinedFunction,
+          std::string("function ") + kImportFunction + "() does not exist");
 }
 
 duckdb::unique_ptr<duckdb::FunctionData> bind_import_scan(ClientContext& context,
@@ -67,10 +68,10 @@ void scan_import(ClientContext& /*context*/, duckdb::TableFunctionInput& input,
     input.global_state->Cast<ImportScan>().rows.read(out);
 }
 
-/// Sessions have no VARIANT: `define_types` says why.
+/// Rejects VARIANT, which sessions do not support (see `define_types`).
 void check_type(const LogicalType& type, const std::string& column) {
     if (duckdb::TypeVisitor::Contains(type, duckdb::LogicalTypeId::VARIANT))
-        refuse("the file's column for " + in_quotes(column, '"') + " has the type VARIANT",
+        reject("the file's column for " + in_quotes(column, '"') + " has the type VARIANT",
                "Write the column as JSON or as text.");
 }
 
@@ -106,7 +107,7 @@ class ImportStatement final : public contract::Statement {
         std::span<const std::optional<std::string>> values) override {
         try {
             if (values.size() != kParameters.size())
-                refuse("COPY FROM STDIN is possible only in PostgreSQL's protocol",
+                reject("COPY FROM STDIN requires the PostgreSQL protocol",
                        "Use dlog sql, psql or a PostgreSQL driver.");
             if (!file_) file_ = std::make_unique<ReceivedFile>(*session_.context().db);
             if (!values[0]) return insert(*std::exchange(file_, nullptr));
@@ -123,7 +124,7 @@ class ImportStatement final : public contract::Statement {
     static inline const std::array kParameters = {
         contract::Column{.name = "", .type = contract::Type::kBytes}};
 
-    /// Lets the session call the function while this object lives.
+    /// Makes the import function callable in the session for this object's lifetime.
     class Offer {
       public:
         Offer(ClientContext& context, duckdb::shared_ptr<Import> import) : context_(context) {
@@ -171,7 +172,8 @@ std::unique_ptr<contract::Statement> prepare_import(DuckSession& session, const 
     if (parser.statements.size() != 1) return nullptr;
     if (parser.statements[0]->type != duckdb::StatementType::COPY_STATEMENT) return nullptr;
     const duckdb::CopyInfo& copy = *parser.statements[0]->Cast<duckdb::CopyStatement>().info;
-    // The end of the text may be a comment. The parser has this path for STDIN; it is not opened.
+    // The suffix may have been in a comment. The parser uses this path for STDIN; it is never
+    // opened.
     if (!copy.is_from || copy.file_path != "/dev/stdin") return nullptr;
     session.expect_writable("COPY FROM");
     check_table_case(session.context(), *parser.statements[0], text);

@@ -2,8 +2,8 @@
 /// tests/clients/parquet_files_test.py.
 #include <doctest/doctest.h>
 
-#include "instance/testing_session.h"
 #include "contract/parquet_import.h"
+#include "instance/testing_session.h"
 
 namespace dlog::contract {
 namespace {
@@ -110,7 +110,7 @@ TEST_CASE("a damaged file is an error that leaves the engine as it was") {
                                    file.substr(0, file.size() - 1), file.substr(100)})
         CHECK(in.send("t", bad).starts_with("22P04"));
     CHECK(in.sql("FROM t").empty());
-    // Some changes make other values, since DuckDB writes and checks no checksums.
+    // Some corruptions only change values, since DuckDB neither writes nor verifies checksums.
     for (std::size_t at = 0; at < file.size(); ++at) {
         std::string changed = file;
         changed[at] = static_cast<char>(changed[at] ^ (1 << (at % 8)));

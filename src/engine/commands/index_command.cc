@@ -5,17 +5,18 @@
 #include <vector>
 
 #include "base/ascii.h"
+#include "base/sqlstate.h"
 #include "cypher/parser/tokens.h"
 
 namespace dlog::duck {
 namespace {
 
-/// Like `SqlReader`, for the tokens of Cypher.
+/// Reads Cypher tokens, like `SqlReader` for SQL.
 class CypherReader {
   public:
     explicit CypherReader(std::vector<cypher::Token> tokens) : tokens_(std::move(tokens)) {}
 
-    /// Takes all of these words and signs, or none.
+    /// Consumes the whole sequence of keywords and punctuation, or nothing.
     bool take(std::initializer_list<std::string_view> texts) {
         std::size_t next = next_;
         for (const std::string_view text : texts) {
@@ -26,7 +27,7 @@ class CypherReader {
         next_ = next;
         return true;
     }
-    /// Empty if there is none.
+    /// Returns an empty string if the next token is not a name.
     std::string take_name() {
         const Kind kind = tokens_[next_].kind;
         return kind == Kind::kName || kind == Kind::kQuotedName ? tokens_[next_++].text : "";
@@ -63,9 +64,9 @@ bool read_node_index(CypherReader& reader, IndexCommand& command) {
         const std::string variable = reader.take_name();
         if (variable.empty() || !reader.take({"."})) return false;
         if (variable != node)
-            command.refusal = {.sqlstate = "42601",
-                               .message = "variable `" + variable +
-                                          "` is not defined: FOR calls the node `" + node + '`'};
+            command.rejection = {.sqlstate = sqlstate::kSyntaxError,
+                                 .message = "variable `" + variable +
+                                            "` is not defined: FOR names the node `" + node + '`'};
         if (index.columns.emplace_back(schema::IndexColumn{reader.take_name()}).name.empty())
             return false;
     } while (reader.take({","}));
@@ -75,7 +76,7 @@ bool read_node_index(CypherReader& reader, IndexCommand& command) {
 }  // namespace
 
 std::optional<IndexCommand> read_cypher_index_command(std::string graph, std::string_view text) {
-    // Spares nearly all queries a second reading.
+    // Fast path: avoids tokenizing most queries a second time.
     if (!lower_ascii(text).contains("index")) return std::nullopt;
     auto tokens = cypher::read_tokens(text);
     if (!tokens) return std::nullopt;
@@ -87,7 +88,7 @@ std::optional<IndexCommand> read_cypher_index_command(std::string graph, std::st
         if (command.index.name.empty()) return std::nullopt;
         command.is_optional = reader.take({"if", "exists"});
     } else {
-        // RANGE is Neo4j's name for the kind that an index has by default.
+        // RANGE is Neo4j's name for the default index type.
         const bool is_create =
             reader.take({"create", "index"}) || reader.take({"create", "range", "index"});
         if (!is_create || !read_node_index(reader, command)) return std::nullopt;

@@ -1,4 +1,4 @@
-/// CREATE INDEX and DROP INDEX, as Neo4j writes them.
+/// CREATE INDEX and DROP INDEX in Neo4j's syntax.
 #pragma once
 
 #include <optional>
@@ -12,15 +12,15 @@ namespace dlog::duck {
 
 struct IndexCommand {
     bool is_drop = false;
-    /// IF NOT EXISTS, or IF EXISTS.
+    /// True if the command has IF NOT EXISTS or IF EXISTS.
     bool is_optional = false;
     std::string table = {};  ///< the graph
-    /// Its name is empty if the statement gives none. DROP gives nothing else.
+    /// The index name is empty if the statement omits it. DROP sets only the name.
     schema::Index index = {};
-    std::optional<contract::Error> refusal = {};
+    std::optional<contract::Error> rejection = {};
 };
 
-/// Returns nothing for any other query, and for the forms of Neo4j that are not possible here.
+/// Returns nullopt for any other query, and for Neo4j index syntax that is not supported.
 [[nodiscard]] std::optional<IndexCommand> read_cypher_index_command(std::string graph,
                                                                     std::string_view text);
 

@@ -8,12 +8,13 @@
 #include "base/ascii.h"
 #include "base/quotes.h"
 #include "base/result.h"
-#include "ddl/indexes.h"
-#include "ddl/syntax.h"
+#include "base/sqlstate.h"
 #include "columnstore/column_layout.h"
 #include "commands/ddl_statement.h"
-#include "duck/errors.h"
 #include "commands/index_command.h"
+#include "ddl/indexes.h"
+#include "ddl/syntax.h"
+#include "duck/errors.h"
 #include "session/session.h"
 #include "session/statement.h"
 #include "tables/table_indexes.h"
@@ -21,34 +22,33 @@
 namespace dlog::duck {
 namespace {
 
-/// Throws if the table cannot have an index of this column. Spells its name as the table does.
+/// Throws if the column cannot be indexed. Normalizes its name to the table's spelling.
 void check_column(duckdb::ClientContext& context, const contract::Topic& topic,
                   schema::IndexColumn& column) {
     const contract::Field* const field = topic.find_field(column.name);
     if (field == nullptr && column.name.starts_with('_'))
-        refuse("only declared columns can have an index, and \"" + column.name + "\" is none",
+        reject("cannot index column \"" + column.name + "\": it is not a declared column",
                "Filters on _partition, _offset and _timestamp need no index.");
     if (field == nullptr)
-        raise({.sqlstate = "42703", .message = "column \"" + column.name + "\" does not exist"});
+        raise(sqlstate::kUndefinedColumn, "column \"" + column.name + "\" does not exist");
     column.name = field->name;
     const duckdb::LogicalType type = type_of(context, *field);
     if (is_sortable(type) && !topic.is_keyed() && !fits_file(type))
-        refuse(
-            "an index of column \"" + column.name + "\" is not possible: column files have no " +
+        reject(
+            "cannot index column \"" + column.name + "\": column files do not support " +
                 field->type,
             "Declare it as BIGINT, DECIMAL(38,0) or TIMESTAMP, or give the table a PRIMARY KEY.");
     if (!is_sortable(type))
-        refuse("an index of column \"" + column.name + "\" is not possible: its type is " +
-                   field->type,
-               "Numbers, texts, dates, timestamps, UUID, BOOLEAN and BLOB can have an index.");
+        reject("cannot index column \"" + column.name + "\": its type is " + field->type,
+               "Numbers, strings, dates, timestamps, UUID, BOOLEAN and BLOB can be indexed.");
 }
 
 std::string cypher_name(const std::string& name) {
     return in_quotes(name, '`');
 }
 
-/// The first search for a property makes its index, so this one spares a later one the wait. It may
-/// fail, as for a user who may not read the graph, and that must not end a transaction.
+/// Warms up the index, which the first lookup of a property builds. Skipped in a transaction,
+/// because the lookup may fail (without the read privilege, for example) and would abort it.
 void read_properties(DuckSession& session, const IndexCommand& command) {
     if (session.transaction() != contract::TransactionState::kNone) return;
     for (const schema::IndexColumn& property : command.index.columns) {
@@ -69,16 +69,17 @@ ddl::Done run_command(ddl::Database& database, const IndexCommand& command) {
     if (command.is_drop) {
         if (std::erase_if(graph.indexes, is_named) > 0) return ddl::save_table(database, graph);
         if (command.is_optional) return {};
-        return ddl::fail("42704", "index " + ddl::quoted(index.name) + " does not exist");
+        return ddl::fail(sqlstate::kUndefinedObject,
+                         "index " + ddl::quoted(index.name) + " does not exist");
     }
-    // Neo4j has no two indexes of the same properties.
+    // Neo4j does not allow two indexes on the same properties.
     const auto twin = std::ranges::find_if(graph.indexes, [&](const schema::Index& other) {
         return other.label == index.label && other.columns == index.columns;
     });
     const bool exists = twin != graph.indexes.end() || std::ranges::any_of(graph.indexes, is_named);
     if (exists && command.is_optional) return {};
     if (twin != graph.indexes.end())
-        return ddl::fail("42P07",
+        return ddl::fail(sqlstate::kDuplicateTable,
                          "index " + ddl::quoted(twin->name) +
                              " already covers these properties of :" + index.label,
                          "Add IF NOT EXISTS, or drop that index first.");
@@ -88,7 +89,7 @@ ddl::Done run_command(ddl::Database& database, const IndexCommand& command) {
 
 class IndexStatement : public contract::Statement {
   public:
-    /// Clients send the parameters of Cypher with each query. No command uses them.
+    /// Clients send Cypher parameters with every query. Index commands ignore them.
     IndexStatement(DuckSession& session, IndexCommand command, std::size_t parameter_count)
         : session_(session), command_(std::move(command)), parameters_(parameter_count) {}
 
@@ -114,36 +115,39 @@ class IndexStatement : public contract::Statement {
 
 }  // namespace
 
-void check_index(duckdb::ClientContext& context, const contract::Topic& topic, schema::Index& index) {
+void check_index(duckdb::ClientContext& context, const contract::Topic& topic,
+                 schema::Index& index) {
     if (!topic.view.empty())
-        refuse("a view can have no index", "Make the index of the table that the view reads.");
+        reject("cannot create an index on a view",
+               "Create the index on the table that the view reads.");
     if (!topic.is_keyed() && topic.fields.empty())
-        refuse("a topic without declared columns can have no index",
+        reject("cannot index a topic without declared columns",
                "Declare them with: dlog topic infer TOPIC --apply. Filters on _partition, _offset "
                "and _timestamp need no index.");
     if (!topic.is_keyed() && !may_have_files(topic))
-        refuse("this topic can have no index, since it has no column files",
+        reject("cannot index this topic: it has no column files",
                "It needs a PRIMARY KEY if it is compacted or encrypted, has columns=never, or more "
                "than 1,000 columns.");
-    if (!topic.is_keyed() && sorted_columns(topic).size() >= kSortedMost)
-        raise({.sqlstate = "54000",
-               .message = "a topic without a PRIMARY KEY can have indexes of at most " +
-                          std::to_string(kSortedMost) + " columns",
-               .hint = "Drop one that is not needed."});
-    if (index.columns.size() > schema::kIndexColumnsMost)
-        raise({.sqlstate = "54011",
-               .message = "cannot use more than " + std::to_string(schema::kIndexColumnsMost) +
-                          " columns in an index"});
+    if (!topic.is_keyed() && sorted_columns(topic).size() >= kSortedMax)
+        raise(sqlstate::kProgramLimitExceeded,
+              "a topic without a PRIMARY KEY can have indexes on at most " +
+                  std::to_string(kSortedMax) + " columns",
+              "Drop an index that is not needed.");
+    if (index.columns.size() > schema::kIndexColumnsMax)
+        raise(sqlstate::kTooManyColumns, "cannot use more than " +
+                                             std::to_string(schema::kIndexColumnsMax) +
+                                             " columns in an index");
     if (index.kind != schema::kPropertyIndex) {
         for (schema::IndexColumn& column : index.columns) check_column(context, topic, column);
     } else if (topic.model != "graph") {
-        raise({.sqlstate = "42809",
-               .message = '"' + topic.name + "\" is no graph that CREATE GRAPH has made"});
+        raise(sqlstate::kWrongObjectType,
+              '"' + topic.name + "\" is not a graph created by CREATE GRAPH");
     }
 }
 
 std::unique_ptr<contract::Statement> prepare_index_statement(DuckSession& session,
-                                                           const duckdb::CallStatement& statement) {
+                                                             const duckdb::CallStatement& statement,
+                                                             const std::string& /*sql*/) {
     const auto& call = statement.function->Cast<duckdb::FunctionExpression>();
     if (!equal_ignoring_case(call.function_name, "cypher") || call.children.size() < 2)
         return nullptr;
@@ -155,7 +159,7 @@ std::unique_ptr<contract::Statement> prepare_index_statement(DuckSession& sessio
     };
     auto command = read_cypher_index_command(text_at(0), text_at(1));
     if (!command || command->table.empty()) return nullptr;
-    if (command->refusal) raise(*command->refusal);
+    if (command->rejection) raise(*command->rejection);
     return std::make_unique<IndexStatement>(session, *std::move(command),
                                             statement.named_param_map.size());
 }

@@ -1,25 +1,27 @@
-/// Which indexes the engine can serve, and the commands of Cypher about them. Those of SQL are in
-/// the room `ddl`.
+/// Validates index definitions and runs Cypher's index commands. The SQL commands are in the `ddl`
+/// module.
 #pragma once
 
 #include <memory>
 
 #include <duckdb/parser/statement/call_statement.hpp>
 
-#include "duck/duckdb.h"
 #include "contract/engine.h"
+#include "duck/duckdb.h"
 #include "schema/indexes.h"
 
 namespace dlog::duck {
 
 class DuckSession;
 
-/// Null unless it is a CALL of cypher() with such a command.
+/// Returns null unless the statement is a CALL of cypher() with CREATE INDEX or DROP INDEX.
 std::unique_ptr<contract::Statement> prepare_index_statement(DuckSession& session,
-                                                           const duckdb::CallStatement& statement);
+                                                             const duckdb::CallStatement& statement,
+                                                             const std::string& sql);
 
-/// Throws if the topic cannot have the index. Spells its columns as the topic does. Needs a
-/// transaction.
-void check_index(duckdb::ClientContext& context, const contract::Topic& topic, schema::Index& index);
+/// Throws if the topic does not support the index. Normalizes the column names to the topic's
+/// spelling. Requires a transaction.
+void check_index(duckdb::ClientContext& context, const contract::Topic& topic,
+                 schema::Index& index);
 
 }  // namespace dlog::duck

@@ -64,7 +64,7 @@ TEST_CASE("an index that a topic cannot have is refused, with a hint") {
     for (const auto& [text, words] : {
              std::pair("CREATE INDEX ON sales (tags)", "VARCHAR[]"),
              std::pair("CREATE INDEX ON events (n)", "HUGEINT"),
-             std::pair("EXPLAIN CREATE INDEX i ON sales (city)", "not possible"),
+             std::pair("EXPLAIN CREATE INDEX i ON sales (city)", "not supported"),
              std::pair("ALTER INDEX a SET (fillfactor = 70)", "renamed"),
          }) {
         CAPTURE(text);

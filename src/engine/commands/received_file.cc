@@ -70,7 +70,7 @@ ReceivedFile::ReceivedFile(duckdb::DatabaseInstance& database)
       name_(new_name()) {}
 
 ReceivedFile::~ReceivedFile() {
-    // DuckDB keeps the footer of each file that it has read under the file's name.
+    // DuckDB caches the footer of every file that it reads, keyed by file name.
     database_.GetObjectCache().Delete("parquet_metadata-" + name_);
 }
 
@@ -92,7 +92,7 @@ void ReceivedFile::append(std::string_view bytes) {
 
 void ReceivedFile::read(std::size_t at, std::size_t count, void* to) const {
     if (at > size_ || count > size_ - at)
-        throw duckdb::IOException("the file refers to bytes behind its end");
+        throw duckdb::IOException("the file refers to bytes past its end");
     const std::size_t block_bytes = buffers_.GetBlockSize();
     for (std::size_t done = 0; done < count;) {
         auto handle = blocks_[(at + done) / block_bytes];

@@ -1,4 +1,4 @@
-/// A file that a client sends.
+/// Buffers a file that a client uploads.
 #pragma once
 
 #include <cstddef>
@@ -10,9 +10,9 @@
 
 namespace dlog::duck {
 
-/// The bytes lie in blocks of DuckDB's buffer manager. So they count as a statement's memory, go
-/// encrypted to the spill folder within its limit, and are removed with this object. Throws
-/// DuckDB's exceptions. Must not outlive `database`.
+/// Stores the bytes in blocks of DuckDB's buffer manager, so they count as statement memory and
+/// spill, encrypted, to the spill directory within its limit. The destructor frees them. Throws
+/// DuckDB exceptions. Must not outlive `database`.
 class ReceivedFile {
   public:
     explicit ReceivedFile(duckdb::DatabaseInstance& database);
@@ -27,7 +27,7 @@ class ReceivedFile {
     /// Unique in the process, because DuckDB caches the contents of files by their names.
     [[nodiscard]] const std::string& name() const { return name_; }
 
-    /// A file system that has this file and no other. Must not outlive the file.
+    /// Returns a file system that contains only this file. It must not outlive the file.
     [[nodiscard]] duckdb::unique_ptr<duckdb::FileSystem> file_system() const;
 
   private:

@@ -2,14 +2,15 @@
 
 #include <duckdb/main/client_data.hpp>
 
+#include "base/sqlstate.h"
 #include "base/text.h"
 #include "duck/errors.h"
 
 namespace dlog::duck {
 namespace {
 
-/// Turns the reader's exceptions into one error. Some damage makes the reader throw an internal
-/// error, for which DuckDB would close the database of all sessions.
+/// Converts the Parquet reader's exceptions to one error. Some corruption raises an internal error,
+/// after which DuckDB would invalidate the database for all sessions.
 template <class Read>
 void read_untrusted(const Read& read) {
     try {
@@ -17,8 +18,8 @@ void read_untrusted(const Read& read) {
     } catch (const std::exception& thrown) {
         const duckdb::ErrorData cause(thrown);
         if (cause.Type() == duckdb::ExceptionType::OUT_OF_MEMORY) throw;
-        raise({.sqlstate = "22P04",
-               .message = "the file is damaged, or it is not a Parquet file",
+        raise({.sqlstate = sqlstate::kBadCopyFileFormat,
+               .message = "the file is corrupt or is not a Parquet file",
                .detail = printable(error_from(cause, {}).message),
                .hint = "Check that the file is complete, and that FORMAT names its format."});
     }

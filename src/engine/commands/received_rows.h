@@ -4,17 +4,17 @@
 #include <memory>
 #include <string>
 
+#include "commands/received_file.h"
 #include "duck/duckdb.h"
 #include "duck/parquet_file.h"
-#include "commands/received_file.h"
 
 namespace dlog::duck {
 
-/// Reads the file once, in its order. It uses a connection of its own
-/// whose only file is this one. Throws 22P04 if the file is damaged. For one thread at a time.
+/// Reads the file once, sequentially, on a separate connection that can access only this file.
+/// Throws 22P04 if the file is corrupt. Not thread-safe.
 class ReceivedRows {
   public:
-    /// Reads the description of the columns. `file` outlives this object.
+    /// Reads the file's schema. `file` must outlive this object.
     ReceivedRows(duckdb::DatabaseInstance& database, const ReceivedFile& file);
 
     [[nodiscard]] const duckdb::vector<std::string>& names() const { return file_->names(); }
@@ -22,9 +22,9 @@ class ReceivedRows {
         return file_->types();
     }
 
-    /// Chooses the columns that `read` returns. To be called once, and with no column twice.
+    /// Selects the columns that `read` returns. Call it once, without duplicate columns.
     void start(const duckdb::vector<duckdb::column_t>& columns);
-    /// Leaves `out` empty at the end.
+    /// Leaves `out` empty at the end of the file.
     void read(duckdb::DataChunk& out);
 
   private:

@@ -1,5 +1,5 @@
-/// All of DuckDB that the room uses, in one place, since it is precompiled: 10 s of CPU for each
-/// file otherwise. Never define DEBUG for files that include it: it changes DuckDB's classes.
+/// The DuckDB headers that the engine uses. They are precompiled, which saves 10 s of CPU per file.
+/// Never define DEBUG for files that include this one: it changes DuckDB's classes.
 #pragma once
 
 #include <duckdb.hpp>

@@ -5,54 +5,59 @@
 #include <charconv>
 #include <utility>
 
+#include "base/sqlstate.h"
+
 namespace dlog::duck {
 namespace {
 
 using duckdb::ExceptionType;
 
-/// PostgreSQL 15, appendix A.
+/// The SQLSTATEs are from PostgreSQL 15, appendix A.
 std::string_view state_of_catalog_error(const duckdb::ErrorData& thrown) {
     const auto& info = thrown.ExtraInfo();
     const auto subtype = info.find("error_subtype");
     const auto type = info.find("type");
     const bool is_table = type == info.end() || type->second == "Table" || type->second == "View";
     if (subtype != info.end() && subtype->second == "ENTRY_ALREADY_EXISTS")
-        return is_table ? "42P07" : "42710";
-    if (thrown.RawMessage().find("already exists") != std::string::npos) return "42P07";
-    if (thrown.RawMessage().find("because schema") != std::string::npos) return "3F000";
-    if (is_table) return "42P01";
-    if (type->second.find("Function") != std::string::npos) return "42883";
-    return type->second == "Schema" ? "3F000" : "42704";
+        return is_table ? sqlstate::kDuplicateTable : sqlstate::kDuplicateObject;
+    if (thrown.RawMessage().find("already exists") != std::string::npos)
+        return sqlstate::kDuplicateTable;
+    if (thrown.RawMessage().find("because schema") != std::string::npos)
+        return sqlstate::kInvalidSchemaName;
+    if (is_table) return sqlstate::kUndefinedTable;
+    if (type->second.find("Function") != std::string::npos) return sqlstate::kUndefinedFunction;
+    return type->second == "Schema" ? sqlstate::kInvalidSchemaName : sqlstate::kUndefinedObject;
 }
 
-/// Words in the messages of DuckDB's binder, and PostgreSQL's SQLSTATE for each.
+/// Maps substrings of DuckDB's binder errors to PostgreSQL SQLSTATEs.
 constexpr std::array<std::pair<std::string_view, std::string_view>, 13> kBinderStates = {{
-    {"does not have a column", "42703"},
-    {"not found in FROM clause", "42703"},
-    {"Referenced update column", "42703"},
-    {"Referenced table", "42P01"},
-    {"Ambiguous reference", "42702"},
-    {"Duplicate column name", "42701"},
-    {"Multiple assignments", "42601"},
-    {"values were supplied", "42601"},
-    {"same number of result columns", "42601"},
-    {"cannot be negative", "2201W"},
-    {"GROUP BY", "42803"},
-    {"Cannot compare", "42883"},
-    {"No function matches", "42883"},
+    {"does not have a column", sqlstate::kUndefinedColumn},
+    {"not found in FROM clause", sqlstate::kUndefinedColumn},
+    {"Referenced update column", sqlstate::kUndefinedColumn},
+    {"Referenced table", sqlstate::kUndefinedTable},
+    {"Ambiguous reference", sqlstate::kAmbiguousColumn},
+    {"Duplicate column name", sqlstate::kDuplicateColumn},
+    {"Multiple assignments", sqlstate::kSyntaxError},
+    {"values were supplied", sqlstate::kSyntaxError},
+    {"same number of result columns", sqlstate::kSyntaxError},
+    {"cannot be negative", sqlstate::kInvalidRowCountInLimitClause},
+    {"GROUP BY", sqlstate::kGroupingError},
+    {"Cannot compare", sqlstate::kUndefinedFunction},
+    {"No function matches", sqlstate::kUndefinedFunction},
 }};
 
 std::string_view state_of_binder_error(const duckdb::ErrorData& thrown) {
     const auto subtype = thrown.ExtraInfo().find("error_subtype");
     if (subtype != thrown.ExtraInfo().end()) {
-        if (subtype->second == "COLUMN_NOT_FOUND") return "42703";
-        if (subtype->second == "NO_MATCHING_FUNCTION") return "42883";
-        if (subtype->second == "UNSUPPORTED") return "0A000";
+        if (subtype->second == "COLUMN_NOT_FOUND") return sqlstate::kUndefinedColumn;
+        if (subtype->second == "NO_MATCHING_FUNCTION") return sqlstate::kUndefinedFunction;
+        if (subtype->second == "UNSUPPORTED") return sqlstate::kFeatureNotSupported;
     }
     const std::string& message = thrown.RawMessage();
     const auto known = std::ranges::find_if(
         kBinderStates, [&](const auto& state) { return message.contains(state.first); });
-    return known == kBinderStates.end() ? "42000" : known->second;
+    return known == kBinderStates.end() ? sqlstate::kSyntaxErrorOrAccessRuleViolation
+                                        : known->second;
 }
 
 std::string_view state_of(const duckdb::ErrorData& thrown) {
@@ -63,40 +68,41 @@ std::string_view state_of(const duckdb::ErrorData& thrown) {
             return state_of_binder_error(thrown);
         case ExceptionType::PARSER:
         case ExceptionType::SYNTAX:
-            return "42601";
+            return sqlstate::kSyntaxError;
         case ExceptionType::CONVERSION:
-            return thrown.RawMessage().find("out of range") == std::string::npos ? "22P02"
-                                                                                 : "22003";
+            return thrown.RawMessage().find("out of range") == std::string::npos
+                       ? sqlstate::kInvalidTextRepresentation
+                       : sqlstate::kNumericValueOutOfRange;
         case ExceptionType::OUT_OF_RANGE:
-            return "22003";
+            return sqlstate::kNumericValueOutOfRange;
         case ExceptionType::DIVIDE_BY_ZERO:
-            return "22012";
+            return sqlstate::kDivisionByZero;
         case ExceptionType::INVALID_INPUT:
         case ExceptionType::PARAMETER_NOT_ALLOWED:
-            return "22023";
+            return sqlstate::kInvalidParameterValue;
         case ExceptionType::PARAMETER_NOT_RESOLVED:
-            return "42P18";
+            return sqlstate::kIndeterminateDatatype;
         case ExceptionType::MISMATCH_TYPE:
         case ExceptionType::INVALID_TYPE:
-            return "42804";
+            return sqlstate::kDatatypeMismatch;
         case ExceptionType::NOT_IMPLEMENTED:
         case ExceptionType::MISSING_EXTENSION:
         case ExceptionType::AUTOLOAD:
-            return "0A000";
+            return sqlstate::kFeatureNotSupported;
         case ExceptionType::CONSTRAINT:
-            return "23000";
+            return sqlstate::kIntegrityConstraintViolation;
         case ExceptionType::TRANSACTION:
-            return "25000";
+            return sqlstate::kInvalidTransactionState;
         case ExceptionType::PERMISSION:
-            return "42501";
+            return sqlstate::kInsufficientPrivilege;
         case ExceptionType::OUT_OF_MEMORY:
-            return "53200";
+            return sqlstate::kOutOfMemory;
         case ExceptionType::INTERRUPT:
-            return "57014";
+            return sqlstate::kQueryCanceled;
         case ExceptionType::IO:
-            return "58030";
+            return sqlstate::kIoError;
         default:
-            return "XX000";
+            return sqlstate::kInternalError;
     }
 }
 
@@ -105,7 +111,7 @@ std::string found(const duckdb::ErrorData& thrown, const char* name) {
     return entry == thrown.ExtraInfo().end() ? std::string() : entry->second;
 }
 
-/// DuckDB counts bytes from 0 on, PostgreSQL's clients count characters from 1 on.
+/// DuckDB reports a 0-based byte offset. PostgreSQL clients expect a 1-based character position.
 std::uint32_t position_of(const duckdb::ErrorData& thrown, std::string_view statement) {
     const std::string text = found(thrown, "position");
     std::size_t byte = 0;
@@ -117,13 +123,13 @@ std::uint32_t position_of(const duckdb::ErrorData& thrown, std::string_view stat
            }));
 }
 
-/// DuckDB appends the line with a caret below it, which clients draw for themselves.
+/// Removes the source line and caret that DuckDB appends, since clients print their own.
 void leave_out_line(std::string& message) {
     if (const auto line = message.find("\n\nLINE "); line != std::string::npos)
         message.resize(line);
 }
 
-/// DuckDB's own errors have advice behind their first line.
+/// Splits a DuckDB error message: the lines after the first become the hint.
 void take_apart(contract::Error& error) {
     std::string& message = error.message;
     if (const auto advice = message.find('\n'); advice != std::string::npos) {
@@ -135,16 +141,20 @@ void take_apart(contract::Error& error) {
 
 }  // namespace
 
+void raise(std::string state, std::string message, std::string hint) {
+    raise(contract::fail(std::move(state), std::move(message), std::move(hint)).error());
+}
+
 void raise(const contract::Error& error) {
     raise(error, duckdb::optional_idx());
 }
 
 void raise(const contract::Error& error, duckdb::optional_idx at) {
-    // TRY() catches what is wrong with a value, class 22.
-    const auto type = error.sqlstate == "57014"          ? ExceptionType::INTERRUPT
-                      : error.sqlstate == "53200"        ? ExceptionType::OUT_OF_MEMORY
-                      : error.sqlstate.starts_with("22") ? ExceptionType::INVALID_INPUT
-                                                         : ExceptionType::EXECUTOR;
+    // The exception type lets TRY() catch data exceptions (SQLSTATE class 22).
+    const auto type = error.sqlstate == sqlstate::kQueryCanceled ? ExceptionType::INTERRUPT
+                      : error.sqlstate == sqlstate::kOutOfMemory ? ExceptionType::OUT_OF_MEMORY
+                      : error.sqlstate.starts_with("22")         ? ExceptionType::INVALID_INPUT
+                                                                 : ExceptionType::EXECUTOR;
     auto more = duckdb::Exception::InitializeExtraInfo(at);
     more["sqlstate"] = error.sqlstate;
     more["detail"] = error.detail;
@@ -152,25 +162,25 @@ void raise(const contract::Error& error, duckdb::optional_idx at) {
     throw duckdb::Exception(more, type, error.message);
 }
 
-contract::Error session_is_over() {
-    return {.sqlstate = "57P01",
-            .message = "terminating connection: the SQL engine restarts after an internal error",
-            .hint = "Connect again."};
+contract::Error engine_restart_error() {
+    return {
+        .sqlstate = sqlstate::kAdminShutdown,
+        .message = "terminating connection: the SQL engine is restarting after an internal error",
+        .hint = "Reconnect."};
 }
 
-void refuse(std::string message, std::string hint) {
-    raise({.sqlstate = "0A000", .message = std::move(message), .hint = std::move(hint)});
+void reject(std::string message, std::string hint) {
+    raise(sqlstate::kFeatureNotSupported, std::move(message), std::move(hint));
 }
 
 void forbid(const std::string& what, std::string hint) {
-    raise({.sqlstate = "42501",
-           .message = what + " is not allowed: a session has only the log",
-           .hint = std::move(hint)});
+    raise(sqlstate::kInsufficientPrivilege, what + " is not allowed in the SQL sandbox",
+          std::move(hint));
 }
 
-void raise_unreadable(contract::Error error, std::string_view text, std::size_t at) {
+void raise_parse_error(contract::Error error, std::string_view text, std::size_t at) {
     constexpr std::size_t kBytesShown = 60;
-    // Where the character begins that this byte belongs to.
+    // Returns the start of the UTF-8 character that contains this byte.
     const auto boundary = [&](std::size_t byte) {
         byte = std::min(byte, text.size());
         while (byte > 0 && byte < text.size() &&
@@ -187,11 +197,11 @@ void raise_unreadable(contract::Error error, std::string_view text, std::size_t 
 }
 
 contract::Error error_from(const duckdb::ErrorData& thrown, std::string_view statement) {
-    if (thrown.Type() == ExceptionType::FATAL) return session_is_over();
+    if (thrown.Type() == ExceptionType::FATAL) return engine_restart_error();
     contract::Error error;
     error.sqlstate = found(thrown, "sqlstate");
     error.message = thrown.RawMessage();
-    // Internal errors tell where the server's files are.
+    // The stack trace of an internal error would reveal the server's file paths.
     error.message = error.message.substr(0, error.message.find("\n\nStack Trace"));
     error.detail = found(thrown, "detail");
     error.hint = found(thrown, "hint");
@@ -201,9 +211,13 @@ contract::Error error_from(const duckdb::ErrorData& thrown, std::string_view sta
         error.sqlstate = state_of(thrown);
         take_apart(error);
     }
-    if (error.sqlstate == "57014" && error.message.starts_with("Interrupted"))
+    if (error.sqlstate == sqlstate::kQueryCanceled && error.message.starts_with("Interrupted"))
         error.message = "canceling statement due to user request";
     return error;
+}
+
+void raise_float_overflow() {
+    raise(sqlstate::kNumericValueOutOfRange, "value out of range: overflow");
 }
 
 }  // namespace dlog::duck

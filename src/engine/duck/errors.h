@@ -1,17 +1,18 @@
-/// Errors on their way: the log's pass through DuckDB as its exceptions, and what DuckDB throws
-/// leaves the engine as an `Error` with one of PostgreSQL's codes.
+/// Converts errors in both directions. DLog errors pass through DuckDB as exceptions, and DuckDB
+/// exceptions leave the engine as an `Error` with a PostgreSQL SQLSTATE.
 #pragma once
 
 #include <string_view>
 
-#include "duck/duckdb.h"
 #include "contract/error.h"
+#include "duck/duckdb.h"
 
 namespace dlog::duck {
 
 /// Throws a DuckDB exception that `error_from` turns back into this error.
 [[noreturn]] void raise(const contract::Error& error);
-/// `at` is the byte of the statement that the error is about.
+[[noreturn]] void raise(std::string state, std::string message, std::string hint = {});
+/// `at` is the byte offset of the error in the statement.
 [[noreturn]] void raise(const contract::Error& error, duckdb::optional_idx at);
 
 template <class T>
@@ -20,20 +21,21 @@ T value_or_raise(contract::Result<T> result) {
     if constexpr (!std::is_void_v<T>) return std::move(*result);
 }
 
-/// `statement` is the text that DuckDB's positions point into.
+/// Converts a DuckDB error. `statement` is the SQL text that its position refers to.
 contract::Error error_from(const duckdb::ErrorData& thrown, std::string_view statement);
 
-/// The session's database is gone: DuckDB gives it up after an internal error (57P01).
-contract::Error session_is_over();
+/// Returns the error (57P01) for a database that DuckDB has invalidated after an internal error.
+contract::Error engine_restart_error();
 
-/// For what is refused because topics cannot do it (0A000).
-[[noreturn]] void refuse(std::string message, std::string hint = {});
+/// Throws 0A000 (feature not supported).
+[[noreturn]] void reject(std::string message, std::string hint = {});
 
-/// For what no session may do (42501).
+/// Throws 42501 for an operation that the SQL sandbox forbids to all sessions.
 [[noreturn]] void forbid(const std::string& what, std::string hint = {});
 
-/// For a text within a value that cannot be read: `message` says why, and byte `at` of the text is
-/// the place.
-[[noreturn]] void raise_unreadable(contract::Error error, std::string_view text, std::size_t at);
+/// Throws a parse error for a string value, and quotes `text` from byte `at` in the message.
+[[noreturn]] void raise_parse_error(contract::Error error, std::string_view text, std::size_t at);
+
+[[noreturn]] void raise_float_overflow();
 
 }  // namespace dlog::duck

@@ -4,7 +4,7 @@
 
 namespace dlog::duck {
 
-void give_back_memory() {
+void release_free_memory() {
     duckdb::Allocator::FlushAll();
 }
 

@@ -1,9 +1,9 @@
-/// DuckDB's allocator keeps what statements have freed.
+/// Releases the freed memory that DuckDB's allocator caches.
 #pragma once
 
 namespace dlog::duck {
 
-/// Gives it back to the system. Takes milliseconds.
-void give_back_memory();
+/// Returns the cached memory to the operating system. Takes milliseconds.
+void release_free_memory();
 
 }  // namespace dlog::duck

@@ -11,7 +11,7 @@
 
 namespace dlog::duck {
 
-/// Not thread-safe. The database outlives it.
+/// Not thread-safe. The database must outlive the set.
 class CountedKeySet {
   public:
     explicit CountedKeySet(duckdb::ClientContext& context)
@@ -21,7 +21,7 @@ class CountedKeySet {
     ~CountedKeySet() { buffers_.FreeReservedMemory(reserved_bytes_); }
 
     [[nodiscard]] bool contains(const std::string& key) const { return keys_.contains(key); }
-    /// Returns false if the set has the key already. Throws 53200 if the memory is used up.
+    /// Returns false if the key is already present. Throws 53200 at the memory limit.
     bool insert(const std::string& key) {
         if (!keys_.insert(key).second) return false;
         unreserved_bytes_ += key.size() + kEntryBytes;
@@ -33,7 +33,7 @@ class CountedKeySet {
     }
 
   private:
-    /// A node of the hash table, its bucket and the allocator's headers.
+    /// Overhead per key: a hash table node, its bucket and the allocator's headers.
     static constexpr std::size_t kEntryBytes = 80;
     static constexpr std::size_t kStepBytes = 64 << 10;
 

@@ -1,5 +1,5 @@
-/// Limits the memory that DuckDB takes without counting it: the lists and texts that functions make
-/// lie outside of its buffer manager, which only knows what statements keep.
+/// Limits the memory that DuckDB allocates without tracking it. The lists and strings that
+/// functions return bypass its buffer manager, which only tracks what statements retain.
 #pragma once
 
 #include <cstddef>
@@ -8,17 +8,17 @@
 
 namespace dlog::duck {
 
-/// How long one list or text may be that a function makes. DuckDB turns constants into values that
-/// take eight times as much.
-std::size_t value_bytes_most(std::size_t memory_bytes);
+/// Returns the maximum size of a list or string that a function may return. DuckDB converts
+/// constants to values that take eight times as much memory.
+std::size_t value_bytes_max(std::size_t memory_bytes);
 
-/// From now on all large blocks of DuckDB's together take at most `memory_bytes`. A statement that
-/// asks for more fails with 53200. Returns the allocator for a database's own blocks, which are
-/// counted too. The limit is the process's: the last call decides.
+/// Limits the total size of DuckDB's large allocations to `memory_bytes`. A statement that needs
+/// more fails with 53200. Returns the allocator for a database's own blocks, which count too. The
+/// limit is process-wide, and the last call wins.
 duckdb::unique_ptr<duckdb::Allocator> limit_value_memory(std::size_t memory_bytes);
 
-[[nodiscard]] bool has_room_for_value(std::size_t bytes);
-/// Throws 53200 if a function is about to make a value of so many bytes that is too long.
-void expect_room_for_value(std::size_t bytes);
+[[nodiscard]] bool fits_value_limit(std::size_t bytes);
+/// Throws 53200 if a value of this size would exceed the limit. Call it before allocating.
+void check_value_size(std::size_t bytes);
 
 }  // namespace dlog::duck

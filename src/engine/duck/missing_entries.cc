@@ -6,7 +6,8 @@
 #include <duckdb/main/extension_entries.hpp>
 #include <duckdb/main/extension_helper.hpp>
 
-#include "builtins/missing.h"
+#include "base/sqlstate.h"
+#include "builtins/unsupported_functions.h"
 #include "duck/errors.h"
 
 namespace dlog::duck {
@@ -15,9 +16,9 @@ namespace {
 using duckdb::CatalogType;
 using duckdb::StringUtil;
 
-/// The name of a topic that the user may read and may have meant; else empty.
+/// Returns the readable topic with the most similar name, or an empty string if none is close.
 std::string similar_topic(contract::Log& log, const std::string& name) {
-    double best = 0.85;  // of 1, which is the same name
+    double best = 0.85;  // minimum similarity; 1 means identical
     std::string similar;
     for (const auto& topic : value_or_raise(log.topics())) {
         if (topic->is_internal || !topic->is_readable) continue;
@@ -40,9 +41,9 @@ bool reads_files(const std::string& function) {
 void raise_missing(contract::Log& log, const std::string& name, const contract::Error& error,
                    duckdb::optional_idx at) {
     if (value_or_raise(log.may_know(name))) raise(error, at);
-    raise({.sqlstate = "42501",
+    raise({.sqlstate = sqlstate::kInsufficientPrivilege,
            .message = "permission denied for table " + name,
-           .detail = "No rule lets you read a topic " + name + ", if there is one."},
+           .detail = "No ACL allows you to read topic " + name + ", if it exists."},
           at);
 }
 
@@ -52,7 +53,7 @@ void explain_missing(contract::Log& log, const duckdb::EntryLookupInfo& lookup) 
     if (lookup.GetCatalogType() == CatalogType::TABLE_ENTRY) {
         const std::string similar = similar_topic(log, name);
         raise_missing(log, name,
-                      {.sqlstate = "42P01",
+                      {.sqlstate = sqlstate::kUndefinedTable,
                        .message = "table " + name + " does not exist",
                        .hint = similar.empty() ? "" : "Did you mean \"" + similar + "\"?"},
                       at);
@@ -60,12 +61,12 @@ void explain_missing(contract::Log& log, const duckdb::EntryLookupInfo& lookup) 
     const bool is_function = lookup.GetCatalogType() == CatalogType::TABLE_FUNCTION_ENTRY ||
                              lookup.GetCatalogType() == CatalogType::SCALAR_FUNCTION_ENTRY;
     if (!is_function) return;
-    const contract::Error error{.sqlstate = "42883",
-                              .message = "function " + name + " does not exist"};
+    const contract::Error error{.sqlstate = sqlstate::kUndefinedFunction,
+                                .message = "function " + name + " does not exist"};
     if (reads_files(name))
         raise({.sqlstate = error.sqlstate,
-               .message = error.message + ": SQL reads no files of the server",
-               .hint = "COPY ... FROM STDIN takes rows from the client."},
+               .message = error.message + ": SQL cannot read server files",
+               .hint = "Use COPY ... FROM STDIN to load rows from the client."},
               at);
     if (const auto hint = builtins::hint_for_missing(StringUtil::Lower(name)); !hint.empty())
         raise({.sqlstate = error.sqlstate, .message = error.message, .hint = std::string(hint)},

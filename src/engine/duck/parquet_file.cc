@@ -13,7 +13,7 @@
 #include "base/assert.h"
 
 namespace duckdb {
-/// The library exports this class, but its header is not among the public ones.
+/// The DuckDB library exports this class, but its header is not public.
 class ParquetScanFunction {
   public:
     static TableFunctionSet GetFunctionSet();  // NOLINT(readability-identifier-naming): DuckDB's
@@ -25,7 +25,7 @@ namespace {
 
 using duckdb::idx_t;
 
-/// The overload for one file name.
+/// Returns the overload that takes a single file name.
 duckdb::TableFunction& scan_function() {
     static auto* const function = new duckdb::TableFunction(
         duckdb::ParquetScanFunction::GetFunctionSet().GetFunctionByOffset(0));
@@ -38,7 +38,7 @@ duckdb::TableFunction& scan_function() {
 ParquetFile::ParquetFile(duckdb::ClientContext& context, const std::string& path) {
     duckdb::TableFunction& function = scan_function();
     duckdb::vector<duckdb::Value> inputs{duckdb::Value(path)};
-    // Otherwise a folder named `a=b` on the way would add a column.
+    // Otherwise a directory named `a=b` in the path would add a column.
     duckdb::named_parameter_map_t named{{"hive_partitioning", duckdb::Value::BOOLEAN(false)}};
     duckdb::vector<duckdb::LogicalType> no_types;
     duckdb::vector<std::string> no_names;

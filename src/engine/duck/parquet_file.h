@@ -1,4 +1,4 @@
-/// DuckDB's own scan of one Parquet file, called without a plan. No statement can name it.
+/// Calls DuckDB's Parquet scan on one file, without a query plan. It is not reachable from SQL.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,7 @@
 
 namespace dlog::duck {
 
-/// Throws DuckDB's exceptions. It checks no bytes: see `ColumnStore::check_bytes`.
+/// Throws DuckDB exceptions. It does not verify the file: see `ColumnStore::check_bytes`.
 class ParquetFile {
   public:
     /// Opens the file and reads its footer.
@@ -19,29 +19,29 @@ class ParquetFile {
 
     [[nodiscard]] const duckdb::vector<std::string>& names() const { return names_; }
     [[nodiscard]] const duckdb::vector<duckdb::LogicalType>& types() const { return types_; }
-    /// The place of the column with this field id.
+    /// Returns the index of the column with this field id.
     [[nodiscard]] std::optional<duckdb::idx_t> find(std::int32_t field_id) const;
     [[nodiscard]] bool has_name(std::string_view name) const;
-    /// By the file's statistics.
+    /// Uses only the file's statistics.
     [[nodiscard]] bool is_all_null(duckdb::ClientContext& context, duckdb::idx_t column) const;
 
-    /// Adds a column to the chunks that will be read, unless they have it: DuckDB would mix up the
-    /// rows of a column that is named twice. Returns its place in them.
+    /// Adds a column to the projection, and returns its index in the output chunks. A column is
+    /// added only once, because DuckDB would mix up the rows of a duplicate.
     duckdb::idx_t select(duckdb::idx_t column);
-    /// Selects the column, and leaves out the rows that the filter refuses.
+    /// Selects the column, and skips the rows that fail the filter.
     void filter(duckdb::idx_t column, duckdb::unique_ptr<duckdb::TableFilter> filter);
-    /// After `select` and `filter`, and before the first reader. At least one column is selected.
+    /// Call after `select` and `filter`, and before the first reader. Needs a selected column.
     void start(duckdb::ClientContext& context);
 
-    /// One thread's part of the file: it takes row group after row group, in order.
+    /// Reads one thread's share of the file, one row group at a time, in order.
     class Reader {
       public:
         Reader(duckdb::ClientContext& context, ParquetFile& file);
 
         [[nodiscard]] bool has_ended() const { return state_ == nullptr; }
-        /// The number of the row group that the next `read` takes its rows from.
+        /// Returns the index of the row group that the next `read` reads from.
         [[nodiscard]] duckdb::idx_t group() const;
-        /// Returns the next rows, which live until the next call. There may be none before the end.
+        /// Returns the next chunk, valid until the next call. It may be empty before the end.
         duckdb::DataChunk& read();
 
       private:
@@ -57,11 +57,11 @@ class ParquetFile {
     duckdb::vector<std::string> names_;
     std::vector<std::int32_t> field_ids_;
     duckdb::vector<duckdb::column_t> selected_;
-    duckdb::TableFilterSet filters_;  ///< by place in `selected_`
+    duckdb::TableFilterSet filters_;  ///< keyed by index in `selected_`
     duckdb::unique_ptr<duckdb::GlobalTableFunctionState> state_;
 };
 
-/// Allows the values from `from` to `to`, both included.
+/// Returns a filter for the inclusive range from `from` to `to`.
 [[nodiscard]] duckdb::unique_ptr<duckdb::TableFilter> between_filter(duckdb::Value from,
                                                                      duckdb::Value to);
 

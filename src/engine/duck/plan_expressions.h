@@ -8,10 +8,11 @@
 
 namespace dlog::duck {
 
+using BoundArguments = duckdb::vector<duckdb::unique_ptr<duckdb::Expression>>;
 using BoundPtr = duckdb::unique_ptr<duckdb::Expression>;
 using Operator = duckdb::LogicalOperatorType;
 
-/// Calls `each` with every expression of the plan and every part of it, which may be replaced.
+/// Calls `each` for every expression and subexpression of the plan. `each` may replace it.
 template <class Each>
 void for_each_expression(duckdb::LogicalOperator& plan, const Each& each) {
     duckdb::LogicalOperatorVisitor::EnumerateExpressions(
@@ -21,5 +22,30 @@ void for_each_expression(duckdb::LogicalOperator& plan, const Each& each) {
         });
     for (const auto& child : plan.children) for_each_expression(*child, each);
 }
+
+/// Convert between the name of a `Builtin` and its name in DuckDB's catalog. `plain_name` returns
+/// other names unchanged.
+std::string builtin_name(std::string_view name);
+std::string_view plain_name(std::string_view name);
+/// The `Builtin` that pads a string, or the elements of an array, to a given length.
+inline constexpr std::string_view kPadFunction = "pad_char";
+/// The `Builtin` that rejects a string or array element that is not valid JSON. If its second
+/// argument is true, it returns NULL instead.
+inline constexpr std::string_view kJsonTextFunction = "json_texts";
+
+/// Binds a call of a scalar function in the system catalog. Throws if no overload matches.
+BoundPtr bind_function(duckdb::ClientContext& context, const std::string& name,
+                       BoundArguments arguments);
+void cast_argument(BoundPtr& argument, const duckdb::LogicalType& type);
+/// Returns the arguments if the expression is a call of this function, else null.
+BoundArguments* call_arguments(duckdb::Expression& expression, const char* name);
+
+/// Returns null unless the field is a column that the binder has added, perhaps with padding.
+const duckdb::BoundColumnRefExpression* generated_column(duckdb::Expression& field);
+/// Returns the columns of a whole-row reference (a table name used as a value), or null for any
+/// other expression.
+BoundArguments* whole_row_columns(duckdb::Expression& expression);
+/// Returns the list if the plan is `SELECT unnest(list)`, DuckDB's rewrite of `ANY (list)`.
+BoundPtr* unnested_list(const duckdb::LogicalOperator& plan);
 
 }  // namespace dlog::duck

@@ -1,4 +1,4 @@
-/// Regular expressions in RE2's syntax, as DuckDB brings it.
+/// Regular expressions in RE2 syntax, using the RE2 that DuckDB bundles.
 #pragma once
 
 #include <map>
@@ -11,10 +11,10 @@
 
 namespace dlog::duck {
 
-/// For one thread at a time. It keeps some of them, since rows ask for the same ones.
+/// A small cache of compiled patterns, since most rows use the same ones. Not thread-safe.
 class RegularExpressions {
   public:
-    /// Null if the pattern is wrong. Case is ignored unless the pattern says (?-i).
+    /// Returns null if the pattern is invalid. Matching ignores case unless the pattern has (?-i).
     const duckdb_re2::Regex* find(const std::string& pattern);
 
   private:

@@ -1,4 +1,4 @@
-/// Functions of DuckDB that are bound in another way here, which may still call DuckDB's own.
+/// Replaces the bind callback of a DuckDB function, and keeps the original callable.
 #pragma once
 
 #include "duck/duckdb.h"
@@ -10,13 +10,13 @@ struct ReplacedBind : duckdb::ScalarFunctionInfo {
     duckdb::bind_scalar_function_t bind;
 };
 
-/// From now on calls of the function are bound by `bind`.
+/// Installs `bind` as the function's bind callback.
 inline void replace_bind(duckdb::ScalarFunction& function, duckdb::bind_scalar_function_t bind) {
     function.SetExtraFunctionInfo<ReplacedBind>(function.GetBindCallback());
     function.SetBindCallback(bind);
 }
 
-/// Binds a call as DuckDB does.
+/// Calls the original bind callback that `replace_bind` saved.
 inline duckdb::unique_ptr<duckdb::FunctionData> bind_as_duckdb(
     duckdb::ClientContext& context, duckdb::ScalarFunction& function,
     duckdb::vector<duckdb::unique_ptr<duckdb::Expression>>& arguments) {

@@ -1,8 +1,11 @@
 #include "duck/result_reader.h"
 
+#include <algorithm>
+#include <chrono>
 #include <duckdb/execution/executor.hpp>
 #include <duckdb/main/valid_checker.hpp>
 #include <duckdb/parallel/event.hpp>
+#include <thread>
 #include <utility>
 
 namespace dlog::duck {
@@ -44,11 +47,28 @@ duckdb::unique_ptr<duckdb::DataChunk> ResultReader::next() {
     const duckdb::ErrorData& reported = result_->GetErrorObject();
     if (reported.Type() != ExceptionType::INTERRUPT || !task_error_ || !task_error_->HasError())
         reported.Throw();
-    // DuckDB does the same when it reports such an error itself.
+    // DuckDB also invalidates the database when it reports such an error itself.
     const ExceptionType type = task_error_->Type();
     if (duckdb::Exception::InvalidatesDatabase(type) || type == ExceptionType::INTERNAL)
         duckdb::ValidChecker::Invalidate(*context_->db, task_error_->RawMessage());
     task_error_->Throw();
+}
+
+duckdb::unique_ptr<duckdb::QueryResult> result_of(duckdb::PendingQueryResult& pending,
+                                                  const std::function<void()>& look) {
+    using duckdb::PendingExecutionResult;
+    // A statement may wait for a lock for hours, so the polling interval backs off.
+    constexpr int kPauseMaxUs = 5000;
+    for (int pause_us = 50;;) {
+        look();
+        const PendingExecutionResult state = pending.ExecuteTask();
+        if (pending.HasError()) return nullptr;
+        if (duckdb::PendingQueryResult::IsResultReady(state)) return pending.Execute();
+        if (state == PendingExecutionResult::BLOCKED) pending.WaitForTask();
+        if (state != PendingExecutionResult::NO_TASKS_AVAILABLE) continue;
+        std::this_thread::sleep_for(std::chrono::microseconds(pause_us));
+        pause_us = std::min(pause_us + 1, kPauseMaxUs);
+    }
 }
 
 }  // namespace dlog::duck

@@ -1,6 +1,7 @@
 /// Fetches the chunks of a DuckDB result, and preserves the error of a failed streaming query.
 #pragma once
 
+#include <functional>
 #include <memory>
 
 #include "duck/duckdb.h"
@@ -24,9 +25,15 @@ class ResultReader {
 
   private:
     duckdb::unique_ptr<duckdb::QueryResult> result_;
-    /// Both are null unless the result is streaming.
+    /// Both pointers are null unless the result is streaming.
     duckdb::shared_ptr<duckdb::ClientContext> context_;
     std::shared_ptr<duckdb::ErrorData> task_error_;
 };
+
+/// Waits until a statement has rows or has finished. Unlike DuckDB's `Execute`, it sleeps while
+/// DuckDB's worker threads do the remaining work. `look` is called periodically, and may throw.
+/// Returns null if the statement fails.
+duckdb::unique_ptr<duckdb::QueryResult> result_of(
+    duckdb::PendingQueryResult& pending, const std::function<void()>& look = [] {});
 
 }  // namespace dlog::duck

@@ -1,4 +1,4 @@
-/// Decimals as whole numbers of 128 bits, as DuckDB and as the room `sparql` keep them.
+/// Converts between the 128-bit scaled integers of DuckDB and of the `sparql` module.
 #pragma once
 
 #include <cstdint>

@@ -17,8 +17,8 @@ namespace {
 
 constexpr std::ptrdiff_t kTagBytes = digest::Cipher::kTagBytes;
 
-/// One message. DuckDB hands it over as a whole and has it changed in place; then it asks for the
-/// tag, or brings it.
+/// Encrypts or decrypts one message. DuckDB passes the whole message for in-place processing, and
+/// then fetches or supplies the authentication tag.
 class SpillCipher final : public duckdb::EncryptionState {
   public:
     using EncryptionState::EncryptionState;
@@ -37,7 +37,7 @@ class SpillCipher final : public duckdb::EncryptionState {
     std::size_t Process(duckdb::const_data_ptr_t in, duckdb::idx_t in_size, duckdb::data_ptr_t out,
                         duckdb::idx_t out_size) override {
         if (!sealed_.empty() || out_size < in_size)
-            throw duckdb::InternalException("a spilled block has to be encrypted as a whole");
+            throw duckdb::InternalException("a spilled block must be encrypted in one call");
         sealed_.resize(in_size + kTagBytes);
         if (is_encrypting_) {
             cipher_.seal(terms(), ByteView(in, in_size), sealed_);
@@ -52,7 +52,8 @@ class SpillCipher final : public duckdb::EncryptionState {
     std::size_t Finalize(duckdb::data_ptr_t /*out*/, duckdb::idx_t /*out_size*/,
                          duckdb::data_ptr_t tag, duckdb::idx_t tag_size) override {
         if (sealed_.empty() || tag_size != kTagBytes)
-            throw duckdb::InternalException("a spilled block has another tag");
+            throw duckdb::InternalException(
+                "a spilled block has an invalid authentication tag size");
         const auto own_tag = sealed_.end() - kTagBytes;
         if (is_encrypting_) {
             std::copy(own_tag, sealed_.end(), tag);
@@ -60,13 +61,13 @@ class SpillCipher final : public duckdb::EncryptionState {
         }
         std::copy_n(tag, tag_size, own_tag);
         if (!cipher_.open(terms(), sealed_, opened_))
-            throw duckdb::IOException("a file with spilled rows is damaged");
+            throw duckdb::IOException("a spill file is corrupt");
         return 0;
     }
 
     void GenerateRandomData(duckdb::data_ptr_t data, duckdb::idx_t size) override {
         if (::getentropy(data, size) != 0)
-            throw duckdb::IOException("the system has no random bytes");
+            throw duckdb::IOException("cannot get random bytes from the system");
     }
 
   private:
@@ -74,7 +75,7 @@ class SpillCipher final : public duckdb::EncryptionState {
                duckdb::const_data_ptr_t head, duckdb::idx_t head_size) {
         if (metadata->GetCipher() != duckdb::EncryptionTypes::GCM ||
             metadata->GetKeyLen() != digest::Cipher::kKeyBytes)
-            throw duckdb::NotImplementedException("only AES-256-GCM is there");
+            throw duckdb::NotImplementedException("only AES-256-GCM is supported");
         key_.assign(key, key + digest::Cipher::kKeyBytes);
         nonce_.assign(nonce.data(), nonce.data() + nonce.size());
         head_.assign(head, head + head_size);
@@ -91,7 +92,7 @@ class SpillCipher final : public duckdb::EncryptionState {
     bool is_encrypting_ = false;
     /// The encrypted message with its tag.
     std::vector<std::uint8_t> sealed_;
-    /// Where the decrypted one goes once its tag has come.
+    /// Receives the plaintext once the tag is available.
     MutableBytes opened_;
 };
 

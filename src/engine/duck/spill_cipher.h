@@ -1,12 +1,12 @@
-/// Encryption of the files into which DuckDB writes what does not fit into memory.
+/// Encrypts the temporary files to which DuckDB spills data that does not fit in memory.
 #pragma once
 
 #include "duck/duckdb.h"
 
 namespace dlog::duck {
 
-/// To be called before the first statement. The key is drawn anew for each database and is in its
-/// memory only: whatever a process that was killed leaves in its files, nobody can read.
+/// Call before the first statement. Each database gets a random key that exists only in memory, so
+/// the spill files that a killed process leaves are unreadable.
 void encrypt_spill_files(duckdb::DatabaseInstance& database);
 
 }  // namespace dlog::duck

@@ -18,16 +18,16 @@ namespace {
 
 namespace fs = std::filesystem;
 
-/// A folder that goes away with the object.
-struct SpillFolder {
-    SpillFolder() {
+/// A temporary directory that the destructor removes.
+struct SpillDirectory {
+    SpillDirectory() {
         std::string name = fs::temp_directory_path() / "dlog-spill-test-XXXXXX";
         REQUIRE(::mkdtemp(name.data()) != nullptr);
         path = name;
     }
-    SpillFolder(const SpillFolder&) = delete;
-    SpillFolder& operator=(const SpillFolder&) = delete;
-    ~SpillFolder() { fs::remove_all(path); }
+    SpillDirectory(const SpillDirectory&) = delete;
+    SpillDirectory& operator=(const SpillDirectory&) = delete;
+    ~SpillDirectory() { fs::remove_all(path); }
 
     /// The contents of all of its files.
     [[nodiscard]] std::string bytes() const {
@@ -45,8 +45,8 @@ struct SpillFolder {
 
 TEST_CASE("rows that do not fit into memory are encrypted on the disk, and come back") {
     constexpr std::size_t kWanted = 1 << 20;
-    const SpillFolder folder;
-    const auto engine = *open_engine({.memory_bytes = 24 << 20, .spill_folder = folder.path});
+    const SpillDirectory dir;
+    const auto engine = *open_engine({.memory_bytes = 24 << 20, .spill_dir = dir.path});
     const auto session = engine->connect(std::make_shared<TestingLog>(), "alice");
     // Random bytes, since DuckDB compresses what it writes.
     const auto statement = session->prepare(
@@ -59,7 +59,7 @@ TEST_CASE("rows that do not fit into memory are encrypted on the disk, and come 
         const std::jthread reader([&](const std::stop_token& stop) {
             while (!stop.stop_requested() && spilled.size() < kWanted) {
                 std::this_thread::sleep_for(std::chrono::milliseconds(2));
-                spilled = folder.bytes();
+                spilled = dir.bytes();
             }
         });
         const auto rows = (*statement)->run({});

@@ -1,4 +1,4 @@
-/// How much of the disk statements may fill with what does not fit into memory.
+/// Limits the disk space that statements may use for spill files.
 #pragma once
 
 #include <string>
@@ -7,8 +7,8 @@
 
 namespace dlog::duck {
 
-/// Half of what is free now: the log needs the rest. To be called now and then, since others use
-/// the disk too.
-void limit_spill_space(duckdb::DatabaseInstance& database, const std::string& folder);
+/// Sets the limit to half of the currently free space, and leaves the rest to the log. Call it
+/// periodically, since the free space changes.
+void limit_spill_space(duckdb::DatabaseInstance& database, const std::string& dir);
 
 }  // namespace dlog::duck

@@ -108,7 +108,7 @@ void StatementWalk::visit(duckdb::QueryNode& query) {
 
 void StatementWalk::visit(duckdb::CommonTableExpressionMap& with) {
     for (const auto& [name, table] : with.map) {
-        // Only a recursive one can read itself.
+        // Only a recursive CTE can refer to itself.
         if (table->query->node->type == duckdb::QueryNodeType::RECURSIVE_CTE_NODE)
             with_names_.insert(name);
         visit(*table->query->node);
@@ -158,7 +158,7 @@ void StatementWalk::visit(ExpressionPtr& expression) {
     if (at_expression) at_expression(expression);
 }
 
-bool StatementWalk::is_of_with(const duckdb::BaseTableRef& table) const {
+bool StatementWalk::is_cte_reference(const duckdb::BaseTableRef& table) const {
     return table.schema_name.empty() && with_names_.contains(table.table_name);
 }
 

@@ -1,5 +1,5 @@
-/// Visits all parts of a parsed statement. DuckDB's own iterator leaves out subqueries and the
-/// statements that write, and cannot replace a table.
+/// Visits all nodes of a parsed statement. DuckDB's own iterator skips subqueries and write
+/// statements, and cannot replace a table reference.
 #pragma once
 
 #include <functional>
@@ -16,18 +16,18 @@ class StatementWalk {
     using ExpressionPtr = duckdb::unique_ptr<duckdb::ParsedExpression>;
     using TablePtr = duckdb::unique_ptr<duckdb::TableRef>;
 
-    /// Both are called after the parts of their argument were visited, and may replace it. They
-    /// see neither the table that a statement writes nor the call of a table function itself.
+    /// Both callbacks run in post-order, and may replace their argument. They are not called for
+    /// the target table of a write, nor for the call expression of a table function.
     std::function<void(ExpressionPtr&)> at_expression = {};
     std::function<void(TablePtr&)> at_table = {};
-    /// Called after the parts of a SELECT but ORDER BY and LIMIT were visited.
+    /// Called after all clauses of a SELECT except ORDER BY and LIMIT have been visited.
     std::function<void(duckdb::SelectNode&)> at_select = {};
 
     void visit(duckdb::SQLStatement& statement);
     void visit(ExpressionPtr& expression);
 
     /// Whether a WITH in the current scope defines this table.
-    [[nodiscard]] bool is_of_with(const duckdb::BaseTableRef& table) const;
+    [[nodiscard]] bool is_cte_reference(const duckdb::BaseTableRef& table) const;
 
   private:
     void visit(duckdb::QueryNode& query);

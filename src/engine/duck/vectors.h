@@ -1,4 +1,4 @@
-/// Texts in DuckDB's vectors, and the results of scalar functions.
+/// Helpers that read and write strings in DuckDB vectors, and fill scalar function results.
 #pragma once
 
 #include <cstddef>
@@ -9,7 +9,7 @@
 
 namespace dlog::duck {
 
-/// The cells of a column of text.
+/// Read access to the cells of a string column.
 class Texts {
   public:
     Texts(duckdb::Vector& vector, std::size_t count) { vector.ToUnifiedFormat(count, format_); }

@@ -9,17 +9,18 @@
 #include <duckdb/parser/parsed_data/create_scalar_function_info.hpp>
 #include <duckdb/planner/expression/bound_function_expression.hpp>
 
+#include "base/sqlstate.h"
 #include "builtins/regexp.h"
 #include "builtins/texts.h"
+#include "duck/memory_limit.h"
+#include "duck/vectors.h"
 #include "functions/builtin_operators.h"
 #include "functions/builtin_signature.h"
 #include "functions/corrected_functions.h"
 #include "functions/float_errors.h"
 #include "types/jsonb_type.h"
-#include "duck/memory_limit.h"
 #include "types/postgres_text.h"
-#include "translate/set_functions.h"
-#include "duck/vectors.h"
+#include "types/type_names.h"
 
 namespace dlog::duck {
 namespace {
@@ -29,9 +30,6 @@ using duckdb::LogicalType;
 using duckdb::LogicalTypeId;
 using duckdb::ScalarFunction;
 using duckdb::Value;
-using duckdb::Vector;
-
-constexpr std::string_view kPrefix = "pg:";
 
 using Lines = std::map<std::string_view, std::vector<const Builtin*>>;
 
@@ -75,7 +73,7 @@ struct LastRegexp : duckdb::FunctionLocalState {
     std::optional<builtins::Regexp> regexp;
 };
 
-void run_builtin(duckdb::DataChunk& input, duckdb::ExpressionState& state, Vector& result) {
+void run_builtin(duckdb::DataChunk& input, duckdb::ExpressionState& state, duckdb::Vector& result) {
     const auto& bound = state.expr.Cast<duckdb::BoundFunctionExpression>();
     const Builtin& builtin = *static_cast<const ChosenOverload&>(*bound.bind_info).builtin;
     const LogicalType& type = result.GetType();
@@ -115,11 +113,10 @@ duckdb::optional_ptr<duckdb::ScalarFunctionCatalogEntry> find_scalar_function(
         types += is_untyped(*argument) ? "unknown" : postgres_name(argument->return_type);
     }
     const bool is_operator = !duckdb::StringUtil::CharacterIsAlpha(name[0]);
-    raise({.sqlstate = "42883",
-           .message =
-               (is_operator ? "operator " : "function ") + name + '(' + types + ") does not exist",
-           .hint = "It takes " + std::string(find_builtin(name)->signature) +
-                   ". You might need to add explicit type casts."});
+    raise(sqlstate::kUndefinedFunction,
+          (is_operator ? "operator " : "function ") + name + '(' + types + ") does not exist",
+          "Its signature is " + std::string(find_builtin(name)->signature) +
+              ". You might need to add explicit type casts.");
 }
 
 duckdb::unique_ptr<duckdb::FunctionData> choose(ClientContext& context, ScalarFunction& function,
@@ -149,8 +146,8 @@ duckdb::unique_ptr<duckdb::Expression> delegate(duckdb::FunctionBindExpressionIn
     return bind_function(input.context, chosen.delegate, std::move(input.children));
 }
 
-/// One function that takes any arguments stands for all lines of a name. That costs the engine's
-/// start little, and lets PostgreSQL's rules choose the line.
+/// Registers one variadic function for all overloads of a name. This keeps engine startup fast, and
+/// lets PostgreSQL's rules choose the overload.
 void add_name(ClientContext& context, std::string_view name) {
     ScalarFunction function(builtin_name(name), {}, LogicalType::ANY, run_builtin, choose);
     function.varargs = LogicalType::ANY;
@@ -255,7 +252,7 @@ Value Call::time(std::int64_t micros) const {
 }
 
 Value Call::list(duckdb::vector<Value> elements) const {
-    expect_room_for_value(elements.size() * builtins::kElementBytes);
+    check_value_size(elements.size() * builtins::kElementBytes);
     const LogicalType& type = duckdb::ListType::GetChildType(result_);
     for (Value& element : elements)
         if (!element.IsNull() && type.id() == LogicalTypeId::VARCHAR) element.Reinterpret(type);
@@ -265,14 +262,6 @@ Value Call::list(duckdb::vector<Value> elements) const {
 const Builtin* find_builtin(std::string_view name) {
     const auto found = lines_by_name().find(name);
     return found == lines_by_name().end() ? nullptr : found->second.front();
-}
-
-std::string builtin_name(std::string_view name) {
-    return std::string(kPrefix).append(name);
-}
-
-std::string_view plain_name(std::string_view name) {
-    return name.starts_with(kPrefix) ? name.substr(kPrefix.size()) : name;
 }
 
 duckdb::unique_ptr<duckdb::FunctionData> bind_builtin(ClientContext& context,
@@ -289,17 +278,6 @@ duckdb::unique_ptr<duckdb::FunctionData> bind_builtin(ClientContext& context,
     return duckdb::make_uniq<ChosenOverload>(&builtin);
 }
 
-duckdb::unique_ptr<duckdb::Expression> bind_function(ClientContext& context,
-                                                     const std::string& name,
-                                                     BoundArguments arguments) {
-    duckdb::ErrorData error;
-    const bool is_operator = !duckdb::StringUtil::CharacterIsAlpha(name[0]);
-    auto bound = duckdb::FunctionBinder(context).BindScalarFunction(
-        DEFAULT_SCHEMA, name, std::move(arguments), error, is_operator);
-    if (!bound) error.Throw();
-    return bound;
-}
-
 const std::string* literal_in(const duckdb::Expression& expression) {
     if (expression.GetExpressionClass() != duckdb::ExpressionClass::BOUND_CONSTANT) return nullptr;
     const Value& value = expression.Cast<duckdb::BoundConstantExpression>().value;
@@ -309,27 +287,22 @@ const std::string* literal_in(const duckdb::Expression& expression) {
 
 bool is_untyped(const duckdb::Expression& expression) {
     const LogicalTypeId type = expression.return_type.id();
-    // A parameter that was taken for a text may be NULL.
+    // A text parameter may be NULL, which `literal_in` does not detect, so test the type directly.
     const bool is_text =
         expression.GetExpressionClass() == duckdb::ExpressionClass::BOUND_CONSTANT &&
         expression.return_type == LogicalType::VARCHAR;
     return is_text || type == LogicalTypeId::UNKNOWN || type == LogicalTypeId::SQLNULL;
 }
 
-void add_builtins(duckdb::DatabaseInstance& database) {
-    duckdb::Connection connection(database);
-    auto& context = *connection.context;
-    context.RunFunctionInTransaction([&] {
-        for (const auto& [name, lines] : lines_by_name()) add_name(context, name);
-        for_each_line([&](const Builtin& builtin) {
-            if ((builtin.traits & Builtin::kOverload) != 0) add_overload(context, builtin);
-        });
-        add_builtin_operators(context);
-        correct_functions(context);
-        add_float_errors(context);
-        add_integer_series(context);
-        add_jsonb_type(context);
+void add_builtins(ClientContext& context) {
+    for (const auto& [name, lines] : lines_by_name()) add_name(context, name);
+    for_each_line([&](const Builtin& builtin) {
+        if ((builtin.traits & Builtin::kOverload) != 0) add_overload(context, builtin);
     });
+    add_builtin_operators(context);
+    correct_functions(context);
+    add_float_errors(context);
+    add_jsonb_type(context);
 }
 
 }  // namespace dlog::duck

@@ -1,6 +1,6 @@
-/// PostgreSQL's functions and operators that DuckDB lacks, or has with another meaning. Each is a
-/// line of a table. In DuckDB's catalog they have names of their own, which `postgres_sql` puts
-/// into a user's statements, so the SQL that the engine writes itself keeps DuckDB's meanings.
+/// PostgreSQL functions and operators that DuckDB lacks or defines differently. Each overload is an
+/// entry in a `Builtin` table. They have prefixed names in DuckDB's catalog, which `postgres_sql`
+/// substitutes in user statements, so the engine's internal SQL keeps DuckDB's semantics.
 #pragma once
 
 #include <cstdint>
@@ -14,6 +14,7 @@
 #include "builtins/times.h"
 #include "duck/duckdb.h"
 #include "duck/errors.h"
+#include "duck/plan_expressions.h"
 #include "types/time_zones.h"
 
 namespace dlog::builtins {
@@ -22,9 +23,7 @@ class Regexp;
 
 namespace dlog::duck {
 
-using BoundArguments = duckdb::vector<duckdb::unique_ptr<duckdb::Expression>>;
-
-/// The arguments of a function in one row. Each has the type that the signature names.
+/// The arguments of a function call for one row, cast to the types in the signature.
 class Call {
   public:
     Call(duckdb::DataChunk& input, duckdb::ExpressionState& state, duckdb::LogicalType result);
@@ -37,14 +36,14 @@ class Call {
     }
     [[nodiscard]] const duckdb::LogicalType& result_type() const { return result_; }
 
-    /// True for an argument that was left out, too.
+    /// Also returns true for an omitted argument.
     [[nodiscard]] bool is_null(std::size_t i) const;
     [[nodiscard]] duckdb::Value value(std::size_t i) const { return input_.GetValue(i, row_); }
     [[nodiscard]] std::string_view text(std::size_t i) const;
     [[nodiscard]] std::int64_t integer(std::size_t i) const { return at<std::int64_t>(i); }
     [[nodiscard]] double real(std::size_t i) const { return at<double>(i); }
     [[nodiscard]] builtins::Interval interval(std::size_t i) const;
-    /// These four return `otherwise`, or nothing, if `is_null`.
+    /// These accessors return `otherwise`, or nullopt, if the argument is NULL or omitted.
     [[nodiscard]] std::string_view text_or(std::size_t i, std::string_view otherwise) const {
         return is_null(i) ? otherwise : text(i);
     }
@@ -54,20 +53,20 @@ class Call {
     [[nodiscard]] std::optional<std::int64_t> optional_integer(std::size_t i) const {
         return is_null(i) ? std::nullopt : std::optional(integer(i));
     }
-    /// The value as PostgreSQL prints it, whatever its type is.
+    /// Returns an argument of any type in PostgreSQL's text output format.
     [[nodiscard]] std::optional<std::string> printed(std::size_t i) const;
-    /// The elements of a `text[]`.
+    /// Returns the elements of a `text[]` argument.
     [[nodiscard]] std::vector<std::optional<std::string>> texts(std::size_t i) const;
-    /// Any date or time; a `timestamptz` in the session's zone. Nothing for an infinity.
+    /// Reads any date or time type, `timestamptz` in the session time zone. Infinity gives nullopt.
     [[nodiscard]] std::optional<builtins::Moment> moment(std::size_t i);
-    /// The last pattern is kept, since rows ask for the same one.
+    /// Compiles the pattern. The last one is cached, since most rows use the same pattern.
     [[nodiscard]] const builtins::Regexp& regexp(std::string_view pattern, std::string_view flags);
 
     [[nodiscard]] ZoneLookup& zones();
 
-    /// The result of a function that returns a `time`, a `timestamp` or a `timestamptz`.
+    /// Builds the result of a function that returns `time`, `timestamp` or `timestamptz`.
     [[nodiscard]] duckdb::Value time(std::int64_t micros) const;
-    /// The result of a function that returns a list.
+    /// Builds the result of a function that returns a list.
     [[nodiscard]] duckdb::Value list(duckdb::vector<duckdb::Value> elements) const;
 
   private:
@@ -86,26 +85,26 @@ class Call {
 
 struct Builtin {
     enum Trait : std::uint8_t {
-        kTakesNull = 1,  ///< without it, a NULL argument makes the result NULL
+        kTakesNull = 1,  ///< otherwise a NULL argument gives a NULL result
         kVolatile = 2,
-        kStable = 4,     ///< the result stays the same within a statement only
+        kStable = 4,     ///< the result is constant only within a statement
         kSet = 8,        ///< returns its rows as a list
-        kOverload = 16,  ///< joins DuckDB's function of this name; its parameters are all required
+        kOverload = 16,  ///< overloads DuckDB's function; no optional parameters
     };
 
     std::string_view name;
-    /// PostgreSQL's types, as in "jsonb text[] bool? -> jsonb". A parameter with `?` may be left
-    /// out, and one with `...` stands for any number. `int` is any integer, `numeric` any number,
-    /// and `element` is what all parameters of the type `array` hold. The result `jsonb{}` is a
-    /// list of a `key` and a `value`. Of the lines that fit a call equally well, the first is
-    /// taken. If none fits, DuckDB's function of that name is.
+    /// PostgreSQL type names, as in "jsonb text[] bool? -> jsonb". `?` marks an optional parameter
+    /// and `...` a variadic one. `int` is any integer, `numeric` any number, and `element` the
+    /// common element type of the `array` parameters. The result `jsonb{}` is a list of (`key`,
+    /// `value`) pairs. Among equally good overloads, the first wins. If none matches, DuckDB's
+    /// function of the same name is used.
     std::string_view signature;
     duckdb::Value (*run)(Call& call);
     int traits = 0;
-    /// Returns the name of DuckDB's function if that is to take the call, else null. It may change
-    /// the arguments for it. An empty name replaces the call by its first argument.
+    /// Returns the name of a DuckDB function that should handle the call instead, or null. It may
+    /// modify the arguments. An empty name replaces the call with its first argument.
     const char* (*delegate)(BoundArguments& arguments) = nullptr;
-    /// Replaces `run` where a `Value` for each row would cost much more than the function.
+    /// A vectorized alternative to `run`, for when a `Value` per row would dominate the cost.
     void (*run_chunk)(duckdb::DataChunk&, duckdb::ExpressionState&, duckdb::Vector&) = nullptr;
 };
 
@@ -119,30 +118,23 @@ std::span<const Builtin> modifier_builtins();
 std::span<const Builtin> array_builtins();
 std::span<const Builtin> number_builtins();
 
-/// Returns the first line with this name that is no `kOverload`, or null.
+/// Returns the first entry with this name that is not a `kOverload`, or null.
 const Builtin* find_builtin(std::string_view name);
-/// The name in DuckDB's catalog, and the way back. Other names come back as they are.
-std::string builtin_name(std::string_view name);
-std::string_view plain_name(std::string_view name);
 
-/// Makes `function` one that runs this line, for these arguments.
+/// Sets up `function` to run `builtin` with these arguments.
 duckdb::unique_ptr<duckdb::FunctionData> bind_builtin(duckdb::ClientContext& context,
                                                       const Builtin& builtin,
                                                       duckdb::ScalarFunction& function,
                                                       BoundArguments& arguments);
-/// Binds a call of a scalar function in the system's catalog. Throws if none fits.
-duckdb::unique_ptr<duckdb::Expression> bind_function(duckdb::ClientContext& context,
-                                                     const std::string& name,
-                                                     BoundArguments arguments);
-/// The text of a literal in quotes, or of a parameter that was taken for a text; else null.
+/// Returns the value of a string literal, or of a parameter bound as text. Otherwise returns null.
 const std::string* literal_in(const duckdb::Expression& expression);
-/// Whether only what stands around the expression can give it a type.
+/// Returns whether the expression's type must be inferred from its context.
 bool is_untyped(const duckdb::Expression& expression);
 
-/// Adds the tables, the operators of `builtin_operators.h` and the type JSONB.
-void add_builtins(duckdb::DatabaseInstance& database);
+/// Registers all `Builtin` tables, `builtin_operators.h` and the JSONB type. Needs a transaction.
+void add_builtins(duckdb::ClientContext& context);
 
-/// A text as a function's result. Nothing is NULL.
+/// Converts a string to a function result. nullopt becomes NULL.
 inline duckdb::Value text_value(std::optional<std::string_view> text) {
     return text ? duckdb::Value(std::string(*text)) : duckdb::Value();
 }

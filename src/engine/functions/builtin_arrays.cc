@@ -1,16 +1,14 @@
-/// The functions and operators of arrays (PostgreSQL 15 §9.19). An array of several dimensions is a
-/// list of lists, and each dimension begins with 1.
+/// Array functions and operators (PostgreSQL 15 §9.19). A multidimensional array is a list of
+/// lists, and the lower bound of each dimension is 1.
 #include <algorithm>
 #include <unordered_set>
 #include <utility>
 
-#include <duckdb/planner/expression/bound_cast_expression.hpp>
-
+#include "base/sqlstate.h"
 #include "builtins/texts.h"
+#include "duck/memory_limit.h"
 #include "functions/builtin.h"
 #include "types/jsonb_type.h"
-#include "duck/memory_limit.h"
-#include "translate/nested_nulls.h"
 #include "types/postgres_text.h"
 
 namespace dlog::duck {
@@ -38,14 +36,14 @@ void add_leaves(const Value& array, ArrayElements& to) {
     }
 }
 
-/// The elements of all dimensions.
+/// Returns the elements of all dimensions as a flat list.
 ArrayElements leaves(const Call& call, std::size_t i) {
     ArrayElements all;
     add_leaves(call.value(i), all);
     return all;
 }
 
-/// An empty array has no dimensions.
+/// Returns the size of each dimension. An empty array has no dimensions.
 std::vector<std::size_t> dimensions(const Call& call) {
     const Value array = call.value(0);
     std::vector<std::size_t> sizes;
@@ -56,7 +54,7 @@ std::vector<std::size_t> dimensions(const Call& call) {
     return sizes;
 }
 
-/// The size of the dimension that the second argument names; 0 if there is none.
+/// Returns the size of the dimension given by the second argument, or 0 if it does not exist.
 std::size_t size_of_dimension(const Call& call) {
     const auto sizes = dimensions(call);
     const std::int64_t number = call.integer(1);
@@ -85,7 +83,7 @@ Value subscripts(Call& call) {
     return call.list(std::move(numbers));
 }
 
-/// `wanted` is a result of `comparable_value`.
+/// `wanted` must be a result of `comparable_value`.
 bool is_same_element(const Value& element, const Value& wanted) {
     if (element.IsNull() || wanted.IsNull()) return element.IsNull() == wanted.IsNull();
     return Value::NotDistinctFrom(comparable_value(element), wanted);
@@ -104,7 +102,7 @@ ArrayElements positions(const Call& call, std::int64_t first) {
 Value array_position(Call& call) {
     if (call.is_null(0)) return Value();
     if (call.size() > 2 && call.is_null(2))
-        raise({.sqlstate = "22004", .message = "initial position must not be null"});
+        raise(sqlstate::kNullValueNotAllowed, "initial position must not be null");
     const ArrayElements found = positions(call, call.optional_integer(2).value_or(1));
     return found.empty() ? Value() : found.front();
 }
@@ -118,7 +116,7 @@ Value array_replace(Call& call) {
     std::size_t bytes = 0;
     for (Value& element : array_elements(call, 0)) {
         const bool is_wanted = is_same_element(element, wanted);
-        if (is_wanted) expect_room_for_value(bytes += added_bytes);
+        if (is_wanted) check_value_size(bytes += added_bytes);
         if (!is_wanted || call.size() > 2) kept.push_back(is_wanted ? call.value(2) : element);
     }
     return call.list(std::move(kept));
@@ -126,23 +124,22 @@ Value array_replace(Call& call) {
 
 Value array_fill(Call& call) {
     if (call.is_null(1) || std::ranges::any_of(array_elements(call, 1), &Value::IsNull))
-        raise({.sqlstate = "22004", .message = "the dimensions of an array cannot be null"});
+        raise(sqlstate::kNullValueNotAllowed, "the dimensions of an array cannot be null");
     const ArrayElements sizes = array_elements(call, 1);
     if (sizes.size() > 1)
-        refuse("array_fill() makes arrays of one dimension", "Put one call within another.");
+        reject("array_fill() supports only one dimension", "Nest one call in another.");
     const std::int32_t size = sizes.empty() ? 0 : sizes[0].GetValue<std::int32_t>();
-    if (size < 0) raise({.sqlstate = "54000", .message = "array size exceeds the maximum allowed"});
+    if (size < 0) raise(sqlstate::kProgramLimitExceeded, "array size exceeds the maximum allowed");
     const auto count = static_cast<std::size_t>(size);
-    expect_room_for_value(count * (builtins::kElementBytes + call.printed(0).value_or("").size()));
+    check_value_size(count * (builtins::kElementBytes + call.printed(0).value_or("").size()));
     return call.list(ArrayElements(count, call.value(0)));
 }
 
 Value trim_array(Call& call) {
     ArrayElements kept = array_elements(call, 0);
     if (call.integer(1) < 0 || call.integer(1) > std::ssize(kept))
-        raise({.sqlstate = "2202E",
-               .message = "number of elements to trim must be between 0 and " +
-                          std::to_string(kept.size())});
+        raise(sqlstate::kArraySubscriptError,
+              "number of elements to trim must be between 0 and " + std::to_string(kept.size()));
     kept.erase(kept.end() - call.integer(1), kept.end());
     return call.list(std::move(kept));
 }
@@ -158,7 +155,7 @@ Value to_string(Call& call) {
                 : element.type().id() == LogicalTypeId::VARCHAR
                     ? duckdb::StringValue::Get(element)
                     : postgres_text(call.context(), element);
-        expect_room_for_value(text.size());
+        check_value_size(text.size());
     }
     return Value(std::move(text));
 }
@@ -169,10 +166,11 @@ struct ElementIdentity {
         return Value::NotDistinctFrom(one, other);
     }
 };
-/// For results of `comparable_value` that are not NULL.
+/// Holds non-NULL results of `comparable_value`.
 using ElementSet = std::unordered_set<Value, ElementIdentity, ElementIdentity>;
 
-/// Whether the argument `whole` has all or any of the elements of the other. NULL is in no array.
+/// Returns whether argument `whole` contains all (or any) elements of the other. NULL never
+/// matches.
 template <std::size_t whole, bool wants_all>
 Value has_elements(Call& call) {
     ElementSet known;
@@ -184,7 +182,7 @@ Value has_elements(Call& call) {
     return Value::BOOLEAN(wants_all);
 }
 
-/// Completes array_agg(DISTINCT), which takes 1 and 1.0 for two values of JSONB.
+/// Removes the JSONB duplicates that array_agg(DISTINCT) misses, such as 1 and 1.0.
 Value distinct_elements(Call& call) {
     ElementSet seen;
     ArrayElements kept;
@@ -194,11 +192,11 @@ Value distinct_elements(Call& call) {
     return call.list(std::move(kept));
 }
 
-/// Counts the thresholds that the operand has reached.
+/// width_bucket(operand, thresholds): counts the thresholds that are at most the operand.
 Value threshold_bucket(Call& call) {
     const ArrayElements thresholds = array_elements(call, 1);
     if (std::ranges::any_of(thresholds, &Value::IsNull))
-        raise({.sqlstate = "22004", .message = "thresholds array must not contain NULLs"});
+        raise(sqlstate::kNullValueNotAllowed, "thresholds array must not contain NULLs");
     const Value operand = comparable_value(call.value(0));
     // A binary search, as in PostgreSQL, so that unsorted thresholds give the same result.
     std::size_t low = 0;
@@ -218,8 +216,7 @@ const char* unless_array_subscript(BoundArguments& arguments) {
     arguments.pop_back();
     if (container != LogicalTypeId::LIST) return "";
     if (arguments[0]->return_type.IsNumeric())
-        arguments[0] = duckdb::BoundCastExpression::AddDefaultCastToType(
-            std::move(arguments[0]), duckdb::LogicalType::BIGINT);
+        cast_argument(arguments[0], duckdb::LogicalType::BIGINT);
     return "pg:subscript";
 }
 
@@ -230,7 +227,7 @@ const char* flatten_dimensions(BoundArguments& arguments) {
          type = &duckdb::ListType::GetChildType(*type))
         ++count;
     if (count > 2)
-        refuse("unnest() takes arrays of at most two dimensions", "Use unnest(flatten(array)).");
+        reject("unnest() supports at most two array dimensions", "Use unnest(flatten(array)).");
     return count == 2 ? "flatten" : "";
 }
 
@@ -246,10 +243,11 @@ Value all_fields_are(Call& call) {
 
 const char* unless_array_or_row(BoundArguments& arguments) {
     const duckdb::LogicalType& type = arguments[0]->return_type;
-    // The plan has to show that a `char(n)` has become another text type.
+    // A cast from `char(n)` to another string type must remain visible in the plan.
     if (type == duckdb::LogicalType::VARCHAR && arguments.size() > 1) return "pg:fit_type";
-    const bool is_row = type.id() == LogicalTypeId::STRUCT &&
-                        (duckdb::StructType::IsUnnamed(type) || is_whole_row(*arguments[0]));
+    const bool is_row =
+        type.id() == LogicalTypeId::STRUCT &&
+        (duckdb::StructType::IsUnnamed(type) || whole_row_columns(*arguments[0]) != nullptr);
     return is_row || (type.id() == LogicalTypeId::LIST && !type.HasAlias()) ? nullptr : "";
 }
 
@@ -267,9 +265,9 @@ constexpr Builtin kArrayBuiltins[] = {
     {"unnest_input", "any -> any", nullptr, 0, flatten_dimensions},
     {"distinct_elements", "array -> array", distinct_elements, 0,
      [](BoundArguments& arguments) {
-         return contains_jsonb(arguments[0]->return_type) ? nullptr : "";
+         return needs_sort_key(arguments[0]->return_type) ? nullptr : "";
      }},
-    // An array is cast to the text `{1,NULL}`, and a row to `(1,)`. The text is the target type.
+    // Casts an array to `{1,NULL}` and a row to `(1,)`. The second argument is the target type.
     {"nested_text", "any text? -> text",
      [](Call& call) { return Value(composite_text(call.context(), call.value(0))); }, 0,
      unless_array_or_row},

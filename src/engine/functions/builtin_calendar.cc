@@ -1,14 +1,15 @@
-/// The fields, constructors and zones of dates and times (PostgreSQL 15 §9.9).
+/// Date and time functions: field extraction, constructors and time zones (PostgreSQL 15 §9.9).
 #include <cmath>
 #include <limits>
 
-#include "builtins/characters.h"
+#include "base/ascii.h"
+#include "base/sqlstate.h"
 #include "builtins/time_units.h"
-#include "functions/builtin.h"
-#include "functions/builtin_signature.h"
 #include "duck/vectors.h"
+#include "functions/builtin.h"
 #include "pgtypes/time_input.h"
 #include "pgtypes/zones.h"
+#include "types/type_names.h"
 
 namespace dlog::duck {
 namespace {
@@ -21,18 +22,18 @@ using duckdb::Value;
 // ---- Fields. The unit is the first argument, and the time the second.
 
 [[noreturn]] void raise_bad_unit(const Call& call, const char* sqlstate, const char* problem) {
-    raise({.sqlstate = sqlstate,
-           .message = "unit " + builtins::cited(call.text(0)) + ' ' + problem + " for type " +
-                      postgres_name(call.type(1))});
+    raise(sqlstate, "unit " + builtins::cited(call.text(0)) + ' ' + problem + " for type " +
+                        postgres_name(call.type(1)));
 }
 
 TimeUnit unit_argument(const Call& call, TimeUnit largest = TimeUnit::kZoneMinute) {
     const auto unit = builtins::find_time_unit(call.text(0));
-    if (!unit || *unit > largest) raise_bad_unit(call, "22023", "not recognized");
+    if (!unit || *unit > largest)
+        raise_bad_unit(call, sqlstate::kInvalidParameterValue, "not recognized");
     return *unit;
 }
 
-/// Returns nothing for an infinity.
+/// Returns nullopt for an infinite value.
 std::optional<std::int64_t> time_field(Call& call, TimeUnit unit) {
     const LogicalTypeId type = call.type(1).id();
     std::optional<std::int64_t> field;
@@ -45,11 +46,13 @@ std::optional<std::int64_t> time_field(Call& call, TimeUnit unit) {
     } else {
         return std::nullopt;
     }
-    if (!field) raise_bad_unit(call, "0A000", "not supported, or out of range,");
+    if (!field)
+        raise_bad_unit(call, sqlstate::kFeatureNotSupported, "not supported, or out of range,");
     return field;
 }
 
-/// `date_part` with T = double. For `extract`, the caller divides by `builtins::divisor_of`.
+/// Implements `date_part` (T = double) and `extract`, whose caller divides by
+/// `builtins::divisor_of`.
 template <class T>
 void extract_fields(duckdb::DataChunk& input, duckdb::ExpressionState& state,
                     duckdb::Vector& result) {
@@ -66,9 +69,9 @@ void extract_fields(duckdb::DataChunk& input, duckdb::ExpressionState& state,
         if (!field && !builtins::is_monotonic(*unit)) return false;
         if constexpr (std::is_integral_v<T>) {
             if (!field)
-                raise({.sqlstate = "22003",
-                       .message = "the field of an infinite time is not a finite numeric",
-                       .hint = "date_part() returns Infinity. isfinite() finds such times."});
+                raise(sqlstate::kNumericValueOutOfRange,
+                      "cannot extract this field from an infinite date or timestamp",
+                      "Use date_part(), which returns Infinity, or filter with isfinite().");
             fields[row] = *field;
         } else if (field) {
             fields[row] = static_cast<T>(*field) / static_cast<T>(builtins::divisor_of(*unit));
@@ -80,8 +83,8 @@ void extract_fields(duckdb::DataChunk& input, duckdb::ExpressionState& state,
     });
 }
 
-/// DuckDB is right for units up to a year, and can turn their comparisons into ranges. But with a
-/// zone, it moves the first of two ambiguous hours to the second.
+/// DuckDB's date_trunc is correct for units up to a year, and can turn comparisons into ranges.
+/// With a time zone, however, it moves the first of two ambiguous DST hours to the second.
 const char* if_short_unit(BoundArguments& arguments) {
     const std::string* const name = literal_in(*arguments[0]);
     const auto unit = name == nullptr ? std::nullopt : builtins::find_time_unit(*name);
@@ -105,7 +108,7 @@ Value truncate_zoned(Call& call) {
     if (!is_finite_time(call.integer(1))) return call.value(1);
     const std::int64_t local = to_local(zone, call.integer(1));
     const std::int64_t start = value_or_raise(builtins::date_trunc(unit, local));
-    // Short units keep the offset, so that an ambiguous hour stays the one that it is.
+    // Units shorter than a day keep the UTC offset, so an ambiguous DST hour does not shift.
     return call.time(unit < TimeUnit::kDay ? call.integer(1) - (local - start)
                                            : to_utc(zone, start));
 }
@@ -115,7 +118,7 @@ Value truncate_interval(Call& call) {
         builtins::date_trunc(unit_argument(call, TimeUnit::kMillennium), call.interval(1)));
 }
 
-// ---- Zones
+// ---- Time zones
 
 Value convert_zone(Call& call, contract::TimeZone& zone) {
     const LogicalTypeId type = call.type(1).id();
@@ -124,7 +127,7 @@ Value convert_zone(Call& call, contract::TimeZone& zone) {
     const builtins::Moment time = *call.moment(1);
     const std::int32_t offset_s = call.zones().current_offset_s(zone);
     if (std::abs(offset_s) > duckdb::dtime_tz_t::MAX_OFFSET)
-        raise({.sqlstate = "22009", .message = "time zone displacement out of range"});
+        raise(sqlstate::kInvalidTimeZoneDisplacementValue, "time zone displacement out of range");
     const std::int64_t micros = time.local_micros + (offset_s - *time.offset) * kSecondMicros;
     return Value::TIMETZ({duckdb::dtime_t(builtins::time_of_day(micros)), offset_s});
 }
@@ -136,9 +139,8 @@ Value at_named_zone(Call& call) {
 Value at_offset(Call& call) {
     const builtins::Interval offset = call.interval(0);
     if (offset.months != 0 || offset.days != 0 || offset.micros / builtins::kDayMicros != 0)
-        raise(
-            {.sqlstate = "22023",
-             .message = "interval time zone \"" + *call.printed(0) + "\" must be less than a day"});
+        raise(sqlstate::kInvalidParameterValue,
+              "interval time zone \"" + *call.printed(0) + "\" must be less than a day");
     pgtypes::FixedZone zone("", static_cast<std::int32_t>(offset.micros / kSecondMicros));
     return convert_zone(call, zone);
 }
@@ -165,17 +167,17 @@ std::int64_t timestamp_arguments(const Call& call) {
     return value_or_raise(builtins::make_timestamp(date_arguments(call), time_arguments(call, 3)));
 }
 
-/// Here a bare offset counts eastwards, as in a timestamp and unlike in AT TIME ZONE.
+/// A numeric offset is positive east of UTC, as in a timestamp literal and unlike in AT TIME ZONE.
 Value make_timestamptz(Call& call) {
     const std::int64_t local = timestamp_arguments(call);
     if (call.size() == 6) return call.time(to_utc(call.zones().session(), local));
     const std::string_view name = call.text(6);
-    if (name.empty() || builtins::is_letter(name[0]))
+    if (name.empty() || is_letter(name[0]))
         return call.time(to_utc(call.zones().named(name), local));
     const auto seconds = pgtypes::parse_offset(name.substr(1));
     if ((name[0] != '+' && name[0] != '-') || !seconds || *seconds > duckdb::dtime_tz_t::MAX_OFFSET)
-        raise({.sqlstate = "22023",
-               .message = "invalid numeric time zone: " + builtins::cited(name)});
+        raise(sqlstate::kInvalidParameterValue,
+              "invalid numeric time zone: " + builtins::cited(name));
     return call.time(local - (name[0] == '+' ? 1 : -1) * *seconds * kSecondMicros);
 }
 
@@ -186,7 +188,7 @@ constexpr Builtin extract_of(std::string_view signature) {
     return {"extract", signature, nullptr, 0, nullptr, extract_fields<std::int64_t>};
 }
 
-// Like DuckDB's own, the functions that depend on the session's zone are not marked as stable, so
+// As in DuckDB, the functions that depend on the session time zone are not marked as stable, so
 // that materialized views can use them.
 constexpr Builtin kCalendarBuiltins[] = {
     date_part_of("text timestamptz -> float"),
@@ -211,7 +213,7 @@ constexpr Builtin kCalendarBuiltins[] = {
     {"timezone", "interval timestamptz -> timestamp", at_offset},
     {"timezone", "interval timestamp -> timestamptz", at_offset},
     {"timezone", "interval timetz -> timetz", at_offset},
-    // For pg_timezone_abbrevs: those with or without daylight saving time.
+    // For pg_timezone_abbrevs. The argument selects daylight saving or standard time.
     {"zone_abbreviations", "bool -> text[]", zone_abbreviations},
     {"make_date", "int int int -> date",
      [](Call& call) { return Value::DATE(duckdb::date_t(date_arguments(call))); }},

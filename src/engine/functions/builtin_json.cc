@@ -1,15 +1,16 @@
-/// The functions and operators of `json` and `jsonb` (PostgreSQL 15 §9.16). Twins share their code:
-/// the type of the result says which of them runs.
+/// Functions and operators for `json` and `jsonb` (PostgreSQL 15 §9.16). The two variants of a
+/// function share one implementation, which distinguishes them by the result type.
 #include <algorithm>
 #include <utility>
 
-#include "builtins/characters.h"
+#include "base/ascii.h"
+#include "base/sqlstate.h"
 #include "builtins/jsonb.h"
 #include "builtins/texts.h"
+#include "duck/memory_limit.h"
 #include "functions/builtin.h"
 #include "types/json_values.h"
 #include "types/jsonb_type.h"
-#include "duck/memory_limit.h"
 #include "types/postgres_text.h"
 #include "types/values.h"
 
@@ -25,12 +26,12 @@ using duckdb::LogicalTypeId;
 using duckdb::Value;
 
 [[noreturn]] void raise_invalid(std::string message) {
-    raise({.sqlstate = "22023", .message = std::move(message)});
+    raise(sqlstate::kInvalidParameterValue, std::move(message));
 }
 
-// ---- From values to JSON
+// ---- Conversion to JSON
 
-/// "2024-02-29T13:04:05+01:00" for "2024-02-29 13:04:05+01"
+/// Converts "2024-02-29 13:04:05+01" to "2024-02-29T13:04:05+01:00".
 std::string iso_time(std::string text) {
     const std::size_t blank = text.find(' ');
     if (blank == std::string::npos) return text;
@@ -57,7 +58,7 @@ std::string scalar_text(duckdb::ClientContext& context, const Value& value) {
 
 void append_json(std::string& to, duckdb::ClientContext& context, const Value& value) {
     const LogicalType& type = value.type();
-    expect_room_for_value(to.size());
+    check_value_size(to.size());
     if (value.IsNull()) {
         to += "null";
     } else if (holds_json(type)) {
@@ -84,7 +85,7 @@ void append_json(std::string& to, duckdb::ClientContext& context, const Value& v
         to += quote_infinite(json).value_or(json);
     } else if (const std::string text = scalar_text(context, value);
                type.id() == LogicalTypeId::BOOLEAN ||
-               (type.IsNumeric() && !type.HasAlias() && builtins::is_digit(text.back()))) {
+               (type.IsNumeric() && !type.HasAlias() && is_digit(text.back()))) {
         to += text;
     } else {
         builtins::append_string(to, text);
@@ -92,8 +93,7 @@ void append_json(std::string& to, duckdb::ClientContext& context, const Value& v
 }
 
 void append_key(std::string& to, duckdb::ClientContext& context, const Value& key) {
-    if (key.IsNull())
-        raise({.sqlstate = "22004", .message = "a key of an object must not be null"});
+    if (key.IsNull()) raise(sqlstate::kNullValueNotAllowed, "a JSON object key must not be null");
     if (key.type().IsNested() || holds_json(key.type()))
         raise_invalid("key value must be scalar, not array, composite, or json");
     builtins::append_string(to, scalar_text(context, key));
@@ -120,12 +120,11 @@ Value array_of(const Call& call, const duckdb::vector<Value>& elements, bool has
     return json_result(call, json + ']');
 }
 
-/// `parts` are keys and values in turn. `margin` stands within the braces.
+/// `parts` alternates keys and values. `margin` is the padding inside the braces.
 Value object_of(const Call& call, const duckdb::vector<Value>& parts, const char* margin = "") {
     if (parts.size() % 2 != 0)
-        raise({.sqlstate = "22023",
-               .message = "argument list must have even number of elements",
-               .hint = "The arguments are keys and values in turn."});
+        raise(sqlstate::kInvalidParameterValue, "argument list must have even number of elements",
+              "The arguments must alternate keys and values.");
     std::string json = std::string("{") + margin;
     for (std::size_t i = 0; i < parts.size(); i += 2) {
         if (i > 0) json += ", ";
@@ -149,7 +148,7 @@ Value build_object(Call& call) {
     return object_of(call, all_arguments(call));
 }
 
-/// `postgres_sql` has put `list()` within the aggregates.
+/// `postgres_sql` has already collected the aggregate's input with `list()`.
 Value aggregate_array(Call& call) {
     return array_of(call, duckdb::ListValue::GetChildren(call.value(0)), true);
 }
@@ -157,7 +156,8 @@ Value aggregate_object(Call& call) {
     const Value pairs = call.value(0);
     duckdb::vector<Value> parts;
     for (const Value& pair : duckdb::ListValue::GetChildren(pairs)) {
-        if (pair.IsNull() || pair.type().id() != LogicalTypeId::STRUCT) raise_invalid("no pair");
+        if (pair.IsNull() || pair.type().id() != LogicalTypeId::STRUCT)
+            raise_invalid("expected a key/value pair");
         for (const Value& part : duckdb::StructValue::GetChildren(pair)) parts.push_back(part);
     }
     return object_of(call, parts, " ");
@@ -167,7 +167,7 @@ Value object_of_texts(Call& call) {
     const auto first = call.texts(0);
     const auto second = call.size() > 1 ? call.texts(1) : std::vector<Step>();
     if (call.size() > 1 ? first.size() != second.size() : first.size() % 2 != 0)
-        raise({.sqlstate = "2202E", .message = "there must be as many keys as values"});
+        raise(sqlstate::kArraySubscriptError, "there must be as many keys as values");
     duckdb::vector<Value> parts;
     for (std::size_t i = 0; i < first.size(); ++i) {
         parts.push_back(text_value(first[i]));
@@ -176,7 +176,7 @@ Value object_of_texts(Call& call) {
     return object_of(call, parts);
 }
 
-/// DuckDB's json_object() takes keys and values in turn.
+/// DuckDB's json_object() takes alternating keys and values instead of arrays.
 const char* unless_arrays(BoundArguments& arguments) {
     const std::string* const literal = literal_in(*arguments[0]);
     return is_untyped(*arguments[0]) && (literal == nullptr || !literal->starts_with('{'))
@@ -184,9 +184,9 @@ const char* unless_arrays(BoundArguments& arguments) {
                : nullptr;
 }
 
-// ---- Parts
+// ---- Extraction
 
-/// A part as JSON, or as the text that `->>` makes of it.
+/// Returns an extracted value as JSON, or as text in the way `->>` does.
 Value part_as(const LogicalType& type, std::optional<std::string_view> part) {
     if (!part) return Value();
     if (!holds_json(type)) return text_value(builtins::as_text(*part));
@@ -201,7 +201,7 @@ Value member(Call& call) {
 
 Value json_element(Call& call) {
     const std::string_view json = call.text(0);
-    // PostgreSQL keeps a jsonb scalar as an array of one.
+    // PostgreSQL stores a jsonb scalar as a one-element array, so the indexes 0 and -1 return it.
     if (is_jsonb(call.type(0)) && is_scalar(kind_of(json)) &&
         (call.integer(1) == 0 || call.integer(1) == -1))
         return part_as(call.result_type(), json);
@@ -218,11 +218,11 @@ Value at_steps(Call& call) {
     return part_as(call.result_type(), builtins::value_at(call.text(0), path));
 }
 
-/// Rejects a literal key that is probably meant as one of DuckDB's paths, and would give NULL.
+/// Rejects a literal key that looks like a DuckDB JSON path, and would silently give NULL.
 const char* reject_path(BoundArguments& arguments) {
     const std::string* const key = arguments.size() == 2 ? literal_in(*arguments[1]) : nullptr;
     if (key != nullptr && (*key == "$" || key->starts_with("$.") || key->starts_with("$[")))
-        refuse("the JSON key \"" + *key + "\" looks like a path",
+        reject("the JSON key \"" + *key + "\" looks like a path",
                "For a path, use #>> '{a,b}', jsonpath() or json_extract_string(). For a key with "
                "this name, use #>> ARRAY[key].");
     return nullptr;
@@ -234,7 +234,7 @@ std::vector<builtins::JsonChild> children(const Call& call, JsonKind wanted) {
         raise_invalid(std::string(wanted == JsonKind::kArray ? "cannot extract elements from "
                                                              : "cannot extract members from ") +
                       (is_scalar(kind) ? "a scalar" : "an " + std::string(name_of(kind))));
-    expect_room_for_value(builtins::count_children(call.text(0)) * builtins::kElementBytes);
+    check_value_size(builtins::count_children(call.text(0)) * builtins::kElementBytes);
     return builtins::children_of(call.text(0));
 }
 
@@ -280,7 +280,7 @@ Value typed_part(duckdb::ClientContext& context, std::string_view part, const Lo
     if (type.id() != LogicalTypeId::LIST || kind_of(part) != JsonKind::kArray)
         return parameter_of(context, holds_json(type) ? std::string(part) : builtins::as_text(part),
                             type);
-    expect_room_for_value(builtins::count_children(part) * builtins::kElementBytes);
+    check_value_size(builtins::count_children(part) * builtins::kElementBytes);
     const LogicalType& element_type = duckdb::ListType::GetChildType(type);
     duckdb::vector<Value> elements;
     for (const auto& child : builtins::children_of(part))
@@ -288,7 +288,7 @@ Value typed_part(duckdb::ClientContext& context, std::string_view part, const Lo
     return Value::LIST(element_type, std::move(elements));
 }
 
-/// A column of `json_to_record`. The third argument is a NULL of the column's type.
+/// Returns one column of `json_to_record`. The third argument is a NULL of the column's type.
 Value record_field(Call& call) {
     if (call.is_null(0) || call.is_null(1) || kind_of(call.text(0)) == JsonKind::kNull)
         return Value();
@@ -297,7 +297,7 @@ Value record_field(Call& call) {
     return part ? typed_part(call.context(), *part, call.type(2)) : Value();
 }
 
-// ---- Conditions and changes
+// ---- Predicates and modification
 
 template <bool wants_all>
 Value has_keys(Call& call) {
@@ -324,7 +324,7 @@ Value set_lax(Call& call) {
     if (treatment == "delete_key") return edited(call, Edit::kDelete);
     if (treatment == "return_target") return text_value(call.text(0));
     if (treatment == "raise_exception")
-        raise({.sqlstate = "22004", .message = "JSON value must not be null"});
+        raise(sqlstate::kNullValueNotAllowed, "JSON value must not be null");
     raise_invalid(
         R"(null_value_treatment must be "delete_key", "return_target", "use_json_null", or )"
         R"("raise_exception")");
@@ -334,7 +334,7 @@ Value strip_nulls(Call& call) {
     return json_result(call, builtins::without_nulls(call.text(0)));
 }
 
-/// greatest() and least(). DuckDB's would compare the texts.
+/// greatest() and least() for JSONB. DuckDB's versions would compare the JSON as strings.
 template <bool wants_greatest>
 Value extreme_jsonb(Call& call) {
     std::optional<std::string_view> best;
@@ -410,7 +410,7 @@ constexpr Builtin kJsonBuiltins[] = {
                        call.text(2));
      }},
     {"jsonb_pretty", "jsonb -> text",
-     [](Call& call) { return text_value(builtins::pretty(call.text(0), has_room_for_value)); }},
+     [](Call& call) { return text_value(builtins::pretty(call.text(0), fits_value_limit)); }},
     {"jsonb_sort_key", "jsonb -> bytea",
      [](Call& call) { return Value::BLOB_RAW(builtins::sort_key(call.text(0))); }},
     {"jsonb_sort_key", "any -> bytea",

@@ -1,4 +1,4 @@
-/// The functions of numbers (PostgreSQL 15 §9.3, §9.8), and a few that take any value.
+/// Numeric functions (PostgreSQL 15 §9.3, §9.8), and a few functions that accept any type.
 #include <algorithm>
 #include <array>
 #include <charconv>
@@ -7,15 +7,16 @@
 
 #include <duckdb/planner/expression/bound_cast_expression.hpp>
 
+#include "base/sqlstate.h"
 #include "builtins/decimal.h"
 #include "builtins/number_template.h"
 #include "builtins/texts.h"
 #include "functions/builtin.h"
 #include "functions/builtin_operators.h"
-#include "functions/builtin_signature.h"
 #include "functions/float_errors.h"
-#include "types/numeric.h"
 #include "functions/numeric_operators.h"
+#include "types/numeric.h"
+#include "types/type_names.h"
 
 namespace dlog::duck {
 namespace {
@@ -27,7 +28,7 @@ using duckdb::Value;
 
 Decimal decimal_at(const Call& call, std::size_t i) {
     const auto number = Decimal::parse(*call.printed(i));
-    if (!number) raise({.sqlstate = "22003", .message = "the number is not finite"});
+    if (!number) raise(sqlstate::kNumericValueOutOfRange, "the number is not finite");
     return *number;
 }
 
@@ -65,7 +66,7 @@ Value scale(Call& call) {
     return Value::INTEGER(static_cast<std::int32_t>(number.fraction.size()));
 }
 
-/// The count wraps around at the width of the result, as in PostgreSQL on x86-64 and ARM64.
+/// The shift count is taken modulo the bit width, as in PostgreSQL on x86-64 and ARM64.
 template <class Integer, bool is_left>
 Value shift_bits(Call& call) {
     const auto number = +call.value(0).GetValue<Integer>();
@@ -73,7 +74,7 @@ Value shift_bits(Call& call) {
     return Value::CreateValue(static_cast<Integer>(is_left ? number << count : number >> count));
 }
 
-/// Leaves the integer types that PostgreSQL lacks to DuckDB.
+/// Delegates to DuckDB for the integer types that PostgreSQL lacks.
 template <bool is_left>
 const char* delegate_shift(BoundArguments& arguments) {
     if (arguments[0]->return_type.id() == LogicalTypeId::BIGINT) return nullptr;
@@ -92,12 +93,8 @@ Value to_hex(Call& call) {
 
 // ---- Rounding
 
-void cast_argument(duckdb::unique_ptr<duckdb::Expression>& argument, const LogicalType& type) {
-    argument = duckdb::BoundCastExpression::AddDefaultCastToType(std::move(argument), type);
-}
-
-/// Gives the only argument the type that PostgreSQL rounds it in: `numeric` or `double precision`.
-/// Returns whether it is the former.
+/// Casts the only argument to the type that PostgreSQL rounds it in: `numeric` or `double
+/// precision`. Returns true for `numeric`.
 bool promote_for_rounding(BoundArguments& arguments) {
     const LogicalType type = arguments[0]->return_type;
     if (type.id() == LogicalTypeId::HUGEINT) cast_argument(arguments[0], widest_decimal(0));
@@ -115,8 +112,8 @@ const char* delegate_rounding(BoundArguments& arguments) {
     return name;
 }
 
-/// Whether DuckDB can round to the second argument's places. For exact numbers they decide the
-/// result's scale, so they must be a constant.
+/// Returns whether DuckDB can round to the given number of decimal places. For exact types, that
+/// number determines the result's scale, so it must be a constant.
 bool prepare_rounding_to_places(BoundArguments& arguments) {
     const LogicalType type = arguments[0]->return_type;
     if (type.IsFloating()) return true;
@@ -181,14 +178,15 @@ const char* delegate_power(BoundArguments& arguments) {
 Value numeric_square_root(Call& call) {
     const Quad number = quad_at(call, 0);
     if (number < 0)
-        raise({.sqlstate = "2201F", .message = "cannot take square root of a negative number"});
+        raise(sqlstate::kInvalidArgumentForPowerFunction,
+              "cannot take square root of a negative number");
     return numeric_value(call, __builtin_sqrtf128(number));
 }
 
 Quad natural_logarithm(Quad number) {
     if (number <= 0)
-        raise(
-            {.sqlstate = "2201E", .message = "cannot take logarithm of zero or a negative number"});
+        raise(sqlstate::kInvalidArgumentForLog,
+              "cannot take logarithm of zero or a negative number");
     return __builtin_logf128(number);
 }
 
@@ -210,7 +208,7 @@ const char* delegate_logarithm(BoundArguments& arguments) {
 template <class Number>
 Value bucket_number(Number operand, Number low, Number high, std::int64_t count) {
     const auto expect = [](bool holds, const char* message) {
-        if (!holds) raise({.sqlstate = "2201G", .message = message});
+        if (!holds) raise(sqlstate::kInvalidArgumentForWidthBucketFunction, message);
     };
     expect(count > 0, "count must be greater than zero");
     expect(!__builtin_isnan(operand), "operand cannot be NaN");
@@ -227,7 +225,7 @@ Value width_bucket(Call& call) {
     const auto count = call.value(3).GetValue<std::int32_t>();
     if (call.type(0).IsFloating())
         return bucket_number(call.real(0), call.real(1), call.real(2), count);
-    // Integers in the finest unit keep the boundaries exact.
+    // Scaling to integers at the largest scale keeps the bucket boundaries exact.
     const Quad one = quad_power_of_ten(std::max(
         {decimal_scale(call.type(0)), decimal_scale(call.type(1)), decimal_scale(call.type(2))}));
     const auto units = [&](std::size_t i) { return __builtin_roundf128(quad_at(call, i) * one); };
@@ -240,12 +238,12 @@ const char* prepare_width_bucket(BoundArguments& arguments) {
     return nullptr;
 }
 
-// ---- Degrees. Results are exact where they can be: sind(30) is 0.5.
+// ---- Trigonometry in degrees. Results are exact where possible: sind(30) is 0.5.
 
 constexpr double kDegree = std::numbers::pi / 180;
 
 double sine(double degrees) {
-    if (std::isinf(degrees)) raise({.sqlstate = "22003", .message = "input is out of range"});
+    if (std::isinf(degrees)) raise(sqlstate::kNumericValueOutOfRange, "input is out of range");
     double angle = std::remainder(degrees, 360);
     if (std::abs(angle) > 90) angle = std::copysign(180, angle) - angle;
     return std::abs(angle) == 30 ? std::copysign(0.5, angle) : std::sin(angle * kDegree);
@@ -256,11 +254,11 @@ double cosine(double degrees) {
 }
 
 double arc_sine(double number) {
-    if (std::abs(number) > 1) raise({.sqlstate = "22003", .message = "input is out of range"});
+    if (std::abs(number) > 1) raise(sqlstate::kNumericValueOutOfRange, "input is out of range");
     return std::abs(number) == 0.5 ? std::copysign(30, number) : std::asin(number) / kDegree;
 }
 
-/// Adding zero takes the sign off a zero.
+/// Adding 0.0 turns -0.0 into 0.0.
 Value real_value(double number) {
     return Value::DOUBLE(number + 0.0);
 }
@@ -277,9 +275,9 @@ Value count_arguments(Call& call) {
 Value descending_fractions(Call& call) {
     const std::string text = call.value(0).ToString();
     if (text.contains('0') && text.find_first_of("123456789") == std::string::npos)
-        raise({.sqlstate = "0A000",
-               .message = "a descending percentile of 0 is supported only as a single literal",
-               .hint = "Use max(), or the fraction 1 in ascending order."});
+        raise(sqlstate::kFeatureNotSupported,
+              "a descending percentile of 0 is supported only as a single literal",
+              "Use max(), or the fraction 1 in ascending order.");
     return call.value(0);
 }
 

@@ -8,11 +8,12 @@
 #include <duckdb/function/function_binder.hpp>
 #include <duckdb/parser/parsed_data/create_scalar_function_info.hpp>
 
+#include "base/sqlstate.h"
+#include "duck/replaced_bind.h"
 #include "functions/builtin.h"
 #include "functions/float_errors.h"
-#include "types/jsonb_type.h"
 #include "functions/numeric_operators.h"
-#include "duck/replaced_bind.h"
+#include "types/jsonb_type.h"
 #include "types/values.h"
 
 namespace dlog::duck {
@@ -25,7 +26,7 @@ using duckdb::ScalarFunction;
 
 constexpr std::array<std::string_view, 3> kDivisions = {"/", "//", "%"};
 
-/// NULL divided by zero is NULL, as in `sum(x) / count(x)` of no rows.
+/// Throws on a zero divisor, unless the dividend is NULL, as in `sum(x) / count(x)` over no rows.
 void expect_no_zero(duckdb::DataChunk& operands, const duckdb::Value& zero) {
     duckdb::Vector zeros(zero);
     duckdb::SelectionVector rows(operands.size());
@@ -65,7 +66,7 @@ bool is_list(const duckdb::Expression& operand) {
            operand.return_type.id() == LogicalTypeId::ARRAY;
 }
 
-/// Makes a list of what is joined with one.
+/// Converts an operand to a list, so that it can be concatenated with a list.
 void make_list(ClientContext& context, duckdb::unique_ptr<duckdb::Expression>& operand,
                const LogicalType& list) {
     const std::string* const literal = literal_in(*operand);
@@ -114,7 +115,7 @@ duckdb::ScalarFunctionSet& functions_named(ClientContext& context, const std::st
 }
 
 void raise_division_by_zero() {
-    raise({.sqlstate = "22012", .message = "division by zero"});
+    raise(sqlstate::kDivisionByZero, "division by zero");
 }
 
 bool is_division(std::string_view name) {

@@ -1,4 +1,4 @@
-/// PostgreSQL's meaning of `/`, `%` and `||`. `numeric_operators` divides decimals.
+/// PostgreSQL semantics for `/`, `%` and `||`. Decimal division is in `numeric_operators`.
 #pragma once
 
 #include <string_view>
@@ -7,16 +7,16 @@
 
 namespace dlog::duck {
 
-/// Whether it is `/`, `//` or `%`. Each has a `builtin_name` too, under which a divisor of zero is
-/// the error 22012. DuckDB's own give NULL.
+/// Returns true for `/`, `//` and `%`. Each has a variant under its `builtin_name` that throws
+/// 22012 on division by zero, where DuckDB's operator returns NULL.
 bool is_division(std::string_view name);
 [[noreturn]] void raise_division_by_zero();
 
 /// The overloads of a scalar function or operator in the system catalog.
 duckdb::ScalarFunctionSet& functions_named(duckdb::ClientContext& context, const std::string& name);
 
-/// Adds these, and lets `||` join two values of JSONB, or an array and an element. Within a
-/// transaction.
+/// Registers the division operators, and extends `||` to two JSONB values and to an array and an
+/// element. Needs a transaction.
 void add_builtin_operators(duckdb::ClientContext& context);
 
 }  // namespace dlog::duck

@@ -1,12 +1,12 @@
 #include "functions/builtin_signature.h"
 
 #include <algorithm>
-#include <utility>
 
-#include "base/ascii.h"
 #include "base/assert.h"
+#include "base/sqlstate.h"
 #include "types/jsonb_type.h"
 #include "types/numeric.h"
+#include "types/type_names.h"
 #include "types/values.h"
 
 namespace dlog::duck {
@@ -22,31 +22,6 @@ constexpr int kUntyped = 2;
 constexpr int kNear = 3;
 constexpr int kFar = 4;
 
-struct NamedType {
-    std::string_view name;
-    Id id;
-    std::string_view in_full;
-};
-
-constexpr NamedType kSignatureTypes[] = {
-    {"text", Id::VARCHAR, "text"},
-    {"bool", Id::BOOLEAN, "boolean"},
-    {"int2", Id::SMALLINT, "smallint"},
-    {"int4", Id::INTEGER, "integer"},
-    {"int", Id::BIGINT, "bigint"},
-    {"huge", Id::HUGEINT, "numeric"},
-    {"float4", Id::FLOAT, "real"},
-    {"float", Id::DOUBLE, "double precision"},
-    {"bytea", Id::BLOB, "bytea"},
-    {"bit", Id::BIT, "bit"},
-    {"date", Id::DATE, "date"},
-    {"time", Id::TIME, "time without time zone"},
-    {"timetz", Id::TIME_TZ, "time with time zone"},
-    {"timestamp", Id::TIMESTAMP, "timestamp without time zone"},
-    {"timestamptz", Id::TIMESTAMP_TZ, "timestamp with time zone"},
-    {"interval", Id::INTERVAL, "interval"},
-};
-
 LogicalType type_named(std::string_view name) {
     const std::string_view inner = name.substr(0, name.size() - 2);
     if (name.ends_with("[]")) return LogicalType::LIST(type_named(inner));
@@ -56,8 +31,8 @@ LogicalType type_named(std::string_view name) {
     if (name == "json") return LogicalType::JSON();
     if (name == "jsonb") return jsonb_type();
     if (name == "numeric") return numeric_type();
-    const auto* const found = std::ranges::find(kSignatureTypes, name, &NamedType::name);
-    DLOG_ASSERT(found != std::end(kSignatureTypes), name);
+    const auto* const found = std::ranges::find(kNamedTypes, name, &NamedType::name);
+    DLOG_ASSERT(found != std::end(kNamedTypes), name);
     return found->id;
 }
 
@@ -88,11 +63,6 @@ std::optional<int> cost_as(std::string_view parameter, const duckdb::Expression&
         id == Id::TIMESTAMP_SEC || id == Id::TIMESTAMP_MS || id == Id::TIMESTAMP_NS;
     if (parameter == "timestamp") return is_stamp ? kSame : cost_if(id == Id::DATE, kFar);
     return cost_if(parameter == "timestamptz" && (id == Id::DATE || id == Id::TIMESTAMP), kNear);
-}
-
-const LogicalType& element_type_of(const LogicalType& list) {
-    return list.id() == Id::ARRAY ? duckdb::ArrayType::GetChildType(list)
-                                  : duckdb::ListType::GetChildType(list);
 }
 
 }  // namespace
@@ -133,9 +103,9 @@ LogicalType Signature::element_type(duckdb::ClientContext& context,
         const LogicalType& type = arguments[i]->return_type;
         const LogicalType own = is_array ? element_type_of(type) : type;
         if (!LogicalType::TryGetMaxLogicalType(context, LogicalType(common), own, common))
-            raise({.sqlstate = "42883",
-                   .message = "the elements of an array are of one type, and " +
-                              postgres_name(own) + " does not fit the others"});
+            raise(sqlstate::kUndefinedFunction, "array elements must have a common type, but " +
+                                                    postgres_name(own) +
+                                                    " does not match the others");
     }
     return common.id() == Id::SQLNULL ? LogicalType::VARCHAR : common;
 }
@@ -154,7 +124,7 @@ void Signature::apply(duckdb::ClientContext& context, duckdb::ScalarFunction& fu
             !is_untyped(*argument) && (parameter(i) == "any" || parameter(i) == "numeric");
         const LogicalType type = keeps_type ? argument->return_type : resolved(parameter(i));
         function.arguments.push_back(type);
-        // DuckDB would read '{a,b}' and '\x6162' otherwise.
+        // DuckDB would parse '{a,b}' and '\x6162' differently from PostgreSQL.
         const std::string* const literal = literal_in(*argument);
         if (literal != nullptr && (type.id() == Id::LIST || type.id() == Id::BLOB))
             argument = duckdb::make_uniq<duckdb::BoundConstantExpression>(
@@ -171,19 +141,6 @@ duckdb::vector<LogicalType> Signature::parameter_types() const {
 
 LogicalType Signature::result_type() const {
     return type_named(result_);
-}
-
-std::string postgres_name(const LogicalType& type) {
-    if (type.HasAlias()) return lower_ascii(type.GetAlias());
-    if (type.id() == Id::LIST) {
-        const std::string name = postgres_name(element_type_of(type));
-        return name.ends_with("[]") ? name : name + "[]";
-    }
-    if (type.id() == Id::DECIMAL) return "numeric";
-    if (type.id() == Id::STRUCT) return "record";
-    const auto* const found = std::ranges::find(kSignatureTypes, type.id(), &NamedType::id);
-    return found == std::end(kSignatureTypes) ? lower_ascii(type.ToString())
-                                              : std::string(found->in_full);
 }
 
 }  // namespace dlog::duck

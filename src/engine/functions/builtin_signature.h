@@ -1,4 +1,4 @@
-/// Which arguments a `Builtin` takes, by rules like PostgreSQL's (PostgreSQL 15 §10.3).
+/// Matches arguments against a `Builtin` signature, by rules like those of PostgreSQL 15 §10.3.
 #pragma once
 
 #include <optional>
@@ -15,13 +15,13 @@ class Signature {
     /// See `Builtin::signature`.
     explicit Signature(std::string_view text);
 
-    /// Returns nothing if the arguments do not fit. The less it is, the better they do.
+    /// Returns the conversion cost (lower is better), or nullopt if the arguments do not match.
     [[nodiscard]] std::optional<int> cost_of(const BoundArguments& arguments) const;
-    /// Gives the function the types of its parameters and of its result.
+    /// Sets the function's parameter types and result type.
     void apply(duckdb::ClientContext& context, duckdb::ScalarFunction& function,
                BoundArguments& arguments) const;
 
-    /// These two are for signatures that name all types.
+    /// These two require a signature without polymorphic types.
     [[nodiscard]] duckdb::vector<duckdb::LogicalType> parameter_types() const;
     [[nodiscard]] duckdb::LogicalType result_type() const;
 
@@ -35,8 +35,5 @@ class Signature {
     std::size_t required_count_ = 0;
     bool is_variadic_ = false;
 };
-
-/// Returns the name that `pg_typeof` gives the type.
-std::string postgres_name(const duckdb::LogicalType& type);
 
 }  // namespace dlog::duck

@@ -1,17 +1,18 @@
-/// The functions of texts and bytes, and those that match patterns (PostgreSQL 15 §9.4 to §9.7).
+/// String, binary string and pattern matching functions (PostgreSQL 15 §9.4 to §9.7).
 #include <algorithm>
 #include <utility>
 
 #include <duckdb/common/vector_operations/unary_executor.hpp>
 
 #include "base/bytes.h"
+#include "base/sqlstate.h"
 #include "base/utf8.h"
 #include "builtins/regexp.h"
 #include "builtins/texts.h"
 #include "digest/named_hash.h"
-#include "functions/builtin.h"
 #include "duck/memory_limit.h"
 #include "duck/vectors.h"
+#include "functions/builtin.h"
 #include "pgtypes/calendar.h"
 #include "pgtypes/numbers.h"
 
@@ -24,7 +25,7 @@ using duckdb::LogicalType;
 using duckdb::LogicalTypeId;
 using duckdb::Value;
 
-/// A text or bytes, as the function returns them.
+/// Returns the string as `text` or `bytea`, according to the function's result type.
 Value string_value(const Call& call, std::string_view string) {
     if (call.result_type().id() == LogicalTypeId::BLOB) return Value::BLOB_RAW(std::string(string));
     return Value(std::string(string));
@@ -37,13 +38,13 @@ Value text_list(const Call& call, const Texts& texts) {
     return call.list(std::move(values));
 }
 
-// ---- Texts
+// ---- Strings
 
 Value format(Call& call) {
     if (call.is_null(0)) return Value();
     std::vector<builtins::OptionalText> values;
     for (std::size_t i = 1; i < call.size(); ++i) values.push_back(call.printed(i));
-    return text_value(builtins::format(call.text(0), values, has_room_for_value));
+    return text_value(builtins::format(call.text(0), values, fits_value_limit));
 }
 
 Value join_arguments(const Call& call, std::size_t first, std::string_view separator) {
@@ -52,12 +53,12 @@ Value join_arguments(const Call& call, std::size_t first, std::string_view separ
     for (std::size_t i = first; i < call.size(); ++i) {
         const auto part = call.printed(i);
         if (part) text.append(std::exchange(is_first, false) ? "" : separator).append(*part);
-        expect_room_for_value(text.size());
+        check_value_size(text.size());
     }
     return Value(std::move(text));
 }
 
-/// DuckDB prints texts and integers as PostgreSQL does, and is faster.
+/// DuckDB formats strings and integers as PostgreSQL does, and is faster.
 bool are_plain(const BoundArguments& arguments) {
     return std::ranges::all_of(arguments, [](const auto& argument) {
         return argument->return_type == LogicalType::VARCHAR || argument->return_type.IsIntegral();
@@ -74,7 +75,7 @@ Value text_substring(Call& call) {
                                                  call.integer(1), call.optional_integer(2))));
 }
 
-/// DuckDB differs only for numbers below 1.
+/// DuckDB's substring() differs from PostgreSQL's only for arguments below 1.
 const char* if_positive(BoundArguments& arguments) {
     for (std::size_t i = 1; i < arguments.size(); ++i) {
         if (arguments[i]->GetExpressionClass() != duckdb::ExpressionClass::BOUND_CONSTANT ||
@@ -97,7 +98,7 @@ Value split(Call& call) {
     const auto delimiter = call.is_null(1) ? std::nullopt : std::optional(call.text(1));
     duckdb::vector<Value> values;
     for (const std::string_view part :
-         value_or_raise(builtins::split(call.text(0), delimiter, has_room_for_value)))
+         value_or_raise(builtins::split(call.text(0), delimiter, fits_value_limit)))
         values.push_back(!call.is_null(2) && part == call.text(2) ? Value() : text_value(part));
     return call.list(std::move(values));
 }
@@ -105,7 +106,7 @@ Value split(Call& call) {
 Value quote_nullable(Call& call) {
     const auto text = call.printed(0);
     if (!text) return Value("NULL");
-    // PostgreSQL casts the value to text, which spells a truth out.
+    // PostgreSQL casts the value to text, which prints a boolean as `true` or `false`.
     if (call.type(0).id() == LogicalTypeId::BOOLEAN)
         return Value(*text == "t" ? "'true'" : "'false'");
     return Value(builtins::quote_literal(*text));
@@ -116,16 +117,16 @@ Value quote_nullable(Call& call) {
 template <digest::NamedHash hash>
 Value hashed(Call& call) {
     const auto bytes = digest::hash_of(hash, as_bytes(call.text(0)));
-    if (!bytes) refuse("the system forbids this hash");
+    if (!bytes) reject("this hash algorithm is disabled on the system");
     return Value::BLOB(bytes->data(), bytes->size());
 }
 
 std::size_t byte_index(const Call& call) {
     const std::int64_t last = std::ssize(call.text(0)) - 1;
     if (call.integer(1) < 0 || call.integer(1) > last)
-        raise({.sqlstate = "2202E",
-               .message = "index " + std::to_string(call.integer(1)) + " out of valid range, 0.." +
-                          std::to_string(last)});
+        raise(sqlstate::kArraySubscriptError, "index " + std::to_string(call.integer(1)) +
+                                                  " out of valid range, 0.." +
+                                                  std::to_string(last));
     return static_cast<std::size_t>(call.integer(1));
 }
 
@@ -159,41 +160,41 @@ Value matches_regexp(Call& call) {
     return Value::BOOLEAN(regexp.is_in(call.text(0)) != is_negated);
 }
 
-/// The pattern is the second argument. `flags` is the place of the flags, which may not have g.
+/// The pattern is the second argument. `flags` is the index of the flags argument; g is rejected.
 const Regexp& single_regexp(Call& call, std::size_t flags) {
     const Regexp& regexp = call.regexp(call.text(1), call.text_or(flags, ""));
     if (regexp.is_global())
-        raise({.sqlstate = "22023",
-               .message = "the function does not support the \"global\" option"});
+        raise(sqlstate::kInvalidParameterValue,
+              "the function does not support the \"global\" option");
     return regexp;
 }
 
 std::int64_t at_least(const Call& call, std::size_t place, std::int64_t least, const char* name) {
     const std::int64_t number = call.optional_integer(place).value_or(least);
     if (number < least)
-        raise({.sqlstate = "22023",
-               .message = "invalid value for parameter \"" + std::string(name) +
-                          "\": " + std::to_string(number)});
+        raise(
+            sqlstate::kInvalidParameterValue,
+            "invalid value for parameter \"" + std::string(name) + "\": " + std::to_string(number));
     return number;
 }
 
-/// The byte at which the search begins, by the argument at this place.
+/// Converts the start position in argument `place` to a byte offset.
 std::size_t start_of(const Call& call, std::size_t place) {
     const auto before = static_cast<std::size_t>(at_least(call, place, 1, "start") - 1);
     const std::string_view text = call.text(0);
-    return before > count_characters(text) ? text.size() + 1 : place_of_character(text, before);
+    return before > count_characters(text) ? text.size() + 1 : character_position(text, before);
 }
 
 Value group_value(std::string_view group) {
     return group.data() == nullptr ? Value(LogicalType::VARCHAR) : text_value(group);
 }
 
-/// The groups, or the whole match if there are none.
+/// Returns the capture groups, or the whole match if there are none.
 Value groups_of(const Regexp::Match& match) {
     duckdb::vector<Value> groups;
     std::size_t bytes = 0;
     for (std::size_t i = match.size() > 1 ? 1 : 0; i < match.size(); ++i) {
-        expect_room_for_value(bytes += match[i].size());
+        check_value_size(bytes += match[i].size());
         groups.push_back(group_value(match[i]));
     }
     return Value::LIST(LogicalType::VARCHAR, std::move(groups));
@@ -210,8 +211,7 @@ Value all_matches(Call& call) {
     duckdb::vector<Value> all;
     std::size_t bytes = 0;
     for (std::size_t from = 0; const auto match = regexp.next(call.text(0), from);) {
-        expect_room_for_value(bytes +=
-                              match->size() * (builtins::kElementBytes + (*match)[0].size()));
+        check_value_size(bytes += match->size() * (builtins::kElementBytes + (*match)[0].size()));
         all.push_back(groups_of(*match));
         if (!regexp.is_global()) break;
     }
@@ -225,7 +225,7 @@ Value count_matches(Call& call) {
     return count_value(count);
 }
 
-/// For regexp_substr and regexp_instr. The number of the group stands behind the flags.
+/// For regexp_substr and regexp_instr. The group number is the argument after the flags.
 std::string_view find_group(Call& call, std::size_t flags) {
     std::size_t from = start_of(call, 2);
     const std::int64_t number = at_least(call, 3, 1, "n");
@@ -241,7 +241,7 @@ std::string_view find_group(Call& call, std::size_t flags) {
 
 Value position_of_match(Call& call) {
     const std::int64_t wants_end = at_least(call, 4, 0, "endoption");
-    if (wants_end > 1) raise({.sqlstate = "22023", .message = "\"endoption\" is 0 or 1"});
+    if (wants_end > 1) raise(sqlstate::kInvalidParameterValue, "\"endoption\" must be 0 or 1");
     const std::string_view group = find_group(call, 5);
     if (group.data() == nullptr) return count_value(0);
     return count_value(
@@ -257,22 +257,23 @@ Value regexp_replace(Call& call) {
                                 : regexp.is_global() ? 0
                                                      : 1;
     return text_value(regexp.replace(call.text(0), call.text(2), has_start ? start_of(call, 3) : 0,
-                                     number, has_room_for_value));
+                                     number, fits_value_limit));
 }
 
 Value split_by_pattern(Call& call) {
-    return text_list(
-        call, value_or_raise(single_regexp(call, 2).split(call.text(0), has_room_for_value)));
+    return text_list(call,
+                     value_or_raise(single_regexp(call, 2).split(call.text(0), fits_value_limit)));
 }
 
-/// The first group, or the whole match if there is none.
+/// Returns the first capture group, or the whole match if there is none.
 Value matching_part(Call& call, std::string_view pattern) {
     std::size_t from = 0;
     const auto match = call.regexp(pattern, "").next(call.text(0), from);
     return match ? group_value((*match)[match->size() > 1 ? 1 : 0]) : Value();
 }
 
-/// The pattern of SIMILAR TO is at this place, and its escape character behind it.
+/// Converts the SIMILAR TO pattern in argument `place` to a regexp. The next argument is the
+/// escape.
 std::string similar_at(const Call& call, std::size_t place) {
     return value_or_raise(
         builtins::similar_to_regexp(call.text(place), call.text_or(place + 1, "\\")));
@@ -331,8 +332,9 @@ void output_texts(duckdb::DataChunk& input, duckdb::ExpressionState& state,
             return pgtypes::print_date(at, days, style);
         });
     if (type == LogicalTypeId::DOUBLE)
-        return print_cells<double>(
-            input, result, [](char* at, double number) { return pgtypes::print_float(at, number); });
+        return print_cells<double>(input, result, [](char* at, double number) {
+            return pgtypes::print_float(at, number);
+        });
     compute_texts<printed_argument>(input, state, result);
 }
 
@@ -354,7 +356,7 @@ constexpr Builtin kTextBuiltins[] = {
          return text_list(
              call, value_or_raise(builtins::parse_ident(call.text(0), call.truth_or(1, true))));
      }},
-    // `postgres_sql` passes the text in capital and in small letters.
+    // `postgres_sql` passes the string twice: in uppercase and in lowercase.
     {"initcap", "text text -> text",
      [](Call& call) { return Value(builtins::initcap(call.text(0), call.text(1))); }},
     {"substring", "text int int? -> text", text_substring, 0, if_positive},
@@ -369,7 +371,7 @@ constexpr Builtin kTextBuiltins[] = {
     {"overlay", "bytea bytea int int? -> bytea", overlay},
     {"split_part", "text text int -> text", nullptr, 0, nullptr, compute_texts<delimited_field>},
     {"reverse", "text -> text", nullptr, 0, nullptr, compute_texts<reversed_text>},
-    // For `correct_text_casts`
+    // `correct_text_casts` replaces casts to text by calls of this function.
     {"output_text", "any -> text", nullptr, 0, nullptr, output_texts},
     {"string_to_array", "text text text? -> text[]", split, kTakesNull},
     {"string_to_table", "text text text? -> text[]", split, kTakesNull | kSet},

@@ -1,40 +1,41 @@
-/// The functions of times and intervals (PostgreSQL 15 §9.8, §9.9).
+/// Timestamp and interval functions (PostgreSQL 15 §9.8, §9.9).
 #include <algorithm>
 #include <chrono>
 #include <cmath>
 #include <mutex>
 #include <thread>
 
+#include "base/sqlstate.h"
 #include "builtins/time_template.h"
-#include "functions/builtin.h"
-#include "session/client_functions.h"
 #include "duck/memory_limit.h"
+#include "functions/builtin.h"
 #include "pgtypes/zones.h"
+#include "types/session_client.h"
 
 namespace dlog::duck {
 namespace {
 
-using builtins::kDayMicros;
 using builtins::kSecondMicros;
 using duckdb::Value;
 
 /// Returns false for an empty template, which gives NULL.
 bool has_template(const Call& call) {
-    constexpr std::size_t kGrowthMost = 10;  // J becomes nine digits
-    expect_room_for_value(call.text(1).size() * kGrowthMost);
+    constexpr std::size_t kGrowthMax = 10;  // the pattern J expands to nine digits
+    check_value_size(call.text(1).size() * kGrowthMax);
     return !call.text(1).empty();
 }
 
 std::string session_abbreviation(Call& call, const builtins::Moment& moment) {
     if (!moment.offset) return {};
-    // For a POSIX offset such as UTC+3 or <-03>+03, the engine uses another zone of that offset.
+    // For a POSIX offset such as UTC+3 or <-03>+03, the engine substitutes another zone with that
+    // offset, so take the abbreviation from the client's setting.
     contract::Client* const client = client_of(call.context());
     const std::string name = client == nullptr ? "" : client->setting("timezone").value_or("");
     if (pgtypes::posix_offset_s(name))
         return name.starts_with('<') ? name.substr(1, name.find('>') - 1)
                                      : name.substr(0, name.find_first_of("+-0123456789"));
     return pgtypes::abbreviation_at(call.zones().session().name(), moment.local_micros,
-                                  *moment.offset);
+                                    *moment.offset);
 }
 
 Value moment_text(Call& call) {
@@ -58,14 +59,14 @@ Value to_timestamp(Call& call) {
 
 Value to_date(Call& call) {
     const auto moment = value_or_raise(builtins::parse_moment(call.text(0), call.text(1)));
-    const std::int64_t days = builtins::floor_divide(moment.local_micros, kDayMicros);
+    const std::int64_t days = floor_divide(moment.local_micros, builtins::kDayMicros);
     return Value::DATE(duckdb::date_t(static_cast<std::int32_t>(days)));
 }
 
 Value date_bin(Call& call) {
     if (!is_finite_time(call.integer(1))) return call.value(1);
     if (!is_finite_time(call.integer(2)))
-        raise({.sqlstate = "22008", .message = "origin out of range"});
+        raise(sqlstate::kDatetimeFieldOverflow, "origin out of range");
     const std::int64_t micros =
         value_or_raise(builtins::date_bin(call.interval(0), call.integer(1), call.integer(2)));
     return call.time(micros);
@@ -77,26 +78,27 @@ Value make_interval(Call& call) {
     };
     const double seconds = call.is_null(6) ? 0 : call.real(6);
     const double whole = static_cast<double>(part(4) * 3600 + part(5) * 60);
-    constexpr double kSecondsMost = 4e12;  // twice as many microseconds still fit
-    if (!(std::abs(seconds) < kSecondsMost && std::abs(whole) < kSecondsMost))
-        raise({.sqlstate = "22008", .message = "interval out of range"});
+    constexpr double kSecondsMax = 4e12;  // twice this, in microseconds, fits in int64
+    if (!(std::abs(seconds) < kSecondsMax && std::abs(whole) < kSecondsMax))
+        raise(sqlstate::kDatetimeFieldOverflow, "interval out of range");
     return interval_value(builtins::make_interval(
         part(0) * 12 + part(1), part(2) * 7 + part(3),
         static_cast<std::int64_t>(whole) * kSecondMicros + std::llrint(seconds * 1e6)));
 }
 
-/// DuckDB adds only an INTEGER to a date, and its range() and count() give a BIGINT.
+/// Adds days to a date. DuckDB accepts only an INTEGER here, but its range() and count() return
+/// BIGINT.
 template <std::size_t date, int sign>
 Value add_days(Call& call) {
     const auto day = call.value(date).GetValue<duckdb::date_t>();
     if (!Value::IsFinite(day)) return Value::DATE(day);
     const std::int64_t sum =
         day.days + sign * std::int64_t{call.value(1 - date).GetValue<std::int32_t>()};
-    if (std::abs(sum) >= INT32_MAX) raise({.sqlstate = "22008", .message = "date out of range"});
+    if (std::abs(sum) >= INT32_MAX) raise(sqlstate::kDatetimeFieldOverflow, "date out of range");
     return Value::DATE(duckdb::date_t(static_cast<std::int32_t>(sum)));
 }
 
-/// Takes the start of a period, and its end or its length.
+/// Computes the end of a period. The arguments are its start, and its end or length.
 const char* end_of_period(BoundArguments& arguments) {
     if (arguments[1]->return_type.id() == duckdb::LogicalTypeId::INTERVAL) return "+";
     std::swap(arguments[0], arguments[1]);
@@ -118,7 +120,7 @@ std::int64_t now_micros() {
     return duckdb::Timestamp::GetCurrentTimestamp().value;
 }
 
-/// When the running statement began. A session has this state once a statement has asked for it.
+/// The start time of the running statement. It is created on first use in a session.
 struct StatementTime : duckdb::ClientContextState {
     void QueryBegin(duckdb::ClientContext& /*context*/) override {
         const std::lock_guard lock(mutex);
@@ -136,7 +138,7 @@ Value statement_timestamp(Call& call) {
 
 Value sleep(const Call& call, double seconds) {
     using Seconds = std::chrono::duration<double>;
-    constexpr double kStep = 0.01;  // between two looks for a cancel
+    constexpr double kStep = 0.01;  // seconds between cancellation checks
     const auto start = std::chrono::steady_clock::now();
     for (double left = seconds; left > 0;
          left = seconds - Seconds(std::chrono::steady_clock::now() - start).count()) {
@@ -175,14 +177,14 @@ constexpr Builtin kTimeBuiltins[] = {
      [](Call& call) { return interval_value(builtins::justify_hours(call.interval(0))); }},
     {"justify_interval", "interval -> interval",
      [](Call& call) { return interval_value(builtins::justify_interval(call.interval(0))); }},
-    // For timeofday()
+    // Used by the SQL that implements timeofday().
     {"zone_abbreviation", "timestamptz -> text",
      [](Call& call) {
          const auto name = session_abbreviation(call, call.moment(0).value_or(builtins::Moment()));
          return name.empty() ? Value() : Value(name);
      },
      kStable},
-    // For OVERLAPS
+    // Used by the SQL that implements OVERLAPS.
     {"period_end", "any any -> timestamp", nullptr, 0, end_of_period},
     {"overlaps", "timestamptz timestamptz timestamptz timestamptz -> bool", periods_overlap,
      kTakesNull},

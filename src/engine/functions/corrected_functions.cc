@@ -5,21 +5,23 @@
 
 #include <duckdb/common/types/bit.hpp>
 #include <duckdb/common/vector_operations/binary_executor.hpp>
+#include <duckdb/common/vector_operations/unary_executor.hpp>
 #include <duckdb/planner/collation_binding.hpp>
 #include <duckdb/planner/expression/bound_aggregate_expression.hpp>
 #include <duckdb/planner/expression/bound_cast_expression.hpp>
 #include <duckdb/planner/expression/bound_window_expression.hpp>
 
 #include "base/assert.h"
+#include "base/sqlstate.h"
 #include "base/utf8.h"
-#include "functions/builtin.h"
-#include "functions/builtin_operators.h"
-#include "functions/builtin_signature.h"
-#include "functions/jsonb_aggregates.h"
-#include "types/jsonb_type.h"
 #include "duck/plan_expressions.h"
 #include "duck/replaced_bind.h"
 #include "duck/vectors.h"
+#include "functions/builtin.h"
+#include "functions/builtin_operators.h"
+#include "functions/jsonb_aggregates.h"
+#include "types/jsonb_type.h"
+#include "types/type_names.h"
 
 namespace dlog::duck {
 namespace {
@@ -42,7 +44,8 @@ ScalarFunction& exact_overload(ClientContext& context, const char* name,
 
 // ---- Times
 
-/// Months and then days move the local time. The rest is elapsed time, and always comes last.
+/// Months, then days, are added in local time. The microseconds are elapsed time, and are added
+/// last.
 template <std::size_t kTime, std::int64_t kSign>
 void add_zoned_interval(DataChunk& input, ExpressionState& state, Vector& result) {
     const auto zone = zone_of(state.GetContext());
@@ -70,11 +73,11 @@ void expect_finite(Vector& times, std::size_t count) {
         const auto cell = cells.sel->get_index(row);
         if (cells.validity.RowIsValid(cell) &&
             (values[cell] == T::infinity() || values[cell] == T::ninfinity()))
-            raise({.sqlstate = "22008", .message = "cannot subtract infinite dates or timestamps"});
+            raise(sqlstate::kDatetimeFieldOverflow, "cannot subtract infinite dates or timestamps");
     }
 }
 
-/// DuckDB would compute with the numbers that stand for the infinities.
+/// DuckDB would otherwise do arithmetic on the sentinel values that represent infinity.
 template <class T>
 void require_finite(ScalarFunction& function) {
     function.SetFallible();
@@ -93,7 +96,7 @@ void correct_time_operators(ClientContext& context) {
                              duckdb::scalar_function_t run) {
         ScalarFunction& function = exact_overload(context, name, parameters);
         function.SetFunctionCallback(std::move(run));
-        function.SetBindCallback(nullptr);  // It only creates a calendar.
+        function.SetBindCallback(nullptr);  // The original bind only creates an ICU calendar.
     };
     replace("+", {zoned, interval}, add_zoned_interval<0, 1>);
     replace("+", {interval, zoned}, add_zoned_interval<1, 1>);
@@ -101,13 +104,19 @@ void correct_time_operators(ClientContext& context) {
     // The difference is elapsed time. ICU counts calendar days, which may have 23 or 25 hours.
     replace("-", {zoned, zoned},
             exact_overload(context, "-", {local, local}).GetFunctionCallback());
+    // DuckDB applies this function to every interval that it compares, sorts or groups by.
+    replace("normalized_interval", {interval},
+            [](DataChunk& input, ExpressionState&, Vector& result) {
+                duckdb::UnaryExecutor::Execute<duckdb::interval_t, duckdb::interval_t>(
+                    input.data[0], result, input.size(), normalized);
+            });
     require_finite<duckdb::date_t>(
         exact_overload(context, "-", {LogicalType::DATE, LogicalType::DATE}));
     for (ScalarFunction& age : functions_named(context, "age").functions)
         require_finite<duckdb::timestamp_t>(age);
 }
 
-// ---- Order
+// ---- Ordering
 
 bool has_own_order(const LogicalType& type) {
     return type == LogicalType::TIME_TZ || type == LogicalType::BIT;
@@ -115,8 +124,7 @@ bool has_own_order(const LogicalType& type) {
 
 bool is_ordered_before(const duckdb::Value& left, const duckdb::Value& right) {
     if (left.type() == LogicalType::BIT) return left.ToString() < right.ToString();
-    if (left.type() == LogicalType::INTERVAL) return left < right;
-    if (contains_jsonb(left.type())) return jsonb_sort_key(left) < jsonb_sort_key(right);
+    if (needs_sort_key(left.type())) return jsonb_sort_key(left) < jsonb_sort_key(right);
     return left.GetValueUnsafe<duckdb::dtime_tz_t>() < right.GetValueUnsafe<duckdb::dtime_tz_t>();
 }
 
@@ -137,19 +145,18 @@ void choose_extreme(DataChunk& input, ExpressionState& /*state*/, Vector& result
     });
 }
 
-/// DuckDB's greatest() and least() compare stored bytes, by which 1 day exceeds 36 hours.
+/// DuckDB's greatest() and least() compare the stored bytes, so that 1 day would exceed 36 hours.
 template <bool kIsGreatest>
 duckdb::unique_ptr<duckdb::FunctionData> bind_extreme(ClientContext& context,
                                                       ScalarFunction& function,
                                                       BoundArguments& arguments) {
     auto data = bind_as_duckdb(context, function, arguments);
-    if (function.GetReturnType() == LogicalType::INTERVAL ||
-        has_own_order(function.GetReturnType()) || contains_jsonb(function.GetReturnType()))
+    if (has_own_order(function.GetReturnType()) || needs_sort_key(function.GetReturnType()))
         function.SetFunctionCallback(choose_extreme<kIsGreatest>);
     return data;
 }
 
-/// Bit strings are ordered as their digits are.
+/// Bit strings sort like their text form.
 bool compare_by_digits(ClientContext& context, BoundPtr& operand, const LogicalType& type,
                        duckdb::CollationType wanted) {
     if (type != LogicalType::BIT || wanted != duckdb::CollationType::ALL_COLLATIONS) return false;
@@ -209,11 +216,11 @@ void check_aggregate_call(const std::string& name, const BoundArguments& argumen
     if (arguments.empty()) return;
     const duckdb::Expression& first = *arguments[0];
     if ((name == "min" || name == "max") && has_own_order(first.return_type))
-        refuse(name + '(' + postgres_name(first.return_type) + ") is not supported",
+        reject(name + '(' + postgres_name(first.return_type) + ") is not supported",
                "Use ORDER BY with LIMIT 1.");
     if (name == "string_agg" && first.GetExpressionClass() == duckdb::ExpressionClass::BOUND_CAST &&
         first.Cast<duckdb::BoundCastExpression>().child->return_type == LogicalType::BLOB)
-        refuse("string_agg(bytea) is not supported", "Aggregate encode(value, 'hex').");
+        reject("string_agg(bytea) is not supported", "Aggregate encode(value, 'hex') instead.");
 }
 
 }  // namespace

@@ -1,12 +1,12 @@
-/// Overloads of DuckDB's functions and operators for times, texts and bit strings that get
-/// PostgreSQL's results in place. They keep their names, which plans are analyzed by.
+/// Patches DuckDB's functions and operators for times, strings and bit strings to return
+/// PostgreSQL's results. They keep their names, because plan analysis depends on them.
 #pragma once
 
 #include "duck/duckdb.h"
 
 namespace dlog::duck {
 
-/// Within a transaction.
+/// Needs a transaction.
 void correct_functions(duckdb::ClientContext& context);
 
 /// Throws for min() and max() of `timetz` and `bit`, which DuckDB compares by their stored bytes,

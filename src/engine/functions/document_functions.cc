@@ -8,12 +8,13 @@
 
 #include <duckdb/parser/parsed_data/create_scalar_function_info.hpp>
 
+#include "base/sqlstate.h"
 #include "duck/errors.h"
-#include "types/json_document.h"
-#include "functions/json_path.h"
 #include "duck/vectors.h"
+#include "functions/json_path.h"
 #include "functions/xml_path.h"
 #include "jsonpath/parser.h"
+#include "types/json_document.h"
 
 namespace dlog::duck {
 namespace {
@@ -22,8 +23,8 @@ using duckdb::FlatVector;
 using duckdb::LogicalType;
 using duckdb::Vector;
 
-/// The state of jsonpath() in one thread: the path is parsed once for all rows. Nodes and texts are
-/// valid until the next call of `find`.
+/// Per-thread state of jsonpath(), so that the path is parsed once for all rows. Nodes and strings
+/// are valid until the next call of `find`.
 class JsonPaths : public duckdb::FunctionLocalState {
   public:
     explicit JsonPaths(duckdb::ClientContext& context) : finder_(context) {}
@@ -31,16 +32,16 @@ class JsonPaths : public duckdb::FunctionLocalState {
     static jsonpath::Query parse(std::string_view path) {
         auto query = jsonpath::parse(path);
         if (!query)
-            raise_unreadable({.sqlstate = "42601",
-                              .message = "invalid JSONPath: " + query.error().message,
-                              .detail = "RFC 9535 describes JSONPath."},
-                             path, query.error().at);
+            raise_parse_error({.sqlstate = sqlstate::kSyntaxError,
+                               .message = "invalid JSONPath: " + query.error().message,
+                               .detail = "The JSONPath syntax is defined in RFC 9535."},
+                              path, query.error().at);
         return *std::move(query);
     }
 
-    /// How many values were found, at most `most`.
+    /// Returns the number of matches, up to `most`.
     std::size_t find(std::string_view json, std::string_view path, std::size_t most) {
-        // Most statements have one path for all rows.
+        // Most statements use the same path for all rows.
         if (!path_ || path != path_text_) {
             path_ = parse(path);
             path_text_ = path;
@@ -50,10 +51,11 @@ class JsonPaths : public duckdb::FunctionLocalState {
         duckdb_yyjson::yyjson_read_err error{};
         document_ = reader_.read(json, error, duckdb_yyjson::YYJSON_READ_NUMBER_AS_RAW);
         if (!document_)
-            raise_unreadable({.sqlstate = "22P02",
-                              .message = "the document is no JSON: " + std::string(error.msg),
-                              .hint = "TRY(jsonpath(...)) is NULL for such documents."},
-                             json, error.pos);
+            raise_parse_error(
+                {.sqlstate = sqlstate::kInvalidTextRepresentation,
+                 .message = "the document is not valid JSON: " + std::string(error.msg),
+                 .hint = "Use TRY(jsonpath(...)) to get NULL for such documents."},
+                json, error.pos);
         finder_.find(*path_, duckdb_yyjson::yyjson_doc_get_root(document_.get()), most, found_);
         return found_.size();
     }
@@ -70,7 +72,7 @@ class JsonPaths : public duckdb::FunctionLocalState {
     std::optional<JsonText> text_;
 };
 
-/// As `JsonPaths`, for xpath().
+/// Per-thread state of xpath(), with the same interface as `JsonPaths`.
 class XmlPaths : public duckdb::FunctionLocalState {
   public:
     explicit XmlPaths(duckdb::ClientContext& context) : finder_(context) {}
@@ -80,7 +82,7 @@ class XmlPaths : public duckdb::FunctionLocalState {
     }
 
     std::size_t find(std::string_view xml, std::string_view path, std::size_t /*most*/) {
-        // PostgreSQL has them the other way round.
+        // PostgreSQL's xpath() takes the path first, so accept both argument orders.
         if (is_xml(path)) std::swap(xml, path);
         if (!has_path_ || path != path_text_) {
             has_path_ = false;
@@ -94,7 +96,7 @@ class XmlPaths : public duckdb::FunctionLocalState {
     std::string_view text(std::size_t index) { return text_ = finder_.text(index); }
 
   private:
-    /// No XPath begins like a document.
+    /// An XPath expression never starts with '<'.
     static bool is_xml(std::string_view text) {
         const std::size_t first = text.find_first_not_of(" \t\r\n");
         return first != std::string_view::npos && text[first] == '<';
@@ -113,7 +115,7 @@ duckdb::unique_ptr<duckdb::FunctionLocalState> make_paths(
     return duckdb::make_uniq<Paths>(state.GetContext());
 }
 
-/// A constant path that is wrong is an error before any row is read.
+/// Rejects an invalid constant path at bind time, before any row is read.
 template <class Paths>
 duckdb::unique_ptr<duckdb::FunctionData> check_constant_path(
     duckdb::ClientContext& context, duckdb::ScalarFunction& /*function*/,
@@ -125,7 +127,7 @@ duckdb::unique_ptr<duckdb::FunctionData> check_constant_path(
     return nullptr;
 }
 
-/// Calls `use(row, document, path)` for each row where neither is NULL. The others become NULL.
+/// Calls `use(row, document, path)` for each row. A NULL document or path gives a NULL result.
 template <class Use>
 void for_each_document(duckdb::DataChunk& input, Vector& result, const Use& use) {
     const Texts documents(input.data[0], input.size());
@@ -144,15 +146,15 @@ Paths& paths_of(duckdb::ExpressionState& state) {
     return duckdb::ExecuteFunctionState::GetFunctionState(state)->Cast<Paths>();
 }
 
-/// Matches lie within each other: $..* gives each value once for each value around it.
+/// Limits the result size. Matches can be nested: $..* repeats each value once per ancestor.
 class TextBudget {
   public:
     void add_document(std::size_t bytes) { left_ += kTimesOfDocument * bytes; }
     void spend(std::size_t bytes) {
         if (bytes > left_)
-            raise({.sqlstate = "54000",
-                   .message = "the path selects too much: its matches are many times longer than "
-                              "the documents"});
+            raise(sqlstate::kProgramLimitExceeded,
+                  "the path selects too much data: its matches are many times larger than the "
+                  "documents");
         left_ -= bytes;
     }
 
@@ -196,7 +198,7 @@ template <class Paths>
 void add_path_function(duckdb::ClientContext& context, const char* name, const LogicalType& result,
                        const duckdb::scalar_function_t& run) {
     duckdb::ScalarFunctionSet functions(name);
-    // Both types, so that a text is not checked to be JSON before it is read as JSON.
+    // A VARCHAR overload avoids the cast to JSON, which would parse the document a second time.
     for (const LogicalType& document : {LogicalType::JSON(), LogicalType(LogicalType::VARCHAR)})
         functions.AddFunction(duckdb::ScalarFunction({document, LogicalType::VARCHAR}, result, run,
                                                      check_constant_path<Paths>, nullptr, nullptr,

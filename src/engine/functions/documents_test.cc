@@ -1,6 +1,6 @@
-/// jsonpath() over documents, and the public suite of RFC 9535
-/// (https://github.com/jsonpath-standard/jsonpath-compliance-test-suite) in the folder that
-/// DLOG_SUITES names.
+/// Tests jsonpath() over documents, and runs the RFC 9535 compliance suite
+/// (https://github.com/jsonpath-standard/jsonpath-compliance-test-suite) from the directory in
+/// DLOG_SUITES.
 #include <doctest/doctest.h>
 
 #include <filesystem>
@@ -33,7 +33,9 @@ TEST_CASE("documents of any depth are searched and compared") {
 }
 
 TEST_CASE("a path that selects without end is given up") {
-    TestingSession sql(std::make_shared<TestingLog>());
+    // The memory limit for values is global, and an earlier test's engine may have lowered it.
+    const auto engine = open_engine({.threads = 2}).value();
+    TestingSession sql(std::make_shared<TestingLog>(), *engine);
     const std::string path = "$" + repeated("[0,0]", 900);
     const std::string document = repeated("[", 901) + repeated("]", 901);
     CHECK(sql("SELECT jsonpath($1, $2)", {document, path}).starts_with("54000 "));
@@ -54,10 +56,10 @@ TEST_CASE("the value of a record is the document as it was given") {
     REQUIRE(records.size() == 1);
     CHECK(records[0].key == "k");
     CHECK(records[0].value == document);
-    // Other clients write what they like.
+    // Other clients can produce values that are not JSON.
     log->append("notes", 0, {{.key = "l", .value = "no document"}});
     CHECK(sql("SELECT id, doc, _error FROM notes ORDER BY id")
-              .starts_with("k|" + document + "|NULL\nl|NULL|doc: the value is no JSON"));
+              .starts_with("k|" + document + "|NULL\nl|NULL|doc: the value is not valid JSON"));
 }
 
 TEST_CASE("xpath prints the inherited namespace declarations that an element uses") {

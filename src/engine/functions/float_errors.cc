@@ -6,8 +6,9 @@
 #include <span>
 
 #include "base/assert.h"
-#include "functions/builtin_operators.h"
+#include "base/sqlstate.h"
 #include "duck/errors.h"
+#include "functions/builtin_operators.h"
 #include "functions/numeric_aggregates.h"
 
 namespace dlog::duck {
@@ -15,7 +16,7 @@ namespace {
 
 using duckdb::idx_t;
 
-/// Throws unless PostgreSQL returns a result that is not finite for these operands too.
+/// Called for a non-finite result. Throws unless PostgreSQL also returns one for these operands.
 using OperandCheck = void (*)(double first, double last);
 
 void check_arithmetic(double first, double last) {
@@ -28,10 +29,10 @@ void check_power(double base, double exponent) {
 }
 
 void check_area_cosine(double number, double /*same*/) {
-    if (number < 1) raise({.sqlstate = "22003", .message = "input is out of range"});
+    if (number < 1) raise(sqlstate::kNumericValueOutOfRange, "input is out of range");
 }
 
-/// Usually all results are finite, which one loop without branches shows.
+/// Usually all results are finite, so a branch-free loop checks for that first.
 template <class Float>
 void check_results(OperandCheck check, duckdb::DataChunk& input, duckdb::Vector& result) {
     const bool is_constant = result.GetVectorType() == duckdb::VectorType::CONSTANT_VECTOR;
@@ -45,7 +46,8 @@ void check_results(OperandCheck check, duckdb::DataChunk& input, duckdb::Vector&
     const auto operand = [&](idx_t column, idx_t row) -> double {
         const duckdb::UnifiedVectorFormat& cells = columns[column];
         const idx_t cell = cells.sel->get_index(row);
-        // The result of a NULL has arbitrary bytes. Like NaN, it passes every check.
+        // DuckDB's result for a NULL operand is undefined. Treat NULL as NaN, which passes every
+        // check.
         if (!cells.validity.RowIsValid(cell)) return std::nan("");
         return static_cast<double>(duckdb::UnifiedVectorFormat::GetData<Float>(cells)[cell]);
     };
@@ -70,8 +72,8 @@ constexpr std::array kRegressionAggregates = {
     "corr",    "covar_pop",  "covar_samp", "regr_avgx", "regr_avgy", "regr_intercept",
     "regr_r2", "regr_slope", "regr_sxx",   "regr_sxy",  "regr_syy"};
 
-/// DuckDB's states do not show whether an infinity is an input or an overflow. Below this bound,
-/// the products of 2^63 rows cannot overflow.
+/// DuckDB's aggregate states cannot distinguish an infinite input from an overflow. Below this
+/// bound, the sum of products over 2^63 rows cannot overflow.
 constexpr double kRegressionInputMax = 1e144;
 
 void check_regression_inputs(duckdb::Vector* inputs, idx_t count) {
@@ -86,9 +88,8 @@ void check_regression_inputs(duckdb::Vector* inputs, idx_t count) {
                 duckdb::UnifiedVectorFormat::GetData<double>(cells)[cells.sel->get_index(row)];
             if (std::abs(value) > kRegressionInputMax && std::isfinite(value) &&
                 std::ranges::all_of(columns, has_value))
-                raise({.sqlstate = "22003",
-                       .message = "value out of range: overflow",
-                       .hint = "corr, covar_* and regr_* take values up to 1e144. Scale them."});
+                raise(sqlstate::kNumericValueOutOfRange, "value out of range: overflow",
+                      "corr, covar_* and regr_* accept values up to 1e144. Scale the input.");
         }
 }
 
@@ -131,17 +132,13 @@ void add_float_errors(duckdb::ClientContext& context) {
     add_regression_checks(context);
 }
 
-void raise_float_overflow() {
-    raise({.sqlstate = "22003", .message = "value out of range: overflow"});
-}
-
 void check_power_domain(Quad base, Quad exponent) {
     if (base == 0 && exponent < 0)
-        raise({.sqlstate = "2201F", .message = "zero raised to a negative power is undefined"});
+        raise(sqlstate::kInvalidArgumentForPowerFunction,
+              "zero raised to a negative power is undefined");
     if (base < 0 && __builtin_floorf128(exponent) < exponent)
-        raise(
-            {.sqlstate = "2201F",
-             .message = "a negative number raised to a non-integer power yields a complex result"});
+        raise(sqlstate::kInvalidArgumentForPowerFunction,
+              "a negative number raised to a non-integer power yields a complex result");
 }
 
 }  // namespace dlog::duck

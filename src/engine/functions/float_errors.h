@@ -1,4 +1,4 @@
-/// PostgreSQL's errors for floating-point operations that IEEE 754 answers with Infinity or NaN.
+/// Raises PostgreSQL's errors for floating-point operations where IEEE 754 gives Infinity or NaN.
 #pragma once
 
 #include "duck/duckdb.h"
@@ -6,13 +6,11 @@
 
 namespace dlog::duck {
 
-/// Makes an overload fail on an overflow or a domain error, if it returns REAL or DOUBLE. Its
-/// arguments have the type of its result.
+/// Makes an overload that returns REAL or DOUBLE fail on overflow or a domain error. Its arguments
+/// must have the same type as its result.
 void check_float_results(duckdb::ScalarFunction& function);
-/// Does so for DuckDB's operators and functions. Within a transaction.
+/// Adds these checks to DuckDB's operators and functions. Needs a transaction.
 void add_float_errors(duckdb::ClientContext& context);
-
-[[noreturn]] void raise_float_overflow();
 
 /// Throws 2201F unless the power is a real number. Any operand may be NaN.
 void check_power_domain(Quad base, Quad exponent);

@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/sqlstate.h"
 #include "base/utf8.h"
 #include "duck/errors.h"
 #include "types/json_values.h"
@@ -15,12 +16,13 @@ namespace {
 
 using namespace duckdb_yyjson;  // NOLINT(google-build-using-namespace): a C library, wrapped
 
-/// Selectors that repeat, as in $[0,0][0,0][0,0], multiply what they select.
-constexpr std::size_t kMatchesMost = std::size_t{4} << 20;
+/// Repeated selectors, as in $[0,0][0,0][0,0], multiply the number of matches.
+constexpr std::size_t kMatchesMax = std::size_t{4} << 20;
 constexpr std::uint32_t kStepsBetweenChecks = 4096;
-constexpr std::size_t kExpressionsMost = 100;
+constexpr std::size_t kExpressionsMax = 100;
 
-/// RFC 9485 §5.3: what its dot and RE2's differ in. DuckDB's wrapper ignores case unless told.
+/// Converts an I-Regexp to RE2, whose dot differs (RFC 9485 §5.3). DuckDB's wrapper ignores case by
+/// default.
 std::string to_re2(std::string_view pattern) {
     std::string text = "(?-i:";
     bool is_in_class = false;
@@ -40,7 +42,7 @@ std::string to_re2(std::string_view pattern) {
 
 using Members = std::vector<std::pair<std::string_view, yyjson_val*>>;
 
-/// Sorts by name, and by place if a name repeats.
+/// Sorts members by name, and duplicate names by position.
 Members sorted_members(yyjson_val* object) {
     Members members;
     for_each_child(object, [&](yyjson_val* value) {
@@ -55,10 +57,10 @@ Members sorted_members(yyjson_val* object) {
 
 bool JsonPathFinder::Matches::add(Node* node) {
     if (count == 0) first = node;
-    if (++count > kMatchesMost)
-        raise({.sqlstate = "54000",
-               .message = "the path selects more than " + std::to_string(kMatchesMost) +
-                          " values of one document"});
+    if (++count > kMatchesMax)
+        raise(sqlstate::kProgramLimitExceeded, "the path selects more than " +
+                                                   std::to_string(kMatchesMax) +
+                                                   " values in one document");
     if (all != nullptr) all->push_back(node);
     return count < most;
 }
@@ -80,8 +82,8 @@ bool JsonPathFinder::select(const Rest& rest, Node* node) {
     if (rest.segment == rest.query.segments.size()) return rest.matches.add(node);
     const jsonpath::Segment& segment = rest.query.segments[rest.segment];
     const Rest next{rest.query, rest.segment + 1, rest.matches};
-    // The parts of a value lie behind it in the text's order, so this needs no stack. Names of
-    // members are among it, from which nothing is selected.
+    // yyjson stores a value's descendants right after it in document order, so no stack is needed.
+    // The range includes member names, which are skipped.
     const Node* const end = segment.is_descendant ? unsafe_yyjson_get_next(node) : node + 1;
     for (Node* at = node; at < end; ++at) {
         if (!yyjson_is_ctn(at)) continue;
@@ -118,7 +120,7 @@ bool JsonPathFinder::take(const jsonpath::Index& index, Node* node, const Rest& 
     return value == nullptr || select(rest, value);
 }
 
-/// RFC 9535 §2.3.4.2.2.
+/// Applies an array slice selector (RFC 9535 §2.3.4.2.2).
 bool JsonPathFinder::take(const jsonpath::Slice& slice, Node* node, const Rest& rest) {
     if (!yyjson_is_arr(node) || slice.step == 0) return true;
     const auto size = static_cast<std::int64_t>(yyjson_arr_size(node));
@@ -187,7 +189,7 @@ bool JsonPathFinder::test(const jsonpath::Comparison& comparison, Node* node) {
     return false;
 }
 
-/// match() and search(): false as well if an argument is no text, or the second no expression.
+/// match() and search(). They return false for a non-string argument or an invalid pattern.
 bool JsonPathFinder::matches_pattern(const jsonpath::Call& call, Node* node) {
     const Value subject = value_of(call.arguments[0], node);
     const Value pattern = value_of(call.arguments[1], node);
@@ -204,7 +206,7 @@ bool JsonPathFinder::matches_pattern(const jsonpath::Call& call, Node* node) {
 const duckdb_re2::Regex& JsonPathFinder::expression(std::string_view pattern) {
     const auto known = expressions_.find(pattern);
     if (known != expressions_.end()) return known->second;
-    if (expressions_.size() == kExpressionsMost) expressions_.clear();
+    if (expressions_.size() == kExpressionsMax) expressions_.clear();
     return expressions_.emplace(pattern, duckdb_re2::Regex(to_re2(pattern))).first->second;
 }
 
@@ -215,7 +217,7 @@ JsonPathFinder::Matches JsonPathFinder::select_for(const jsonpath::Query& query,
     return matches;
 }
 
-/// As `select_for`, for what most filters ask. Null if there is no such value.
+/// A fast path of `select_for` for singular queries, as in most filters. Returns null if no match.
 JsonPathFinder::Node* JsonPathFinder::find_single(const jsonpath::Query& query, Node* node) {
     Node* at = query.is_relative ? node : root_;
     for (const jsonpath::Segment& segment : query.segments) {
@@ -255,7 +257,7 @@ JsonPathFinder::Value JsonPathFinder::value_of(Node* node) {
         case YYJSON_TYPE_BOOL:
             return unsafe_yyjson_get_bool(node);
         case YYJSON_TYPE_RAW: {
-            // Numbers are compared as whole ones if they fit 64 bits.
+            // Numbers are compared as integers if they fit in 64 bits.
             const std::string text(text_of(node));
             std::int64_t whole = 0;
             const char* const end = text.data() + text.size();
@@ -273,7 +275,7 @@ JsonPathFinder::Value JsonPathFinder::value_of(Node* node) {
     }
 }
 
-/// RFC 9535 §2.4.4 to §2.4.8.
+/// Evaluates a function call in a filter (RFC 9535 §2.4.4 to §2.4.8).
 JsonPathFinder::Value JsonPathFinder::value_of(const jsonpath::Call& call, Node* node) {
     const jsonpath::Operand& argument = call.arguments[0];
     if (call.function == jsonpath::Function::kLength) {
@@ -322,7 +324,8 @@ bool JsonPathFinder::is_equal(const Value& left, const Value& right) {
         left);
 }
 
-/// Only numbers and texts have an order (RFC 9535 §2.3.5.2.2). That of UTF-8 is Unicode's.
+/// Only numbers and strings are ordered (RFC 9535 §2.3.5.2.2). UTF-8 bytes sort in code point
+/// order.
 bool JsonPathFinder::is_less(const Value& left, const Value& right) {
     if (left.index() == right.index()) {
         if (const auto* const whole = std::get_if<std::int64_t>(&left))
@@ -335,7 +338,7 @@ bool JsonPathFinder::is_less(const Value& left, const Value& right) {
     return number && other && *number < *other;
 }
 
-/// Arrays and objects, without recursion: a document may be of any depth.
+/// Compares arrays and objects without recursion, since a document may be nested to any depth.
 bool JsonPathFinder::is_same_tree(Node* left, Node* right) {
     std::vector<std::pair<Node*, Node*>> pairs{{left, right}};
     while (!pairs.empty()) {

@@ -1,4 +1,4 @@
-/// Finds in a JSON document what a JSONPath query selects (RFC 9535).
+/// Evaluates a JSONPath query against a JSON document (RFC 9535).
 #pragma once
 
 #include <cstdint>
@@ -15,13 +15,13 @@
 
 namespace dlog::duck {
 
-/// For one thread. It goes down by recursion, at most as deep as the bounds of `jsonpath::parse`
-/// let it; documents may be of any depth.
+/// Not thread-safe. Recursion depth is bounded by the limits of `jsonpath::parse`, so documents may
+/// be nested to any depth.
 class JsonPathFinder {
   public:
     using Node = duckdb_yyjson::yyjson_val;
 
-    /// Throws DuckDB's interruption if the statement is to end.
+    /// Evaluation throws DuckDB's InterruptException if the statement is cancelled.
     explicit JsonPathFinder(duckdb::ClientContext& context) : context_(context) {}
 
     /// Appends at most `most` values of the document to `found`, in the order of RFC 9535 §2.5.2.2.
@@ -35,21 +35,21 @@ class JsonPathFinder {
         Node* first = nullptr;
         std::vector<Node*>* all = nullptr;
 
-        /// False once there are enough.
+        /// Returns false once `most` matches have been found.
         bool add(Node* node);
     };
-    /// The part of a query behind a segment.
+    /// The remaining segments of a query, starting at `segment`.
     struct Rest {
         const jsonpath::Query& query;
         std::size_t segment;
         Matches& matches;
     };
     struct Nothing {};
-    /// `std::monostate` is null; a node is an array or an object.
+    /// `monostate` is JSON null. A `Node*` is an array or an object.
     using Value =
         std::variant<Nothing, std::monostate, bool, std::int64_t, double, std::string_view, Node*>;
 
-    // These give false once there are enough matches.
+    // These return false once enough matches have been found.
     bool select(const Rest& rest, Node* node);
     bool take(const jsonpath::Name& name, Node* node, const Rest& rest);
     bool take(const jsonpath::Wildcard& all, Node* node, const Rest& rest);
@@ -74,7 +74,7 @@ class JsonPathFinder {
     bool is_same_tree(Node* left, Node* right);
 
     const duckdb_re2::Regex& expression(std::string_view pattern);
-    /// Called for each value that is looked at.
+    /// Called for each visited value, to check periodically for cancellation.
     void count_step();
 
     duckdb::ClientContext& context_;

@@ -12,12 +12,14 @@
 #include <duckdb/planner/expression/bound_cast_expression.hpp>
 #include <duckdb/planner/expression/bound_function_expression.hpp>
 #include <duckdb/planner/expression/bound_window_expression.hpp>
+#include <duckdb/planner/expression_binder.hpp>
 
 #include "base/assert.h"
-#include "functions/builtin.h"
-#include "types/jsonb_type.h"
-#include "functions/numeric_aggregates.h"
+#include "base/sqlstate.h"
 #include "duck/plan_expressions.h"
+#include "functions/builtin.h"
+#include "functions/numeric_aggregates.h"
+#include "types/jsonb_type.h"
 
 namespace dlog::duck {
 namespace {
@@ -27,12 +29,13 @@ using duckdb::idx_t;
 using duckdb::LogicalType;
 using duckdb::Value;
 
-/// DuckDB gives it to the aggregate that keeps the value of a group.
+/// DuckDB's alias for the aggregate that preserves a group's original value.
 constexpr const char* kGroupValueAlias = "__collated_group";
 
 enum class Pick : std::uint8_t { kMin, kMax, kMode, kPercentile };
 
-/// Says which values of the input are the result. In the catalog it also keeps DuckDB's own bind.
+/// Bind data that says which input values the aggregate returns. The instance in the catalog also
+/// stores DuckDB's original bind callback.
 struct PickData : duckdb::FunctionData, duckdb::AggregateFunctionInfo {
     PickData(Pick kind, duckdb::bind_aggregate_function_t own, Value given = Value())
         : pick(kind), own_bind(own), fractions(std::move(given)) {}
@@ -40,12 +43,14 @@ struct PickData : duckdb::FunctionData, duckdb::AggregateFunctionInfo {
         return duckdb::make_uniq<PickData>(pick, own_bind, fractions);
     }
     [[nodiscard]] bool Equals(const duckdb::FunctionData& other) const override {
-        return pick == static_cast<const PickData&>(other).pick;  // The fractions are an argument.
+        // The percentile fractions are function arguments, which DuckDB compares separately.
+        return pick == static_cast<const PickData&>(other).pick;
     }
 
     Pick pick;
     duckdb::bind_aggregate_function_t own_bind;
-    /// A DOUBLE or a list of them. DuckDB negates them for a descending order.
+    /// The percentile fractions: a DOUBLE or a list of them. DuckDB negates them for a descending
+    /// order.
     Value fractions;
 };
 
@@ -68,7 +73,7 @@ struct ValueHistogram {
         if (buckets.size() > 1 && pick == Pick::kMax) buckets.erase(buckets.begin());
     }
 
-    /// Ties go to the first row, which WITHIN GROUP has sorted.
+    /// On a tie, the first row in WITHIN GROUP order wins.
     [[nodiscard]] Value most_frequent() const {
         const auto rank = [](const auto& entry) {
             return std::pair(entry.second.count, ~entry.second.first_row);
@@ -80,7 +85,7 @@ struct ValueHistogram {
         if (fraction.IsNull()) return Value();
         const double share = std::abs(fraction.GetValue<double>());
         if (!(share <= 1))
-            raise({.sqlstate = "22003", .message = "a percentile must be between 0 and 1"});
+            raise(sqlstate::kNumericValueOutOfRange, "a percentile must be between 0 and 1");
         idx_t position = std::max<idx_t>(
             1, static_cast<idx_t>(std::ceil(share * static_cast<double>(row_count))));
         if (is_descending) position = row_count + 1 - position;
@@ -108,7 +113,7 @@ struct ValueHistogram {
     idx_t row_count = 0;
 };
 
-/// DuckDB moves states as bytes, so they cannot hold the histogram itself.
+/// DuckDB moves aggregate states bytewise, so the state holds only a pointer to the histogram.
 struct PickState {
     ValueHistogram& get() {
         if (histogram == nullptr) histogram = new ValueHistogram();
@@ -160,8 +165,8 @@ duckdb::unique_ptr<duckdb::FunctionData> bind_pick(duckdb::ClientContext& contex
     PickData data = static_cast<const PickData&>(*function.function_info);
     const LogicalType type = arguments.at(0)->return_type;
     const bool has_fractions = data.pick == Pick::kPercentile;
-    // DuckDB reports fractions that are not constant.
-    if (!contains_jsonb(type) || (has_fractions && !arguments.at(1)->IsFoldable()))
+    // DuckDB's own bind reports the error for non-constant fractions.
+    if (!needs_sort_key(type) || (has_fractions && !arguments.at(1)->IsFoldable()))
         return data.own_bind(context, function, arguments);
     if (has_fractions)
         data.fractions = duckdb::ExpressionExecutor::EvaluateScalar(context, *arguments[1])
@@ -181,12 +186,12 @@ duckdb::unique_ptr<duckdb::FunctionData> bind_pick(duckdb::ClientContext& contex
 
 void count_keys(duckdb::ClientContext& context, AggregateFunction& function,
                 BoundArguments& arguments) {
-    if (function.name != "count" || arguments.empty() || !contains_jsonb(arguments[0]->return_type))
+    if (function.name != "count" || arguments.empty() || !needs_sort_key(arguments[0]->return_type))
         return;
     arguments[0] = bind_jsonb_sort_key(context, std::move(arguments[0]));
 }
 
-/// Returns the value of which a group's expression is the sort key, or null if it is none.
+/// If the grouping expression is a sort key, returns the underlying value. Otherwise returns null.
 const duckdb::Expression* sorted_value(const duckdb::Expression& group) {
     if (group.GetExpressionClass() == duckdb::ExpressionClass::BOUND_CAST &&
         group.GetAlias() == kSortKeyAlias)
@@ -199,7 +204,7 @@ const duckdb::Expression* sorted_value(const duckdb::Expression& group) {
     return is_key ? call.children.at(0).get() : nullptr;
 }
 
-/// A group whose output is the sort key of its value.
+/// A GROUP BY column for which the plan outputs the sort key instead of the original value.
 struct BareKey {
     duckdb::ColumnBinding binding;
     std::optional<duckdb::ColumnBinding> value;  ///< the output to read instead
@@ -237,9 +242,9 @@ void read_group_value(duckdb::ColumnBinding& binding, const std::vector<BareKey>
     const auto key = std::ranges::find(keys, binding, &BareKey::binding);
     if (key == keys.end()) return;
     if (!key->value)
-        refuse(
-            "selecting a value that GROUP BY computes with a subquery is not supported for "
-            "this type",
+        reject(
+            "selecting a GROUP BY expression that contains a subquery is not supported for this "
+            "type",
             "Compute the value in a derived table, and group by its column.");
     binding = *key->value;
 }
@@ -262,7 +267,7 @@ void define_jsonb_aggregates(duckdb::ClientContext& context) {
 }
 
 void correct_jsonb_aggregates(duckdb::ClientContext& context, duckdb::LogicalOperator& plan) {
-    // Its plan was corrected when it was bound, and has been optimized since.
+    // A prepared statement's plan was corrected when it was bound, and has been optimized since.
     if (plan.type == Operator::LOGICAL_EXECUTE) return;
     std::vector<BareKey> bare_keys;
     find_bare_keys(context, plan, bare_keys);
@@ -273,6 +278,10 @@ void correct_jsonb_aggregates(duckdb::ClientContext& context, duckdb::LogicalOpe
         } else if (expression->GetExpressionClass() == duckdb::ExpressionClass::BOUND_AGGREGATE) {
             auto& call = expression->Cast<duckdb::BoundAggregateExpression>();
             if (call.IsDistinct()) count_keys(context, call.function, call.children);
+            // median() returns a normalized interval anyway, but sorts its input as it is.
+            if (call.function.name == "median" && call.return_type == LogicalType::INTERVAL)
+                duckdb::ExpressionBinder::PushCollation(context, call.children.at(0),
+                                                        call.return_type);
         } else if (expression->GetExpressionType() == duckdb::ExpressionType::WINDOW_AGGREGATE) {
             auto& call = expression->Cast<duckdb::BoundWindowExpression>();
             if (call.distinct) count_keys(context, *call.aggregate, call.children);

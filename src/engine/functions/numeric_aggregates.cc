@@ -5,7 +5,6 @@
 
 #include <duckdb/catalog/catalog_entry/aggregate_function_catalog_entry.hpp>
 
-#include "functions/float_errors.h"
 #include "functions/numeric_operators.h"
 #include "sparql/decimal_arithmetic.h"
 
@@ -38,7 +37,7 @@ struct [[gnu::packed]] SumAndCount {
     void merge(const SumAndCount& other) { add(other.sum, other.count); }
 };
 
-/// Exact for 2^63 values of 38 digits, so the textbook formula for the variance does not cancel.
+/// Exact for 2^63 values of 38 digits, so the textbook variance formula loses no precision.
 struct [[gnu::packed]] Moments {
     using Wide = _BitInt(384);
 
@@ -52,7 +51,7 @@ struct [[gnu::packed]] Moments {
         squares += other.squares;
         count += other.count;
     }
-    /// The sum of the squared deviations from the mean. `count` is not zero.
+    /// Returns the sum of squared deviations from the mean. `count` must not be zero.
     [[nodiscard]] Quad squared_deviations() const {
         const Wide exact = squares * count - sum * sum;
         Quad result = 0;
@@ -196,7 +195,7 @@ duckdb::vector<AggregateFunction>& aggregates_named(duckdb::ClientContext& conte
 }
 
 void define_numeric_aggregates(duckdb::ClientContext& context) {
-    // A copied plan finds `mean` under the name `avg`, so the two must agree.
+    // When DuckDB copies a plan, it rebinds `mean` as `avg`, so both names need the same overloads.
     for (const char* const name : {"avg", "mean"}) {
         for (AggregateFunction& average : aggregates_named(context, name)) {
             const LogicalType& input = average.arguments.at(0);

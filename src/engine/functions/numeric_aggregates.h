@@ -1,4 +1,4 @@
-/// Aggregates of numbers with PostgreSQL's result types (PostgreSQL 15 §9.21).
+/// Numeric aggregates with PostgreSQL's result types (PostgreSQL 15 §9.21).
 #pragma once
 
 #include "duck/duckdb.h"
@@ -10,7 +10,7 @@ namespace dlog::duck {
 /// REAL.
 void define_numeric_aggregates(duckdb::ClientContext& context);
 
-/// The overloads of an aggregate in the system's catalog.
+/// Returns the overloads of an aggregate in the system catalog.
 duckdb::vector<duckdb::AggregateFunction>& aggregates_named(duckdb::ClientContext& context,
                                                             const char* name);
 

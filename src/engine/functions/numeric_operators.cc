@@ -6,10 +6,11 @@
 #include <duckdb/common/vector_operations/binary_executor.hpp>
 #include <duckdb/planner/expression/bound_cast_expression.hpp>
 
-#include "functions/builtin_operators.h"
-#include "types/numeric.h"
+#include "base/sqlstate.h"
 #include "duck/replaced_bind.h"
+#include "functions/builtin_operators.h"
 #include "sparql/decimal_arithmetic.h"
+#include "types/numeric.h"
 
 namespace dlog::duck {
 namespace {
@@ -53,8 +54,7 @@ duckdb::unique_ptr<duckdb::FunctionData> bind_product(duckdb::ClientContext& con
     const int first_scale = decimal_scale(factors[0]->return_type);
     const int scale = first_scale + decimal_scale(factors[1]->return_type);
     if (!is_numeric(factors[0]->return_type) && !is_numeric(factors[1]->return_type)) {
-        // DuckDB keeps a product in 18 digits, which is faster, but leaves too few at larger
-        // scales.
+        // DuckDB limits a product to 18 digits, which is faster but too narrow at larger scales.
         constexpr int kNarrowScaleMax = 6;
         if (scale > kNarrowScaleMax && factors[0]->return_type.IsNumeric())
             factors[0] = duckdb::BoundCastExpression::AddCastToType(context, std::move(factors[0]),
@@ -63,14 +63,14 @@ duckdb::unique_ptr<duckdb::FunctionData> bind_product(duckdb::ClientContext& con
     }
     bind_decimal_operation(sparql::product_of, product, factors);
     product.SetReturnType(numeric_type());
-    // DuckDB's own callbacks read the data of its own bind.
+    // DuckDB's serialization callbacks expect the data from its own bind.
     product.SetSerializeCallback(nullptr);
     product.SetDeserializeCallback(nullptr);
     return nullptr;
 }
 
-/// DuckDB converts the other operand of a REAL to REAL, and a literal beside a SMALLINT to
-/// SMALLINT.
+/// Widens both operands to `wider`. DuckDB would narrow the other operand of a REAL to REAL, and a
+/// literal combined with a SMALLINT to SMALLINT.
 template <LogicalTypeId wider>
 duckdb::unique_ptr<duckdb::FunctionData> bind_widened(duckdb::ClientContext& context,
                                                       ScalarFunction& function,
@@ -117,10 +117,10 @@ hugeint_t checked_decimal(std::optional<Units> result, const LogicalType& type) 
     constexpr Units kTenTo38 = Units{10'000'000'000'000'000'000U} * 10'000'000'000'000'000'000U;
     if (result && *result < kTenTo38 && *result > -kTenTo38) return hugeint_of(*result);
     const int digits = duckdb::Decimal::MAX_WIDTH_DECIMAL - decimal_scale(type);
-    raise({.sqlstate = "22003",
-           .message = "numeric result has more than " + std::to_string(digits) +
-                      " digits before the decimal point",
-           .hint = "Cast an operand to double precision for an approximate result."});
+    raise(sqlstate::kNumericValueOutOfRange,
+          "numeric result has more than " + std::to_string(digits) +
+              " digits before the decimal point",
+          "Cast an operand to double precision for an approximate result.");
 }
 
 Quad quad_power_of_ten(int exponent) {

@@ -4,36 +4,36 @@
 #include <optional>
 #include <string_view>
 
-#include "functions/builtin.h"
 #include "duck/scaled_integers.h"
+#include "functions/builtin.h"
 
 namespace dlog::duck {
 
 /// Whether clients see the type as `numeric`. HUGEINT is the sum of BIGINT values.
 bool is_postgres_numeric(const duckdb::LogicalType& type);
-/// The scale of a DECIMAL, and 0 for an integer.
+/// Returns the scale of a DECIMAL, or 0 for an integer.
 int decimal_scale(const duckdb::LogicalType& type);
 /// DECIMAL(38, `scale`)
 duckdb::LogicalType widest_decimal(int scale);
 /// The type of a quotient or an average: NUMERIC, unless the dividend has a larger scale.
 duckdb::LogicalType quotient_type(const duckdb::LogicalType& dividend);
-/// Raises 22003 unless there is a result and it has at most 38 digits.
+/// Throws 22003 if the result is missing or has more than 38 digits.
 duckdb::hugeint_t checked_decimal(std::optional<Units> result, const duckdb::LogicalType& type);
 
 /// IEEE 754 quadruple precision (33 digits), for irrational results.
 using Quad = __float128;
 Quad quad_power_of_ten(int exponent);
-/// Rounds to the type's scale, and to the 30 significant digits that are reliable. Raises 22003.
+/// Rounds to the type's scale, and to the 30 reliable significant digits. Throws 22003 on overflow.
 duckdb::hugeint_t rounded_decimal(Quad number, const duckdb::LogicalType& type);
 
-/// Binds `/`, `//` or `%` in decimal arithmetic. Returns false, and changes nothing, if DuckDB's
-/// own operator is right for the operands.
+/// Binds `/`, `//` or `%` to decimal arithmetic. Returns false, and changes nothing, if DuckDB's
+/// own operator is correct for these operands.
 bool bind_decimal_division(std::string_view name, duckdb::ScalarFunction& function,
                            const BoundArguments& operands);
 
-/// Makes a product NUMERIC if a factor is: DuckDB would add the scales, and soon have no integer
-/// digits left. Makes arithmetic on a REAL and another type of number DOUBLE, and on a SMALLINT and
-/// a literal INTEGER.
+/// Adjusts result types. A product with a NUMERIC factor is NUMERIC: DuckDB would add the scales,
+/// and soon run out of integer digits. REAL with another numeric type gives DOUBLE, and SMALLINT
+/// with an integer literal gives INTEGER.
 void define_numeric_operators(duckdb::ClientContext& context);
 
 }  // namespace dlog::duck

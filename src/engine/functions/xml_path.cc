@@ -5,13 +5,14 @@
 #include <utility>
 #include <vector>
 
+#include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "functions/xpath_parser.h"
 
 namespace dlog::duck {
 namespace {
 
-/// As documents are written, blanks between elements included.
+/// Preserves the document as written, including whitespace between elements.
 constexpr unsigned kParsing =
     pugi::parse_default | pugi::parse_ws_pcdata | pugi::parse_comments | pugi::parse_pi;
 
@@ -46,7 +47,7 @@ std::set<std::string> used_declarations(const pugi::xml_node& element) {
     return used;
 }
 
-/// The ancestors' namespace declarations that an element needs to keep its meaning on its own.
+/// Returns the ancestors' namespace declarations that an element needs when serialized alone.
 std::vector<pugi::xml_attribute> inherited_declarations(const pugi::xml_node& element,
                                                         xpath::Steps& steps) {
     if (!steps.may_have_namespaces()) return {};
@@ -85,23 +86,24 @@ std::string node_text(const pugi::xpath_node& found, xpath::Steps& steps) {
 xpath::Expression XmlPathFinder::parse(std::string_view path) {
     auto expression = xpath::parse(path);
     if (!expression)
-        raise_unreadable(
-            {.sqlstate = "42601", .message = "invalid XPath: " + expression.error().message}, path,
-            expression.error().at);
+        raise_parse_error({.sqlstate = sqlstate::kSyntaxError,
+                           .message = "invalid XPath: " + expression.error().message},
+                          path, expression.error().at);
     return *std::move(expression);
 }
 
 std::size_t XmlPathFinder::find(std::string_view xml) {
-    if (xml.size() > kDocumentBytesMost)
-        raise({.sqlstate = "54000",
-               .message = "the document has more than " + std::to_string(kDocumentBytesMost) +
-                          " bytes, the most that xpath() reads"});
+    if (xml.size() > kDocumentBytesMax)
+        raise(sqlstate::kProgramLimitExceeded, "the document has more than " +
+                                                   std::to_string(kDocumentBytesMax) +
+                                                   " bytes, the limit for xpath()");
     const auto read = document_.load_buffer(xml.data(), xml.size(), kParsing, pugi::encoding_utf8);
     if (!read)
-        raise_unreadable({.sqlstate = "2200M",
-                          .message = std::string("the document is no XML: ") + read.description(),
-                          .hint = "TRY(xpath(...)) is NULL for such documents."},
-                         xml, static_cast<std::size_t>(read.offset));
+        raise_parse_error(
+            {.sqlstate = sqlstate::kInvalidXmlDocument,
+             .message = std::string("the document is not valid XML: ") + read.description(),
+             .hint = "Use TRY(xpath(...)) to get NULL for such documents."},
+            xml, static_cast<std::size_t>(read.offset));
     evaluator_.begin(xml);
     found_ = evaluator_.evaluate(path_, {.node = xpath::Node(document_)});
     const auto* const nodes = std::get_if<xpath::Nodes>(&found_);

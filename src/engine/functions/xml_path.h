@@ -1,4 +1,4 @@
-/// Finds in an XML document what an XPath 1.0 expression selects.
+/// Evaluates an XPath 1.0 expression against an XML document.
 #pragma once
 
 #include <cstddef>
@@ -12,24 +12,24 @@
 
 namespace dlog::duck {
 
-/// For one thread. Documents are read without their DTD, so nothing is fetched and no entity of
-/// their own is replaced. Namespaces are not resolved: a prefix is part of its name.
+/// Not thread-safe. The DTD is ignored, so nothing is fetched and custom entities are not expanded.
+/// Namespaces are not resolved: a prefix is treated as part of the name.
 class XmlPathFinder {
   public:
-    /// In bytes: a document takes some ten times as much memory while it is read.
-    static constexpr std::size_t kDocumentBytesMost = std::size_t{16} << 20;
+    /// A parsed document takes about ten times its size in memory.
+    static constexpr std::size_t kDocumentBytesMax = std::size_t{16} << 20;
 
-    /// Throws DuckDB's interruption if the statement is to end.
+    /// Evaluation throws DuckDB's InterruptException if the statement is cancelled.
     explicit XmlPathFinder(duckdb::ClientContext& context) : evaluator_(context) {}
 
-    /// Raises an error if it is no XPath.
+    /// Throws if the path is not valid XPath.
     static xpath::Expression parse(std::string_view path);
 
     void set_path(std::string_view path) { path_ = parse(path); }
-    /// Returns how many texts there are: of an expression that selects no nodes, its one value.
-    /// Raises an error if the document is no XML.
+    /// Returns the number of results, which is 1 for an expression that is not a node-set. Throws
+    /// if the document is not valid XML.
     std::size_t find(std::string_view xml);
-    /// An element as XML, another node as its text, in the document's order.
+    /// Returns a result, in document order: an element as XML, any other node as its text.
     [[nodiscard]] std::string text(std::size_t index);
 
   private:

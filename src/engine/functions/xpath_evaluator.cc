@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include <cmath>
-#include <utility>
 
+#include "base/sqlstate.h"
 #include "base/utf8.h"
 #include "duck/errors.h"
 #include "functions/xpath_text.h"
@@ -11,16 +11,16 @@
 namespace dlog::duck::xpath {
 namespace {
 
-/// A document may be repeated in one text again and again.
-constexpr std::size_t kTextBytesMost = std::size_t{64} << 20;
+/// Limits concat(), which could repeat the whole document many times.
+constexpr std::size_t kTextBytesMax = std::size_t{64} << 20;
 
-/// §2.4: whether the axis has the nodes in the document's order.
+/// Returns whether the axis yields nodes in document order (§2.4).
 bool is_forward(Axis axis) {
     return axis != Axis::kAncestor && axis != Axis::kAncestorOrSelf && axis != Axis::kPreceding &&
            axis != Axis::kPrecedingSibling;
 }
 
-/// §4.3, boolean()
+/// Converts a value to a boolean, as boolean() does (XPath 1.0 §4.3).
 bool truth_of(const Value& value) {
     if (const auto* const nodes = std::get_if<Nodes>(&value)) return !nodes->empty();
     if (const auto* const text = std::get_if<std::string>(&value)) return !text->empty();
@@ -70,7 +70,7 @@ std::string Evaluator::text_of(const Value& value) {
     if (const auto* const nodes = std::get_if<Nodes>(&value))
         return nodes->empty() ? std::string() : xpath::text_of(nodes->front(), steps_);
     if (const auto* const truth = std::get_if<bool>(&value)) return *truth ? "true" : "false";
-    if (const auto* const number = std::get_if<double>(&value)) return show_number(*number);
+    if (const auto* const number = std::get_if<double>(&value)) return number_to_string(*number);
     return std::get<std::string>(value);
 }
 
@@ -127,7 +127,8 @@ Nodes Evaluator::take_step(const Step& step, const Nodes& from) {
             all.insert(all.end(), found.begin(), found.end());
         }
         if (from.size() == 1 && is_forward(step.axis)) return all;
-        // Many nodes may select the same ones: they take no more memory than the document's.
+        // Many context nodes may select the same nodes, so deduplicate periodically to bound
+        // memory.
         if (all.size() < sort_at) continue;
         sort_nodes(all);
         sort_at = std::max(kLeast, 2 * all.size());
@@ -183,7 +184,7 @@ bool is_related(Kind relation, const Left& left, const Right& right) {
 
 }  // namespace
 
-/// Nodes are compared one by one: a relation holds if it does for any of them.
+/// A comparison with a node-set is true if it holds for any node in the set.
 template <class Holds>
 bool Evaluator::compare(const Value& left, const Value& right, const Holds& holds) {
     const auto each = [&](const Value& value, const auto& use) {
@@ -204,8 +205,11 @@ bool Evaluator::compare(const Expression& expression, const Place& place) {
     const Value left = evaluate(expression.operands[0], place);
     const Value right = evaluate(expression.operands[1], place);
     const bool is_equality = relation == Kind::kEqual || relation == Kind::kNotEqual;
-    // With a boolean, nodes count as whether there are any.
-    if (std::holds_alternative<bool>(left) || std::holds_alternative<bool>(right))
+    // When compared with a boolean, a node-set is true if it is not empty.
+    const bool has_nodes =
+        std::holds_alternative<Nodes>(left) || std::holds_alternative<Nodes>(right);
+    if ((is_equality || has_nodes) &&
+        (std::holds_alternative<bool>(left) || std::holds_alternative<bool>(right)))
         return is_related(relation, xpath::truth_of(left), xpath::truth_of(right));
     return compare(left, right, [&](const Value& one, const Value& other) {
         const auto* const text = std::get_if<std::string>(&one);
@@ -268,7 +272,7 @@ Value Evaluator::call(const Expression& call, const Place& place) {
         case Function::kLang:
             return is_in_language(place.node, text(0));
         case Function::kId:
-            // Only a DTD says which attributes are identifiers, and none is read.
+            // Only a DTD can declare ID attributes, and the DTD is ignored.
             return Nodes();
         case Function::kConcat:
         case Function::kSubstring:
@@ -281,7 +285,7 @@ Value Evaluator::call(const Expression& call, const Place& place) {
     }
 }
 
-/// Functions whose argument is the node at which they stand if there is none.
+/// Evaluates the functions whose argument defaults to the context node.
 Value Evaluator::call_on_node(const Expression& call, const Place& place) {
     const Value given =
         call.operands.empty() ? Value(Nodes{place.node}) : evaluate(call.operands[0], place);
@@ -328,8 +332,9 @@ std::string Evaluator::concat(const Expression& call, const Place& place) {
     std::string all;
     for (const Expression& operand : call.operands) {
         all += text_of(operand, place);
-        if (all.size() > kTextBytesMost)
-            raise({.sqlstate = "54000", .message = "a text that the XPath makes is too long"});
+        if (all.size() > kTextBytesMax)
+            raise(sqlstate::kProgramLimitExceeded,
+                  "the XPath expression builds a string that is too long");
     }
     return all;
 }

@@ -1,4 +1,4 @@
-/// Computes XPath 1.0 expressions over a document. Unlike pugixml's own evaluator it can be ended.
+/// Evaluates XPath 1.0 expressions. Unlike pugixml's own evaluator, this one can be cancelled.
 #pragma once
 
 #include <cstddef>
@@ -10,22 +10,22 @@
 
 namespace dlog::duck::xpath {
 
-/// Nodes are in the document's order.
+/// A node-set is in document order.
 using Value = std::variant<Nodes, bool, double, std::string>;
 
-/// For one thread. Throws DuckDB's interruption if the statement is to end.
+/// Not thread-safe. Throws DuckDB's InterruptException if the statement is cancelled.
 class Evaluator {
   public:
     explicit Evaluator(duckdb::ClientContext& context) : steps_(context) {}
 
-    /// §1: where an expression stands.
+    /// The evaluation context (§1): context node, position and size.
     struct Place {
         Node node;
         std::size_t position = 1;
         std::size_t size = 1;
     };
     Value evaluate(const Expression& expression, const Place& place);
-    /// To be called before each document, with its size.
+    /// Call before each document. The step limit depends on its size.
     void begin(std::string_view xml) { steps_.begin(xml); }
     std::string text_of(const Value& value);
     Steps& steps() { return steps_; }
@@ -39,7 +39,7 @@ class Evaluator {
 
     Nodes follow(const Expression& path, const Place& place);
     Nodes take_step(const Step& step, const Nodes& from);
-    /// Leaves the nodes for which the predicate holds (§2.4).
+    /// Keeps only the nodes for which the predicate holds (§2.4).
     void filter(const Expression& predicate, Nodes& nodes);
     Nodes unite(const Expression& expression, const Place& place);
     bool compare(const Expression& expression, const Place& place);

@@ -4,12 +4,13 @@
 #include <functional>
 
 #include "base/ascii.h"
+#include "base/sqlstate.h"
 #include "duck/errors.h"
 
 namespace dlog::duck::xpath {
 namespace {
 
-/// pugixml leaves all names and texts where the document's text has them.
+/// pugixml parses in place, so the address of a node's name or text gives its document order.
 const char* place_of(const Node& node) {
     if (node.attribute()) return node.attribute().name();
     switch (node.node().type()) {
@@ -31,7 +32,7 @@ bool is_text(const pugi::xml_node& node) {
     return node.type() == pugi::node_pcdata || node.type() == pugi::node_cdata;
 }
 
-/// Declarations of namespaces are attributes for pugixml, and none for XPath (§5.3).
+/// Namespace declarations are attributes in pugixml, but not in XPath (§5.3).
 bool is_declaration(const pugi::xml_attribute& attribute) {
     const std::string_view name = attribute.name();
     return name == "xmlns" || name.starts_with("xmlns:");
@@ -48,7 +49,7 @@ bool matches_name(const Step& step, std::string_view name) {
     }
 }
 
-/// §2.3
+/// Whether the node passes the step's node test (XPath 1.0 §2.3).
 bool matches(const Step& step, const pugi::xml_node& node) {
     switch (step.test) {
         case Test::kAnyNode:
@@ -96,7 +97,7 @@ class Walker {
                 found_.emplace_back(attribute, node);
         }
     }
-    /// The nodes within `top`, without recursion: a document may be of any depth.
+    /// Adds the descendants of `top` without recursion, since nesting depth is unlimited.
     void add_descendants(const pugi::xml_node& top) {
         pugi::xml_node at = top.first_child();
         while (at) {
@@ -109,7 +110,7 @@ class Walker {
             at = at == top ? pugi::xml_node() : at.next_sibling();
         }
     }
-    /// As `add_descendants`, from the last to the first.
+    /// Adds the descendants of `top` in reverse document order.
     void add_descendants_backwards(const pugi::xml_node& top) {
         pugi::xml_node at = last_within(top);
         while (at != top) {
@@ -138,7 +139,7 @@ class Walker {
     }
 
   private:
-    /// The last node in the document's order that lies in `node`, or is it.
+    /// Returns the last descendant of `node` in document order, or `node` itself.
     static pugi::xml_node last_within(pugi::xml_node node) {
         while (node.last_child()) node = node.last_child();
         return node;
@@ -156,7 +157,7 @@ void select_from_attribute(const Step& step, const Node& from, Walker& walker, N
         case Axis::kSelf:
         case Axis::kDescendantOrSelf:
         case Axis::kAncestorOrSelf:
-            // Names are those of elements on these axes (§2.3).
+            // On these axes, a name test matches only elements (§2.3).
             if (step.test == Test::kAnyNode) found.push_back(from);
             if (step.axis != Axis::kAncestorOrSelf) return;
             [[fallthrough]];
@@ -216,9 +217,9 @@ void select_from_node(const Step& step, const pugi::xml_node& from, Walker& walk
 void Steps::check() const {
     if (context_.IsInterrupted()) throw duckdb::InterruptException();
     if (count_ > most_)
-        raise({.sqlstate = "54000",
-               .message = "the XPath takes more than " + std::to_string(most_) +
-                          " steps over one document"});
+        raise(sqlstate::kProgramLimitExceeded, "the XPath expression needs more than " +
+                                                   std::to_string(most_) +
+                                                   " steps for one document");
 }
 
 void sort_nodes(Nodes& nodes) {

@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/ascii.h"
 #include "functions/xpath_text.h"
 
 namespace dlog::duck::xpath {
@@ -37,7 +38,7 @@ struct FunctionSignature {
     std::size_t least;
     std::size_t most;
     Type type;
-    bool takes_nodes = false;  ///< as its first argument
+    bool takes_nodes = false;  ///< the first argument must be a node-set
 };
 constexpr std::size_t kAnyCount = 1000;
 constexpr std::array<FunctionSignature, 27> kSignatures = {{
@@ -70,7 +71,7 @@ constexpr std::array<FunctionSignature, 27> kSignatures = {{
     {"true", Function::kTrue, 0, 0, Type::kBoolean},
 }};
 
-/// Operators with two operands; those of one level bind equally, and later levels bind more.
+/// Operators with the same `level` have equal precedence. Higher levels bind more tightly.
 struct BinaryOperator {
     std::string_view sign;
     Kind kind;
@@ -78,7 +79,7 @@ struct BinaryOperator {
     Type type;
 };
 constexpr int kLevels = 6;
-/// A sign stands before those that it begins with.
+/// An operator must be listed before any operator that is a prefix of it.
 constexpr std::array<BinaryOperator, 13> kBinaryOperators = {{
     {"or", Kind::kOr, 0, Type::kBoolean},
     {"and", Kind::kAnd, 1, Type::kBoolean},
@@ -95,23 +96,20 @@ constexpr std::array<BinaryOperator, 13> kBinaryOperators = {{
     {"mod", Kind::kModulo, 5, Type::kNumber},
 }};
 
-bool is_digit(char c) {
-    return c >= '0' && c <= '9';
-}
 bool begins_name(char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_' || (c & 0x80) != 0;
+    return is_letter(c) || c == '_' || (c & 0x80) != 0;
 }
 bool continues_name(char c) {
     return begins_name(c) || is_digit(c) || c == '-' || c == '.';
 }
 
-/// `operand` becomes a part of `whole`.
+/// Adds `operand` as a child of `whole`, and updates the depth.
 void hold(Expression& whole, Expression operand) {
     whole.depth = std::max(whole.depth, operand.depth + 1);
     whole.operands.push_back(std::move(operand));
 }
 
-/// Whether the expression asks for the position of the node at which it stands.
+/// Returns whether the expression calls position() or last().
 bool asks_position(const Expression& expression) {
     if (expression.kind == Kind::kCall &&
         (expression.function == Function::kPosition || expression.function == Function::kLast))
@@ -119,7 +117,7 @@ bool asks_position(const Expression& expression) {
     return std::ranges::any_of(expression.operands, asks_position);
 }
 
-/// Adds a step. "//b" is short for two, which one does if positions do not matter.
+/// Adds a step. "//b" abbreviates two steps, which are merged if positions do not matter.
 void add_step(std::vector<Step>& steps, Step step, bool is_behind_double_slash) {
     const bool is_one = is_behind_double_slash && step.axis == Axis::kChild &&
                         std::ranges::none_of(step.predicates, [](const Expression& predicate) {
@@ -138,7 +136,8 @@ class Parser {
 
     Result<Expression> parse_all() {
         auto expression = parse_expression();
-        if (expression && !skip_blanks().empty()) return fail("the end or an operator");
+        if (expression && !skip_whitespace().empty())
+            return fail("an operator or the end of the expression");
         return expression;
     }
 
@@ -147,19 +146,19 @@ class Parser {
         return std::unexpected(Error{.at = at_, .message = "expected " + std::string(expected)});
     }
 
-    /// The rest of the text.
-    std::string_view skip_blanks() {
+    /// Returns the remaining input.
+    std::string_view skip_whitespace() {
         at_ = std::min(text_.find_first_not_of(kWhitespace, at_), text_.size());
         return text_.substr(at_);
     }
     bool take(std::string_view sign) {
-        if (!skip_blanks().starts_with(sign)) return false;
+        if (!skip_whitespace().starts_with(sign)) return false;
         at_ += sign.size();
         return true;
     }
-    /// Empty if none stands here. Without a colon.
+    /// Consumes a name without a colon. Returns an empty string if there is none.
     std::string_view take_name() {
-        const std::string_view rest = skip_blanks();
+        const std::string_view rest = skip_whitespace();
         if (rest.empty() || !begins_name(rest[0])) return {};
         const auto* const end = std::ranges::find_if_not(rest, continues_name);
         const auto size = static_cast<std::size_t>(end - rest.begin());
@@ -168,16 +167,16 @@ class Parser {
     }
 
     Result<Expression> parse_expression() {
-        if (nesting_ == kDepthMost) return fail("less nesting");
+        if (nesting_ == kDepthMax) return fail("less nesting");
         ++nesting_;
         auto expression = parse_level(0);
         --nesting_;
         return expression;
     }
 
-    /// Where an operator may stand, a name such as `div` is one (§3.7).
+    /// In operator position, a name such as `div` is an operator (§3.7).
     std::optional<BinaryOperator> take_operator(int level) {
-        const std::string_view rest = skip_blanks();
+        const std::string_view rest = skip_whitespace();
         for (const BinaryOperator& each : kBinaryOperators) {
             if (!rest.starts_with(each.sign)) continue;
             const bool is_longer_name = begins_name(each.sign[0]) &&
@@ -202,7 +201,7 @@ class Parser {
             Expression both{.kind = found->kind, .type = found->type};
             hold(both, *std::move(left));
             hold(both, *std::move(right));
-            if (both.depth > kDepthMost) return fail("fewer operators");
+            if (both.depth > kDepthMax) return fail("fewer operators");
             left = std::move(both);
         }
         return left;
@@ -227,34 +226,34 @@ class Parser {
 
     Result<Expression> parse_union() {
         auto first = parse_path();
-        if (!first || !skip_blanks().starts_with('|')) return first;
+        if (!first || !skip_whitespace().starts_with('|')) return first;
         Expression all{.kind = Kind::kUnion};
-        if (first->type != Type::kNodes) return fail("nodes before |");
+        if (first->type != Type::kNodes) return fail("a node-set before |");
         hold(all, *std::move(first));
         while (take("|")) {
             auto next = parse_path();
             if (!next) return next;
-            if (next->type != Type::kNodes) return fail("nodes between |");
+            if (next->type != Type::kNodes) return fail("a node-set after |");
             hold(all, *std::move(next));
         }
         return all;
     }
 
-    /// §2 and §3.3
+    /// Parses a location path or a filter expression (XPath 1.0 §2 and §3.3).
     Result<Expression> parse_path() {
         if (begins_primary()) {
             auto start = parse_filter();
-            if (!start || !skip_blanks().starts_with('/')) return start;
-            if (start->type != Type::kNodes) return fail("nodes before /");
+            if (!start || !skip_whitespace().starts_with('/')) return start;
+            if (start->type != Type::kNodes) return fail("a node-set before /");
             Expression path;
             hold(path, *std::move(start));
             return parse_steps(std::move(path));
         }
         Expression path;
-        path.is_absolute = skip_blanks().starts_with('/');
+        path.is_absolute = skip_whitespace().starts_with('/');
         if (path.is_absolute && !text_.substr(at_).starts_with("//")) {
             ++at_;
-            const std::string_view rest = skip_blanks();
+            const std::string_view rest = skip_whitespace();
             const bool has_step = !rest.empty() && (begins_name(rest[0]) ||
                                                     std::string_view("*@.").contains(rest[0]));
             if (!has_step) return path;
@@ -262,15 +261,16 @@ class Parser {
         return parse_steps(std::move(path));
     }
 
-    /// Whether a number, a text, a call or a parenthesis comes, and no step.
+    /// Returns whether a number, string, function call or parenthesis follows, rather than a step.
     bool begins_primary() {
-        const std::string_view rest = skip_blanks();
+        const std::string_view rest = skip_whitespace();
         if (rest.empty()) return false;
         if (is_digit(rest[0]) || std::string_view("('\"$").contains(rest[0])) return true;
         if (rest[0] == '.') return rest.size() > 1 && is_digit(rest[1]);
         const std::size_t start = at_;
         const std::string_view name = take_name();
-        const bool is_call = !name.empty() && skip_blanks().starts_with('(') && !is_node_type(name);
+        const bool is_call =
+            !name.empty() && skip_whitespace().starts_with('(') && !is_node_type(name);
         at_ = start;
         return is_call;
     }
@@ -282,8 +282,8 @@ class Parser {
 
     Result<Expression> parse_filter() {
         auto primary = parse_primary();
-        if (!primary || !skip_blanks().starts_with('[')) return primary;
-        if (primary->type != Type::kNodes) return fail("nodes before [");
+        if (!primary || !skip_whitespace().starts_with('[')) return primary;
+        if (primary->type != Type::kNodes) return fail("a node-set before [");
         Expression filter{.kind = Kind::kFilter};
         hold(filter, *std::move(primary));
         while (take("[")) {
@@ -301,8 +301,8 @@ class Parser {
             if (inner && !take(")")) return fail(")");
             return inner;
         }
-        const std::string_view rest = skip_blanks();
-        if (rest[0] == '$') return fail("no variable");
+        const std::string_view rest = skip_whitespace();
+        if (rest[0] == '$') return fail("a value or path (variables are not supported)");
         if (rest[0] == '"' || rest[0] == '\'') {
             auto text = parse_text();
             if (!text) return std::unexpected(std::move(text).error());
@@ -313,17 +313,17 @@ class Parser {
     }
 
     Result<std::string> parse_text() {
-        const std::string_view rest = skip_blanks();
+        const std::string_view rest = skip_whitespace();
         const std::size_t end = rest.empty() ? std::string_view::npos : rest.find(rest[0], 1);
         if (end == std::string_view::npos || (rest[0] != '"' && rest[0] != '\''))
-            return fail("a text in quotes");
+            return fail("a quoted string");
         at_ += end + 1;
         return std::string(rest.substr(1, end - 1));
     }
 
-    /// Digits with a point among them or none, and no exponent.
+    /// Parses digits with an optional decimal point. XPath has no exponent.
     Expression parse_number() {
-        const std::string_view rest = skip_blanks();
+        const std::string_view rest = skip_whitespace();
         Expression number{.kind = Kind::kNumber, .type = Type::kNumber};
         const auto read = std::from_chars(rest.data(), rest.data() + rest.size(), number.number,
                                           std::chars_format::fixed);
@@ -337,7 +337,7 @@ class Parser {
         const auto* const known = std::ranges::find(kSignatures, name, &FunctionSignature::name);
         if (known == kSignatures.end()) {
             at_ = start;
-            return fail("a function of XPath");
+            return fail("an XPath 1.0 function");
         }
         Expression call{.kind = Kind::kCall, .type = known->type, .function = known->function};
         (void)take("(");
@@ -348,16 +348,17 @@ class Parser {
             hold(call, *std::move(argument));
         }
         const std::size_t count = call.operands.size();
-        if (count < known->least || count > known->most) return fail("other arguments");
+        if (count < known->least || count > known->most)
+            return fail("a different number of arguments");
         if (known->takes_nodes && count > 0 && call.operands[0].type != Type::kNodes)
-            return fail("nodes as the argument");
+            return fail("a node-set argument");
         return call;
     }
 
     Result<Expression> parse_steps(Expression path) {
         bool is_first = !path.is_absolute && path.operands.empty();
-        // "/a": the sign was read with the path's beginning.
-        if (path.is_absolute && !skip_blanks().starts_with('/')) is_first = true;
+        // In "/a", `parse_path` has already consumed the slash.
+        if (path.is_absolute && !skip_whitespace().starts_with('/')) is_first = true;
         for (;; is_first = false) {
             const bool is_double = !is_first && take("//");
             if (!is_first && !is_double && !take("/")) return path;
@@ -411,11 +412,11 @@ class Parser {
             return {};
         }
         const std::string_view name = take_name();
-        if (name.empty()) return fail("a step");
+        if (name.empty()) return fail("a location step");
         if (is_node_type(name) && take("(")) return parse_node_type(name, step);
         step.test = Test::kName;
         step.name = name;
-        // No blank may stand around this colon.
+        // No whitespace is allowed around the colon of a prefixed name.
         const std::string_view rest = text_.substr(at_);
         if (!rest.starts_with(':') || rest.starts_with("::")) return {};
         // §2.3: the caller binds prefixes, not the document. Only `xml` is always bound.
@@ -441,7 +442,7 @@ class Parser {
                     : name == "text"    ? Test::kText
                     : name == "comment" ? Test::kComment
                                         : Test::kInstruction;
-        if (step.test == Test::kInstruction && !skip_blanks().starts_with(')')) {
+        if (step.test == Test::kInstruction && !skip_whitespace().starts_with(')')) {
             auto text = parse_text();
             if (!text) return std::unexpected(std::move(text).error());
             step.name = *std::move(text);

@@ -1,4 +1,4 @@
-/// Reads XPath 1.0 expressions.
+/// Parses XPath 1.0 expressions.
 #pragma once
 
 #include <cstddef>
@@ -10,11 +10,11 @@
 
 namespace dlog::duck::xpath {
 
-/// Expressions within each other.
-inline constexpr int kDepthMost = 200;
+/// The maximum nesting depth of expressions.
+inline constexpr int kDepthMax = 200;
 
 struct Error {
-    std::size_t at = 0;  ///< the byte of the text that cannot stand where it stands
+    std::size_t at = 0;  ///< byte offset of the error in the expression
     std::string message;
 };
 template <class T>

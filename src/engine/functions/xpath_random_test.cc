@@ -1,4 +1,4 @@
-// xpath() gives what pugixml's own evaluator gives, which no statement could stop.
+// Compares xpath() with pugixml's own evaluator, which DLog avoids because it cannot be cancelled.
 #include <doctest/doctest.h>
 
 #include <cstdlib>
@@ -12,7 +12,7 @@
 namespace dlog::contract {
 namespace {
 
-/// Random documents, and random expressions that select some of them.
+/// Generates random documents, and random expressions that select parts of them.
 class Maker {
   public:
     explicit Maker(std::uint64_t seed) : random_(seed) {}

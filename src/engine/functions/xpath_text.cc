@@ -17,7 +17,7 @@ double parse_number(std::string_view text) {
     const std::size_t first = text.find_first_not_of(kWhitespace);
     if (first == std::string_view::npos) return kNone;
     text = text.substr(first, text.find_last_not_of(kWhitespace) - first + 1);
-    // No sign but a minus, no exponent, and none of the names that C++ reads.
+    // XPath allows no plus sign and no exponent, nor the "inf" and "nan" that C++ accepts.
     if (text.find_first_not_of("0123456789.", text.starts_with('-') ? 1 : 0) !=
         std::string_view::npos)
         return kNone;
@@ -27,11 +27,11 @@ double parse_number(std::string_view text) {
     return read.ec == std::errc() && read.ptr == text.data() + text.size() ? number : kNone;
 }
 
-std::string show_number(double number) {
+std::string number_to_string(double number) {
     if (std::isnan(number)) return "NaN";
     if (std::isinf(number)) return number > 0 ? "Infinity" : "-Infinity";
     if (number == 0) return "0";
-    // 0.1 + 0.2 is 0.3: the last digit of a double says little.
+    // Round to 16 significant digits, so that 0.1 + 0.2 prints as 0.3.
     std::array<char, 32> short_text{};
     (void)std::snprintf(short_text.data(), short_text.size(), "%.15e", number);
     double rounded = 0;
@@ -62,7 +62,7 @@ std::string normalize_space(std::string_view text) {
 std::string_view substring(std::string_view text, double start, double end) {
     const char* first = nullptr;
     std::size_t size = 0;
-    // Comparisons with NaN are false, as §4.2 wants it.
+    // Comparisons with NaN are false, as §4.2 requires.
     for (double position = 1; !text.empty(); ++position) {
         const std::string_view character = take_character(text).bytes;
         if (!(position >= start && position < end)) continue;

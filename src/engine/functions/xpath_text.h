@@ -1,4 +1,4 @@
-/// XPath's functions of texts and numbers (§4.2, §4.4). Characters are those of UTF-8.
+/// XPath string and number functions (§4.2, §4.4). Strings are UTF-8.
 #pragma once
 
 #include <string>
@@ -8,13 +8,13 @@ namespace dlog::duck::xpath {
 
 inline constexpr std::string_view kWhitespace = " \t\r\n";
 
-/// NaN for what is no number.
+/// Returns NaN if the string is not a number.
 double parse_number(std::string_view text);
-std::string show_number(double number);
+std::string number_to_string(double number);
 double round_half_up(double number);
 
 std::string normalize_space(std::string_view text);
-/// The characters at the positions from `start` on, before `end`. Both may be any number.
+/// Returns the characters at the 1-based positions [`start`, `end`). Both may be any double.
 std::string_view substring(std::string_view text, double start, double end);
 std::string translate(std::string_view text, std::string_view from, std::string_view to);
 

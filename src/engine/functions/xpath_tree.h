@@ -1,5 +1,5 @@
-/// The tree of an XPath 1.0 expression. The sections that comments name are those of the
-/// recommendation, https://www.w3.org/TR/xpath-10/.
+/// The syntax tree of an XPath 1.0 expression. Section numbers in comments refer to
+/// https://www.w3.org/TR/xpath-10/.
 #pragma once
 
 #include <cstdint>
@@ -28,7 +28,7 @@ enum class Test : std::uint8_t {
     kAnyNode,  ///< node()
     kText,
     kComment,
-    kInstruction,  ///< of any name if `Step::name` is empty
+    kInstruction,  ///< any processing instruction if `Step::name` is empty
     kName,
     kAnyName,  ///< *
     kPrefix,   ///< `Step::name` followed by :*
@@ -36,7 +36,7 @@ enum class Test : std::uint8_t {
 
 struct Expression;
 
-/// §2.1
+/// One step of a location path (XPath 1.0 §2.1).
 struct Step {
     Axis axis = Axis::kChild;
     Test test = Test::kAnyNode;
@@ -48,8 +48,8 @@ enum class Kind : std::uint8_t {
     kNumber,
     kText,
     kCall,
-    kPath,    ///< from the root, from where the expression stands, or from its one operand
-    kFilter,  ///< its first operand are nodes, the others are predicates (§3.3)
+    kPath,    ///< starts at the root, the context node, or its one operand
+    kFilter,  ///< the first operand is a node-set, the others are predicates (§3.3)
     kUnion,
     kOr,
     kAnd,
@@ -67,7 +67,7 @@ enum class Kind : std::uint8_t {
     kNegate,
 };
 
-/// §4
+/// The functions of the XPath 1.0 core library (§4).
 enum class Function : std::uint8_t {
     kBoolean,
     kCeiling,
@@ -104,12 +104,12 @@ struct Expression {
     Kind kind = Kind::kPath;
     Type type = Type::kNodes;
     Function function = Function::kTrue;
-    bool is_absolute = false;  ///< a path from the document's root
+    bool is_absolute = false;  ///< the path starts at the document root
     double number = 0;
     std::string text = {};
     std::vector<Expression> operands = {};
     std::vector<Step> steps = {};
-    int depth = 1;  ///< of the tree below it
+    int depth = 1;  ///< height of this subtree
 };
 
 }  // namespace dlog::duck::xpath

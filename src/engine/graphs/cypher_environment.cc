@@ -5,6 +5,7 @@
 #include <duckdb/function/function_binder.hpp>
 #include <duckdb/transaction/meta_transaction.hpp>
 
+#include "base/sqlstate.h"
 #include "duck/errors.h"
 
 namespace dlog::duck {
@@ -12,40 +13,40 @@ namespace {
 
 using cypher::Reason;
 
-/// PostgreSQL 15, appendix A.
+/// Maps a Cypher error to a SQLSTATE (PostgreSQL 15, appendix A).
 std::string state_of_reason(Reason reason) {
     switch (reason) {
         case Reason::kUndefinedVariable:
-            return "42703";
+            return sqlstate::kUndefinedColumn;
         case Reason::kUnknownFunction:
         case Reason::kProcedureNotFound:
-            return "42883";
+            return sqlstate::kUndefinedFunction;
         case Reason::kInvalidArgumentType:
         case Reason::kVariableTypeConflict:
         case Reason::kInvalidPropertyType:
         case Reason::kMapElementAccessByNonString:
-            return "42804";
+            return sqlstate::kDatatypeMismatch;
         case Reason::kColumnNameConflict:
-            return "42701";
+            return sqlstate::kDuplicateColumn;
         case Reason::kMissingParameter:
-            return "42P02";
+            return sqlstate::kUndefinedParameter;
         case Reason::kNumberOutOfRange:
         case Reason::kIntegerOverflow:
         case Reason::kFloatingPointOverflow:
-            return "22003";
+            return sqlstate::kNumericValueOutOfRange;
         case Reason::kInvalidArgumentValue:
         case Reason::kNegativeIntegerArgument:
         case Reason::kMergeReadOwnWrites:
         case Reason::kDeletedEntityAccess:
-            return "22023";
+            return sqlstate::kInvalidParameterValue;
         case Reason::kDeleteConnectedNode:
-            return "23503";
+            return sqlstate::kForeignKeyViolation;
         case Reason::kLimitExceeded:
-            return "54000";
+            return sqlstate::kProgramLimitExceeded;
         case Reason::kUnsupported:
-            return "0A000";
+            return sqlstate::kFeatureNotSupported;
         default:
-            return "42601";
+            return sqlstate::kSyntaxError;
     }
 }
 
@@ -56,12 +57,12 @@ void raise_cypher(const cypher::Error& error, std::string_view text) {
         .sqlstate = state_of_reason(error.reason),
         .message = "Cypher: " + error.message,
         .detail = "openCypher calls this " + std::string(name_of(error.reason)) + '.'};
-    if (!text.empty()) raise_unreadable(std::move(told), text, error.at);
+    if (!text.empty()) raise_parse_error(std::move(told), text, error.at);
     if (error.at > 0) told.message += ", at byte " + std::to_string(error.at) + " of the query";
     raise(told);
 }
 
-CypherWorld::CypherWorld(duckdb::ClientContext& context, const cypher::Map* parameters)
+CypherEnvironment::CypherEnvironment(duckdb::ClientContext& context, const cypher::Map* parameters)
     : context_(context), random_(std::random_device{}()) {
     const auto now = duckdb::MetaTransaction::Get(context).GetCurrentTransactionStartTimestamp();
     const std::int64_t micros = duckdb::Timestamp::GetEpochMicroSeconds(now);
@@ -78,22 +79,24 @@ CypherWorld::CypherWorld(duckdb::ClientContext& context, const cypher::Map* para
     };
 }
 
-std::optional<bool> CypherWorld::matches(std::string_view text, std::string_view pattern) {
+std::optional<bool> CypherEnvironment::matches(std::string_view text, std::string_view pattern) {
     const auto* const expression = expressions_.find("(?-i)" + std::string(pattern));
     if (expression == nullptr) return std::nullopt;
     return duckdb_re2::RegexMatch(std::string(text), *expression);
 }
 
-std::optional<std::int32_t> CypherWorld::offset(std::string_view zone, std::int64_t seconds) const {
+std::optional<std::int32_t> CypherEnvironment::offset(std::string_view zone,
+                                                      std::int64_t seconds) const {
     const auto [place, is_new] = known_.try_emplace({std::string(zone), seconds});
     if (is_new) place->second = ask(std::string(zone), seconds);
     return place->second;
 }
 
-/// timezone(zone, moment) is what clocks there show.
-std::optional<std::int32_t> CypherWorld::ask(const std::string& zone, std::int64_t seconds) const {
-    constexpr std::int64_t kSecondsMost = 9'000'000'000'000;  // beyond DuckDB's years
-    if (std::abs(seconds) > kSecondsMost) return std::nullopt;
+/// Computes the zone's UTC offset from timezone(zone, instant), which returns the local time.
+std::optional<std::int32_t> CypherEnvironment::ask(const std::string& zone,
+                                                   std::int64_t seconds) const {
+    constexpr std::int64_t kSecondsMax = 9'000'000'000'000;  // beyond DuckDB's timestamp range
+    if (std::abs(seconds) > kSecondsMax) return std::nullopt;
     const duckdb::timestamp_t time(seconds * 1'000'000);
     duckdb::vector<duckdb::unique_ptr<duckdb::Expression>> arguments;
     arguments.push_back(duckdb::make_uniq<duckdb::BoundConstantExpression>(duckdb::Value(zone)));

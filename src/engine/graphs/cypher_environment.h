@@ -1,5 +1,5 @@
-/// Gives Cypher the time, the time zones, random numbers and regular expressions, and turns its
-/// errors into DuckDB's.
+/// Provides the current time, time zones, random numbers and regular expressions to Cypher, and
+/// converts Cypher errors to DuckDB exceptions.
 #pragma once
 
 #include <map>
@@ -17,13 +17,14 @@
 
 namespace dlog::duck {
 
-/// For one thread at a time.
-class CypherWorld : public cypher::Zones {
+/// Not thread-safe.
+class CypherEnvironment : public cypher::Zones {
   public:
-    /// `parameters` outlives it; null if they are not known yet.
-    explicit CypherWorld(duckdb::ClientContext& context, const cypher::Map* parameters = nullptr);
-    CypherWorld(const CypherWorld&) = delete;
-    CypherWorld& operator=(const CypherWorld&) = delete;
+    /// `parameters` must outlive this object. It is null if the parameters are not known yet.
+    explicit CypherEnvironment(duckdb::ClientContext& context,
+                               const cypher::Map* parameters = nullptr);
+    CypherEnvironment(const CypherEnvironment&) = delete;
+    CypherEnvironment& operator=(const CypherEnvironment&) = delete;
 
     const cypher::Environment& environment() const { return environment_; }
     std::uint64_t random() { return random_(); }
@@ -37,11 +38,11 @@ class CypherWorld : public cypher::Zones {
     std::mt19937_64 random_;
     RegularExpressions expressions_;
     cypher::Environment environment_;
-    /// Zones are slow to find, and asked for again and again.
+    /// Caches time zone offsets, because lookups are slow and frequent.
     mutable std::map<std::pair<std::string, std::int64_t>, std::optional<std::int32_t>> known_;
 };
 
-/// Throws what DuckDB turns into an error of the statement. `text` is the query, if it is known.
+/// Throws an exception that DuckDB reports as the statement's error. `text` is the query, if known.
 [[noreturn]] void raise_cypher(const cypher::Error& error, std::string_view text = {});
 
 template <class T>

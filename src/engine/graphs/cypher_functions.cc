@@ -2,7 +2,6 @@
 
 #include <atomic>
 #include <memory>
-#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -11,18 +10,19 @@
 #include <duckdb/parser/tableref/subqueryref.hpp>
 #include <duckdb/planner/expression/bound_function_expression.hpp>
 
+#include "base/sqlstate.h"
 #include "cypher/binder/binder.h"
 #include "cypher/functions.h"
 #include "cypher/json.h"
 #include "cypher/operators.h"
 #include "cypher/parser/parser.h"
 #include "cypher/translator/translator.h"
-#include "graphs/cypher_environment.h"
 #include "duck/errors.h"
+#include "duck/vectors.h"
+#include "graphs/cypher_environment.h"
 #include "graphs/graph_elements.h"
 #include "graphs/graph_tables.h"
 #include "types/json_document.h"
-#include "duck/vectors.h"
 
 namespace dlog::duck {
 namespace {
@@ -52,11 +52,11 @@ struct CallData : duckdb::FunctionData {
     }
 };
 
-/// The state that the functions keep for each thread.
+/// Per-thread state of the scalar functions.
 struct World : duckdb::FunctionLocalState {
     explicit World(duckdb::ClientContext& context)
         : world(context), evaluator(world.environment()) {}
-    CypherWorld world;
+    CypherEnvironment world;
     cypher::Evaluator evaluator;
 };
 
@@ -73,11 +73,11 @@ bool is_random(const cypher::Expression& expression) {
     });
 }
 
-/// The expression is read once for all rows.
+/// Parses the expression once, at bind time.
 duckdb::unique_ptr<duckdb::FunctionData> bind_call(
     duckdb::ClientContext& context, duckdb::ScalarFunction& function,
     duckdb::vector<duckdb::unique_ptr<duckdb::Expression>>& arguments) {
-    if (!arguments[0]->IsFoldable()) refuse("the expression must be a constant");
+    if (!arguments[0]->IsFoldable()) reject("the Cypher expression must be a constant");
     const auto text = duckdb::ExpressionExecutor::EvaluateScalar(context, *arguments[0]);
     auto data = duckdb::make_uniq<CallData>();
     data->expression =
@@ -149,7 +149,8 @@ void find_property(DataChunk& input, ExpressionState& /*state*/, Vector& result)
             set_text(result, row, text.view());
             return true;
         }
-        // No property is an element: an object that looks like one to `decode` is a map.
+        // A property never holds a node or relationship, so decode every JSON object as a map, even
+        // one that `decode` would read as a graph element.
         const auto value = cypher::decode_property(text.view());
         if (value) set_text(result, row, cypher::encode(*value));
         return value.has_value();
@@ -183,7 +184,7 @@ void compute_number(DataChunk& input, ExpressionState& /*state*/, Vector& result
     });
 }
 
-/// The values that UNWIND makes rows of: a list's elements, or the value itself.
+/// Returns the values that UNWIND turns into rows: a list's elements, or the value itself.
 void compute_elements(DataChunk& input, ExpressionState& /*state*/, Vector& result) {
     const Texts texts(input.data[0], input.size());
     std::size_t size = 0;
@@ -257,11 +258,11 @@ void spend_budget(DataChunk& input, ExpressionState& state, Vector& result) {
     for (std::size_t row = 0; row < input.size(); ++row)
         sum += 1 + duckdb::UnifiedVectorFormat::GetData<std::int64_t>(
                        lengths)[lengths.sel->get_index(row)];
-    if ((*call.bind_info->Cast<Budget>().spent += sum) > cypher::kHopsMost)
-        raise({.sqlstate = "54000",
-               .message = "Cypher: the query follows too many paths, of " +
-                          std::to_string(cypher::kHopsMost) + " relationships together",
-               .hint = "A bound as in *1..5, a type or a direction makes them fewer."});
+    if ((*call.bind_info->Cast<Budget>().spent += sum) > cypher::kHopsMax)
+        raise(sqlstate::kProgramLimitExceeded,
+              "Cypher: the query follows too many paths: more than " +
+                  std::to_string(cypher::kHopsMax) + " relationships in total",
+              "Narrow the pattern with a bound such as *1..5, a type or a direction.");
     result.SetVectorType(duckdb::VectorType::CONSTANT_VECTOR);
     duckdb::ConstantVector::GetData<bool>(result)[0] = true;
 }
@@ -276,7 +277,7 @@ std::string time_travel_clause(const duckdb::named_parameter_map_t& named) {
 
 duckdb::unique_ptr<duckdb::TableRef> replace_call(duckdb::ClientContext& context,
                                                   duckdb::TableFunctionBindInput& input) {
-    if (input.inputs[0].IsNull() || input.inputs[1].IsNull()) refuse_unknown_query();
+    if (input.inputs[0].IsNull() || input.inputs[1].IsNull()) reject_unknown_query();
     const std::string text = input.inputs[1].ToString();
     const auto named = input.named_parameters.find("params");
     const duckdb::Value given = input.inputs.size() > 2                 ? input.inputs[2]
@@ -284,12 +285,12 @@ duckdb::unique_ptr<duckdb::TableRef> replace_call(duckdb::ClientContext& context
                                                                         : duckdb::Value("{}");
     cypher::Map parameters;
     if (!given.IsNull()) parameters = cypher_parameters(context, given);
-    const CypherWorld world(context, given.IsNull() ? nullptr : &parameters);
+    const CypherEnvironment world(context, given.IsNull() ? nullptr : &parameters);
     auto query = cypher_value_or_raise(cypher::parse(text), text);
     query = cypher_value_or_raise(cypher::bind(std::move(query), world.environment()), text);
     if (query.is_writing())
-        refuse("Cypher: a query that changes the graph is called, and stands in no FROM",
-               "CALL cypher('graph', 'query') runs it.");
+        reject("Cypher: a query that changes the graph is not allowed in FROM",
+               "Use CALL cypher('graph', 'query').");
     const GraphTables graph =
         find_graph(context, input.inputs[0].ToString(), time_travel_clause(input.named_parameters));
     const std::string sql =
@@ -318,8 +319,8 @@ void add_cypher_table_function(duckdb::ClientContext& context) {
 
 void add_cypher_scalar(duckdb::ClientContext& context, duckdb::ScalarFunction function) {
     function.SetNullHandling(duckdb::FunctionNullHandling::SPECIAL_HANDLING);
-    // Wrong types are errors, but the function is not marked as fallible: DuckDB would then filter
-    // by it only after it has joined.
+    // The function throws on wrong types but is not marked as fallible, because DuckDB would then
+    // not push its filters below joins.
     duckdb::CreateScalarFunctionInfo info(std::move(function));
     info.internal = true;
     duckdb::Catalog::GetSystemCatalog(context).CreateFunction(context, info);
@@ -327,10 +328,9 @@ void add_cypher_scalar(duckdb::ClientContext& context, duckdb::ScalarFunction fu
 
 }  // namespace
 
-void refuse_unknown_query() {
-    raise({.sqlstate = "42P18",
-           .message = "the graph and the query of cypher() are constants",
-           .hint = "Values go into its parameters: cypher('g', 'RETURN $a', {'a': $1})."});
+void reject_unknown_query() {
+    raise(sqlstate::kIndeterminateDatatype, "the graph and the query of cypher() must be constants",
+          "Pass values as parameters: cypher('g', 'RETURN $a', {'a': $1}).");
 }
 
 cypher::Map cypher_parameters(duckdb::ClientContext& context, const duckdb::Value& value) {
@@ -339,12 +339,12 @@ cypher::Map cypher_parameters(duckdb::ClientContext& context, const duckdb::Valu
         json = value.CastAs(context, LogicalType::JSON());
     const auto decoded = cypher::decode_parameters(json.ToString());
     if (!decoded)
-        raise({.sqlstate = "22023",
-               .message = "the parameters of cypher(): " + decoded.error().message});
+        raise(sqlstate::kInvalidParameterValue,
+              "invalid parameters of cypher(): " + decoded.error().message);
     if (decoded->kind() != cypher::Kind::kMap)
-        raise({.sqlstate = "22023",
-               .message = "the parameters of cypher() are a JSON object or a STRUCT",
-               .hint = "cypher('g', 'RETURN $name', {'name': 'Ada'})"});
+        raise(sqlstate::kInvalidParameterValue,
+              "the parameters of cypher() must be a JSON object or a STRUCT",
+              "cypher('g', 'RETURN $name', {'name': 'Ada'})");
     return decoded->map();
 }
 

@@ -1,4 +1,4 @@
-/// cypher() as a table, and the functions that its SQL calls.
+/// The cypher() table function, and the scalar functions that its generated SQL calls.
 #pragma once
 
 #include "cypher/value.h"
@@ -8,10 +8,10 @@ namespace dlog::duck {
 
 void add_cypher_functions(duckdb::DatabaseInstance& database);
 
-/// Throws the error for a graph or a query that is not known before the statement runs.
-[[noreturn]] void refuse_unknown_query();
+/// Throws the error for a graph name or query that is not a constant.
+[[noreturn]] void reject_unknown_query();
 
-/// The parameters of a query: JSON, or a STRUCT.
+/// Converts the query parameters, given as JSON or as a STRUCT, to a map.
 cypher::Map cypher_parameters(duckdb::ClientContext& context, const duckdb::Value& value);
 
 }  // namespace dlog::duck

@@ -25,19 +25,19 @@ LogTransaction& log_transaction(duckdb::ClientContext& context) {
     return LogTransaction::of(context, duckdb::Catalog::GetCatalog(context, database));
 }
 
-/// SQL that tests for the ids. They are rows of a subquery, since a long IN list is slow to plan.
+/// Returns an IN condition for the ids. It uses a subquery, since a long IN list is slow to plan.
 std::string in_ids(std::span<const std::int64_t> ids) {
     std::string list;
     for (const std::int64_t id : ids) list += (list.empty() ? "" : ",") + std::to_string(id);
     return " IN (SELECT unnest(CAST('[" + list + "]' AS BIGINT[])))";
 }
 
-/// The most elements that are looked up by their ids. If a query needs more, or the whole graph has
-/// no more, it reads all elements.
-constexpr std::int64_t kFewMost = 20'000;
-/// One lookup takes as long as it takes to load so many elements.
+/// The maximum number of elements to look up by id. A query scans all elements if it needs more, or
+/// if the whole graph is no larger than this.
+constexpr std::int64_t kFewMax = 20'000;
+/// The fixed overhead of one lookup equals the cost of loading this many nodes or relationships.
 constexpr std::int64_t kStepElements = 20;
-/// A scan reads so many links in the time in which an index finds one.
+/// Finding one relationship in an index costs as much as scanning this many.
 constexpr std::int64_t kScanLinks = 30;
 constexpr std::int64_t kAllElements = std::numeric_limits<std::int32_t>::max();
 
@@ -56,12 +56,12 @@ std::optional<std::string> json_at(const duckdb::Value& value) {
 cypher::Result<cypher::Map> decode_stored_properties(const std::optional<std::string>& json) {
     if (!json) return cypher::Map();
     auto properties = cypher::decode_properties(*json);
-    // The error's place is in the stored text, not in the query.
+    // The error position refers to the stored JSON, not to the query.
     if (!properties) properties.error().at = 0;
     return properties;
 }
 
-/// Ends a query that was cancelled, or that loads too much. To be called for each loaded element.
+/// Stops a query that was cancelled or has loaded too much. Call it for each loaded element.
 cypher::Result<void> check_loading(const duckdb::ClientContext& context,
                                    const cypher::Graph& graph) {
     if (context.IsInterrupted()) throw duckdb::InterruptException();
@@ -87,23 +87,23 @@ StoredGraph::StoredGraph(duckdb::ClientContext& context, const std::string& name
 }
 
 bool StoredGraph::is_large() const {
-    return end_ && *end_ > kFewMost;
+    return end_ && *end_ > kFewMax;
 }
 
-std::size_t StoredGraph::lookup_most() const {
-    return static_cast<std::size_t>(
-        std::clamp<std::int64_t>(room_.value_or(kFewMost), 0, kFewMost));
+std::size_t StoredGraph::lookup_max() const {
+    return static_cast<std::size_t>(std::clamp<std::int64_t>(room_.value_or(kFewMax), 0, kFewMax));
 }
 
 cypher::Result<void> StoredGraph::take_room(std::int64_t elements) {
     if (!room_) return {};
     *room_ -= kStepElements + elements;
     if (*room_ >= 0) return {};
-    return cypher::fail(cypher::Reason::kLimitExceeded, 0, "the query looks at many elements");
+    return cypher::fail(cypher::Reason::kLimitExceeded, 0,
+                        "the query reads too many nodes and relationships");
 }
 
 duckdb::unique_ptr<duckdb::MaterializedQueryResult> StoredGraph::ask(const std::string& sql) {
-    // A query forgets an interrupt that came before it.
+    // Check first, because starting a query clears a pending interrupt.
     if (context_.IsInterrupted()) throw duckdb::InterruptException();
     auto result = context_.Query(sql, duckdb::QueryParameters(false));
     if (result->HasError()) result->GetErrorObject().Throw();
@@ -144,7 +144,7 @@ std::vector<NodeRow> StoredGraph::select_nodes(const std::string& condition, cyp
 std::vector<NodeRow> StoredGraph::read_nodes(std::span<const std::int64_t> ids,
                                              cypher::Parts parts) {
     if (ids.empty()) return {};
-    if (std::ssize(ids) <= kFewMost && elements() != nullptr)
+    if (std::ssize(ids) <= kFewMax && elements() != nullptr)
         if (auto found = elements()->nodes(ids, parts)) return *std::move(found);
     return select_nodes(" AND id" + in_ids(ids), parts);
 }
@@ -168,7 +168,7 @@ cypher::Result<void> StoredGraph::load_nodes(std::string_view label, std::string
                                              std::span<const cypher::Value> values,
                                              cypher::Graph& graph) {
     if (!key.empty() && elements() != nullptr) {
-        if (auto rows = elements()->nodes_with(key, values, lookup_most())) {
+        if (auto rows = elements()->nodes_with(key, values, lookup_max())) {
             DLOG_TRY(take_room(std::ssize(*rows)));
             std::erase_if(*rows, [&](const NodeRow& row) {
                 return !label.empty() && std::ranges::find(row.labels, label) == row.labels.end();
@@ -194,8 +194,8 @@ cypher::Result<void> StoredGraph::load_nodes(std::string_view label, std::string
 cypher::Result<void> StoredGraph::load_relationships(std::span<const std::int64_t> nodes,
                                                      const cypher::Hop& hop, cypher::Graph& graph) {
     if (nodes.empty()) return {};
-    if (std::ssize(nodes) <= kFewMost && elements() != nullptr) {
-        if (auto found = elements()->follow(nodes, hop, lookup_most())) {
+    if (std::ssize(nodes) <= kFewMax && elements() != nullptr) {
+        if (auto found = elements()->follow(nodes, hop, lookup_max())) {
             DLOG_TRY(take_room(std::ssize(*found)));
             return add_relationships(*std::move(found), hop, graph);
         }
@@ -207,11 +207,11 @@ cypher::Result<void> StoredGraph::load_relationships(std::span<const std::int64_
     return add_relationships(select_relationships(condition, hop), hop, graph);
 }
 
-cypher::Result<void> StoredGraph::load_ways(std::span<const std::int64_t> relationships,
-                                            cypher::Graph& graph) {
+cypher::Result<void> StoredGraph::load_paths(std::span<const std::int64_t> relationships,
+                                             cypher::Graph& graph) {
     if (relationships.empty()) return {};
     DLOG_TRY(take_room(std::ssize(relationships)));
-    if (std::ssize(relationships) <= kFewMost && elements() != nullptr)
+    if (std::ssize(relationships) <= kFewMax && elements() != nullptr)
         if (auto found = elements()->relationships(relationships))
             return add_relationships(*std::move(found), {}, graph);
     return add_relationships(select_relationships("id" + in_ids(relationships), {}), {}, graph);
@@ -251,7 +251,7 @@ cypher::Result<void> StoredGraph::add_relationships(std::vector<RelationshipRow>
     for (RelationshipRow& row : rows) {
         cypher::NodePtr from = graph.find_node(row.from);
         cypher::NodePtr to = graph.find_node(row.to);
-        // A relationship whose node has been deleted meanwhile is left out.
+        // Skip a relationship whose start or end node has been deleted.
         if (!from || !to || graph.find_node(row.id)) continue;
         DLOG_TRY_ASSIGN(cypher::Map properties,
                         decode_stored_properties(std::exchange(row.properties, {})));
@@ -270,8 +270,8 @@ std::vector<cypher::Link> StoredGraph::read_links(std::span<const std::int64_t> 
                                                   const cypher::Hop& hop) {
     if (context_.IsInterrupted()) throw duckdb::InterruptException();
     if (!links_ && elements() != nullptr) {
-        // The indexes serve until they have taken as long as it takes to read all links.
-        const std::int64_t most = std::max(kFewMost, *end_ / kScanLinks) - link_count_;
+        // Use the indexes until their total cost equals that of scanning all links.
+        const std::int64_t most = std::max(kFewMax, *end_ / kScanLinks) - link_count_;
         if (const auto rows = elements()->follow(
                 nodes, hop, static_cast<std::size_t>(std::max<std::int64_t>(most, 0)))) {
             link_count_ += std::ssize(*rows);
@@ -291,8 +291,8 @@ bool StoredGraph::write(std::vector<cypher::ElementChange> changes,
                         std::unordered_set<std::int64_t>& taken) {
     if (changes.empty()) return true;
     if (!graph_.topic)
-        refuse("Cypher: a graph that is made of tables is changed by changing them",
-               "UPDATE, INSERT and DELETE do that.");
+        reject("Cypher: cannot change a graph that is defined over tables",
+               "Change the tables with UPDATE, INSERT or DELETE.");
     std::vector<std::int64_t> ids;
     for (const cypher::ElementChange& change : changes) ids.push_back(change.id);
     struct Stored {
@@ -330,7 +330,7 @@ bool has_large_graph(duckdb::ClientContext& context, const std::string& name) {
     auto& transaction = log_transaction(context);
     const auto topic = transaction.find(name);
     return topic && topic->is_readable && topic->model == "graph" &&
-           contract::sum_of_ends(transaction.ranges(topic)) > kFewMost;
+           contract::sum_of_ends(transaction.ranges(topic)) > kFewMax;
 }
 
 }  // namespace dlog::duck

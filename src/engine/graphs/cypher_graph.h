@@ -1,4 +1,4 @@
-/// A stored graph, as queries that change it read and write it.
+/// Reads and writes a stored graph for the Cypher interpreter.
 #pragma once
 
 #include <cstdint>
@@ -24,12 +24,13 @@ class StoredGraph : public cypher::Source {
     StoredGraph(duckdb::ClientContext& context, const std::string& name);
 
     const cypher::GraphSql& sql() const { return graph_.sql; }
-    /// Whether it is worthwhile to look elements up, where SQL could run the query too.
+    /// Whether the graph is large enough for index lookups to be faster than the equivalent SQL
+    /// query.
     bool is_large() const;
-    /// Sets how many elements may be loaded from now on, and refuses to load all. Without a number,
-    /// there is no limit.
+    /// Limits the number of elements loaded from now on, which also rules out full scans. Nullopt
+    /// removes the limit.
     void limit(std::optional<std::int64_t> elements) { room_ = elements; }
-    /// Runs a SELECT of the session's own. Throws.
+    /// Runs an internal SELECT in the session. Throws on error.
     duckdb::unique_ptr<duckdb::MaterializedQueryResult> ask(const std::string& sql);
 
     cypher::Result<void> load_nodes(std::string_view label, std::string_view key,
@@ -37,24 +38,24 @@ class StoredGraph : public cypher::Source {
                                     cypher::Graph& graph) override;
     cypher::Result<void> load_relationships(std::span<const std::int64_t> nodes,
                                             const cypher::Hop& hop, cypher::Graph& graph) override;
-    cypher::Result<void> load_ways(std::span<const std::int64_t> relationships,
-                                   cypher::Graph& graph) override;
+    cypher::Result<void> load_paths(std::span<const std::int64_t> relationships,
+                                    cypher::Graph& graph) override;
     std::vector<cypher::Link> read_links(std::span<const std::int64_t> nodes,
                                          const cypher::Hop& hop) override;
 
-    /// Makes the changes part of the transaction. If new elements have ids that stored ones have
-    /// already, it adds these ids to `taken` and returns false.
+    /// Adds the changes to the transaction. If the ids of new elements collide with stored ids,
+    /// adds those ids to `taken` and returns false.
     bool write(std::vector<cypher::ElementChange> changes, std::unordered_set<std::int64_t>& taken);
 
   private:
-    /// Counts elements that are going to be loaded. Fails if the limit does not allow them.
+    /// Counts elements against the limit before they are loaded. Fails if the limit is exceeded.
     cypher::Result<void> take_room(std::int64_t elements);
-    /// How many elements one lookup in an index may find.
-    std::size_t lookup_most() const;
-    /// Null if the indexes of the graph's view cannot be used.
+    /// Returns the maximum number of elements for one index lookup.
+    std::size_t lookup_max() const;
+    /// Returns null if the indexes of the graph's row store cannot be used.
     GraphElements* elements();
 
-    // These find rows by SQL, or by an index if there is one.
+    // These functions use an index if there is one, and SQL otherwise.
 
     std::vector<NodeRow> select_nodes(const std::string& condition, cypher::Parts parts);
     std::vector<NodeRow> read_nodes(std::span<const std::int64_t> ids, cypher::Parts parts);
@@ -63,26 +64,27 @@ class StoredGraph : public cypher::Source {
 
     cypher::Result<void> add_nodes(std::vector<NodeRow> rows, cypher::Parts parts,
                                    cypher::Graph& graph);
-    /// Adds the nodes to which the hop leads too.
+    /// Adds the relationships to `graph`, together with the nodes at their other ends.
     cypher::Result<void> add_relationships(std::vector<RelationshipRow> rows,
                                            const cypher::Hop& hop, cypher::Graph& graph);
 
     duckdb::ClientContext& context_;
     const GraphTables graph_;
-    /// The transaction sees the records before it, and nothing else; not set if it has changed the
-    /// graph itself, or if the graph is made of tables.
+    /// The sum of the end offsets of the transaction's snapshot. Unset if the transaction has
+    /// changed the graph, or if the graph is defined over other tables.
     std::optional<std::int64_t> end_;
-    /// Set at the first use.
+    /// Initialized on first use.
     std::optional<std::unique_ptr<GraphElements>> elements_;
-    /// How many links were read through the indexes.
+    /// The number of links (relationships without their properties) read through the indexes.
     std::int64_t link_count_ = 0;
-    /// Set once the indexes do not serve for links.
+    /// All relationships, without properties. A scan loads them once the indexes are unavailable or
+    /// too slow.
     std::optional<GraphLinks> links_;
     /// Elements that may still be loaded, if there is a limit.
     std::optional<std::int64_t> room_;
 };
 
-/// Whether a graph of this name has so many elements that `StoredGraph::is_large` may say so.
+/// Whether the named graph has enough elements for `StoredGraph::is_large` to be true.
 bool has_large_graph(duckdb::ClientContext& context, const std::string& name);
 
 }  // namespace dlog::duck

@@ -1,5 +1,5 @@
-/// Random queries over small random graphs, now and at past times: the SQL, the interpreter and,
-/// for patterns alone, a search by brute force find the same rows.
+/// Random queries over small random graphs, with and without time travel. The generated SQL, the
+/// interpreter and (for plain patterns) a brute-force search must find the same rows.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -28,13 +28,13 @@ namespace {
 using cypher::Value;
 using CypherRow = std::vector<Value>;
 
-/// All of a graph. The elements never change: `interpret` works on copies.
+/// A whole graph. The elements are immutable: `interpret` works on copies.
 struct Elements {
     std::vector<cypher::NodePtr> nodes = {};
     std::vector<cypher::RelationshipPtr> relationships = {};
 };
 
-/// Runs a query in memory. Afterwards, `elements` is what the query has left.
+/// Runs a query in memory, and updates `elements` to the resulting graph.
 std::vector<CypherRow> interpret(const std::string& text, Elements& elements) {
     cypher::Graph graph;
     for (const auto& node : elements.nodes) graph.add(cypher::Node(*node));
@@ -59,7 +59,7 @@ std::vector<CypherRow> interpret(const std::string& text, Elements& elements) {
     return std::move(table->rows);
 }
 
-/// Finds the rows of a MATCH by trying each element in each place of the patterns.
+/// Finds the rows of a MATCH by trying every element at every position of the patterns.
 class Matches {
   public:
     Matches(const Elements& elements, const std::vector<cypher::PathPattern>& paths)
@@ -109,7 +109,7 @@ class Matches {
                 follow(path, place, node, {});
         });
     }
-    /// `way` has led to the node from the one before it in the pattern.
+    /// `way` holds the relationships that led from the pattern's previous node to this one.
     void follow(std::size_t path, std::size_t place, const cypher::NodePtr& node,
                 cypher::List way) {
         using cypher::Direction;
@@ -129,7 +129,7 @@ class Matches {
             const bool is_out = each->from == node && wanted.direction != Direction::kLeft;
             const bool is_in = each->to == node && wanted.direction != Direction::kRight;
             if (is_out) follow(path, place, each->to, way);
-            // Seen from both sides, a loop is still one way.
+            // A self-loop matches in both directions but counts once.
             if (is_in && !(is_out && each->to == each->from)) follow(path, place, each->from, way);
             way.pop_back();
             used_.erase(each->id);
@@ -142,7 +142,8 @@ class Matches {
     std::set<std::int64_t> used_;
 };
 
-/// Writes random queries. Nodes are named a to d, so that patterns meet; relationships r1, r2 …
+/// Generates random queries. Nodes are named a to d, so that patterns overlap; relationships r1, r2
+/// …
 class Queries {
   public:
     explicit Queries(unsigned seed) : random_(seed) {}
@@ -161,8 +162,8 @@ class Queries {
         }
         return text;
     }
-    /// Leaves the same graph in whatever order it meets the rows. New elements come from MERGE,
-    /// since their ids follow from what they are: those in memory and in the engine are the same.
+    /// Returns an update whose result is independent of row order. New elements come from MERGE,
+    /// whose ids are derived from their content and so are the same in memory and in the engine.
     std::string change() {
         const std::string one = " {k: " + std::to_string(pick(7)) + '}';
         const std::string other = " {k: " + std::to_string(pick(7)) + '}';
@@ -184,7 +185,7 @@ class Queries {
         if (pick(3) == 0) return found + choose({"SET ", "REMOVE "}) + node + ":A";
         return found + "SET " + node + ".v = " + literal();
     }
-    /// Patterns alone.
+    /// Returns a query with only patterns.
     std::string pattern() {
         forget();
         std::string text = "MATCH " + path(letter(), 1 + pick(3));
@@ -200,7 +201,7 @@ class Queries {
         }
         return text + result();
     }
-    /// Begins at a node that a property finds, and looks at little of what it passes.
+    /// Starts at a node found by a property, and reads few parts of the elements on the path.
     std::string hops() {
         forget();
         std::string text = "MATCH (a {k: " + std::to_string(pick(5)) + "})";
@@ -262,7 +263,7 @@ class Queries {
         return text + properties() + ')';
     }
     std::string relationship() {
-        // A query has one of several hops, since more of them would find very many rows.
+        // Allow one variable-length relationship per query, since more would match very many rows.
         const bool has_hops = !has_hops_ && pick(5) == 0;
         std::string text = "[";
         if (!has_hops && !known_.empty() && pick(2) == 0) {
@@ -343,7 +344,7 @@ class Queries {
             for (const std::string& name : *names) kept += (kept.empty() ? "" : ", ") + name;
         return kept;
     }
-    /// Has a variable go through a list, behind which SQL has no columns for its parts.
+    /// Passes a variable through a list, after which the SQL has no columns for its parts.
     std::string pass_through_list() {
         const std::string list = new_name('l');
         const std::string node = any(nodes_);
@@ -399,7 +400,7 @@ class Queries {
     std::vector<std::string> known_;
 };
 
-/// Rows in any order: texts by keys that are the same for equal values, as 1 and 1.0.
+/// An unordered multiset of rows, keyed so that equal values such as 1 and 1.0 have the same key.
 using Bag = std::multimap<std::string, std::string>;
 
 Bag bag_of(const std::vector<CypherRow>& rows, bool sorts_lists) {
@@ -423,7 +424,7 @@ Bag bag_of(const std::vector<CypherRow>& rows, bool sorts_lists) {
     return bag;
 }
 
-/// Where the first row is that only one of them has; empty if there is none.
+/// Describes the first row that only one of the bags has; empty if they are equal.
 std::string difference(const Bag& found, const Bag& wanted) {
     const auto key = [](const Bag::value_type& row) -> const std::string& { return row.first; };
     const auto [one, other] = std::ranges::mismatch(found, wanted, {}, key, key);
@@ -451,8 +452,8 @@ std::vector<CypherRow> cypher_rows(const Answer& answer) {
 /// A graph in the engine, and the same one in memory.
 class GraphComparison {
   public:
-    /// Larger answers would take most of the time, and show no more.
-    static constexpr std::size_t kRowsMost = 500;
+    /// Larger results would take most of the time without adding coverage.
+    static constexpr std::size_t kRowsMax = 500;
 
     GraphComparison(unsigned seed, Engine& engine) : sql_(log_, engine), queries_(seed) {
         REQUIRE(sql_("CREATE GRAPH g WITH (\"min.compaction.lag.ms\" = 3153600000000)") == "");
@@ -498,7 +499,7 @@ class GraphComparison {
         interpret(query, now_);
     }
 
-    /// SQL cannot run CALL {}, so the engine's interpreter loads what the queries need: by the
+    /// CALL {} cannot run as SQL, so the engine's interpreter loads the elements: through the
     /// indexes, or by SQL if the transaction has changed the graph.
     std::size_t compare_loaded() {
         const bool has_changes = queries_.pick(4) == 0;
@@ -518,7 +519,7 @@ class GraphComparison {
     std::size_t compare(const std::string& query, Elements elements, const std::string& time,
                         const std::string& start = "SELECT * FROM") {
         const std::vector<CypherRow> rows = interpret(query, elements);
-        if (rows.size() > kRowsMost) return 0;
+        if (rows.size() > kRowsMax) return 0;
         const Answer answer =
             sql_.run(start + " cypher('g', " + cypher::sql_text(query) + time + ')');
         const bool sorts_lists = query.contains("collect(");
@@ -533,7 +534,7 @@ class GraphComparison {
     std::size_t compare_pattern(const std::string& query) {
         Elements elements = now_;
         const std::vector<CypherRow> rows = interpret(query, elements);
-        if (rows.size() > kRowsMost) return 0;
+        if (rows.size() > kRowsMax) return 0;
         const auto parsed = cypher::parse(query);
         const auto& match = std::get<cypher::Match>(parsed->parts[0][0].what);
         const Matches matches(elements, match.paths);
@@ -553,14 +554,14 @@ class GraphComparison {
 TEST_CASE("random queries of a graph give the same in SQL and in memory, now and in the past") {
     const char* const wanted = std::getenv("DLOG_CYPHER_SEEDS");
     const std::uint64_t seeds = wanted == nullptr ? 6 : std::strtoull(wanted, nullptr, 10);
-    // There are so few that elements go from memory to the file and to the history all the time.
+    // A tiny tail, so that elements constantly move from memory to the file and to the history.
     const auto engine = *open_engine({.table_tail_records = 7, .threads = 1});
     std::size_t rows = 0;
     for (unsigned seed = 1; seed <= seeds; ++seed) {
         CAPTURE(seed);
         rows += GraphComparison(seed, *engine).run();
     }
-    // The test has tested something.
+    // Guard against a vacuous test.
     CHECK(rows > seeds * 20);
 }
 

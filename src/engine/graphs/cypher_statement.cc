@@ -6,18 +6,18 @@
 #include <duckdb/parser/expression/function_expression.hpp>
 
 #include "cypher/binder/binder.h"
-#include "cypher/json.h"
 #include "cypher/interpreter/lookup.h"
+#include "cypher/json.h"
 #include "cypher/operators.h"
 #include "cypher/parser/parser.h"
 #include "cypher/translator/translator.h"
+#include "duck/errors.h"
+#include "duck/sql_trees.h"
+#include "graphs/cypher_environment.h"
 #include "graphs/cypher_functions.h"
 #include "graphs/cypher_graph.h"
-#include "graphs/cypher_environment.h"
-#include "duck/errors.h"
-#include "session/retries.h"
+#include "session/conflict_retries.h"
 #include "session/session.h"
-#include "duck/sql_trees.h"
 #include "session/statement.h"
 #include "types/values.h"
 
@@ -26,7 +26,7 @@ namespace {
 
 using duckdb::LogicalType;
 
-/// Within these limits, the interpreter answers before DuckDB would have planned the query.
+/// Within these limits, the interpreter finishes before DuckDB would have planned the query.
 constexpr std::int64_t kNarrowElements = 10'000;
 constexpr std::int64_t kNarrowSteps = 200'000;
 
@@ -60,7 +60,7 @@ duckdb::Value sql_value(duckdb::ClientContext& context, const cypher::Value& val
     return duckdb::Value(cypher::text_of(value).value_or("")).CastAs(context, type);
 }
 
-/// The rows of a query that has ended.
+/// The result rows of a completed query.
 class TableRows : public contract::Rows {
   public:
     TableRows(duckdb::ClientContext& context, cypher::Table table,
@@ -99,12 +99,12 @@ class TableRows : public contract::Rows {
 };
 
 std::string constant_text(const duckdb::ParsedExpression& expression) {
-    if (!is_constant(expression)) refuse_unknown_query();
+    if (!is_constant(expression)) reject_unknown_query();
     return expression.Cast<duckdb::ConstantExpression>().value.ToString();
 }
 
-/// Whether the arguments after the query are its parameters alone, in a form whose types are known
-/// without DuckDB. Then the statement is described in the same way whoever runs it.
+/// Whether the only argument after the query is its parameters, in a form whose types are known
+/// without DuckDB. The statement's description is then the same for the interpreter and DuckDB.
 bool has_plain_parameters(const duckdb::FunctionExpression& call, bool has_placeholders) {
     if (call.children.size() == 2) return true;
     const auto& given = *call.children[2];
@@ -116,7 +116,7 @@ bool has_plain_parameters(const duckdb::FunctionExpression& call, bool has_place
            (kind == duckdb::ExpressionClass::PARAMETER || !has_placeholders);
 }
 
-/// Whether SQL can run the query.
+/// Whether the query can be translated to SQL.
 bool is_translatable(const cypher::Query& query, const cypher::Environment& environment,
                      const std::string& text) {
     if (query.is_writing()) return false;
@@ -127,9 +127,9 @@ bool is_translatable(const cypher::Query& query, const cypher::Environment& envi
 
 }  // namespace
 
-std::unique_ptr<CypherStatement> CypherStatement::prepare(DuckSession& session,
-                                                          const duckdb::CallStatement& parsed,
-                                                          const std::string& text) {
+std::unique_ptr<contract::Statement> CypherStatement::prepare(DuckSession& session,
+                                                              const duckdb::CallStatement& parsed,
+                                                              const std::string& text) {
     const auto& call = parsed.function->Cast<duckdb::FunctionExpression>();
     if (!duckdb::StringUtil::CIEquals(call.function_name, "cypher") || call.children.size() < 2)
         return nullptr;
@@ -142,11 +142,11 @@ std::unique_ptr<CypherStatement> CypherStatement::prepare(DuckSession& session,
     bool has_sql = false;
     bool is_narrow = false;
     session.context().RunFunctionInTransaction([&] {
-        const CypherWorld world(session.context());
+        const CypherEnvironment world(session.context());
         query = cypher_value_or_raise(cypher::bind(std::move(query), world.environment()),
                                       statement->text_);
         has_sql = is_translatable(query, world.environment(), statement->text_);
-        is_narrow = has_sql && is_plain && cypher::begins_at_few(query) &&
+        is_narrow = has_sql && is_plain && cypher::has_selective_start(query) &&
                     has_large_graph(session.context(), constant_text(*call.children[0]));
     });
     if (has_sql && !is_narrow) return nullptr;
@@ -155,8 +155,8 @@ std::unique_ptr<CypherStatement> CypherStatement::prepare(DuckSession& session,
     for (std::size_t i = 2; i < call.children.size(); ++i) {
         const auto& argument = *call.children[i];
         if (duckdb::StringUtil::CIEquals(argument.GetAlias(), "at"))
-            refuse("a query that changes the graph, or that SQL cannot run, has no past",
-                   "SELECT * FROM cypher(..., at => ...) reads as of a time.");
+            reject("time travel is not supported for a query that writes or cannot run as SQL",
+                   "Use SELECT * FROM cypher(..., at => ...) for time travel.");
         const auto plain = argument.Copy();
         plain->SetAlias("");
         statement->given_ = plain->ToString();
@@ -175,7 +175,7 @@ void CypherStatement::describe(const cypher::Query& query) {
 }
 
 duckdb::Value CypherStatement::compute_given(std::span<const std::optional<std::string>> values) {
-    // Programs send this, and it needs no plan.
+    // Fast path for the form that drivers send: it needs no plan.
     if (given_ == "$1" && values.size() == 1)
         return values[0] ? duckdb::Value(*values[0]) : duckdb::Value();
     duckdb::case_insensitive_map_t<duckdb::BoundParameterData> known;
@@ -196,7 +196,7 @@ cypher::Map CypherStatement::read_parameters(std::span<const std::optional<std::
     check_value_count(parameters_.size(), values.size());
     if (given_.empty()) return {};
     auto& context = session_.context();
-    // Ends what the session may have left open, as each query of DuckDB's does.
+    // Cancel any query that the session has left open, as every DuckDB query does.
     context.CancelTransaction();
     const duckdb::Value given = compute_given(values);
     cypher::Map parameters;
@@ -244,18 +244,19 @@ contract::Statement& CypherStatement::in_duckdb() {
 std::optional<cypher::Table> CypherStatement::run_once(const cypher::Map& parameters) {
     auto& context = session_.context();
     StoredGraph stored(context, graph_);
-    std::unique_ptr<CypherWorld> world;
+    std::unique_ptr<CypherEnvironment> world;
     context.RunFunctionInTransaction(
-        [&] { world = std::make_unique<CypherWorld>(context, &parameters); }, false);
+        [&] { world = std::make_unique<CypherEnvironment>(context, &parameters); }, false);
     auto query = cypher_value_or_raise(cypher::parse(text_), text_);
     query = cypher_value_or_raise(cypher::bind(std::move(query), world->environment()), text_);
     if (query.is_writing()) session_.expect_writable("CALL");
     cypher::Ids ids{.random = [&] { return world->random(); }};
-    for (bool is_narrow = stored.is_large() && cypher::begins_at_few(query);;) {
+    for (bool is_narrow = stored.is_large() && cypher::has_selective_start(query);;) {
         cypher::Graph graph(&stored);
         cypher::Table table;
         if (is_narrow) {
-            // A query that needs more, or fails, runs again without limits: that run says why.
+            // If the query exceeds the limits or fails, rerun it without limits to get the real
+            // outcome.
             stored.limit(kNarrowElements);
             cypher::Interpreter interpreter(graph, world->environment(), ids, kNarrowSteps);
             auto found = interpreter.run(query);
@@ -274,7 +275,7 @@ std::optional<cypher::Table> CypherStatement::run_once(const cypher::Map& parame
     }
 }
 
-/// SQL runs the clauses before the first one that writes.
+/// Runs the clauses before the first writing clause as SQL, and interprets the rest.
 cypher::Table CypherStatement::interpret(const cypher::Query& query,
                                          const cypher::Environment& environment,
                                          cypher::Graph& graph, StoredGraph& stored,
@@ -290,11 +291,11 @@ cypher::Table CypherStatement::interpret(const cypher::Query& query,
     if (!before) return cypher_value_or_raise(interpreter.run(query), text_);
     cypher::Table table{.names = before->names};
     const auto rows = stored.ask(before->sql);
-    if (rows->RowCount() > cypher::Interpreter::kRowsMost)
+    if (rows->RowCount() > cypher::Interpreter::kRowsMax)
         raise_cypher({.reason = cypher::Reason::kLimitExceeded,
                       .at = part[first].at,
-                      .message = "a clause takes at most " +
-                                 std::to_string(cypher::Interpreter::kRowsMost) + " rows"},
+                      .message = "a clause can process at most " +
+                                 std::to_string(cypher::Interpreter::kRowsMax) + " rows"},
                      text_);
     cypher::Evaluator evaluator(environment);
     std::size_t bytes = 0;

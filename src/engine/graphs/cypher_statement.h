@@ -1,6 +1,5 @@
-/// CALL cypher('graph', 'query') for queries that change the graph, for those that only the
-/// interpreter can run, and for those that may look at a small part of a large graph. The others
-/// are statements of DuckDB's.
+/// Runs CALL cypher('graph', 'query') in the interpreter if the query writes, cannot be translated
+/// to SQL, or may read only a small part of a large graph. DuckDB runs all other queries.
 #pragma once
 
 #include <memory>
@@ -11,10 +10,10 @@
 
 #include <duckdb/parser/statement/call_statement.hpp>
 
+#include "contract/engine.h"
 #include "cypher/interpreter/interpreter.h"
 #include "cypher/tree.h"
 #include "duck/duckdb.h"
-#include "contract/engine.h"
 
 namespace dlog::duck {
 
@@ -22,11 +21,11 @@ class DuckSession;
 
 class CypherStatement : public contract::Statement {
   public:
-    /// `text` is what `parsed` was read from. Null if DuckDB has to run it, or if it calls
-    /// something else. Throws if the query is wrong.
-    static std::unique_ptr<CypherStatement> prepare(DuckSession& session,
-                                                    const duckdb::CallStatement& parsed,
-                                                    const std::string& text);
+    /// `text` is the source of `parsed`. Returns null if DuckDB must run the statement, or if it
+    /// calls another function. Throws if the query is invalid.
+    static std::unique_ptr<contract::Statement> prepare(DuckSession& session,
+                                                        const duckdb::CallStatement& parsed,
+                                                        const std::string& text);
 
     std::string_view tag() const override { return columns_.empty() ? "CALL" : "SELECT"; }
     std::span<const contract::Column> parameters() const override { return parameters_; }
@@ -40,11 +39,11 @@ class CypherStatement : public contract::Statement {
     explicit CypherStatement(DuckSession& session) : session_(session) {}
 
     void describe(const cypher::Query& query);
-    /// Returns nothing if SQL has to run the query.
+    /// Returns nullopt if the query must run as SQL.
     std::optional<cypher::Table> run_once(const cypher::Map& parameters);
     cypher::Table interpret(const cypher::Query& query, const cypher::Environment& environment,
                             cypher::Graph& graph, class StoredGraph& stored, cypher::Ids& ids);
-    /// The CALL as a statement that DuckDB runs. Only if there is an `sql_`.
+    /// Returns the CALL as a DuckDB statement. Requires a non-empty `sql_`.
     contract::Statement& in_duckdb();
     duckdb::Value compute_given(std::span<const std::optional<std::string>> values);
     cypher::Map read_parameters(std::span<const std::optional<std::string>> values);
@@ -52,16 +51,16 @@ class CypherStatement : public contract::Statement {
     DuckSession& session_;
     std::string graph_;
     std::string text_;
-    /// The parameters as an SQL expression; empty if there are none.
+    /// The Cypher query's parameters as an SQL expression; empty if there are none.
     std::string given_;
     std::vector<contract::Column> parameters_;
     std::vector<contract::Column> columns_;
     duckdb::vector<duckdb::LogicalType> column_types_;
     bool is_writing_ = false;
     std::uint64_t changed_count_ = 0;
-    /// The whole CALL if DuckDB can run it too, else empty.
+    /// The text of the CALL statement if DuckDB can also run it, otherwise empty.
     std::string sql_;
-    std::unique_ptr<contract::Statement> in_duckdb_;  ///< made when it is first needed
+    std::unique_ptr<contract::Statement> in_duckdb_;  ///< created on first use
 };
 
 }  // namespace dlog::duck

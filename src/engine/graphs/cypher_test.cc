@@ -1,5 +1,5 @@
 /// cypher() over stored graphs, and openCypher's conformance suite
-/// (https://github.com/opencypher/openCypher, tck/) in the folder that DLOG_SUITES names.
+/// (https://github.com/opencypher/openCypher, tck/) in the directory that DLOG_SUITES names.
 #include <doctest/doctest.h>
 
 #include <atomic>
@@ -138,6 +138,8 @@ TEST_CASE("hours are time that passes, and days are those of the calendar") {
     const auto oslo = [](const std::string& time) {
         return "datetime('2024-" + time + "[Europe/Oslo]')";
     };
+    CHECK(value("duration({milliseconds: 500}) * 1e10") ==
+          value("duration({seconds: 5000000000})"));
     CHECK(value(oslo("03-30T12:00") + " + duration('PT24H')") ==
           "2024-03-31T13:00+02:00[Europe/Oslo]\n");
     CHECK(value(oslo("03-30T12:00") + " + duration('P1D')") ==
@@ -214,8 +216,8 @@ TEST_CASE("a query that the interpreter runs can be interrupted") {
     std::atomic<bool> has_ended = false;
     const auto calls = graph.log->calls_of_ranges();
     std::thread other([&] {
-        // DuckDB's queries forget an interrupt that comes before them. After the last one, the
-        // statement asks how long the log is, and then the interpreter begins.
+        // A DuckDB query clears an earlier interrupt. After the last query, the statement fetches
+        // the log's offset ranges, and then the interpreter starts.
         while (!has_ended && graph.log->calls_of_ranges() == calls) std::this_thread::yield();
         graph.sql.session().interrupt();
     });
@@ -290,7 +292,7 @@ TEST_CASE("FOREACH and CALL change and ask a stored graph") {
     CHECK(graph("MATCH (t:Tag) CALL (t) { SET t.used = true } RETURN count(t.used)") == "2\n");
     CHECK(graph.sql("SELECT * FROM cypher('social', 'CALL { RETURN 1 AS a } RETURN a')")
               .starts_with("0A000 "));
-    CHECK(graph("CREATE TEXT INDEX FOR (u:User) ON (u.name)").contains("leave this statement out"));
+    CHECK(graph("CREATE TEXT INDEX FOR (u:User) ON (u.name)").contains("remove this statement"));
 }
 
 TEST_CASE("shortest paths are searched in what the transaction sees") {
@@ -309,7 +311,7 @@ TEST_CASE("shortest paths are searched in what the transaction sees") {
                 "RETURN length(p)") == "1\n");
     CHECK(graph("MATCH (:User {name: 'Bob'})-[f:FOLLOWS]->() DELETE f") == "");
     CHECK(graph(length) == "");
-    // The other end of this one has never been there.
+    // This relationship's end node never existed.
     CHECK(graph.sql("INSERT INTO social (id, type, \"from\", \"to\") SELECT 1, 'KNOWS', id, 2 FROM "
                     "social WHERE props->>'name' = 'Ada'") == "");
     CHECK(graph.sql("INSERT INTO social (id, type, \"from\", \"to\") SELECT 3, 'KNOWS', 2, id FROM "
@@ -317,8 +319,8 @@ TEST_CASE("shortest paths are searched in what the transaction sees") {
     CHECK(graph(length) == "");
 }
 
-/// A graph that is large enough to be looked up in. From each of its numbers, relationships lead to
-/// the next one and to its double.
+/// Creates a graph large enough for index lookups. Each number has relationships to its successor
+/// and to its double.
 void make_large_graph(TestingSession& sql) {
     REQUIRE(sql("CREATE GRAPH large") == "");
     REQUIRE(sql("INSERT INTO large (id, labels, props) SELECT i, ['N'], '{\"i\":' || i || '}' "
@@ -432,7 +434,7 @@ TEST_CASE("a query that looks at few nodes of a large graph gives the columns an
                   R"({"all":[3,null,1.0,"2"]})") == "1\n3\n");
     CHECK(compare("MATCH (a:N {i: $i}) RETURN a", R"({"i":null})") == "");
     CHECK(compare("MATCH (a:N {i: $i}) RETURN a", R"({"i":[5]})") == "");
-    // These turn out to look at more, or to fail.
+    // These queries exceed the interpreter's limits, or fail.
     CHECK(compare("MATCH (a:N {i: 5}), (b:N) RETURN count(b)") == "10000\n");
     CHECK(sql(call("large", "MATCH (a:N {i: 5}) RETURN a.i[0]")).starts_with("42804 "));
     CHECK(sql("CALL cypher('large', 'MATCH (a:N {i: 5}) RETURN a', "
@@ -484,7 +486,7 @@ TEST_CASE("elements that come out of a list are matched like any others") {
     CHECK(graph("MATCH (u:User) WITH collect(u) AS us UNWIND us AS u "
                 "OPTIONAL MATCH (u)-->(f {name: 'Bob'}) RETURN u.name, f.name ORDER BY u.name") ==
           "\"Ada\"|\"Bob\"\n\"Bob\"|NULL\n\"Cid\"|NULL\n");
-    // No relationship stands in a pattern twice.
+    // A relationship matches at most once in a pattern.
     CHECK(graph("MATCH ({name: 'Ada'})-[r]->() WITH collect(r) AS rs UNWIND rs AS r "
                 "MATCH ()-[r]-()-[s]-() RETURN count(s)") == "2\n");
 }
@@ -555,7 +557,7 @@ cypher::Value value_at(const Column& column, const Values& values, std::size_t r
     return cypher::Value(text_at(column, values, row));
 }
 
-/// Runs the suite by CALL, which SQL or the interpreter answers.
+/// Runs the suite through CALL, which uses SQL or the interpreter.
 class StoredSubject : public cypher::TckSubject {
   public:
     StoredSubject() { REQUIRE(sql_("CREATE GRAPH tck") == ""); }
@@ -564,13 +566,13 @@ class StoredSubject : public cypher::TckSubject {
         if (std::exchange(is_changed_, false)) REQUIRE(sql_("DELETE FROM tck") == "");
     }
 
-    cypher::TckAnswer run(const std::string& query, const cypher::Map& parameters) override {
+    cypher::TckResult run(const std::string& query, const cypher::Map& parameters) override {
         const auto statement =
             sql_.session().prepare(call("tck", query, cypher::encode(cypher::Value(parameters))));
         if (!statement) return refused(statement.error());
         const auto rows = (*statement)->run({});
         if (!rows) return refused(rows.error());
-        cypher::TckAnswer answer;
+        cypher::TckResult answer;
         const auto columns = (*statement)->columns();
         for (const Column& column : columns) answer.columns.push_back(column.name);
         for (;;) {
@@ -603,7 +605,7 @@ class StoredSubject : public cypher::TckSubject {
     }
 
   private:
-    static cypher::TckAnswer refused(const Error& error) {
+    static cypher::TckResult refused(const Error& error) {
         const std::string lead = "openCypher calls this ";
         const bool is_named = error.detail.starts_with(lead);
         return {.error = is_named ? error.detail.substr(lead.size(),
@@ -618,18 +620,18 @@ class StoredSubject : public cypher::TckSubject {
 
 TEST_CASE("the conformance suite of openCypher holds, but for what docs/graphs.md lists" *
           doctest::skip(!has_public_suite("opencypher"))) {
-    const auto folder = public_suite_path("opencypher") / "tck";
+    const auto dir = public_suite_path("opencypher") / "tck";
     const char* const filter = std::getenv("DLOG_TCK");
-    // The interpreter runs all of them at each commit: the room cypher. DuckDB plans for longer
-    // than these graphs are worth, so here it is one in 16, and all of them if DLOG_TCK is "".
+    // The `cypher` module's tests run all scenarios in the interpreter. DuckDB's planning is slow
+    // for such small graphs, so this test runs one in 16, or all if DLOG_TCK is "".
     StoredSubject subject;
     cypher::TckFailures failures("docs/graphs.md");
     std::size_t checked = 0;
     std::size_t number = 0;
-    for (const auto& scenario : cypher::read_tck((folder / "features").string())) {
+    for (const auto& scenario : cypher::read_tck((dir / "features").string())) {
         if (filter == nullptr && number++ % 16 != 0) continue;
         if (filter != nullptr && !scenario.name.contains(filter)) continue;
-        const auto problem = cypher::run_tck(scenario, subject, (folder / "graphs").string());
+        const auto problem = cypher::run_tck(scenario, subject, (dir / "graphs").string());
         const auto wrong = failures.check(scenario.name, problem);
         CHECK_MESSAGE(!wrong, scenario.name << ": " << wrong.value_or(""));
         ++checked;

@@ -38,7 +38,7 @@ std::vector<std::string> labels_at(duckdb::Vector& lists, idx_t row) {
     return labels;
 }
 
-/// The ids as `bytes_at` reads them.
+/// Returns the ids in the byte representation of `bytes_at`.
 std::vector<std::string_view> bytes_of(std::span<const std::int64_t> ids) {
     std::vector<std::string_view> values;
     for (const std::int64_t& id : ids)
@@ -47,14 +47,14 @@ std::vector<std::string_view> bytes_of(std::span<const std::int64_t> ids) {
 }
 
 void add_node(DataChunk& rows, idx_t row, cypher::Parts parts, std::vector<NodeRow>& all) {
-    // An element with two ends is a relationship.
+    // Skip relationships, which are the elements with a start node.
     if (FlatVector::IsNull(rows.data[0], row) || !FlatVector::IsNull(rows.data[1], row)) return;
     NodeRow& node = all.emplace_back(NodeRow{.id = number_at(rows.data[0], row)});
     if (parts.labels) node.labels = labels_at(rows.data[2], row);
     if (parts.properties) node.properties = optional_text_at(rows.data[parts.labels ? 3 : 2], row);
 }
 
-/// The sort key of a property's value, which equal values share. Empty if there is no value.
+/// Returns the sort key of a property's value, or "" if it has none. Equal values have equal keys.
 std::string property_key(JsonReader& reader, std::string_view properties, std::string_view name) {
     if (properties.empty()) return {};
     duckdb_yyjson::yyjson_read_err error{};
@@ -72,7 +72,7 @@ const duckdb_yyjson::yyjson_val* stored_property(const JsonDocument& properties,
     if (!properties) return nullptr;
     auto* const root = duckdb_yyjson::yyjson_doc_get_root(properties.get());
     auto* found = duckdb_yyjson::yyjson_obj_getn(root, name.data(), name.size());
-    // Other programs do not double the sign, as `stored_name` does.
+    // Other producers do not escape a leading `~` by doubling it, as `stored_name` does.
     if (found == nullptr && name.starts_with("~~"))
         found = duckdb_yyjson::yyjson_obj_getn(root, name.data() + 1, name.size() - 1);
     return duckdb_yyjson::yyjson_is_null(found) ? nullptr : found;

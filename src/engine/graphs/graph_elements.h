@@ -1,4 +1,4 @@
-/// The nodes and relationships of a stored graph, found by the indexes of its view.
+/// Looks up the nodes and relationships of a stored graph in the indexes of its row store.
 #pragma once
 
 #include <cstddef>
@@ -13,14 +13,13 @@
 
 #include "cypher/graph.h"
 #include "duck/duckdb.h"
-#include "types/json_document.h"
-#include "tables/keyed_table.h"
 #include "rowstore/row_lookup.h"
+#include "tables/keyed_table.h"
+#include "types/json_document.h"
 
 namespace dlog::duck {
 
-/// The properties of an element are the JSON that is stored. Parts that were not asked for are
-/// empty.
+/// `properties` is the stored JSON. Parts that were not requested are empty.
 struct NodeRow {
     std::int64_t id = 0;
     std::vector<std::string> labels = {};
@@ -34,28 +33,29 @@ struct RelationshipRow {
     std::optional<std::string> properties = {};
 };
 
-/// The value of a property in the JSON of all. `name` is as `cypher::stored_name` writes it. Null
-/// if there is none, or no document.
+/// Returns one property from an element's JSON, or null if the property or the document is missing.
+/// `name` must be in the form of `cypher::stored_name`.
 const duckdb_yyjson::yyjson_val* stored_property(const JsonDocument& properties,
                                                  std::string_view name);
 
-/// Reads within the session's transaction, which has not changed the graph. Its functions return
-/// nothing if there is no index for them, and throw.
+/// Reads in the session's transaction, which must not have changed the graph. The functions return
+/// nullopt if no suitable index exists, and throw on error.
 class GraphElements {
   public:
-    /// Null if the table does not have the columns that CREATE GRAPH gives it.
+    /// Returns null if the table lacks the columns that CREATE GRAPH defines.
     static std::unique_ptr<GraphElements> open(duckdb::ClientContext& context, KeyedTable& table);
 
     std::optional<std::vector<NodeRow>> nodes(std::span<const std::int64_t> ids,
                                               cypher::Parts parts);
-    /// The whole nodes whose property may have one of the values. Also returns nothing if more than
-    /// about `most` would have to be read.
+    /// Returns the complete nodes whose property may equal one of the values. Also returns nullopt
+    /// if more than about `most` nodes would have to be read.
     std::optional<std::vector<NodeRow>> nodes_with(std::string_view key,
                                                    std::span<const cypher::Value> values,
                                                    std::size_t most);
     std::optional<std::vector<RelationshipRow>> relationships(std::span<const std::int64_t> ids);
-    /// The relationships that the hop follows from these nodes; one between two of them may be
-    /// there twice. Also returns nothing if more than about `most` would have to be read.
+    /// Returns the relationships of these nodes that match the hop (one step of a pattern). A
+    /// relationship between two of the nodes may appear twice. Also returns nullopt if more than
+    /// about `most` would have to be read.
     std::optional<std::vector<RelationshipRow>> follow(std::span<const std::int64_t> nodes,
                                                        const cypher::Hop& hop, std::size_t most);
 
@@ -67,9 +67,10 @@ class GraphElements {
     GraphElements(duckdb::ClientContext& context, KeyedTable& table, Columns columns)
         : context_(context), table_(table), columns_(columns) {}
 
-    /// Each column of a row costs about as much as finding the row, so none is read in vain.
+    /// Returns a lookup of only these columns: reading a column costs about as much as finding the
+    /// row.
     RowLookup& lookup_of(std::vector<duckdb::idx_t> columns);
-    /// The columns that `add_node` takes.
+    /// Returns a lookup of the columns that `add_node` expects.
     RowLookup& lookup_of_nodes(cypher::Parts parts);
     /// Adds the relationships of the hop's types that have one of the ids in the column.
     [[nodiscard]] bool add_relationships(duckdb::idx_t column, std::span<const std::int64_t> ids,
@@ -79,7 +80,7 @@ class GraphElements {
     duckdb::ClientContext& context_;
     KeyedTable& table_;
     const Columns columns_;
-    std::map<std::vector<duckdb::idx_t>, RowLookup> lookups_;  ///< by the columns that they read
+    std::map<std::vector<duckdb::idx_t>, RowLookup> lookups_;  ///< keyed by column list
 };
 
 }  // namespace dlog::duck

@@ -1,5 +1,6 @@
-/// All relationships of a graph by their ends, for one statement that searches for shortest paths
-/// and has no indexes, or would read much of the graph through them.
+/// An in-memory index of all relationships of a graph by start and end node. A shortest-path
+/// statement builds it if the graph has no indexes, or if it would read much of the graph through
+/// them.
 #pragma once
 
 #include <cstdint>
@@ -16,10 +17,10 @@ namespace dlog::duck {
 
 class GraphLinks {
   public:
-    /// The columns are id, type, from and to. None is NULL.
+    /// The columns of `rows` are id, type, from and to. None may be NULL.
     explicit GraphLinks(duckdb::QueryResult& rows);
 
-    /// As `cypher::Source::read_links`.
+    /// See `cypher::Source::read_links`.
     [[nodiscard]] std::vector<cypher::Link> follow(std::span<const std::int64_t> nodes,
                                                    const cypher::Hop& hop) const;
 
@@ -28,7 +29,7 @@ class GraphLinks {
     [[nodiscard]] RowIndex index_of(End end) const;
 
     std::vector<cypher::Link> links_;
-    std::vector<std::uint32_t> types_;  ///< of each link, as a place in `type_names_`
+    std::vector<std::uint32_t> types_;  ///< per link, an index into `type_names_`
     std::vector<std::string> type_names_;
     std::optional<RowIndex> by_from_;
     std::optional<RowIndex> by_to_;

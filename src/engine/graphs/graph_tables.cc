@@ -5,12 +5,13 @@
 #include <duckdb/main/database_manager.hpp>
 #include <duckdb/parser/keyword_helper.hpp>
 
+#include "base/sqlstate.h"
 #include "cypher/json.h"
 #include "cypher/property_graph.h"
 #include "cypher/translator/translator_state.h"
-#include "graphs/cypher_environment.h"
 #include "duck/errors.h"
 #include "duck/missing_entries.h"
+#include "graphs/cypher_environment.h"
 #include "tables/transaction.h"
 
 namespace dlog::duck {
@@ -22,8 +23,8 @@ std::string quoted_identifier(const std::string& name) {
     return duckdb::KeywordHelper::WriteQuoted(name, '"');
 }
 
-/// A condition that always holds. DuckDB refuses it if the table lacks one of the columns, or is
-/// not there.
+/// Returns an always-true condition that fails to bind if the table or one of the columns does not
+/// exist.
 std::string names_columns(const std::string& table, const std::vector<std::string>& columns) {
     std::string list;
     for (const std::string& column : columns)
@@ -32,7 +33,7 @@ std::string names_columns(const std::string& table, const std::vector<std::strin
            quoted_identifier(DEFAULT_SCHEMA) + '.' + quoted_identifier(table) + " WHERE false)";
 }
 
-/// How Cypher calls the times of a column; null if it has none.
+/// Returns Cypher's name for a temporal type, or null for any other type.
 const char* time_tag(const duckdb::LogicalType& type) {
     switch (type.id()) {
         case duckdb::LogicalTypeId::DATE:
@@ -53,8 +54,8 @@ const char* time_tag(const duckdb::LogicalType& type) {
     }
 }
 
-/// SQL for a value as a property. JSON has no times, no NaN and no infinity, so they get tags, as
-/// `encode` writes them.
+/// Returns SQL that converts a value to a property. JSON has no temporal types, NaN or infinity, so
+/// these are tagged in the format of `encode`.
 std::string property_of(const std::string& value, const duckdb::LogicalType& type) {
     if (type.IsFloating())
         return "CASE WHEN isfinite(coalesce(" + value + ", 0)) THEN to_json(" + value +
@@ -62,7 +63,7 @@ std::string property_of(const std::string& value, const duckdb::LogicalType& typ
                value + " > 0 THEN 'Infinity' ELSE '-Infinity' END) END";
     const char* const tag = time_tag(type);
     if (tag == nullptr) return value;
-    // Others, such as infinity and 24:00, stay texts: Cypher has no such times.
+    // Values that Cypher cannot represent, such as infinity and 24:00, remain strings.
     const std::string is_known = std::string_view(tag).contains("date")
                                      ? "year(" + value + ") BETWEEN 1 AND 9999"
                                      : "hour(" + value + ") < 24";
@@ -70,7 +71,7 @@ std::string property_of(const std::string& value, const duckdb::LogicalType& typ
            " AS VARCHAR), ' ', 'T')) ELSE to_json(" + value + ") END";
 }
 
-/// SQL for a row `t` as properties.
+/// Returns SQL that converts the row `t` to a JSON object of properties.
 std::string properties_sql(const duckdb::TableCatalogEntry& table) {
     std::string members;
     for (const auto& column : table.GetColumns().Logical())
@@ -79,7 +80,7 @@ std::string properties_sql(const duckdb::TableCatalogEntry& table) {
     return "to_json({" + members + "})::VARCHAR";
 }
 
-/// The newest record of a table that has nothing but the definition of a graph.
+/// Returns the graph definition from the newest record of the table that stores it.
 std::string read_definition(LogTransaction& transaction, const contract::TopicPtr& topic) {
     std::string text;
     const auto& ranges = transaction.ranges(topic);
@@ -111,17 +112,16 @@ GraphTables find_graph(duckdb::ClientContext& context, const std::string& name,
     const auto topic = transaction.find(name);
     if (!topic)
         raise_missing(transaction.log(), name,
-                      {.sqlstate = "42P01",
+                      {.sqlstate = sqlstate::kUndefinedTable,
                        .message = "graph \"" + name + "\" does not exist",
-                       .hint = "CREATE GRAPH " + name + " makes one."});
+                       .hint = "CREATE GRAPH " + name + " creates it."});
     if (topic->model == "graph") {
         const std::string table = named(*topic);
         return {.sql = cypher::stored_graph(table + time), .topic = topic, .table = table};
     }
     if (topic->fields.size() != 1 || topic->fields[0].name != kDefinition)
-        raise({.sqlstate = "42809",
-               .message = '"' + name + "\" is no graph",
-               .hint = "CREATE GRAPH makes one, and CREATE PROPERTY GRAPH makes one of tables."});
+        raise(sqlstate::kWrongObjectType, '"' + name + "\" is not a graph",
+              "Use CREATE GRAPH, or CREATE PROPERTY GRAPH for a graph over tables.");
     const std::string text = read_definition(transaction, topic);
     const auto graph = cypher_value_or_raise(cypher::parse_property_graph(text), text);
     const auto find = [&](const std::string& table) -> cypher::TableSource {
@@ -129,7 +129,7 @@ GraphTables find_graph(duckdb::ClientContext& context, const std::string& name,
         if (!source)
             raise_missing(
                 transaction.log(), table,
-                {.sqlstate = "42P01",
+                {.sqlstate = sqlstate::kUndefinedTable,
                  .message = "table \"" + table + "\" of graph \"" + name + "\" does not exist"});
         const auto& entry =
             duckdb::Catalog::GetCatalog(context, database)
@@ -138,7 +138,7 @@ GraphTables find_graph(duckdb::ClientContext& context, const std::string& name,
             .sql = named(*source) + time, .key = {}, .properties = properties_sql(entry)};
         for (const contract::Field& field : source->fields)
             if (field.is_key) found.key.push_back(field.name);
-        // A record of a log is known by its place.
+        // Without a primary key, partition and offset identify a record.
         if (found.key.empty()) found.key = {"_partition", "_offset"};
         return found;
     };

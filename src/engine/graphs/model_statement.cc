@@ -10,7 +10,7 @@
 namespace dlog::duck {
 namespace {
 
-/// The words and signs of a text, without comments.
+/// The tokens of an SQL string, without comments.
 class Tokens {
   public:
     explicit Tokens(const std::string& text) : text_(text) {
@@ -20,7 +20,7 @@ class Tokens {
     }
 
     std::size_t size() const { return starts_.size(); }
-    /// The end of the text behind the last one.
+    /// Returns the token's byte offset, or the text's length if `at` is past the last token.
     std::size_t start(std::size_t at) const { return at < size() ? starts_[at] : text_.size(); }
     bool is(std::size_t at, std::string_view word) const {
         if (at >= size()) return false;
@@ -40,10 +40,10 @@ class Tokens {
     std::vector<std::size_t> starts_;
 };
 
-/// A kind of dataset that has the same columns everywhere.
+/// A data model: a kind of table with a fixed set of columns.
 struct Model {
-    std::string_view word;     ///< in CREATE
-    std::string_view columns;  ///< of the table that it is
+    std::string_view word;     ///< the keyword after CREATE
+    std::string_view columns;  ///< the table's column definitions
     std::string_view settings;
 };
 
@@ -51,14 +51,15 @@ constexpr std::array kModels{
     Model{.word = "documents",
           .columns = "id VARCHAR PRIMARY KEY, doc JSON",
           .settings = "model = 'document'"},
-    // An IRI, a blank node or a literal as N-Triples has it; the default graph's name is empty.
+    // Each term is an IRI, blank node or literal in N-Triples syntax. The default graph's name is
+    // empty.
     Model{.word = "facts",
           .columns =
               "subject VARCHAR, predicate VARCHAR, object VARCHAR, graph VARCHAR, "
               "valid_from TIMESTAMPTZ, valid_to TIMESTAMPTZ, author VARCHAR, source VARCHAR, "
               "PRIMARY KEY (subject, predicate, object, graph)",
           .settings = "model = 'facts', \"min.compaction.lag.ms\" = '9223372036854775807'"},
-    // A node has labels; a relationship has a type and the ids of its two ends.
+    // A node has labels. A relationship has a type and the ids of its start and end nodes.
     Model{.word = "graph",
           .columns = "id BIGINT PRIMARY KEY, labels VARCHAR[], type VARCHAR, "
                      "\"from\" BIGINT, \"to\" BIGINT, props JSON",

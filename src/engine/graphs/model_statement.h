@@ -1,12 +1,13 @@
-/// CREATE DOCUMENTS, CREATE FACTS, CREATE GRAPH and CREATE PROPERTY GRAPH, which DuckDB's parser
-/// does not know.
+/// CREATE DOCUMENTS, CREATE FACTS, CREATE GRAPH and CREATE PROPERTY GRAPH, which DuckDB cannot
+/// parse.
 #pragma once
 
 #include <string>
 
 namespace dlog::duck {
 
-/// Writes each of them as the CREATE TABLE that it stands for. Other statements stay as they are.
+/// Rewrites each of these statements as the equivalent CREATE TABLE. Leaves other statements
+/// unchanged.
 std::string expand_models(std::string text);
 
 }  // namespace dlog::duck

@@ -13,6 +13,7 @@
 #include <duckdb/parser/parsed_data/create_scalar_function_info.hpp>
 #include <duckdb/planner/expression/bound_function_expression.hpp>
 
+#include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "duck/regular_expressions.h"
 #include "duck/vectors.h"
@@ -23,18 +24,17 @@
 namespace dlog::duck {
 namespace {
 
-using duckdb::FlatVector;
 using duckdb::LogicalType;
 using duckdb::UnifiedVectorFormat;
 using duckdb::Vector;
 
-/// A replacement may be longer than what it replaces, each time.
-constexpr std::size_t kReplacedBytesMost = std::size_t{64} << 20;
-/// Each byte of a text may be a match. All matches are in memory at once: up to 120 bytes for each,
-/// and 40 more for each group of the pattern.
-constexpr std::size_t kSearchedBytesMost = std::size_t{4} << 20;
+/// Limits the result of REPLACE, which can grow with every match.
+constexpr std::size_t kReplacedBytesMax = std::size_t{64} << 20;
+/// Limits the input of REPLACE. Every byte may be a match, and all matches are in memory at once:
+/// up to 120 bytes each, plus 40 per capture group.
+constexpr std::size_t kSearchedBytesMax = std::size_t{4} << 20;
 
-/// Chance and regular expressions for one thread.
+/// Per-thread random numbers and regular expressions.
 class DuckEnvironment : public duckdb::FunctionLocalState, public sparql::Environment {
   public:
     explicit DuckEnvironment(duckdb::ClientContext& context) : context_(context) {}
@@ -55,14 +55,14 @@ class DuckEnvironment : public duckdb::FunctionLocalState, public sparql::Enviro
         const auto* const regex = find(pattern, flags);
         // The whole match is a group too.
         const auto groups = 1 + static_cast<std::size_t>(std::ranges::count(pattern, '('));
-        if (regex == nullptr || text.size() > kSearchedBytesMost / groups) return std::nullopt;
+        if (regex == nullptr || text.size() > kSearchedBytesMax / groups) return std::nullopt;
         auto matches = find_all(text, *regex);
         if (!matches) return std::nullopt;
         std::string result;
         std::size_t copied = 0;
         for (duckdb_re2::Match& match : *matches) {
-            // XPath refuses patterns that match nothing.
-            if (match.length(0) == 0 || result.size() > kReplacedBytesMost) return std::nullopt;
+            // XPath rejects patterns that match the empty string.
+            if (match.length(0) == 0 || result.size() > kReplacedBytesMax) return std::nullopt;
             result += text.substr(copied, match.position(0) - copied);
             if (!add_replacement(result, replacement, match)) return std::nullopt;
             copied = match.position(0) + match.length(0);
@@ -72,7 +72,7 @@ class DuckEnvironment : public duckdb::FunctionLocalState, public sparql::Enviro
     }
 
   private:
-    /// From left to right. Nothing if an empty match is in the middle of a character.
+    /// Returns the matches from left to right, or nullopt if an empty match splits a character.
     static std::optional<duckdb::vector<duckdb_re2::Match>> find_all(
         std::string_view text, const duckdb_re2::Regex& regex) {
         try {
@@ -103,7 +103,8 @@ class DuckEnvironment : public duckdb::FunctionLocalState, public sparql::Enviro
         return true;
     }
 
-    /// XPath's flags. DuckDB's wrapper ignores case unless told. Null for what is no pattern.
+    /// Compiles the pattern with XPath's flags, or returns null if it is invalid. DuckDB's wrapper
+    /// ignores case by default.
     const duckdb_re2::Regex* find(std::string_view pattern, std::string_view flags) {
         if (context_.IsInterrupted()) throw duckdb::InterruptException();
         std::string text = "(?";
@@ -136,9 +137,9 @@ struct Program : duckdb::FunctionData {
     explicit Program(std::string from) : text(std::move(from)) {
         auto read = sparql::parse_expression(text);
         if (!read)
-            raise_unreadable({.sqlstate = "42601",
-                              .message = "invalid SPARQL expression: " + read.error().message},
-                             text, read.error().at);
+            raise_parse_error({.sqlstate = sqlstate::kSyntaxError,
+                               .message = "invalid SPARQL expression: " + read.error().message},
+                              text, read.error().at);
         expression = std::make_shared<const sparql::Expression>(*std::move(read));
     }
 
@@ -157,12 +158,12 @@ duckdb::unique_ptr<duckdb::FunctionData> read_program(
     duckdb::ClientContext& context, duckdb::ScalarFunction& /*function*/,
     duckdb::vector<duckdb::unique_ptr<duckdb::Expression>>& arguments) {
     if (arguments.empty() || arguments[0]->HasParameter() || !arguments[0]->IsFoldable())
-        raise({.sqlstate = "42601", .message = "the expression is a constant"});
+        raise(sqlstate::kSyntaxError, "the SPARQL expression must be a constant");
     const auto text = duckdb::ExpressionExecutor::EvaluateScalar(context, *arguments[0]);
     return duckdb::make_uniq<Program>(text.IsNull() ? std::string() : text.ToString());
 }
 
-/// Calls `write(row, value)` for each row, which returns false for NULL.
+/// Calls `write(row, value)` for each row. The callback returns false to produce NULL.
 template <class Write>
 void evaluate_rows(duckdb::DataChunk& input, duckdb::ExpressionState& state, Vector& result,
                    const Write& write) {
@@ -196,12 +197,12 @@ void give_values(duckdb::DataChunk& input, duckdb::ExpressionState& state, Vecto
 void test_rows(duckdb::DataChunk& input, duckdb::ExpressionState& state, Vector& result) {
     evaluate_rows(input, state, result, [&](std::size_t row, const sparql::Value& value) {
         const auto truth = sparql::truth_of(value);
-        FlatVector::GetData<bool>(result)[row] = truth.value_or(false);
+        duckdb::FlatVector::GetData<bool>(result)[row] = truth.value_or(false);
         return truth.has_value();
     });
 }
 
-/// A function of one term.
+/// Applies `change` to the RDF term in each row.
 template <std::string (*change)(std::string_view)>
 void change_terms(duckdb::DataChunk& input, duckdb::ExpressionState& /*state*/, Vector& result) {
     duckdb::UnaryExecutor::Execute<duckdb::string_t, duckdb::string_t>(
@@ -211,7 +212,7 @@ void change_terms(duckdb::DataChunk& input, duckdb::ExpressionState& /*state*/, 
         });
 }
 
-/// A text that is no term stays as it is, since other clients may write anything.
+/// Returns a string that is not a valid RDF term unchanged, since other clients may write anything.
 std::string plain_text(std::string_view term) {
     const auto view = sparql::view_term(term);
     if (!view || view->kind == sparql::TermKind::kBlank) return std::string(term);
@@ -219,7 +220,7 @@ std::string plain_text(std::string_view term) {
                                                 : sparql::unescaped(view->text);
 }
 
-/// A function of all terms of a group, which come as a list.
+/// Applies `reduce` to the RDF terms of each group, which are passed as a list.
 template <class Reduce>
 void reduce_lists(duckdb::DataChunk& input, Vector& result, const Reduce& reduce) {
     UnifiedVectorFormat lists;
@@ -264,7 +265,7 @@ void add_sparql_scalar(duckdb::ClientContext& context, duckdb::ScalarFunction fu
     duckdb::Catalog::GetSystemCatalog(context).CreateFunction(context, info);
 }
 
-/// A function of an expression and its arguments, any of which may be NULL.
+/// Defines a function that takes an expression and its arguments, any of which may be NULL.
 duckdb::ScalarFunction evaluating(const char* name, const LogicalType& result,
                                   const duckdb::scalar_function_t& run,
                                   duckdb::FunctionStability stability) {

@@ -1,5 +1,5 @@
-/// Random patterns over small random graphs: the SQL gives what the algebra of SPARQL 1.1 (§18.5)
-/// defines, which is computed here solution by solution.
+/// Random patterns over small random graphs. The SQL must match the algebra of SPARQL 1.1 (§18.5),
+/// which is evaluated here one solution at a time.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -34,12 +34,12 @@ class NoEnvironment final : public sparql::Environment {
     }
 };
 
-/// The definitions as they stand, over all facts of one graph.
+/// A literal implementation of the standard's definitions, over all triples of one graph.
 class Algebra {
   public:
     explicit Algebra(std::vector<sparql::Fact> facts) : facts_(std::move(facts)) {}
 
-    /// `outer` is put into the pattern, as EXISTS does (§18.6).
+    /// Substitutes `outer` into the pattern, as EXISTS does (§18.6).
     Solutions group(const sparql::Group& group, const ModelSolution& outer,
                     bool has_filters = true) {
         Solutions all{{}};
@@ -198,7 +198,7 @@ class Patterns {
                 return "FILTER NOT EXISTS " + group(depth - 1, false);
         }
     }
-    /// The standard leaves open what MINUS and VALUES are within EXISTS.
+    /// The standard does not define MINUS and VALUES inside EXISTS.
     std::string group(int depth, bool has_all = true) {
         std::string text = "{ ";
         for (int parts = 1 + pick(3); parts > 0; --parts) {
@@ -293,7 +293,7 @@ void compare_one(TestingSession& sql, const std::string& query, const std::strin
 
 TEST_CASE("random patterns about one entity hold now, in the past, and in an old transaction") {
     const auto log = std::make_shared<TestingLog>();
-    // There are so few that facts go from memory to the file and to the history all the time.
+    // A tiny tail, so that triples constantly move from memory to the file and to the history.
     const auto engine = *open_engine({.table_tail_records = 7, .threads = 1});
     TestingSession sql(log, *engine);
     TestingSession old(log, *engine);

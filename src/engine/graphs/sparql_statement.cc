@@ -8,22 +8,22 @@
 #include <duckdb/parser/expression/function_expression.hpp>
 #include <duckdb/parser/tableref/subqueryref.hpp>
 
-#include "tables/catalog.h"
+#include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "duck/missing_entries.h"
-#include "tables/plan_copies.h"
-#include "session/retries.h"
+#include "session/conflict_retries.h"
 #include "session/session.h"
 #include "session/statement.h"
 #include "sparql/parser.h"
 #include "sparql/term.h"
 #include "sparql/translator.h"
+#include "tables/catalog.h"
+#include "tables/plan_copies.h"
 
 namespace dlog::duck {
 namespace {
 
 using duckdb::LogicalType;
-using contract::Result;
 
 constexpr const char* kSparqlFunction = "sparql";
 
@@ -31,16 +31,16 @@ std::string quoted_with(const std::string& text, char quote) {
     return duckdb::KeywordHelper::WriteQuoted(text, quote);
 }
 
-[[noreturn]] void refuse_text(const sparql::Error& error, const std::string& text) {
-    raise_unreadable({.sqlstate = "42601",
-                      .message = "invalid SPARQL: " + error.message,
-                      .detail = "https://www.w3.org/TR/sparql11-query/ describes SPARQL."},
-                     text, error.at);
+[[noreturn]] void reject_text(const sparql::Error& error, const std::string& text) {
+    raise_parse_error({.sqlstate = sqlstate::kSyntaxError,
+                       .message = "invalid SPARQL: " + error.message,
+                       .detail = "https://www.w3.org/TR/sparql11-query/ describes SPARQL."},
+                      text, error.at);
 }
 
 sparql::Request read(const std::string& text) {
     auto request = sparql::parse(text);
-    if (!request) refuse_text(request.error(), text);
+    if (!request) reject_text(request.error(), text);
     return *std::move(request);
 }
 
@@ -59,8 +59,8 @@ std::optional<duckdb::Value> option(const Options& options, const char* name) {
     return found->second;
 }
 
-/// SQL for the facts that the query reads. They are those that the table has, or had at the time
-/// `at`. With `valid_at`, only those that were valid at that time are read.
+/// Returns SQL for the RDF triples that the query reads: the table's current rows, or its rows at
+/// time `at`. With `valid_at`, only triples that were valid at that time are read.
 std::string quads_of(const std::string& table, const Options& options) {
     std::string quads = quoted_with(table, '"');
     const auto time_of = [](const duckdb::Value& value) {
@@ -84,7 +84,7 @@ std::vector<std::string> graphs_in(const Options& options, const char* name) {
     return graphs;
 }
 
-/// Throws if there is nothing of that name to ask.
+/// Throws if the table does not exist.
 void expect_table(duckdb::ClientContext& context, const std::string& name) {
     const duckdb::EntryLookupInfo lookup(duckdb::CatalogType::TABLE_ENTRY, name);
     if (duckdb::Catalog::GetEntry(context, INVALID_CATALOG, INVALID_SCHEMA, lookup,
@@ -92,27 +92,25 @@ void expect_table(duckdb::ClientContext& context, const std::string& name) {
         return;
     auto& log = duckdb::Catalog::GetCatalog(context, LogCatalog::kDatabase);
     raise_missing(LogTransaction::of(context, log).log(), name,
-                  {.sqlstate = "42P01",
+                  {.sqlstate = sqlstate::kUndefinedTable,
                    .message = "table " + name + " does not exist",
-                   .hint = "CREATE FACTS " + name + " makes a table of facts."});
+                   .hint = "CREATE FACTS " + name + " creates a table of RDF triples."});
 }
 
 duckdb::unique_ptr<duckdb::TableRef> put_query(duckdb::ClientContext& context,
                                                duckdb::TableFunctionBindInput& input) {
     // A parameter is NULL while its statement is prepared.
     if (input.inputs[0].IsNull() || input.inputs[1].IsNull())
-        raise({.sqlstate = "22004",
-               .message = "the table and the query of sparql() cannot be parameters or NULL",
-               .hint = "Write them into the statement: they decide which columns it has."});
+        raise(sqlstate::kNullValueNotAllowed,
+              "the table and the query of sparql() cannot be parameters or NULL",
+              "Use literals: they determine the result columns.");
     const std::string text = input.inputs[1].ToString();
     auto request = read(text);
     auto* const query = std::get_if<sparql::Query>(&request);
     if (query == nullptr)
-        raise({.sqlstate = "42601",
-               .message = "this text is an update, not a query",
-               .hint = "CALL sparql('table', 'update') runs it."});
-    // The graphs that a request names replace those that its query names (SPARQL 1.1 Protocol
-    // §2.1.4).
+        raise(sqlstate::kSyntaxError, "the SPARQL text is an update, not a query",
+              "Use CALL sparql('table', 'update').");
+    // Graphs named in the request override those named in the query (SPARQL 1.1 Protocol §2.1.4).
     const sparql::Dataset dataset{
         .default_graphs = graphs_in(input.named_parameters, "default_graphs"),
         .named_graphs = graphs_in(input.named_parameters, "named_graphs")};
@@ -122,7 +120,7 @@ duckdb::unique_ptr<duckdb::TableRef> put_query(duckdb::ClientContext& context,
     const sparql::Source source{
         .quads = quads_of(input.inputs[0].ToString(), input.named_parameters), .now = now_term()};
     const auto sql = sparql::to_sql(*query, source, has_terms && has_terms->GetValue<bool>());
-    if (!sql) refuse_text(sql.error(), text);
+    if (!sql) reject_text(sql.error(), text);
     duckdb::Parser parser(context.GetParserOptions());
     parser.ParseQuery(*sql);
     return duckdb::make_uniq<duckdb::SubqueryRef>(
@@ -130,7 +128,7 @@ duckdb::unique_ptr<duckdb::TableRef> put_query(duckdb::ClientContext& context,
             std::move(parser.statements.at(0))));
 }
 
-/// An update whose operations are one transaction: that of the session, or one of its own.
+/// A SPARQL update. Its operations run in the session's transaction, or together in a new one.
 class SparqlUpdate : public contract::Statement {
   public:
     SparqlUpdate(DuckSession& session, std::string table, std::string text, sparql::Update update)
@@ -143,7 +141,7 @@ class SparqlUpdate : public contract::Statement {
     std::span<const contract::Column> parameters() const override { return {}; }
     std::span<const contract::Column> columns() const override { return {}; }
 
-    Result<std::unique_ptr<contract::Rows>> run(
+    contract::Result<std::unique_ptr<contract::Rows>> run(
         std::span<const std::optional<std::string>> /*values*/) override {
         try {
             const std::vector<std::string> statements = translate();
@@ -156,7 +154,7 @@ class SparqlUpdate : public contract::Statement {
                                                   ->run({}))
                                    ->affected();
             };
-            // One statement is a transaction by itself.
+            // A single statement is already atomic.
             if (statements.size() == 1)
                 run_all();
             else
@@ -171,7 +169,7 @@ class SparqlUpdate : public contract::Statement {
     std::vector<std::string> translate() const {
         const std::string table = quoted_with(table_, '"');
         auto statements = sparql::to_sql(update_, {.quads = table, .now = now_term()}, table);
-        if (!statements) refuse_text(statements.error(), text_);
+        if (!statements) reject_text(statements.error(), text_);
         return *std::move(statements);
     }
 
@@ -182,7 +180,7 @@ class SparqlUpdate : public contract::Statement {
     const sparql::Update update_;
 };
 
-/// The texts between the brackets of a call, if they are constants.
+/// Returns the call's arguments as strings, or an empty list unless all are non-null constants.
 std::vector<std::string> constants_of(const duckdb::FunctionExpression& call) {
     std::vector<std::string> texts;
     for (const auto& argument : call.children) {
@@ -197,7 +195,8 @@ std::vector<std::string> constants_of(const duckdb::FunctionExpression& call) {
 }  // namespace
 
 std::unique_ptr<contract::Statement> prepare_sparql_update(DuckSession& session,
-                                                         const duckdb::CallStatement& statement) {
+                                                           const duckdb::CallStatement& statement,
+                                                           const std::string& /*sql*/) {
     const auto& call = statement.function->Cast<duckdb::FunctionExpression>();
     const auto arguments = constants_of(call);
     if (call.function_name != kSparqlFunction || arguments.size() != 2) return nullptr;
@@ -206,7 +205,7 @@ std::unique_ptr<contract::Statement> prepare_sparql_update(DuckSession& session,
     if (update == nullptr) return nullptr;
     auto prepared =
         std::make_unique<SparqlUpdate>(session, arguments[0], arguments[1], std::move(*update));
-    // If one operation is refused, none of them shall run.
+    // Translate now, so that no operation runs if any of them is rejected.
     static_cast<void>(prepared->translate());
     return prepared;
 }

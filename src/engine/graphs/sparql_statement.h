@@ -5,18 +5,20 @@
 
 #include <duckdb/parser/statement/call_statement.hpp>
 
-#include "duck/duckdb.h"
 #include "contract/engine.h"
+#include "duck/duckdb.h"
 
 namespace dlog::duck {
 
 class DuckSession;
 
-/// The table function. DuckDB binds the translated query in its place.
+/// Registers the sparql() table function, which DuckDB replaces with the translated query at bind
+/// time.
 void add_sparql_function(duckdb::DatabaseInstance& database);
 
-/// Null if anything but `sparql` with an update is called. Throws.
+/// Returns null unless the statement calls `sparql` with an update. Throws on error.
 std::unique_ptr<contract::Statement> prepare_sparql_update(DuckSession& session,
-                                                         const duckdb::CallStatement& statement);
+                                                           const duckdb::CallStatement& statement,
+                                                           const std::string& sql);
 
 }  // namespace dlog::duck

@@ -1,4 +1,4 @@
-/// The W3C's suites for SPARQL 1.0 and 1.1 (https://github.com/w3c/rdf-tests) in the folder that
+/// The W3C's suites for SPARQL 1.0 and 1.1 (https://github.com/w3c/rdf-tests) in the directory that
 /// DLOG_SUITES names.
 #include <doctest/doctest.h>
 
@@ -30,42 +30,42 @@ const std::string kManifest = "http://www.w3.org/2001/sw/DataAccess/tests/test-m
 const std::string kQuery = "http://www.w3.org/2001/sw/DataAccess/tests/test-query#";
 const std::string kUpdate = "http://www.w3.org/2009/sparql/tests/test-update#";
 
-/// The folders of SPARQL 1.1 that are about queries, updates and their answers.
-constexpr std::array kFolders11 = {"aggregates",
-                                   "bind",
-                                   "bindings",
-                                   "cast",
-                                   "construct",
-                                   "exists",
-                                   "functions",
-                                   "grouping",
-                                   "negation",
-                                   "project-expression",
-                                   "property-path",
-                                   "subquery",
-                                   "syntax-query",
-                                   "csv-tsv-res",
-                                   "json-res",
-                                   "add",
-                                   "basic-update",
-                                   "clear",
-                                   "copy",
-                                   "delete",
-                                   "delete-data",
-                                   "delete-insert",
-                                   "delete-where",
-                                   "drop",
-                                   "move",
-                                   "syntax-update-1",
-                                   "syntax-update-2",
-                                   "update-silent"};
+/// The SPARQL 1.1 directories that cover queries, updates and result formats.
+constexpr std::array kDirs11 = {"aggregates",
+                                "bind",
+                                "bindings",
+                                "cast",
+                                "construct",
+                                "exists",
+                                "functions",
+                                "grouping",
+                                "negation",
+                                "project-expression",
+                                "property-path",
+                                "subquery",
+                                "syntax-query",
+                                "csv-tsv-res",
+                                "json-res",
+                                "add",
+                                "basic-update",
+                                "clear",
+                                "copy",
+                                "delete",
+                                "delete-data",
+                                "delete-insert",
+                                "delete-where",
+                                "drop",
+                                "move",
+                                "syntax-update-1",
+                                "syntax-update-2",
+                                "update-silent"};
 
-/// The manifest of one folder: properties of nodes.
+/// The manifest of one directory, as properties of RDF nodes.
 class Manifest {
   public:
-    explicit Manifest(const std::string& folder) : folder(folder) {
-        for (const Fact& fact : duck::testing::read_rdf(folder + "/manifest.ttl",
-                                                        "file://" + folder + "/manifest.ttl"))
+    explicit Manifest(const std::string& dir) : dir(dir) {
+        for (const Fact& fact :
+             duck::testing::read_rdf(dir + "/manifest.ttl", "file://" + dir + "/manifest.ttl"))
             nodes_[fact.subject].emplace(fact.predicate, fact.object);
     }
 
@@ -79,7 +79,7 @@ class Manifest {
         const auto values = all(node, property);
         return values.empty() ? std::string() : values.front();
     }
-    /// The tests that the manifest lists. Others in it are out of date.
+    /// Returns the tests in the manifest's list. Unlisted tests are obsolete.
     std::vector<std::string> tests() {
         std::vector<std::string> found;
         const std::string rdf(sparql::kRdf);
@@ -95,7 +95,7 @@ class Manifest {
         return term.size() < 9 ? std::string() : term.substr(8, term.size() - 9);  // <file://...>
     }
 
-    std::string folder;
+    std::string dir;
 
   private:
     std::map<std::string, std::multimap<std::string, std::string>> nodes_;
@@ -107,7 +107,7 @@ std::string in_sql(const std::string& text) {
     return sql + "'";
 }
 
-/// Gives each test a new table of facts.
+/// Gives each test a new table of RDF triples.
 class Store {
   public:
     Store() : sql_(std::make_shared<TestingLog>()) {}
@@ -147,7 +147,7 @@ class Store {
     int count_ = 0;
 };
 
-/// Facts of a default graph and of named ones, as a manifest lists them.
+/// Reads the triples of the default graph and the named graphs that a manifest lists.
 std::vector<Fact> read_store(Manifest& manifest, const std::string& node,
                              const std::string& words) {
     std::vector<Fact> facts;
@@ -204,7 +204,7 @@ std::string indented_rows(const std::multiset<std::string>& rows) {
     return text;
 }
 
-/// Empty if the query's answer is the expected one.
+/// Returns an empty string if the query's result is as expected.
 std::string check_query(Store& store, Manifest& manifest, const std::string& test) {
     const std::string action = manifest.one(test, kManifest + "action");
     std::string file = manifest.one(action, kQuery + "query");
@@ -240,7 +240,7 @@ std::string check_query(Store& store, Manifest& manifest, const std::string& tes
     return got == want ? "" : "got" + indented_rows(got) + "\n  not" + indented_rows(want);
 }
 
-/// The lines of a CSV file, whatever its blank nodes are called.
+/// Returns the lines of a CSV file, ignoring blank node labels.
 std::multiset<std::string> lines_of(const std::string& text) {
     std::multiset<std::string> lines;
     std::string line;
@@ -313,20 +313,20 @@ std::string check_manifest_entry(Store& store, Manifest& manifest, const std::st
 TEST_CASE("the W3C's suites for queries and updates hold" *
           doctest::skip(!has_public_suite("rdf-tests"))) {
     const std::string root = public_suite_path("rdf-tests") / "sparql";
-    std::vector<std::string> folders;
-    for (const char* const name : kFolders11) folders.push_back(root + "/sparql11/" + name);
+    std::vector<std::string> dirs;
+    for (const char* const name : kDirs11) dirs.push_back(root + "/sparql11/" + name);
     for (const auto& entry : std::filesystem::directory_iterator(root + "/sparql10"))
-        if (entry.is_directory()) folders.push_back(entry.path());
-    std::ranges::sort(folders);
+        if (entry.is_directory()) dirs.push_back(entry.path());
+    std::ranges::sort(dirs);
     Store store;
     int passed = 0;
-    for (const std::string& folder : folders) {
-        Manifest manifest(folder);
+    for (const std::string& dir : dirs) {
+        Manifest manifest(dir);
         for (const std::string& test : manifest.tests()) {
             const std::string failure = check_manifest_entry(store, manifest, test);
             if (failure == "skipped") continue;
             const std::string name =
-                folder.substr(root.size() + 1) +
+                dir.substr(root.size() + 1) +
                 test.substr(test.rfind('#')).substr(0, test.size() - test.rfind('#') - 1);
             CHECK_MESSAGE(failure.empty(), name << ": " << failure);
             passed += failure.empty() ? 1 : 0;

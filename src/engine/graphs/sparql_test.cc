@@ -1,4 +1,4 @@
-/// Facts, asked and changed by SPARQL within SQL.
+/// SPARQL queries and updates within SQL.
 #include <doctest/doctest.h>
 
 #include <string>
@@ -65,7 +65,7 @@ TEST_CASE("an update is one transaction") {
     CHECK(changed.tag == "UPDATE");
     CHECK(changed.affected == 5);
     CHECK(facts.ask("SELECT ?a { ?x <age> ?a } ORDER BY ?a") == "8\n32\n40\n");
-    // The second operation fails, so the first one has not happened.
+    // The second operation fails, so the first one is rolled back.
     CHECK(facts.change("DELETE WHERE { ?x ?p ?o } ; LOAD <http://e/>")
               .starts_with("42601 invalid SPARQL"));
     CHECK(facts.ask("SELECT (COUNT(*) AS ?n) { ?x ?p ?o }") == "9\n");
@@ -93,7 +93,7 @@ TEST_CASE("REPLACE puts a text in the place of each match") {
     CHECK(replaced("'aa', '^a', 'x'") == "xa\n");
     CHECK(replaced("'a\\na', '^a', 'x', 'm'") == "x\nx\n");
     CHECK(replaced("' a ', '^ +| +$', ''") == "a\n");
-    // A pattern that matches nothing at all is an error.
+    // A pattern that matches the empty string is an error.
     CHECK(replaced("'ab', 'x*', '-'") == "NULL\n");
     CHECK(replaced("'aé', '\\\\B', '-'") == "NULL\n");
     // If each match copied the rest of the text, this would take a minute.
@@ -166,13 +166,16 @@ TEST_CASE("SQL writes only what SPARQL can find") {
     };
     CHECK(insert("'_:b', '<p>', '\"5\"^^<int>', '<g>'") == "");
     CHECK(insert("'nonsense', '<p>', '<o>', ''") ==
-          "23514 the subject of a fact cannot be 'nonsense'");
-    CHECK(insert("'<s>', '_:p', '<o>', ''") == "23514 the predicate of a fact cannot be '_:p'");
-    CHECK(insert("'<s>', '<p>', 'text', ''") == "23514 the object of a fact cannot be 'text'");
-    CHECK(insert("'<s>', '<p>', '', ''") == "23514 the object of a fact cannot be ''");
+          "23514 the subject of an RDF triple cannot be 'nonsense'");
+    CHECK(insert("'<s>', '_:p', '<o>', ''") ==
+          "23514 the predicate of an RDF triple cannot be '_:p'");
+    CHECK(insert("'<s>', '<p>', 'text', ''") ==
+          "23514 the object of an RDF triple cannot be 'text'");
+    CHECK(insert("'<s>', '<p>', '', ''") == "23514 the object of an RDF triple cannot be ''");
     CHECK(insert("'<s>', '<p>', '\"a\"@EN', ''") ==
-          "23514 the object of a fact cannot be '\"a\"@EN'");
-    CHECK(insert("'<s>', '<p>', '<o>', '\"g\"'") == "23514 the graph of a fact cannot be '\"g\"'");
+          "23514 the object of an RDF triple cannot be '\"a\"@EN'");
+    CHECK(insert("'<s>', '<p>', '<o>', '\"g\"'") ==
+          "23514 the graph of an RDF triple cannot be '\"g\"'");
     CHECK(facts.sql("SELECT count(*) FROM kb") == "1\n");
 }
 
@@ -190,7 +193,8 @@ TEST_CASE("what is wrong is told with its place, and rights are those of the top
     SparqlFixture facts;
     CHECK(facts.ask("SELECT ?x { ?x <p }") ==
           "42601 invalid SPARQL: expected an IRI, <http://...> or prefix:name, at <p }");
-    CHECK(facts.ask("INSERT DATA { <a> <p> 1 }") == "42601 this text is an update, not a query");
+    CHECK(facts.ask("INSERT DATA { <a> <p> 1 }") ==
+          "42601 the SPARQL text is an update, not a query");
     CHECK(facts.sql("FROM sparql('nowhere', 'ASK { ?x ?p ?o }')").starts_with("42P01 "));
     CHECK(facts.sql("FROM sparql('kb', $1)") ==
           "22004 the table and the query of sparql() cannot be parameters or NULL");

@@ -1,4 +1,4 @@
-/// RDF and answers in the formats of the W3C's test suites, for tests.
+/// Test helpers that read RDF and query results in the formats of the W3C's test suites.
 #pragma once
 
 #include <map>
@@ -27,13 +27,13 @@ struct Expected {
 
 std::string read_file(const std::string& path);
 
-/// Turtle, TriG, N-Triples or RDF/XML, by the name's end. Blank nodes are apart by `path`.
+/// Reads Turtle, TriG, N-Triples or RDF/XML, by file extension. Blank nodes are scoped by `path`.
 std::vector<Fact> read_rdf(const std::string& path, const std::string& base);
 /// XML, JSON, TSV, or RDF.
 Expected read_answer(const std::string& path, const std::string& base);
 
-/// The rows in one form for all names of blank nodes and all spellings of a number. Rows that
-/// differ in more than that differ here.
+/// Normalizes blank node labels and number formats. Rows that differ in anything else remain
+/// different.
 std::multiset<std::string> canonical(const std::vector<Solution>& rows);
 std::vector<Solution> rows_of(const std::vector<Fact>& facts);
 

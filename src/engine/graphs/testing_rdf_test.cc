@@ -178,7 +178,7 @@ Expected read_tsv_answer(const std::string& text) {
     return expected;
 }
 
-/// The vocabulary of the older suites for answers.
+/// Reads a result in the RDF vocabulary of the older suites.
 Expected read_rdf_answer(std::vector<Fact> facts) {
     std::map<std::string, std::multimap<std::string, std::string>> nodes;
     Expected expected;
@@ -216,7 +216,7 @@ Expected read_rdf_answer(std::vector<Fact> facts) {
     return expected;
 }
 
-/// Numbers by their value.
+/// Normalizes numbers to their value.
 std::string plain_form(const std::string& term) {
     const sparql::Value value = sparql::read_value(term);
     if (!value.is_number() || value.kind == sparql::ValueKind::kInteger) return term;
@@ -262,8 +262,8 @@ std::vector<Solution> rows_of(const std::vector<Fact>& facts) {
     return rows;
 }
 
-/// Each blank node gets a colour from the rows that it stands in, again and again, so that nodes of
-/// one colour can stand for each other.
+/// Colour refinement: each blank node is repeatedly coloured by the rows that contain it, so that
+/// nodes of one colour are interchangeable.
 std::multiset<std::string> canonical(const std::vector<Solution>& rows) {
     std::map<std::string, std::size_t> colours;
     const auto text_of = [&](const Solution& row, const std::string* self) {

@@ -9,10 +9,10 @@
 #include "base/assert.h"
 #include "base/result.h"
 #include "columnar/jobs.h"
-#include "columnstore/column_builder.h"
 #include "columnstore/column_copies.h"
 #include "columnstore/column_layout.h"
 #include "duck/errors.h"
+#include "instance/column_builder.h"
 #include "instance/iceberg_tables.h"
 #include "tables/table_indexes.h"
 
@@ -20,77 +20,79 @@ namespace dlog::duck {
 namespace {
 
 using columnar::Job;
-using columnar::Stretch;
-using contract::OffsetRange;
+using columnar::OffsetSpan;
 using contract::TopicPtr;
 
-/// Making a file costs about as much as so many statements that read its records.
+/// Building a file costs about as much as this many statements that read its records.
 constexpr int kReadsForFile = 3;
-/// A gap that has not grown to a row group by then gets a small file.
+/// After this time, a gap (an offset range without a column file) gets a file even if it is smaller
+/// than a row group.
 constexpr std::int64_t kSlowMs = 10'000;
-/// With `columns=always` or an index, a gap gets a file after this time, however small it is.
+/// With `columns=always` or an index, offsets without a column file get one after this time,
+/// however few they are.
 constexpr std::int64_t kLatestMs = 30'000;
-/// A gap that another engine should fill gets a file of this one after this time.
+/// How long to wait for another engine to build a missing column file before building it here.
 constexpr std::int64_t kCopyWaitMs = 60'000;
-/// The pause between two visits of a topic doubles while they find nothing to do.
+/// The interval between visits of a topic doubles while there is no work.
 constexpr std::int64_t kVisitPauseMinMs = 500;
-constexpr std::int64_t kPauseMostMs = 4'000;
-constexpr std::int64_t kFailedPauseMostMs = 300'000;
+constexpr std::int64_t kPauseMaxMs = 4'000;
+constexpr std::int64_t kFailedPauseMaxMs = 300'000;
 
-/// Whether all records of the topic should be in files, however seldom they are read.
-bool asks_for_all(const contract::Topic& topic) {
+/// Whether all records of the topic belong in column files, however rarely they are read.
+bool needs_all_records(const contract::Topic& topic) {
     return topic.columns == contract::ColumnPolicy::kAlways || !sorted_columns(topic).empty();
 }
 
-/// The files that a topic's settings ask for.
+/// The column files that a topic's settings require.
 struct WantedFiles {
     WantedFiles() = default;
     explicit WantedFiles(const contract::Topic& topic)
         : columns(hash_of_columns(topic)),
           sorted(sorted_columns(topic)),
-          is_all(asks_for_all(topic)) {
+          is_all(needs_all_records(topic)) {
         for (const Source source : sorted) sorted_ids.push_back(field_id(topic, source));
     }
 
-    std::uint32_t columns = 0;  ///< as `FileName::columns`
+    std::uint32_t columns = 0;  ///< see `FileName::columns`
     std::vector<Source> sorted;
     std::vector<std::int32_t> sorted_ids;
-    bool is_all = false;  ///< as `asks_for_all`
+    bool is_all = false;  ///< see `needs_all_records`
 };
 
-/// The keeper's state for one topic.
+/// The maintainer's state for one topic.
 struct Visits {
     TopicPtr topic;
-    /// Follows from `topic`. Each file of each partition is compared with it at each visit.
+    /// The column files that `topic` requires. Each check of the topic compares all its files with
+    /// this.
     WantedFiles wanted;
     std::int64_t due_ms = 0;
     std::int64_t pause_ms = kVisitPauseMinMs;
-    std::int64_t read_count = 0;  ///< of the store, when the last visit began
-    /// The ranges of the visit that is under way; empty between visits. A visit does at most one
-    /// job for each partition.
-    std::vector<OffsetRange> ranges = {};
+    std::int64_t read_count = 0;  ///< the store's read count when the last visit began
+    /// The partitions' offset ranges during a visit (one maintenance pass over the topic); empty
+    /// otherwise. A visit runs at most one job per partition.
+    std::vector<contract::OffsetRange> ranges = {};
     std::size_t partitions_left = 0;
-    /// It goes round, so that a partition whose job fails does not keep the others from theirs.
+    /// Advances round-robin, so that a partition whose job fails does not starve the others.
     std::size_t next_partition = 0;
     bool has_worked = false;
-    /// After a failure, visits only remove files until then.
+    /// The end of the backoff after a failure. Until then, visits only remove files.
     std::int64_t jobs_due_ms = 0;
     std::int64_t failed_pause_ms = kVisitPauseMinMs;
-    /// By partition: since when it has had a gap that is too small for a file.
+    /// By partition: when it began to have uncovered offsets that are too few for a column file.
     std::map<std::int32_t, std::int64_t> waits_since_ms = {};
     std::map<std::int32_t, ColumnCopies> copies = {};  ///< by partition
 };
 
-/// One partition during a visit.
+/// One partition during a maintenance pass over its topic.
 struct VisitedPartition {
-    const contract::ColumnKeeper::Turn& turn;
+    const contract::ColumnMaintainer::Turn& turn;
     Visits& visits;
     std::int32_t partition = 0;
-    OffsetRange range;
+    contract::OffsetRange range;
 
-    [[nodiscard]] Stretch offsets() const { return {range.first, range.end}; }
+    [[nodiscard]] OffsetSpan offsets() const { return {range.first, range.end}; }
     [[nodiscard]] bool takes_jobs() const { return turn.now_ms >= visits.jobs_due_ms; }
-    [[nodiscard]] columnar::FileName name_for(Stretch covered) const {
+    [[nodiscard]] columnar::FileName name_for(OffsetSpan covered) const {
         DLOG_ASSERT(!covered.is_empty() && range.epoch >= 0, covered.first, covered.end,
                     range.epoch);
         return {.topic_id = visits.topic->id,
@@ -117,9 +119,9 @@ ColumnFilePtr find_unsorted(const std::vector<ColumnFilePtr>& files, const Wante
     return nullptr;
 }
 
-class Keeper final : public contract::ColumnKeeper {
+class Refresher final : public contract::ColumnMaintainer {
   public:
-    Keeper(const contract::Options& options, std::shared_ptr<ColumnStore> store, Connect connect)
+    Refresher(const contract::Options& options, std::shared_ptr<ColumnStore> store, Connect connect)
         : sizes_{.group = options.column_group_rows},
           serves_always_(options.serves_always),
           store_(std::move(store)),
@@ -134,7 +136,7 @@ class Keeper final : public contract::ColumnKeeper {
             ++failed_jobs_;
             return std::unexpected(std::move(published).error());
         }
-        // The topics take turns, so that a long one does not hold up the others.
+        // Visit topics round-robin, so that a large topic does not starve the others.
         auto next = topics_.upper_bound(last_topic_);
         for (std::size_t left = topics_.size(); left > 0; --left, ++next) {
             if (next == topics_.end()) next = topics_.begin();
@@ -155,7 +157,7 @@ class Keeper final : public contract::ColumnKeeper {
     }
 
   private:
-    /// Brings `topics_` up to date, and removes the files of topics that may have none.
+    /// Refreshes `topics_`, and removes the files of topics that must not have any.
     contract::Result<void> find_topics(const Turn& turn) {
         const std::vector<std::string> stored = store_->topic_ids();
         if (stored.empty() && !serves_always_) return {};
@@ -171,7 +173,7 @@ class Keeper final : public contract::ColumnKeeper {
         for (const TopicPtr& topic : listed) {
             if (!topic->is_readable || !may_have_files(*topic)) continue;
             const bool is_stored = std::ranges::binary_search(stored, topic->id);
-            if (!is_stored && !(serves_always_ && asks_for_all(*topic))) continue;
+            if (!is_stored && !(serves_always_ && needs_all_records(*topic))) continue;
             const auto known = topics_.find(topic->id);
             Visits visits = known == topics_.end() ? Visits() : std::move(known->second);
             visits.topic = topic;
@@ -193,14 +195,14 @@ class Keeper final : public contract::ColumnKeeper {
             error.message = visits.topic->name + ": " + error.message;
             ++failed_jobs_;
             visits.ranges.clear();
-            visits.failed_pause_ms = std::min(2 * visits.failed_pause_ms, kFailedPauseMostMs);
+            visits.failed_pause_ms = std::min(2 * visits.failed_pause_ms, kFailedPauseMaxMs);
             visits.jobs_due_ms = turn.now_ms + visits.failed_pause_ms;
-            visits.due_ms = turn.now_ms + std::min(visits.failed_pause_ms, kPauseMostMs);
+            visits.due_ms = turn.now_ms + std::min(visits.failed_pause_ms, kPauseMaxMs);
             return std::unexpected(std::move(error));
         }
     }
 
-    /// Goes on with the topic's visit, or begins one if it is due. Returns whether it did a job.
+    /// Continues the topic's visit, or starts one if it is due. Returns whether it ran a job.
     bool visit(const Turn& turn, Visits& visits) {
         const std::int64_t read_count = store_->read_count(visits.topic->id);
         if (turn.now_ms < visits.due_ms && read_count == visits.read_count) return false;
@@ -222,14 +224,13 @@ class Keeper final : public contract::ColumnKeeper {
         }
         visits.ranges.clear();
         visits.pause_ms =
-            visits.has_worked ? kVisitPauseMinMs : std::min(2 * visits.pause_ms, kPauseMostMs);
+            visits.has_worked ? kVisitPauseMinMs : std::min(2 * visits.pause_ms, kPauseMaxMs);
         if (visits.has_worked) return visit(turn, visits);
         visits.due_ms = turn.now_ms + visits.pause_ms;
         return false;
     }
 
-    /// Removes the partition's files that the log or the topic has no use for any more, and returns
-    /// the others.
+    /// Removes the partition's obsolete files and returns the remaining ones.
     std::vector<ColumnFilePtr> sweep(const VisitedPartition& place) {
         const TopicPtr& topic = place.visits.topic;
         const std::vector<std::int32_t>& sorted_ids = place.visits.wanted.sorted_ids;
@@ -238,7 +239,8 @@ class Keeper final : public contract::ColumnKeeper {
             const bool is_wanted =
                 !file->is_sorted_copy() ||
                 std::ranges::find(sorted_ids, name.sorted_by) != sorted_ids.end();
-            // No job would take the dropped records out of it soon.
+            // The file has records that the log has deleted, and no job can rewrite it during the
+            // backoff, so it must be removed.
             const bool is_stuck = name.offsets.first < place.range.first && !place.takes_jobs();
             if (!is_wanted || is_stuck || !name.offsets.overlaps(place.offsets()) ||
                 name.offsets.end > place.range.end)
@@ -263,7 +265,7 @@ class Keeper final : public contract::ColumnKeeper {
         const contract::Topic& topic = *place.visits.topic;
         const bool wants_all = place.visits.wanted.is_all;
         const auto known = known_files(files, place.visits.wanted.columns);
-        const std::vector<Stretch> wanted =
+        const std::vector<OffsetSpan> wanted =
             wants_all ? std::vector{place.offsets()}
                       : store_->read_at_least(topic.id, place.partition, kReadsForFile);
         columnar::Partition partition{.log = place.offsets(), .files = known, .wanted = wanted};
@@ -280,21 +282,22 @@ class Keeper final : public contract::ColumnKeeper {
         if (makes && is_second(place) && wants_all) {
             const bool trims = !known.empty() && known.front().offsets.first < place.range.first;
             if (waited < kCopyWaitMs && !trims) return std::nullopt;
-            // The rest of a long gap does not wait again.
-            if (job->offsets.size() == sizes.made_most()) return job;
+            // A file of maximum size leaves more offsets to cover. Keep the timer, so that they do
+            // not wait again.
+            if (job->offsets.size() == sizes.made_max()) return job;
         }
         if (job ? makes : columnar::find_gaps(partition).empty()) waits.erase(place.partition);
         return job;
     }
 
-    /// Whether another engine is the first to make the partition's files: the leader's one for all
-    /// rights.
+    /// Whether this engine should wait to copy the partition's files from the engine that builds
+    /// them first: the fully privileged engine on the partition leader.
     [[nodiscard]] bool is_second(const VisitedPartition& place) const {
         return place.range.is_remote || !serves_always_;
     }
 
-    /// Fetches another engine's file for the offset, or else for the first gap. Returns whether one
-    /// came.
+    /// Fetches another engine's file for `offset`, or for the first gap if it is unset. Returns
+    /// whether a file was received.
     bool copy(const VisitedPartition& place, std::optional<std::int64_t> offset) {
         const ColumnCopies::Target target{.store = *store_,
                                           .log = place.turn.log,
@@ -312,9 +315,9 @@ class Keeper final : public contract::ColumnKeeper {
         return true;
     }
 
-    /// Returns whether the partition had a job.
+    /// Runs at most one job for the partition. Returns whether it ran one.
     bool work(const VisitedPartition& place) {
-        // A leader that tells no epoch gives nothing to bind a file to.
+        // A file is validated by leader epoch, so none can be built if the leader reports no epoch.
         if (place.range.epoch == contract::kNoEpoch && !place.offsets().is_empty()) return false;
         std::vector<ColumnFilePtr> files = sweep(place);
         if (!place.takes_jobs()) return false;
@@ -329,16 +332,17 @@ class Keeper final : public contract::ColumnKeeper {
 
         if (!job) return sort_next(place, files);
         if (job->kind == Job::Kind::kMake) {
-            const Stretch offsets = place.visits.copies[place.partition].aligned(job->offsets);
+            const OffsetSpan offsets = place.visits.copies[place.partition].aligned(job->offsets);
             made_rows_ += build(place, place.name_for(offsets), {});
             return true;
         }
         std::erase_if(files, [&](const ColumnFilePtr& file) {
             return file->is_sorted_copy() || !file->name().offsets.overlaps(job->offsets);
         });
-        // Records that the log has dropped go even if the shorter file cannot be written.
+        // If the first file has records that the log has deleted, remove it now, so that they are
+        // gone even if writing its replacement fails.
         if (files.front()->name().offsets.first < place.range.first) store_->remove(files.front());
-        // A damaged file is gone now, and the next job makes it again.
+        // `check_bytes` removes a corrupt file, and the next job rebuilds it.
         if (std::ranges::all_of(files, [&](const auto& file) { return store_->check_bytes(file); }))
             merged_rows_ += build(place, place.name_for(job->offsets), files);
         return true;
@@ -354,7 +358,7 @@ class Keeper final : public contract::ColumnKeeper {
         return builder_.build(job, *store_, place.turn.log, place.turn.pause).row_count;
     }
 
-    /// Makes one sorted copy that is missing. Returns false if none is.
+    /// Builds one missing sorted copy. Returns false if none is missing.
     bool sort_next(const VisitedPartition& place, const std::vector<ColumnFilePtr>& files) {
         const WantedFiles& wanted = place.visits.wanted;
         const auto session = connect_(place.turn.log);
@@ -390,10 +394,9 @@ class Keeper final : public contract::ColumnKeeper {
 
 }  // namespace
 
-std::unique_ptr<contract::ColumnKeeper> make_column_keeper(const contract::Options& options,
-                                                         std::shared_ptr<ColumnStore> store,
-                                                         Connect connect) {
-    return std::make_unique<Keeper>(options, std::move(store), std::move(connect));
+std::unique_ptr<contract::ColumnMaintainer> make_column_maintainer(
+    const contract::Options& options, std::shared_ptr<ColumnStore> store, Connect connect) {
+    return std::make_unique<Refresher>(options, std::move(store), std::move(connect));
 }
 
 }  // namespace dlog::duck

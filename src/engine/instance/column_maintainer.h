@@ -1,16 +1,17 @@
-/// Visits the topics that have column files or should have some, and runs their jobs.
+/// The background task that periodically checks the topics that have or need column files, and
+/// builds, merges or removes their files.
 #pragma once
 
 #include <memory>
 
 #include "columnstore/column_store.h"
-#include "instance/parquet_export.h"
 #include "contract/column_maintainer.h"
 #include "contract/engine.h"
+#include "instance/parquet_export.h"
 
 namespace dlog::duck {
 
-[[nodiscard]] std::unique_ptr<contract::ColumnKeeper> make_column_keeper(
+[[nodiscard]] std::unique_ptr<contract::ColumnMaintainer> make_column_maintainer(
     const contract::Options& options, std::shared_ptr<ColumnStore> store, Connect connect);
 
 }  // namespace dlog::duck

@@ -1,75 +1,106 @@
-/// The one way in: opens DuckDB with the log as its first database.
+/// The engine's entry point: opens DuckDB with the log as its default database.
 #include <mutex>
 
 #include <duckdb/main/valid_checker.hpp>
-#include <duckdb/storage/object_cache.hpp>
 
 #include <duckdb/main/extension_helper.hpp>
 
-#include "operators/asof_joins.h"
-#include "functions/builtin.h"
-#include "tables/catalog.h"
-#include "session/client_functions.h"
-#include "columnstore/column_builder.h"
+#include "base/sqlstate.h"
 #include "columnstore/column_copies.h"
-#include "instance/column_maintainer.h"
-#include "graphs/cypher_functions.h"
-#include "types/decimals.h"
-#include "functions/document_functions.h"
-#include "operators/dynamic_filters.h"
-#include "duck/errors.h"
-#include "duck/function_watch.h"
+#include "commands/ddl_statement.h"
 #include "commands/import_statement.h"
-#include "operators/index_scan.h"
-#include "functions/jsonb_aggregates.h"
-#include "operators/keyed_scan.h"
+#include "commands/index_statement.h"
+#include "contract/engine.h"
+#include "duck/errors.h"
+#include "duck/function_limits.h"
 #include "duck/memory_limit.h"
-#include "syscatalog/node_calls.h"
-#include "functions/numeric_aggregates.h"
-#include "functions/numeric_operators.h"
-#include "tables/time_travel.h"
-#include "syscatalog/pg_catalog.h"
-#include "types/postgres_casts.h"
-#include "types/postgres_types.h"
-#include "translate/row_comparisons.h"
-#include "tables/row_function.h"
-#include "operators/row_locks.h"
-#include "translate/statement_rules.h"
-#include "tables/scan_plan.h"
-#include "session/sequences.h"
-#include "session/session.h"
-#include "graphs/sparql_functions.h"
-#include "graphs/sparql_statement.h"
 #include "duck/spill_cipher.h"
 #include "duck/spill_space.h"
-#include "tables/stored_view.h"
+#include "functions/builtin.h"
+#include "functions/document_functions.h"
+#include "functions/jsonb_aggregates.h"
+#include "functions/numeric_aggregates.h"
+#include "functions/numeric_operators.h"
+#include "graphs/cypher_functions.h"
+#include "graphs/cypher_statement.h"
+#include "graphs/model_statement.h"
+#include "graphs/sparql_functions.h"
+#include "graphs/sparql_statement.h"
+#include "instance/column_builder.h"
+#include "instance/column_maintainer.h"
+#include "operators/asof_joins.h"
+#include "operators/dynamic_filters.h"
+#include "operators/index_scan.h"
+#include "operators/keyed_scan.h"
+#include "operators/row_locks.h"
+#include "operators/writable_catalog.h"
+#include "rowstore/row_stores.h"
 #include "rowstore/tail_scan.h"
+#include "session/client_functions.h"
+#include "session/sequences.h"
+#include "session/session.h"
+#include "session/view_binding.h"
 #include "session/windows.h"
-#include "operators/written_rows.h"
-#include "contract/engine.h"
+#include "streaming/live_statement.h"
+#include "streaming/subscription.h"
+#include "syscatalog/node_calls.h"
+#include "syscatalog/pg_catalog.h"
+#include "tables/catalog.h"
+#include "tables/row_function.h"
+#include "tables/scan_plan.h"
+#include "tables/time_travel.h"
+#include "tables/written_rows.h"
+#include "translate/row_comparisons.h"
+#include "translate/set_functions.h"
+#include "translate/statement_rules.h"
+#include "types/decimals.h"
+#include "types/postgres_casts.h"
+#include "types/postgres_types.h"
 
 namespace dlog::duck {
 namespace {
+
+/// To add a kind of statement, write a handler and register it here.
+const StatementHandlers& statement_handlers() {
+    static const StatementHandlers handlers{
+        .expand = expand_models,
+        .for_text =
+            {
+                prepare_ddl,             // CREATE, ALTER, DROP and the like
+                prepare_live_statement,  // materialized views and continuous queries
+                prepare_subscription,    // SUBSCRIBE
+                prepare_import,          // COPY FROM STDIN in Parquet
+            },
+        .for_call =
+            {
+                prepare_index_statement,   // index commands in cypher()
+                prepare_sparql_update,     // updates in sparql()
+                CypherStatement::prepare,  // other calls of cypher()
+            },
+        .syntax_hint = hint_for_streams};
+    return handlers;
+}
 
 class DuckEngine : public contract::Engine {
   public:
     explicit DuckEngine(const contract::Options& options)
         : options_(options), database_(open(options)), views_(make_views()) {
-        if (options.columns_folder.empty() || options.is_builder) return;
-        columns_ = std::make_shared<ColumnStore>(options.columns_folder, options.columns_bytes);
+        if (options.columns_dir.empty() || options.is_builder) return;
+        columns_ = std::make_shared<ColumnStore>(options.columns_dir, options.columns_bytes);
         columns_->make_room();
         if (options.columns_bytes == 0) return;
-        column_keeper_ = make_column_keeper(
-            options, columns_, [this](contract::Log& log) { return connect_keeper(log); });
+        column_maintainer_ = make_column_maintainer(
+            options, columns_, [this](contract::Log& log) { return connect_maintainer(log); });
     }
 
     std::unique_ptr<contract::Session> connect(std::shared_ptr<contract::Log> log,
-                                             std::string_view user) override {
+                                               std::string_view user) override {
         std::lock_guard lock(mutex_);
         open_again_if_invalid();
-        limit_spill_space(*database_->instance, options_.spill_folder);
-        auto session = std::make_unique<DuckSession>(database_, views_, std::move(log), user);
-        if (column_keeper_) session->state().columns = columns_;
+        limit_spill_space(*database_->instance, options_.spill_dir);
+        auto session = std::make_unique<DuckSession>(statement_handlers(), database_, views_,
+                                                     std::move(log), user);
+        if (column_maintainer_) session->state().columns = columns_;
         return session;
     }
 
@@ -83,8 +114,8 @@ class DuckEngine : public contract::Engine {
     }
 
     std::unique_ptr<contract::TableCopy> copy_table(std::string_view topic_id,
-                                                  std::string_view version,
-                                                  const std::atomic<bool>& is_unwanted) override {
+                                                    std::string_view version,
+                                                    const std::atomic<bool>& is_unwanted) override {
         if (const auto request = columnar::parse_copy_request(version); request && columns_)
             return copy_requested(*columns_, std::string(topic_id), *request);
         const auto [database, view] = find(topic_id, version);
@@ -96,10 +127,12 @@ class DuckEngine : public contract::Engine {
         }
     }
 
-    std::vector<contract::TopicPtr> open_tables() override { return current().second->open_tables(); }
+    std::vector<contract::TopicPtr> open_tables() override {
+        return current().second->open_tables();
+    }
 
-    contract::Result<bool> fold_table(contract::Log& log, const contract::TopicPtr& topic,
-                                    const std::atomic<bool>& is_unwanted) override {
+    contract::Result<bool> refresh_table(contract::Log& log, const contract::TopicPtr& topic,
+                                         const std::atomic<bool>& is_unwanted) override {
         const auto [database, views] = current();
         try {
             const duckdb::Connection connection(*database);
@@ -118,45 +151,46 @@ class DuckEngine : public contract::Engine {
                 .tail_bytes = views->tail_bytes()};
     }
 
-    contract::ColumnKeeper* column_keeper() override { return column_keeper_.get(); }
+    contract::ColumnMaintainer* column_maintainer() override { return column_maintainer_.get(); }
 
-    std::unique_ptr<contract::TableCopy> build_column_file(contract::Log& log, std::string_view request,
-                                                         const Pause& pause) override {
-        const ColumnBuilder builder(options_,
-                                    [this](contract::Log& source) { return connect_keeper(source); });
+    std::unique_ptr<contract::TableCopy> build_column_file(contract::Log& log,
+                                                           std::string_view request,
+                                                           const Pause& pause) override {
+        const ColumnBuilder builder(
+            options_, [this](contract::Log& source) { return connect_maintainer(source); });
         return builder.serve(request, log, pause);
     }
 
   private:
-    /// After an internal error DuckDB refuses every statement. It holds nothing that lasts. Needs
-    /// the mutex.
+    /// Reopens DuckDB, which rejects every statement after an internal error. It holds no durable
+    /// state. Requires the mutex.
     void open_again_if_invalid() {
         if (!duckdb::ValidChecker::IsInvalidated(*database_->instance)) return;
         database_ = open(options_);
         views_ = make_views();
     }
 
-    std::unique_ptr<DuckSession> connect_keeper(contract::Log& log) {
+    std::unique_ptr<DuckSession> connect_maintainer(contract::Log& log) {
         std::lock_guard lock(mutex_);
         open_again_if_invalid();
         const std::shared_ptr<contract::Log> borrowed(&log, [](contract::Log*) {});
-        return std::make_unique<DuckSession>(database_, views_, borrowed, "");
+        return std::make_unique<DuckSession>(statement_handlers(), database_, views_, borrowed, "");
     }
 
-    std::pair<std::shared_ptr<duckdb::DuckDB>, std::shared_ptr<TableViews>> current() {
+    std::pair<std::shared_ptr<duckdb::DuckDB>, std::shared_ptr<RowStores>> current() {
         std::lock_guard lock(mutex_);
         return {database_, views_};
     }
 
-    /// A view, and the database that it lives in.
-    std::pair<std::shared_ptr<duckdb::DuckDB>, std::shared_ptr<TableView>> find(
+    /// Returns a row store and the database that holds it.
+    std::pair<std::shared_ptr<duckdb::DuckDB>, std::shared_ptr<RowStore>> find(
         std::string_view topic_id, std::string_view version) {
         const auto [database, views] = current();
         return {database, views->find(topic_id, version)};
     }
 
     static void install_functions(duckdb::DatabaseInstance& database) {
-        remove_other_functions(database);
+        drop_denied_functions(database);
         add_client_functions(database);
         add_postgres_types(database);
         add_pg_catalog(database);
@@ -164,7 +198,11 @@ class DuckEngine : public contract::Engine {
         add_role_functions(database);
         reserve_server_names(database);
         add_scan_function(database);
-        add_builtins(database);
+        const duckdb::Connection connection(database);
+        connection.context->RunFunctionInTransaction([&] {
+            add_builtins(*connection.context);
+            add_integer_series(*connection.context);
+        });
         add_number_casts(database);
         add_document_functions(database);
         add_cypher_functions(database);
@@ -189,18 +227,19 @@ class DuckEngine : public contract::Engine {
         const auto set = [&](const char* name, const duckdb::Value& value) {
             config.SetOptionByName(name, value);
         };
-        // DuckDB counts the thread that asks as well.
+        // DuckDB counts the calling thread too.
         set("threads", duckdb::Value::BIGINT(std::int64_t{options.threads} + 1));
         set("memory_limit", std::to_string(options.memory_bytes) + "B");
-        set("temp_directory", options.spill_folder);
-        // Planning takes time by the third power of it: a second at this depth.
+        set("temp_directory", options.spill_dir);
+        // Planning time is cubic in the expression depth: about a second at this limit.
         set("max_expression_depth", duckdb::Value::UBIGINT(250));
-        // It joins a table with itself to read fewer columns, which a single row is not worth.
+        // Late materialization self-joins a table to read fewer columns, which is slower for a
+        // single row.
         set("late_materialization_max_rows", duckdb::Value::UBIGINT(0));
-        // Takes different parts of a plan for the same, up to 1.5.5 (duckdb #25819).
+        // common_subplan merges subplans that differ, up to DuckDB 1.5.5 (duckdb #25819).
         // sum_rewriter assumes that every sum of integers is a HUGEINT.
         set("disabled_optimizers", "common_subplan,sum_rewriter");
-        // Otherwise errors of one session would name entries that only others may know of.
+        // Otherwise error messages could suggest catalog entries that the session may not see.
         set("catalog_error_max_schemas", duckdb::Value::UBIGINT(0));
         set("autoinstall_known_extensions", duckdb::Value::BOOLEAN(false));
         set("autoload_known_extensions", duckdb::Value::BOOLEAN(false));
@@ -222,9 +261,9 @@ class DuckEngine : public contract::Engine {
             .AddExtensionOption("default_transaction_read_only", "as in PostgreSQL",
                                 duckdb::LogicalType::BOOLEAN, duckdb::Value::BOOLEAN(false));
         add_as_of_setting(duckdb::DBConfig::GetConfig(*database->instance));
-        for (const std::string& folder : {options.tables_folder, options.columns_folder})
-            if (!folder.empty())
-                duckdb::DBConfig::GetConfig(*database->instance).AddAllowedDirectory(folder);
+        for (const std::string& dir : {options.tables_dir, options.columns_dir})
+            if (!dir.empty())
+                duckdb::DBConfig::GetConfig(*database->instance).AddAllowedDirectory(dir);
         duckdb::Connection connection(*database);
         define_types(*connection.context, SYSTEM_CATALOG);
         connection.context->RunFunctionInTransaction([&] {
@@ -232,26 +271,24 @@ class DuckEngine : public contract::Engine {
             define_numeric_aggregates(*connection.context);
             define_jsonb_aggregates(*connection.context);
         });
-        // To read one text of those that FSST compresses, DuckDB adds up the lengths of all before
-        // it. The setting has no effect before the database is open.
+        // To read one FSST-compressed string, DuckDB sums the lengths of all preceding ones. The
+        // setting has no effect before the database is open.
         run(connection, "SET disabled_compression_methods = 'fsst'");
-        // The system's page cache has the bytes of column files, so only their footers are kept.
+        // The OS page cache already holds the column files, so DuckDB caches only their footers.
         run(connection, "SET enable_external_file_cache = false");
         run(connection, "SET GLOBAL parquet_metadata_cache = true");
         run(connection, "SET enable_external_access = false");
         return database;
     }
 
-    std::shared_ptr<TableViews> make_views() const {
-        return std::make_shared<TableViews>(options_);
-    }
+    std::shared_ptr<RowStores> make_views() const { return std::make_shared<RowStores>(options_); }
 
     contract::Options options_;
     std::mutex mutex_;
     std::shared_ptr<duckdb::DuckDB> database_;
-    std::shared_ptr<TableViews> views_;
+    std::shared_ptr<RowStores> views_;
     std::shared_ptr<ColumnStore> columns_;
-    std::unique_ptr<contract::ColumnKeeper> column_keeper_;
+    std::unique_ptr<contract::ColumnMaintainer> column_maintainer_;
 };
 
 }  // namespace
@@ -263,9 +300,8 @@ Result<std::unique_ptr<Engine>> open_engine(const Options& options) {
     try {
         return std::make_unique<duck::DuckEngine>(options);
     } catch (const std::exception& thrown) {
-        return std::unexpected(
-            Error{.sqlstate = "58000",
-                  .message = "DuckDB does not open: " + duckdb::ErrorData(thrown).RawMessage()});
+        return contract::fail(sqlstate::kSystemError,
+                              "cannot open DuckDB: " + duckdb::ErrorData(thrown).RawMessage());
     }
 }
 

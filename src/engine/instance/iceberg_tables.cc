@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "columnstore/column_layout.h"
-#include "duck/errors.h"
 #include "columnstore/iceberg_schema.h"
+#include "duck/errors.h"
 #include "iceberg/file_names.h"
 
 namespace dlog::duck {
@@ -15,20 +15,20 @@ namespace {
 
 using contract::OffsetRange;
 using contract::TopicPtr;
-using Turn = contract::ColumnKeeper::Turn;
+using Turn = contract::ColumnMaintainer::Turn;
 
-/// The pause between two snapshots. It grows with the files and partitions that each has to name.
+/// The minimum interval between snapshots. It grows with the number of files and partitions.
 constexpr std::int64_t kSnapshotPauseMinMs = 2'000;
 constexpr std::int64_t kPausePerEntryMs = 10;
-/// How long an older snapshot may go on showing records that the log has dropped.
+/// How long an older snapshot may still expose records that the log has deleted.
 constexpr std::int64_t kDroppedHoldMs = 60'000;
-/// The pause before a keyed table is written again. It grows with the rows, which bounds both the
-/// work and the copies that older snapshots hold.
-constexpr std::int64_t kRowsPauseLeastMs = 5'000;
+/// The minimum interval between exports of a keyed table. It grows with the row count, which bounds
+/// both the work and the number of copies that older snapshots hold.
+constexpr std::int64_t kRowsPauseMinMs = 5'000;
 constexpr std::int64_t kRowsPerPauseMs = 20;
 constexpr std::int64_t kRowsFailedPauseMs = 60'000;
 
-/// As `supervisor::is_iceberg_table` on the node's side.
+/// Must match `supervisor::is_iceberg_table` on the node.
 bool is_published(const contract::Topic& topic) {
     return topic.columns == contract::ColumnPolicy::kAlways && topic.is_readable &&
            topic.secrecy.empty() && topic.view.empty();
@@ -52,9 +52,9 @@ struct IcebergTables::Visit {
 IcebergTables::IcebergTables(std::shared_ptr<ColumnStore> store, Connect connect,
                              const ColumnBuilder& builder)
     : store_(std::move(store)), connect_(std::move(connect)), builder_(builder) {
-    std::error_code ignored;  // Without a folder, the first snapshot fails and says why.
-    folder_ = std::filesystem::absolute(store_->folder(), ignored).lexically_normal();
-    for (const auto& entry : std::filesystem::directory_iterator(folder_, ignored)) {
+    std::error_code ignored;  // If the directory is missing, the first snapshot reports the error.
+    dir_ = std::filesystem::absolute(store_->dir(), ignored).lexically_normal();
+    for (const auto& entry : std::filesystem::directory_iterator(dir_, ignored)) {
         const std::string name = entry.path().filename();
         if (iceberg::is_catalog_entry_name(name)) std::filesystem::remove(entry, ignored);
         if (iceberg::is_snapshot_name(name)) leftovers_.push_back(entry.path());
@@ -66,12 +66,12 @@ void IcebergTables::set_topics(std::span<const TopicPtr> topics) {
     for (const TopicPtr& topic : topics) {
         if (!is_published(*topic) || !topic->is_keyed()) remove_files(topic->id, kRowsPartition);
         if (!is_published(*topic)) continue;
-        // Its records may have files from before it had a key.
+        // Remove column files that date from before the topic had a primary key.
         for (std::int32_t i = 0; topic->is_keyed() && i < topic->partition_count; ++i)
             remove_files(topic->id, i);
         tables.insert(tables_.extract(topic->id));
-        Table& table = tables.try_emplace(topic->id, topic, IcebergSnapshots(folder_, topic->id))
-                           .first->second;
+        Table& table =
+            tables.try_emplace(topic->id, topic, IcebergSnapshots(dir_, topic->id)).first->second;
         if (table.topic->fields != topic->fields) table.due_ms = table.rows_due_ms = 0;
         table.topic = topic;
     }
@@ -81,7 +81,7 @@ void IcebergTables::set_topics(std::span<const TopicPtr> topics) {
 
 contract::Result<void> IcebergTables::publish(const Turn& turn) {
     remove_leftovers(turn.now_ms);
-    // The store has let files go to make room for the log, and snapshots must not hold them.
+    // The store has evicted files to free disk space for the log, so snapshots must release them.
     const bool needs_room = !tables_.empty() && store_->is_disk_short();
     for (auto& [id, table] : tables_) {
         table.snapshots.expire(turn.now_ms + (needs_room ? IcebergSnapshots::kHoldMs : 0));
@@ -111,7 +111,7 @@ void IcebergTables::visit(const Turn& turn, Table& table) {
     show(visit, find_rows(visit));
 }
 
-/// Of each partition, the unbroken run of files from the log's start.
+/// Returns, for each partition, the contiguous run of files from the log start offset.
 SnapshotContents IcebergTables::find_records(const Visit& visit) {
     const contract::Topic& topic = *visit.table.topic;
     SnapshotContents contents{.columns = hash_of_columns(topic)};
@@ -121,7 +121,7 @@ SnapshotContents IcebergTables::find_records(const Visit& visit) {
         for (const ColumnFilePtr& file : store_->files(topic.id, partition)) {
             const columnar::FileName& name = file->name();
             if (file->is_sorted_copy() || name.offsets.end <= end) continue;
-            // The first file may begin before the log does, until the keeper has trimmed it.
+            // The first file may begin before the log start offset until the maintainer trims it.
             if (name.offsets.first > end || name.columns != contents.columns ||
                 !has_records(visit, file) || !store_->check_bytes(file))
                 break;
@@ -132,14 +132,15 @@ SnapshotContents IcebergTables::find_records(const Visit& visit) {
     return contents;
 }
 
-/// The one file of a keyed table. Without it, the table is empty as of the log's start.
+/// Returns the single file of a keyed table. Without one, the table is empty as of the log start.
 SnapshotContents IcebergTables::find_rows(const Visit& visit) {
     const contract::Topic& topic = *visit.table.topic;
     SnapshotContents contents{.columns = hash_of_table(topic),
                               .ends = each_of(visit.ranges, &OffsetRange::first)};
     for (const ColumnFilePtr& file : store_->files(topic.id, kRowsPartition)) {
-        const bool is_older = topic.partition_count > 1 &&
-                              file->name().offsets.end != contract::sum_of_ends(visit.table.written);
+        const bool is_older =
+            topic.partition_count > 1 &&
+            file->name().offsets.end != contract::sum_of_ends(visit.table.written);
         if (is_older || file->name().columns != contents.columns || !has_records(visit, file)) {
             store_->remove(file);
         } else if (store_->check_bytes(file)) {
@@ -166,7 +167,7 @@ void IcebergTables::write_rows_if_due(Visit& visit) {
     for (const ColumnFilePtr& old : store_->files(table.topic->id, kRowsPartition))
         job.replaced_bytes += old->bytes();
     const BuiltFile written = builder_.build(job, *store_, visit.turn.log, visit.turn.pause);
-    table.rows_due_ms = visit.turn.now_ms + kRowsPauseLeastMs + written.row_count / kRowsPerPauseMs;
+    table.rows_due_ms = visit.turn.now_ms + kRowsPauseMinMs + written.row_count / kRowsPerPauseMs;
     visit.ranges = table.written = written.ranges;
 }
 
@@ -198,7 +199,7 @@ void IcebergTables::show(const Visit& visit, SnapshotContents contents) {
     snapshots.expire(now_ms);
 }
 
-/// Whether the log has not lost the records that the file was made of.
+/// Whether the log still has the records from which the file was built.
 bool IcebergTables::has_records(const Visit& visit, const ColumnFilePtr& file) {
     const columnar::FileName& name = file->name();
     const TopicPtr& topic = visit.table.topic;

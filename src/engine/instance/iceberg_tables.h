@@ -9,28 +9,29 @@
 #include <string>
 #include <vector>
 
-#include "columnstore/column_builder.h"
 #include "columnstore/column_store.h"
 #include "columnstore/iceberg_snapshots.h"
-#include "instance/parquet_export.h"
 #include "contract/column_maintainer.h"
+#include "instance/column_builder.h"
+#include "instance/parquet_export.h"
 
 namespace dlog::duck {
 
-/// A snapshot and the records from its end offsets on are every record once. For the keeper's
-/// thread.
+/// An Iceberg snapshot plus the records from its end offsets onward contain every record exactly
+/// once. Used only on the column maintainer's thread.
 class IcebergTables {
   public:
-    /// Takes the tables of an earlier process out of the catalog: their files are not checked yet.
+    /// Removes the previous process's tables from the catalog, because their files are not
+    /// validated yet.
     IcebergTables(std::shared_ptr<ColumnStore> store, Connect connect,
                   const ColumnBuilder& builder);
 
-    /// Withdraws the tables of all other topics.
+    /// Sets the topics to publish, and withdraws the tables of all other topics.
     void set_topics(std::span<const contract::TopicPtr> topics);
     [[nodiscard]] bool has(const std::string& topic_id) const { return tables_.contains(topic_id); }
-    /// Gives the tables that are due a new snapshot if they have changed, and removes old ones.
-    /// After an error, the next call goes on with the other tables.
-    [[nodiscard]] contract::Result<void> publish(const contract::ColumnKeeper::Turn& turn);
+    /// Publishes a new snapshot of each table that is due and has changed, and expires old
+    /// snapshots. After an error, the next call continues with the other tables.
+    [[nodiscard]] contract::Result<void> publish(const contract::ColumnMaintainer::Turn& turn);
 
   private:
     struct Table {
@@ -39,14 +40,14 @@ class IcebergTables {
         std::int64_t due_ms = 0;
         /// The earliest time at which a keyed table's rows are written again.
         std::int64_t rows_due_ms = 0;
-        /// The records that this process last wrote a keyed table's rows from. A file's name has
-        /// room for the end of one partition only, so a table with several is written anew after a
-        /// start.
+        /// The offset ranges from which this process last exported a keyed table. A file name holds
+        /// only one end offset, so a table with several partitions is exported again after a
+        /// restart.
         std::vector<contract::OffsetRange> written = {};
     };
     struct Visit;
 
-    void visit(const contract::ColumnKeeper::Turn& turn, Table& table);
+    void visit(const contract::ColumnMaintainer::Turn& turn, Table& table);
     [[nodiscard]] SnapshotContents find_records(const Visit& visit);
     [[nodiscard]] SnapshotContents find_rows(const Visit& visit);
     void write_rows_if_due(Visit& visit);
@@ -59,9 +60,9 @@ class IcebergTables {
     const std::shared_ptr<ColumnStore> store_;
     const Connect connect_;
     const ColumnBuilder& builder_;
-    std::string folder_;                   ///< the store's, as an absolute path
-    std::map<std::string, Table> tables_;  ///< by the topic's id
-    /// The paths of an earlier process's snapshots, which may still have readers.
+    std::string dir_;                      ///< the store's directory, as an absolute path
+    std::map<std::string, Table> tables_;  ///< by topic id
+    /// The paths of a previous process's snapshots, which may still have readers.
     std::vector<std::string> leftovers_;
     std::optional<std::int64_t> started_ms_;
 };

@@ -1,5 +1,5 @@
-// Which files a snapshot has, and for how long. Other programs read their rows in
-// tests/clients/iceberg_test.py and tests/spark.
+// Tests the files of Iceberg snapshots and their lifetime. tests/clients/iceberg_test.py and
+// tests/spark read the rows with other programs.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -13,8 +13,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "instance/testing_session.h"
 #include "contract/column_maintainer.h"
+#include "instance/testing_session.h"
 
 namespace dlog::contract {
 namespace {
@@ -67,7 +67,7 @@ std::vector<fs::path> paths_in(const fs::path& file, const std::string& ending) 
     return paths;
 }
 
-/// A snapshot as a reader has it who has just loaded the table.
+/// A snapshot as seen by a reader that has just loaded the table.
 struct Loaded {
     std::string ends;
     std::int64_t row_count = 0;
@@ -86,7 +86,7 @@ class Publisher {
   public:
     explicit Publisher(bool is_keyed, std::int32_t partition_count = 1) {
         std::string name = fs::temp_directory_path() / "iceberg-XXXXXX";
-        folder = ::mkdtemp(name.data());
+        dir = ::mkdtemp(name.data());
         log->add_topic({.name = "t",
                         .partition_count = partition_count,
                         .fields = {{"id", "BIGINT", is_keyed}, {"word", "VARCHAR"}},
@@ -98,20 +98,20 @@ class Publisher {
     Publisher& operator=(const Publisher&) = delete;
     ~Publisher() {
         engine.reset();
-        fs::remove_all(folder);
+        fs::remove_all(dir);
     }
 
     void restart(Options options = {}) {
         engine.reset();
-        options.columns_folder = folder;
+        options.columns_dir = dir;
         options.column_group_rows = kRowGroup;
         engine = open_engine(options).value();
     }
     Result<bool> turn(std::int64_t later_ms) {
         now_ms += later_ms;
-        return engine->column_keeper()->keep({.log = *log, .now_ms = now_ms});
+        return engine->column_maintainer()->keep({.log = *log, .now_ms = now_ms});
     }
-    /// Lets the keeper work for so long.
+    /// Runs the column maintainer for this long.
     void pass(std::int64_t span_ms) {
         for (const std::int64_t end = now_ms + span_ms; now_ms < end; now_ms += kSecond) {
             for (Result<bool> kept = true; *kept;) {
@@ -129,10 +129,8 @@ class Publisher {
         REQUIRE_MESSAGE(!answer.error, answer.text());
     }
 
-    [[nodiscard]] bool is_published() const { return fs::exists(folder / "ab.catalog.json"); }
-    [[nodiscard]] json entry() const {
-        return json::parse(contents_of(folder / "ab.catalog.json"));
-    }
+    [[nodiscard]] bool is_published() const { return fs::exists(dir / "ab.catalog.json"); }
+    [[nodiscard]] json entry() const { return json::parse(contents_of(dir / "ab.catalog.json")); }
     [[nodiscard]] Loaded load() const {
         const json all = entry();
         const json& snapshot = all["metadata"]["snapshots"].back();
@@ -146,11 +144,11 @@ class Publisher {
             .metadata_files = {path_of(all["metadata-location"]), list, manifest}};
     }
     [[nodiscard]] std::int64_t file_count() const {
-        return std::distance(fs::directory_iterator(folder), {});
+        return std::distance(fs::directory_iterator(dir), {});
     }
 
     const std::shared_ptr<ChangingLog> log = std::make_shared<ChangingLog>();
-    fs::path folder;
+    fs::path dir;
     std::unique_ptr<Engine> engine;
     std::int64_t now_ms = 0;
 };
@@ -170,7 +168,7 @@ TEST_CASE("an Iceberg table ends where the files of each partition do") {
     const json settled = lake.entry();
     lake.pass(6 * kMinute);
     CHECK(lake.entry() == settled);
-    // Two of data, three of the snapshot, and the catalog's.
+    // Two data files, three snapshot files and the catalog entry.
     CHECK(lake.file_count() == 6);
 }
 

@@ -9,9 +9,10 @@
 #include "base/bytes.h"
 #include "base/joined.h"
 #include "base/quotes.h"
+#include "base/sqlstate.h"
 #include "codec/crc32c.h"
-#include "duck/errors.h"
 #include "columnstore/iceberg_schema.h"
+#include "duck/errors.h"
 #include "operators/keyed_scan.h"
 #include "session/running_query.h"
 
@@ -22,21 +23,23 @@ std::int32_t newest_epoch(std::span<const contract::OffsetRange> ranges) {
     return std::ranges::max(ranges, {}, &contract::OffsetRange::epoch).epoch;
 }
 
-/// Fixes the topic and the records that the session's transaction sees, and returns these.
+/// Pins the transaction's snapshot of the table and returns its offset ranges.
 std::vector<contract::OffsetRange> pin_table(duckdb::ClientContext& context,
-                                           const contract::Topic& topic) {
+                                             const contract::Topic& topic) {
     KeyedTable* const table = find_keyed_table(context, "", topic.name);
     const contract::Topic* const now = table == nullptr ? nullptr : table->topic().get();
     if (now == nullptr || now->id != topic.id || now->fields != topic.fields ||
         now->columns != topic.columns)
-        raise({.sqlstate = "40001", .message = "the table changed before its rows were written"});
+        raise(sqlstate::kSerializationFailure,
+              "the table was altered or dropped before its rows could be exported");
     const auto& ranges = LogTransaction::of(context, table->ParentCatalog()).ranges(table->topic());
     const auto lacks_epoch = [](const contract::OffsetRange& range) {
         return range.first < range.end && range.epoch == contract::kNoEpoch;
     };
     if (std::ranges::any_of(ranges, lacks_epoch) || newest_epoch(ranges) == contract::kNoEpoch ||
         contract::sum_of_ends(ranges) == 0)
-        raise({.sqlstate = "55000", .message = "the table's leader tells no epoch"});
+        raise(sqlstate::kObjectNotInPrerequisiteState,
+              "the table's leader reported no leader epoch");
     return ranges;
 }
 
@@ -48,7 +51,7 @@ std::unique_ptr<RunningQuery> select_rows(DuckSession& session, const contract::
     const auto pending = session.context().PendingQuery(sql, true);
     auto result = pending->HasError() ? nullptr : result_of(*pending);
     if (!result) {
-        session.forget_damaged_views(pending->GetErrorObject());
+        session.discard_corrupt_stores(pending->GetErrorObject());
         pending->ThrowError();
     }
     return std::make_unique<RunningQuery>(session, std::move(result), sql);
@@ -61,11 +64,12 @@ void begin_transaction(DuckSession& session) {
     if (begun->HasError()) begun->ThrowError();
 }
 
-std::vector<FileColumn> table_columns(duckdb::ClientContext& context, const contract::Topic& topic) {
+std::vector<FileColumn> table_columns(duckdb::ClientContext& context,
+                                      const contract::Topic& topic) {
     std::vector<FileColumn> columns = file_columns(context, topic);
     std::erase_if(columns, [&](const FileColumn& column) {
         if (column.source >= Source::kField) return !fits_iceberg(column.type);
-        // In SQL, a declared column of that name would hide it.
+        // In SQL, a declared column of the same name hides the system column.
         return (column.source != Source::kOffset && column.source != Source::kTimestamp) ||
                topic.find_field(column.name) != nullptr;
     });
@@ -102,8 +106,8 @@ BuiltFile write_table_file(DuckSession& session, ColumnStore& store, const contr
     const auto query = select_rows(session, topic, columns);
     while (const auto rows = value_or_raise(query->next())) {
         if (rows->GetTypes() != writer.types())
-            raise({.sqlstate = "XX000",
-                   .message = "the table's rows have other types than its file"});
+            raise(sqlstate::kInternalError,
+                  "the table's column types differ from those of its file");
         writer.add(*rows);
     }
     writer.finish();

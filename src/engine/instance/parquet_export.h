@@ -1,4 +1,4 @@
-/// Writes the rows of a keyed table as one Parquet file, for Iceberg's readers.
+/// Exports the rows of a keyed table as one Parquet file for Iceberg readers.
 #pragma once
 
 #include <cstdint>
@@ -7,32 +7,32 @@
 #include <vector>
 
 #include "columnstore/column_layout.h"
-#include "columnstore/column_writer.h"
 #include "columnstore/column_store.h"
-#include "session/session.h"
+#include "columnstore/column_writer.h"
 #include "contract/log.h"
+#include "session/session.h"
 
 namespace dlog::duck {
 
-/// The partition in the name of such a file. No topic has it, so no scan takes its rows for
-/// records. Its offsets begin with 0 and end with the sum of the partitions' ends, so each file
-/// replaces the one before.
+/// The partition number in the name of an exported file. No topic has this partition, so scans
+/// never mistake the rows for records. The file's offsets run from 0 to the sum of the partitions'
+/// end offsets, so each file supersedes the previous one.
 inline constexpr std::int32_t kRowsPartition = INT32_MAX;
 
 /// Opens a session, which must not outlive the log.
 using Connect = std::function<std::unique_ptr<DuckSession>(contract::Log&)>;
-/// The transaction ends with the session. Throws if it cannot begin.
+/// Begins a transaction that lasts until the session ends. Throws on failure.
 void begin_transaction(DuckSession& session);
 
-/// `_offset` and `_timestamp` of each row's newest record, then the declared columns that fit
-/// Iceberg. Needs a transaction.
+/// Returns `_offset` and `_timestamp` of each row's newest record, then the declared columns whose
+/// types Iceberg supports. Requires a transaction.
 [[nodiscard]] std::vector<FileColumn> table_columns(duckdb::ClientContext& context,
                                                     const contract::Topic& topic);
 /// Like `hash_of_columns`, but it also changes with the PRIMARY KEY.
 [[nodiscard]] std::uint32_t hash_of_table(const contract::Topic& topic);
 
-/// Adds a file with the present rows to the store. `session` is new, and of no use afterwards.
-/// Throws as `GroupWriter` does.
+/// Adds a file with the table's current rows to the store. `session` must be new and cannot be
+/// reused. Throws `GroupWriter`'s errors.
 BuiltFile write_table_file(DuckSession& session, ColumnStore& store, const contract::Topic& topic,
                            std::int64_t replaced_bytes, std::int64_t group_rows,
                            const Pause& pause);

@@ -1,6 +1,6 @@
-/// Query tests that are text files, in the style of SQLite's sqllogictest
+/// Query tests in text files, in the style of SQLite's sqllogictest
 /// (https://sqlite.org/sqllogictest/doc/trunk/about.wiki): ours in testdata/, and the public ones
-/// in the folder that DLOG_SUITES names.
+/// in the directory that DLOG_SUITES names.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -32,7 +32,7 @@ class LogicFile {
   public:
     explicit LogicFile(const std::filesystem::path& path) : in_(path) { REQUIRE(in_.is_open()); }
 
-    /// Returns nothing at the end, or at a `halt` that is meant for us.
+    /// Returns nullopt at the end of the file, or at a `halt` that applies to this engine.
     std::optional<ScriptRecord> next() {
         std::string line;
         bool is_skipped = false;
@@ -79,7 +79,7 @@ class LogicFile {
     std::size_t line_ = 0;
 };
 
-/// As the style writes values: I whole numbers, R with three digits, T text.
+/// Formats a value as sqllogictest does: I is an integer, R has three decimals, T is text.
 std::string shown(const std::string& value, char type) {
     if (value == "NULL") return value;
     if (type == 'I' && (value == "true" || value == "false")) return value == "true" ? "1" : "0";
@@ -90,7 +90,7 @@ std::string shown(const std::string& value, char type) {
     return digits.data();
 }
 
-/// One value a line, as the public files have it.
+/// Returns one value per line, as in the public files.
 std::vector<std::string> values_of(const Answer& answer, const ScriptRecord& record) {
     const std::string& types = record.words.at(1);
     const std::string sort = record.words.size() > 2 ? record.words[2] : "nosort";
@@ -105,7 +105,7 @@ std::vector<std::string> values_of(const Answer& answer, const ScriptRecord& rec
     return values;
 }
 
-/// Returns the fault, or an empty text.
+/// Returns a description of the failure, or an empty string.
 std::string judge(TestingSession& sql, const ScriptRecord& record) {
     const Answer answer = sql.run(record.text);
     if (record.words[0] == "statement") {
@@ -124,7 +124,7 @@ std::string judge(TestingSession& sql, const ScriptRecord& record) {
             std::to_string(values.size()) + " values hashing to " + sql("SELECT md5($1)", {text});
     std::string expected;
     for (const std::string& line : record.expected) {
-        // Ours have a row a line.
+        // Our own files have one row per line.
         std::string row = line;
         std::ranges::replace(row, '|', '\n');
         expected += row + '\n';
@@ -184,7 +184,7 @@ TEST_CASE("the statements of docs/sql.md do what it says") {
 
 TEST_CASE("SQLite's logic tests hold for topics" *
           doctest::skip(!has_public_suite("sqllogictest"))) {
-    // Not those about keys and indexes, which topics do not have.
+    // Omits the files about keys and indexes, which topics do not have.
     for (const auto& [name, stride] :
          {std::pair("select1", 1), std::pair("select2", 1), std::pair("select3", 8),
           std::pair("random_aggregates_slt_good_0", 20), std::pair("random_expr_slt_good_0", 20),

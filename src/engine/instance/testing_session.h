@@ -1,4 +1,4 @@
-/// A session for tests, whose answers are text.
+/// A session for tests that returns results as text.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -18,8 +18,8 @@ namespace dlog::contract {
 /// The number of rows in DuckDB's smallest row group.
 inline constexpr std::int64_t kRowGroup = 2048;
 
-/// One engine for the whole program, for as long as it runs: DuckDB's end needs data of the main
-/// thread, which is gone before the program's static objects are.
+/// One engine for the whole program, never destroyed: DuckDB's shutdown needs thread-local data of
+/// the main thread, which is destroyed before static objects are.
 inline Engine& testing_engine() {
     static Engine* const engine = [] {
         auto opened = open_engine({.threads = 2});
@@ -66,7 +66,7 @@ struct Answer {
     std::string tag;
     std::optional<Error> error;
 
-    /// Rows end with a line, values are divided by "|"; or the error's code and message.
+    /// Returns one line per row with values separated by "|", or the error's code and message.
     [[nodiscard]] std::string text() const {
         if (error) return error->sqlstate + " " + error->message;
         std::string text;

@@ -12,7 +12,6 @@
 #include <cstdint>
 #include <utility>
 
-#include <duckdb/common/type_visitor.hpp>
 #include <duckdb/function/function_binder.hpp>
 #include <duckdb/planner/expression/bound_case_expression.hpp>
 #include <duckdb/planner/expression/bound_operator_expression.hpp>
@@ -56,13 +55,8 @@ bool needs_string_key(const JoinCondition& condition) {
            !duckdb::TypeIsConstantSize(type.InternalType());
 }
 
-/// The string is never NULL, and equal exactly for keys that are not distinct.
+/// Returns a non-NULL string that is equal for two keys exactly if they are not distinct.
 BoundPtr string_key(duckdb::ClientContext& context, BoundPtr key) {
-    // '1 day' equals '24 hours', but DuckDB normalizes only top-level intervals for sorting.
-    if (key->return_type.IsNested() &&
-        duckdb::TypeVisitor::Contains(key->return_type, duckdb::LogicalTypeId::INTERVAL))
-        refuse("an ASOF JOIN key cannot have the type " + key->return_type.ToString(),
-               "Compare each interval in a condition of its own.");
     const auto call = [&](const char* name, auto... given) {
         duckdb::vector<BoundPtr> arguments;
         (arguments.push_back(std::move(given)), ...);
@@ -113,7 +107,7 @@ void rewrite_asof_joins(duckdb::OptimizerExtensionInput& input,
     if (!join.predicate) return;
     for (const JoinCondition& condition : join.conditions)
         if (condition.left->return_type.IsNested())
-            refuse("an ASOF JOIN with further predicates cannot be ordered by the type " +
+            reject("an ASOF JOIN with further predicates cannot be ordered by the type " +
                        condition.left->return_type.ToString(),
                    "Use a scalar value in the inequality.");
     project_above_join(plan);

@@ -15,7 +15,8 @@ TEST_CASE("an ASOF JOIN finds the latest match of a plain join, with NULL and ne
     for (const std::string keys :
          {"true", "a.n = b.n", "a.s = b.s AND a.n = b.n", "[a.s] = [b.s] AND [a.n] = [b.n]",
           "a.n = b.n AND {'s': a.s} = {'s': b.s}", "a.bytes = b.bytes AND a.n = b.n",
-          "MAP {1: a.s} = MAP {1: b.s}", "a.n IS NOT DISTINCT FROM b.n AND a.i + b.i < 250",
+          "[to_hours(24 * a.n)] = [to_days(b.n)]", "MAP {1: a.s} = MAP {1: b.s}",
+          "a.n IS NOT DISTINCT FROM b.n AND a.i + b.i < 250",
           "a.s IS NOT DISTINCT FROM b.s AND a.n IS NOT DISTINCT FROM b.n"}) {
         // DuckDB uses another algorithm for fewer than 64 rows.
         for (const std::string left : {"ticks a", "(FROM ticks ORDER BY i DESC LIMIT 20) a"}) {
@@ -31,8 +32,6 @@ TEST_CASE("an ASOF JOIN finds the latest match of a plain join, with NULL and ne
               "a.i + b.i < 12 WHERE a.i + b.t = 7") == "5|2\n");
     CHECK(sql("FROM ticks a ASOF JOIN ticks b ON [a.t] > [b.t] AND a.i + b.i < 9").substr(0, 5) ==
           "0A000");
-    CHECK(sql("FROM ticks a ASOF JOIN ticks b ON [to_hours(a.n)] = [to_hours(b.n)] AND a.t > b.t")
-              .substr(0, 5) == "0A000");
 }
 
 }  // namespace

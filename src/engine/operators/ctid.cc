@@ -6,15 +6,15 @@
 #include <duckdb/parser/statement/update_statement.hpp>
 
 #include "base/ascii.h"
-#include "operators/keyed_scan.h"
 #include "duck/sql_trees.h"
 #include "duck/statement_walk.h"
+#include "operators/keyed_scan.h"
 
 namespace dlog::duck {
 namespace {
 
 constexpr const char* kCtidName = "ctid";
-/// `dlog_row_place` takes 47 bits, of which the partition takes the highest.
+/// `dlog_row_place` takes 47 bits: these for the offset, and the highest for the partition.
 constexpr int kTidOffsetBits = 40;
 
 bool has_places(duckdb::ClientContext& context, const duckdb::TableRef& ref) {
@@ -28,7 +28,7 @@ bool has_places(duckdb::ClientContext& context, const duckdb::TableRef& ref) {
 
 }  // namespace
 
-void write_row_places(duckdb::ClientContext& context, duckdb::SQLStatement& statement) {
+void rewrite_ctids(duckdb::ClientContext& context, duckdb::SQLStatement& statement) {
     bool all_have = true;
     const auto look = [&](StatementWalk::TablePtr& table) {
         all_have &= has_places(context, *table);
@@ -44,7 +44,7 @@ void write_row_places(duckdb::ClientContext& context, duckdb::SQLStatement& stat
 
     StatementWalk columns;
     columns.at_expression = [](StatementWalk::ExpressionPtr& expression) {
-        if (!is_row_place(*expression)) return;
+        if (!is_ctid(*expression)) return;
         const std::string alias = expression->HasAlias() ? expression->GetAlias() : kCtidName;
         expression->ClearAlias();
         expression->Cast<duckdb::ColumnRefExpression>().column_names.back() = "_offset";
@@ -66,7 +66,7 @@ duckdb::unique_ptr<duckdb::ParsedExpression> with_partition(
                          {&offset, &partition});
 }
 
-bool is_row_place(const duckdb::ParsedExpression& expression) {
+bool is_ctid(const duckdb::ParsedExpression& expression) {
     return expression.GetExpressionClass() == duckdb::ExpressionClass::COLUMN_REF &&
            equal_ignoring_case(expression.Cast<duckdb::ColumnRefExpression>().GetColumnName(),
                                kCtidName);

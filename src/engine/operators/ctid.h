@@ -1,20 +1,20 @@
-/// `ctid`, by which `postgres_fdw` finds the rows again that it changes one by one.
+/// Emulates the `ctid` column, which `postgres_fdw` uses to identify each row that it modifies.
 #pragma once
 
 #include "duck/duckdb.h"
 
 namespace dlog::duck {
 
-/// Writes an expression of `_offset` for each `ctid` of a statement that reads only tables with a
-/// PRIMARY KEY, unless one of them has a column of that name. Needs a transaction.
-void write_row_places(duckdb::ClientContext& context, duckdb::SQLStatement& statement);
+/// Replaces each `ctid` by an expression over `_offset`, if the statement reads only tables with a
+/// PRIMARY KEY and none of them has a column named `ctid`. Requires an active transaction.
+void rewrite_ctids(duckdb::ClientContext& context, duckdb::SQLStatement& statement);
 
 /// Whether the expression is a column called `ctid`.
-bool is_row_place(const duckdb::ParsedExpression& expression);
+bool is_ctid(const duckdb::ParsedExpression& expression);
 
-/// Returns an expression that tells a row from all others of its table. `offset` names a table's
-/// `_offset`; the partition stands above so many bits of it. It is negative for a row without a
-/// record.
+/// Returns an expression that uniquely identifies a row in its table. `offset` refers to the
+/// table's `_offset`, and the partition is shifted left by `bits`. The value is negative for a row
+/// that has no record yet.
 [[nodiscard]] duckdb::unique_ptr<duckdb::ParsedExpression> with_partition(
     const duckdb::ColumnRefExpression& offset, int bits);
 

@@ -1,7 +1,7 @@
-/// A join hands the range of its keys to the scans below it, and a top-N operator the least value
-/// that still counts. DuckDB 1.5 does so across every operator between them, also where that
-/// changes the answer: LIMIT would then count other rows (duckdb #22924), and a filter for one
-/// member of a STRUCT would judge another (duckdb #23903).
+/// A join pushes its key range down to the scans below it, and a top-N operator pushes its boundary
+/// value. DuckDB 1.5 pushes across every operator in between, even if that changes the result:
+/// LIMIT then counts different rows (duckdb #22924), and a filter for one STRUCT member is applied
+/// to another (duckdb #23903).
 #include "operators/dynamic_filters.h"
 
 #include <algorithm>
@@ -24,17 +24,15 @@ namespace dlog::duck {
 namespace {
 
 using duckdb::idx_t;
-using duckdb::LogicalOperator;
 using duckdb::LogicalOperatorType;
-using duckdb::TableFilter;
 using duckdb::TableFilterType;
 
-/// A scan, and which filters may come to it from above some operator.
+/// A table scan, and the limits on the dynamic filters that higher operators may push down to it.
 struct Scan {
     duckdb::LogicalGet* get = nullptr;
-    /// The columns that may be filtered, by their places among those that are read. Not set: all.
+    /// The columns that may be filtered, as positions among the columns read. Unset means all.
     std::optional<std::set<idx_t>> columns = {};
-    /// Rows that a filter takes make others appear, with NULL in their place.
+    /// Whether filtering out rows makes NULL-padded rows appear instead, as in an outer join.
     bool leaves_nulls = false;
 };
 using Scans = std::vector<Scan>;
@@ -47,7 +45,8 @@ void allow_only(Scan& scan, const std::set<idx_t>& columns) {
     std::erase_if(*scan.columns, [&](idx_t column) { return !columns.contains(column); });
 }
 
-/// DISTINCT ON chooses one row of each key. A filter on the key takes all rows of a key or none.
+/// DISTINCT ON picks one row per key. A filter on the key is safe: it drops all of a key's rows or
+/// none.
 void allow_keys(const duckdb::LogicalDistinct& distinct, Scans& scans) {
     std::map<const duckdb::LogicalGet*, std::set<idx_t>> keys;
     for (const auto& key : distinct.distinct_targets) {
@@ -76,7 +75,7 @@ void check_join(duckdb::LogicalComparisonJoin& join, const Scans& scans) {
     });
 }
 
-bool contains(const TableFilter& filter, const duckdb::DynamicFilterData& wanted) {
+bool contains(const duckdb::TableFilter& filter, const duckdb::DynamicFilterData& wanted) {
     const auto in_one = [&](const auto& child) { return contains(*child, wanted); };
     switch (filter.filter_type) {
         case TableFilterType::DYNAMIC_FILTER:
@@ -94,9 +93,9 @@ bool contains(const TableFilter& filter, const duckdb::DynamicFilterData& wanted
     }
 }
 
-/// DuckDB keeps the filters of a scan by column. If members of one STRUCT are read by themselves,
-/// it takes the first of them for the filtered one. And it compares a value with those of a column
-/// of another type as if they were of the same.
+/// DuckDB stores a scan's filters by column. If several members of one STRUCT are read separately,
+/// it applies the filter to the first. It also compares the filter's value with a column of another
+/// type as if the types were equal.
 bool finds_column(const duckdb::LogicalGet& get, idx_t column,
                   const duckdb::DynamicFilterData& data) {
     const duckdb::ColumnIndex* found = nullptr;
@@ -120,12 +119,12 @@ void check_top(duckdb::LogicalTopN& top, const Scans& scans) {
                     !finds_column(*scan.get, column, *top.dynamic_filter));
         });
     };
-    // The filter's value is then never set, and a filter without a value lets all rows pass.
+    // Disconnect the dynamic filter. Its boundary value is then never set, so it accepts all rows.
     if (std::ranges::any_of(scans, is_wrong)) top.dynamic_filter.reset();
 }
 
-/// Returns the scans below the operator and at it.
-Scans check_scans(LogicalOperator& plan) {
+/// Returns the scans in the subtree of `plan`.
+Scans check_scans(duckdb::LogicalOperator& plan) {
     Scans scans;
     for (const auto& child : plan.children)
         std::ranges::move(check_scans(*child), std::back_inserter(scans));
@@ -157,7 +156,8 @@ Scans check_scans(LogicalOperator& plan) {
             break;
         }
         case LogicalOperatorType::LOGICAL_AGGREGATE_AND_GROUP_BY:
-            // ROLLUP and others count rows once more where the group is NULL.
+            // With ROLLUP or other grouping sets, each row also counts towards a group whose key is
+            // NULL.
             if (plan.Cast<duckdb::LogicalAggregate>().grouping_sets.size() > 1) leave_nulls();
             break;
         default:
@@ -171,7 +171,7 @@ Scans check_scans(LogicalOperator& plan) {
 void register_dynamic_filters(duckdb::DBConfig& config) {
     duckdb::OptimizerExtension extension;
     extension.optimize_function = [](duckdb::OptimizerExtensionInput&,
-                                     duckdb::unique_ptr<LogicalOperator>& plan) {
+                                     duckdb::unique_ptr<duckdb::LogicalOperator>& plan) {
         check_scans(*plan);
     };
     duckdb::OptimizerExtension::Register(config, std::move(extension));

@@ -9,7 +9,7 @@
 namespace dlog::contract {
 namespace {
 
-/// 1,000 orders of as many customers, and the two customers that are sought.
+/// 1,000 orders of 1,000 customers, and the two customers that the queries look for.
 std::shared_ptr<TestingLog> shop_log() {
     auto log = std::make_shared<TestingLog>();
     log->add_topic({.name = "orders", .fields = {{"customer", "BIGINT"}, {"placed", "BIGINT"}}});
@@ -40,8 +40,7 @@ TEST_CASE("a join filters a scan, but none from which another operator has chose
     }
 }
 
-/// Rows in a file, where DuckDB leaves out whole groups of 16,384 by their least and greatest
-/// value.
+/// Rows in a file, where DuckDB skips whole row groups of 16,384 by their min/max statistics.
 class StoredRows {
   public:
     StoredRows() {
@@ -52,15 +51,15 @@ class StoredRows {
     }
     StoredRows(const StoredRows&) = delete;
     StoredRows& operator=(const StoredRows&) = delete;
-    ~StoredRows() { std::filesystem::remove_all(folder_); }
+    ~StoredRows() { std::filesystem::remove_all(dir_); }
 
     std::string operator()(std::string_view text) { return sql_(text); }
 
   private:
-    const std::filesystem::path folder_ =
+    const std::filesystem::path dir_ =
         std::filesystem::temp_directory_path() / ("dlog-filters-" + std::to_string(::getpid()));
     const std::unique_ptr<Engine> engine_ =
-        *open_engine({.tables_folder = folder_, .table_tail_records = 10, .threads = 1});
+        *open_engine({.tables_dir = dir_, .table_tail_records = 10, .threads = 1});
     TestingSession sql_{std::make_shared<TestingLog>(), *engine_};
 };
 
@@ -73,7 +72,7 @@ TEST_CASE("ORDER BY ... LIMIT finds the first rows, whatever it is ordered by") 
     CHECK(sql("SELECT run.up FROM runs ORDER BY run.down LIMIT 2") == "39999\n39998\n");
     CHECK(sql("SELECT id::INTEGER AS short FROM runs ORDER BY short DESC LIMIT 2") ==
           "39999\n39998\n");
-    // Each row has a match, but not if the filter takes it.
+    // Each row has a match, unless a dynamic filter wrongly removes it.
     CHECK(sql("SELECT a.id, b.id FROM (SELECT id FROM runs WHERE id < 35000) a LEFT JOIN runs b "
               "ON b.id = a.id ORDER BY b.id NULLS FIRST LIMIT 2") == "0|0\n1|1\n");
 }

@@ -13,13 +13,13 @@
 #include <duckdb/planner/expression/bound_reference_expression.hpp>
 #include <duckdb/planner/expression_binder/constant_binder.hpp>
 
-#include "tables/keyed_rows.h"
-#include "operators/keyed_scan.h"
 #include "duck/plain_select.h"
-#include "tables/transaction.h"
+#include "operators/keyed_scan.h"
 #include "rowstore/store_table.h"
 #include "sparql/parser.h"
 #include "sparql/single_pattern.h"
+#include "tables/keyed_rows.h"
+#include "tables/transaction.h"
 
 namespace dlog::duck {
 namespace {
@@ -27,18 +27,17 @@ namespace {
 using duckdb::ClientContext;
 using duckdb::DataChunk;
 using duckdb::ExpressionClass;
-using duckdb::ExpressionType;
 using duckdb::idx_t;
 using duckdb::LogicalType;
 using duckdb::ParsedExpression;
 using duckdb::StringUtil;
 using duckdb::Value;
 
-/// A larger answer comes from a plan, whose memory DuckDB counts.
-constexpr std::size_t kRowsMost = STANDARD_VECTOR_SIZE;
+/// A larger result falls back to a regular plan, whose memory DuckDB accounts for.
+constexpr std::size_t kRowsMax = STANDARD_VECTOR_SIZE;
 constexpr std::size_t kEntityBytesMax = std::size_t{1} << 20;
 
-/// Null if the name stands for anything but a table of facts.
+/// Returns null unless `name` is a table of RDF triples (CREATE FACTS).
 KeyedTable* find_facts(ClientContext& context, const std::string& name) {
     KeyedTable* const table = find_keyed_table(context, "", name);
     return table != nullptr && table->topic()->model == "facts" ? table : nullptr;
@@ -51,14 +50,14 @@ std::optional<std::string> text_in(const ParsedExpression& expression) {
     return duckdb::StringValue::Get(value);
 }
 
-/// Empty unless the expression is the name of a column, without that of a table.
+/// Returns an empty string unless the expression is an unqualified column name.
 std::string name_in(const ParsedExpression& expression) {
     if (expression.GetExpressionClass() != ExpressionClass::COLUMN_REF) return {};
     const auto& names = expression.Cast<duckdb::ColumnRefExpression>().column_names;
     return names.size() == 1 ? names[0] : "";
 }
 
-/// Null unless the expression is a plain call of that function.
+/// Returns null unless the expression is a plain call of the function `name`.
 const duckdb::FunctionExpression* as_plain_call(const ParsedExpression& expression,
                                                 const char* name) {
     if (expression.GetExpressionClass() != ExpressionClass::FUNCTION) return nullptr;
@@ -69,8 +68,8 @@ const duckdb::FunctionExpression* as_plain_call(const ParsedExpression& expressi
     return is_plain ? &call : nullptr;
 }
 
-/// Returns nothing unless the expression is a constant that is not NULL. If it is wrong, the
-/// planner says why.
+/// Returns nothing unless the expression is a non-NULL constant. Errors are left to the planner to
+/// report.
 std::optional<Value> constant_of(ClientContext& context, const ParsedExpression& expression) {
     if (expression.HasParameter() || expression.HasSubquery()) return std::nullopt;
     try {
@@ -85,7 +84,7 @@ std::optional<Value> constant_of(ClientContext& context, const ParsedExpression&
     }
 }
 
-/// Returns nothing unless the value has the unit's own type, so that no cast is needed.
+/// Evaluates the AT clause. Returns nothing if the value would need a cast to the unit's type.
 std::optional<PointInTime> statement_time(ClientContext& context,
                                           const EntityStatement& statement) {
     const auto value = constant_of(context, *statement.at);
@@ -97,7 +96,8 @@ std::optional<PointInTime> statement_time(ClientContext& context,
     return point_of(context, duckdb::BoundAtClause(statement.unit, *value));
 }
 
-/// Reads DuckDB's tree of a statement. Its functions return false if that is something else.
+/// Matches DuckDB's parse tree against the supported forms. The functions return false on a
+/// mismatch.
 class EntityStatementReader {
   public:
     EntityStatementReader(ClientContext& context, EntityStatement& to)
@@ -154,10 +154,10 @@ class EntityStatementReader {
     }
 
     bool read_condition(const ParsedExpression& condition) {
-        if (condition.GetExpressionType() == ExpressionType::CONJUNCTION_AND)
+        if (condition.GetExpressionType() == duckdb::ExpressionType::CONJUNCTION_AND)
             return std::ranges::all_of(condition.Cast<duckdb::ConjunctionExpression>().children,
                                        [&](const auto& part) { return read_condition(*part); });
-        if (condition.GetExpressionType() != ExpressionType::COMPARE_EQUAL) return false;
+        if (condition.GetExpressionType() != duckdb::ExpressionType::COMPARE_EQUAL) return false;
         const auto& equal = condition.Cast<duckdb::ComparisonExpression>();
         const bool is_parameter = equal.right->GetExpressionClass() == ExpressionClass::PARAMETER;
         const auto text = text_in(*equal.right);
@@ -175,10 +175,10 @@ class EntityStatementReader {
         return true;
     }
 
-    /// A column, or epoch_ms() of one.
+    /// Accepts a column, or epoch_ms() of a column.
     bool read_output(const ParsedExpression& expression) {
         const std::string& alias = expression.GetAlias();
-        // ORDER BY would mean the alias before a column of that name.
+        // In ORDER BY, an alias would take precedence over a column of the same name.
         if (!alias.empty() && !to_.order.empty()) return false;
         const auto* const call = as_plain_call(expression, "epoch_ms");
         if (call != nullptr)
@@ -206,7 +206,7 @@ class EntityStatementReader {
         if (!pattern || !find(*name)) return false;
         for (const auto& [column, term] : pattern->conditions)
             if (!add_condition(column, term)) return false;
-        // DuckDB numbers the columns of a subquery whose names differ in case only.
+        // DuckDB adds numeric suffixes to subquery columns whose names differ only in case.
         duckdb::case_insensitive_set_t names;
         return std::ranges::all_of(pattern->outputs, [&](const auto& output) {
             return names.insert(output.variable).second &&
@@ -237,7 +237,7 @@ class EntityStatementReader {
         return true;
     }
 
-    /// Returns its place among the columns that are read.
+    /// Returns the column's position among the columns that are read.
     std::optional<std::size_t> add_column(const std::string& name) {
         idx_t column = table_->sources().size();
         if (table_->ColumnExists(name))
@@ -247,7 +247,7 @@ class EntityStatementReader {
                 static_cast<idx_t>(name == "_offset" ? RowPart::kOffset : RowPart::kTimestamp);
         else
             return std::nullopt;
-        // The size of nested values is not counted.
+        // The result size limit cannot measure nested values.
         if (types_[column].IsNested()) return std::nullopt;
         const auto known = std::ranges::find(to_.columns, column);
         if (known != to_.columns.end()) return known - to_.columns.begin();
@@ -256,7 +256,7 @@ class EntityStatementReader {
         return to_.columns.size() - 1;
     }
 
-    /// Like `add_column`, for texts that are compared by their bytes.
+    /// Like `add_column`, but accepts only strings that are compared bytewise.
     std::optional<std::size_t> add_text(const std::string& name) {
         const auto place = add_column(name);
         if (!place) return std::nullopt;
@@ -270,7 +270,7 @@ class EntityStatementReader {
         return column.has_value();
     }
 
-    /// `function` is one of DuckDB's that takes the column, or null.
+    /// `function` is a DuckDB function to apply to the column, or null.
     bool add_output(const std::string& name, const char* function, const std::string& shown) {
         const auto column = add_column(name);
         if (!column) return false;
@@ -290,7 +290,7 @@ class EntityStatementReader {
         return true;
     }
 
-    /// Makes the condition of this column the first one, if there is any.
+    /// Moves the condition on this column to the front. Returns false if there is none.
     bool put_first(const std::string& name) {
         if (!table_->ColumnExists(name)) return false;
         const auto found = std::ranges::find_if(to_.conditions, [&](const auto& condition) {
@@ -317,8 +317,7 @@ std::size_t text_bytes_of(const DataChunk& rows, idx_t row) {
     return bytes;
 }
 
-/// Fills `found` with the facts that meet the conditions. Returns false if there are many, or no
-/// index.
+/// Fills `found` with the matching triples. Returns false if there are too many, or no index.
 bool find_rows(const EntityStatement& statement, RowLookup lookup, std::string_view parameter,
                DataChunk& found) {
     const auto value_of = [&](const EntityStatement::Condition& condition) {
@@ -332,18 +331,18 @@ bool find_rows(const EntityStatement& statement, RowLookup lookup, std::string_v
             if (text.data() == nullptr || text != value_of(condition)) return;
         }
         bytes += text_bytes_of(rows, row);
-        is_few = is_few && found.size() < kRowsMost && bytes <= kEntityBytesMax;
+        is_few = is_few && found.size() < kRowsMax && bytes <= kEntityBytesMax;
         if (!is_few) return;
         for (idx_t i = 0; i < found.ColumnCount(); ++i)
             duckdb::VectorOperations::Copy(rows.data[i], found.data[i], row + 1, row, found.size());
         found.SetCardinality(found.size() + 1);
     };
     const auto& first = statement.conditions.front();
-    return lookup.find_values(statement.columns[first.column], {value_of(first)}, kRowsMost, add) &&
+    return lookup.find_values(statement.columns[first.column], {value_of(first)}, kRowsMax, add) &&
            is_few;
 }
 
-/// Returns false if the session's settings have a say in the order.
+/// Returns false if session settings (the default sort order or NULL order) affect the result.
 bool sort_rows(ClientContext& context, const std::vector<std::size_t>& order, DataChunk& rows) {
     if (order.empty()) return true;
     const auto& config = duckdb::DBConfig::GetConfig(context);
@@ -381,7 +380,7 @@ duckdb::unique_ptr<DataChunk> EntityStatement::run(ClientContext& context,
     if (!parameters.empty() && parameters[0].IsNull()) return nullptr;
     const auto time = at ? statement_time(context, *this) : std::nullopt;
     auto& transaction = LogTransaction::of(context, from->ParentCatalog());
-    // The indexes do not have the transaction's own changes, which the past does not have either.
+    // The indexes lack the transaction's own writes. Time travel does not see them anyway.
     if (at ? !time : !transaction.changes(from->topic()).all().empty()) return nullptr;
     DataChunk found;
     found.Initialize(duckdb::Allocator::DefaultAllocator(), column_types);
@@ -393,7 +392,7 @@ duckdb::unique_ptr<DataChunk> EntityStatement::run(ClientContext& context,
     answer->Initialize(duckdb::Allocator::DefaultAllocator(), types,
                        std::max<idx_t>(found.size(), 1));
     if (found.size() == 0) return answer;
-    // The results may lie in the executor's own vectors, so they are copied.
+    // The results may reference the executor's own vectors, so they are copied.
     duckdb::ExpressionExecutor executor(context, outputs);
     DataChunk computed;
     computed.Initialize(duckdb::Allocator::DefaultAllocator(), types);

@@ -1,4 +1,4 @@
-/// Statements about one entity give without a plan what they give with one.
+/// Queries about one entity return the same result on the fast path as with a plan.
 #include <doctest/doctest.h>
 
 #include "instance/testing_session.h"

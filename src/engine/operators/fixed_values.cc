@@ -26,7 +26,7 @@ bool is_column(const Expression& expression, const duckdb::LogicalGet& scan, idx
            scan.GetColumnIds().at(binding.column_index).GetPrimaryIndex() == column;
 }
 
-/// The value that the condition sets the column equal to, if it does that.
+/// Returns the constant if the condition has the form `column = constant`.
 std::optional<duckdb::Value> value_in(duckdb::ClientContext& context, const Expression& condition,
                                       const duckdb::LogicalGet& scan, idx_t column) {
     if (condition.GetExpressionType() != duckdb::ExpressionType::COMPARE_EQUAL) return {};

@@ -1,4 +1,4 @@
-/// The conditions of a statement by which an index finds the rows of a keyed table.
+/// Finds the equality conditions that allow an index lookup in a keyed table.
 #pragma once
 
 #include <optional>
@@ -13,21 +13,22 @@ namespace dlog::duck {
 /// `column = value`, for a column that has an index.
 struct FixedValue {
     duckdb::idx_t column = 0;
-    /// As `bytes_at` reads it in the column.
+    /// The value, encoded as `bytes_at` returns it for the column.
     std::string bytes;
 };
 
-/// Returns those of the filter, which stands right above the table's scan; the one that finds the
-/// fewest rows first. Facts have indexes of subject and object, and graphs of both ends.
+/// Returns the indexable conditions of `filter`, which is directly above `scan`, most selective
+/// first. Tables of RDF triples have indexes on subject and object, and graphs on both edge
+/// endpoints.
 std::vector<FixedValue> find_fixed_values(duckdb::ClientContext& context,
                                           const duckdb::LogicalFilter& filter,
                                           const duckdb::LogicalGet& scan, const KeyedTable& table);
 
-/// Whether equal values of the type make equal keys, and no collation says what is equal.
+/// Whether equal values of this type encode to equal keys, with no collation involved.
 [[nodiscard]] bool is_exact(const duckdb::LogicalType& type);
 
-/// Returns the values that the filter sets the columns of the PRIMARY KEY equal to, in their order.
-/// Returns nothing unless it does so for all, and their types are exact.
+/// Returns the values that the filter equates with the PRIMARY KEY columns, in key order. Returns
+/// nothing unless every key column has such a value and an exact type.
 std::optional<std::vector<duckdb::Value>> find_whole_key(duckdb::ClientContext& context,
                                                          const duckdb::LogicalFilter& filter,
                                                          const duckdb::LogicalGet& scan,

@@ -6,6 +6,7 @@
 #include <duckdb/common/serializer/deserializer.hpp>
 #include <duckdb/common/serializer/serializer.hpp>
 
+#include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "tables/plan_copies.h"
 
@@ -18,7 +19,7 @@ using DataPtr = duckdb::unique_ptr<duckdb::FunctionData>;
 
 constexpr const char* kIndexScanName = "index_scan";
 
-/// The numbers of fields in the bytes of a plan.
+/// Field ids in a serialized plan.
 enum IndexScanField : duckdb::field_id_t { kIndexedTable = 100, kIndex, kRows };
 
 struct FoundData : duckdb::TableFunctionData {
@@ -36,11 +37,11 @@ struct FoundState : duckdb::GlobalTableFunctionState {
     duckdb::ColumnDataScanState scan;
 };
 
-DataPtr refuse_call(ClientContext& /*context*/, duckdb::TableFunctionBindInput& /*input*/,
+DataPtr reject_call(ClientContext& /*context*/, duckdb::TableFunctionBindInput& /*input*/,
                     duckdb::vector<duckdb::LogicalType>& /*types*/,
                     duckdb::vector<std::string>& /*names*/) {
-    raise({.sqlstate = "42883",
-           .message = std::string("function ") + kIndexScanName + "() does not exist"});
+    raise(sqlstate::kUndefinedFunction,
+          std::string("function ") + kIndexScanName + "() does not exist");
 }
 
 duckdb::unique_ptr<duckdb::GlobalTableFunctionState> start_index_scan(
@@ -57,7 +58,7 @@ void scan_found_rows(ClientContext& /*context*/, duckdb::TableFunctionInput& inp
 }
 
 duckdb::TableFunction index_scan_function() {
-    duckdb::TableFunction function(kIndexScanName, {}, scan_found_rows, refuse_call,
+    duckdb::TableFunction function(kIndexScanName, {}, scan_found_rows, reject_call,
                                    start_index_scan);
     function.cardinality = [](ClientContext&, const duckdb::FunctionData* data) {
         const duckdb::idx_t count = data->Cast<FoundData>().rows->Count();

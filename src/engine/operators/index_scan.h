@@ -1,4 +1,4 @@
-/// The rows that an index has found, as an operator of a plan by which EXPLAIN names the index.
+/// Wraps the rows that an index lookup found in a plan operator, so that EXPLAIN shows the index.
 #pragma once
 
 #include <string>
@@ -11,7 +11,7 @@ namespace dlog::duck {
     duckdb::idx_t table_index, std::string table, std::string index,
     duckdb::unique_ptr<duckdb::ColumnDataCollection> rows);
 
-/// No statement can call it: DuckDB looks it up when it copies plans.
+/// Statements cannot call the function. It is registered because DuckDB looks it up to copy a plan.
 void add_index_scan_function(duckdb::DatabaseInstance& database);
 
 }  // namespace dlog::duck

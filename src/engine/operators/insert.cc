@@ -1,27 +1,27 @@
-/// INSERT INTO events, CREATE TABLE events AS SELECT: rows become records on their way to the log,
-/// which shows them at COMMIT.
+/// INSERT and CREATE TABLE AS for topics: converts rows to records and stages them. The records
+/// become visible at COMMIT.
 #include <algorithm>
 
 #include <duckdb/common/types/column/column_data_collection.hpp>
 
-#include "tables/catalog.h"
+#include "base/sqlstate.h"
+#include "contract/staged_log.h"
 #include "duck/errors.h"
 #include "operators/keyed_write.h"
-#include "tables/row_records.h"
+#include "operators/row_collector.h"
+#include "operators/writable_catalog.h"
 #include "tables/create_table_as.h"
+#include "tables/row_records.h"
 #include "tables/transaction.h"
-#include "operators/written_rows.h"
-#include "contract/staged_log.h"
+#include "tables/written_rows.h"
 
 namespace dlog::duck {
 namespace {
 
 using duckdb::ClientContext;
-using duckdb::DataChunk;
 using duckdb::idx_t;
-using duckdb::Value;
 
-/// The limits of a statement's rows before it gives them to the log.
+/// A statement passes its buffered records to the log when they reach either limit.
 constexpr std::size_t kRecordsAtOnce = 10000;
 constexpr std::size_t kBytesAtOnce = std::size_t{4} << 20;
 
@@ -29,7 +29,7 @@ std::size_t payload_bytes(const contract::NewRecord& record) {
     return (record.key ? record.key->size() : 0) + (record.value ? record.value->size() : 0);
 }
 
-/// The end of an INSERT's plan: takes all rows, then gives one row with their number, or the rows
+/// The sink of an INSERT plan. Consumes all rows, then returns the row count, or the rows
 /// themselves for RETURNING.
 class AppendOperator : public duckdb::PhysicalOperator {
   public:
@@ -52,7 +52,7 @@ class AppendOperator : public duckdb::PhysicalOperator {
         return state;
     }
 
-    duckdb::SinkResultType Sink(duckdb::ExecutionContext& context, DataChunk& rows,
+    duckdb::SinkResultType Sink(duckdb::ExecutionContext& context, duckdb::DataChunk& rows,
                                 duckdb::OperatorSinkInput& input) const override {
         auto& state = input.global_state.Cast<State>();
         fit_columns(context.client, state.table, rows, false);
@@ -82,14 +82,14 @@ class AppendOperator : public duckdb::PhysicalOperator {
 
   protected:
     duckdb::SourceResultType GetDataInternal(
-        duckdb::ExecutionContext& /*context*/, DataChunk& out,
+        duckdb::ExecutionContext& /*context*/, duckdb::DataChunk& out,
         duckdb::OperatorSourceInput& /*input*/) const override {
         auto& state = sink_state->Cast<State>();
         if (state.returned)
             return state.returned->Scan(state.returning, out)
                        ? duckdb::SourceResultType::HAVE_MORE_OUTPUT
                        : duckdb::SourceResultType::FINISHED;
-        out.SetValue(0, 0, Value::BIGINT(static_cast<std::int64_t>(state.count)));
+        out.SetValue(0, 0, duckdb::Value::BIGINT(static_cast<std::int64_t>(state.count)));
         out.SetCardinality(1);
         return duckdb::SourceResultType::FINISHED;
     }
@@ -119,7 +119,7 @@ class AppendOperator : public duckdb::PhysicalOperator {
     const bool is_returning_;
 };
 
-/// Rows that give their whole value have no columns to fill.
+/// An INSERT that supplies `_value` sets the whole record value, so column defaults do not apply.
 void drop_defaults(duckdb::LogicalInsert& op) {
     const auto& sources = op.table.Cast<LogTable>().sources();
     const auto value = std::ranges::find(sources, Source::kValue);
@@ -128,20 +128,20 @@ void drop_defaults(duckdb::LogicalInsert& op) {
     if (op.column_index_map[position] == duckdb::DConstants::INVALID_INDEX) return;
     for (const auto& column : op.table.GetColumns().Physical())
         op.bound_defaults[column.Physical().index] =
-            duckdb::make_uniq<duckdb::BoundConstantExpression>(Value(column.Type()));
+            duckdb::make_uniq<duckdb::BoundConstantExpression>(duckdb::Value(column.Type()));
 }
 
 }  // namespace
 
-duckdb::PhysicalOperator& LogCatalog::PlanInsert(
+duckdb::PhysicalOperator& WritableCatalog::PlanInsert(
     ClientContext& /*context*/, duckdb::PhysicalPlanGenerator& planner, duckdb::LogicalInsert& op,
     duckdb::optional_ptr<duckdb::PhysicalOperator> plan) {
     check_writable(op.table);
     const bool has_key = is_keyed(op.table);
     auto& table = op.table.Cast<LogTable>();
     if (op.return_chunk && std::ranges::count(table.sources(), Source::kOffset) > 0)
-        refuse("INSERT ... RETURNING is not possible: records get their offsets at COMMIT",
-               "It is possible if the INSERT names only columns that the table declares.");
+        reject("INSERT ... RETURNING is not supported here: records get their offsets at COMMIT",
+               "RETURNING works if the INSERT names only the table's declared columns.");
     if (!op.column_index_map.empty()) {
         drop_defaults(op);
         plan = planner.ResolveDefaultsProjection(op, *plan);
@@ -154,18 +154,17 @@ duckdb::PhysicalOperator& LogCatalog::PlanInsert(
     return append;
 }
 
-duckdb::PhysicalOperator& LogCatalog::PlanCreateTableAs(ClientContext& /*context*/,
-                                                        duckdb::PhysicalPlanGenerator& planner,
-                                                        duckdb::LogicalCreateTable& op,
-                                                        duckdb::PhysicalOperator& plan) {
+duckdb::PhysicalOperator& WritableCatalog::PlanCreateTableAs(ClientContext& /*context*/,
+                                                             duckdb::PhysicalPlanGenerator& planner,
+                                                             duckdb::LogicalCreateTable& op,
+                                                             duckdb::PhysicalOperator& plan) {
     const std::shared_ptr<duckdb::CreateInfo> info(op.info->Base().Copy().release());
     auto& schema = op.schema;
     auto& append = planner.Make<AppendOperator>(
         op.types, op.estimated_cardinality, [info, &schema](ClientContext& context) -> LogTable& {
             auto* const table =
                 create_topic(context, schema, info->Cast<duckdb::CreateTableInfo>());
-            if (table == nullptr)
-                raise({.sqlstate = "42P07", .message = "there is such a topic already"});
+            if (table == nullptr) raise(sqlstate::kDuplicateTable, "the topic already exists");
             return *table;
         });
     append.children.push_back(plan);

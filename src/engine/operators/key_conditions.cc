@@ -20,7 +20,7 @@ using duckdb::BoundColumnRefExpression;
 using duckdb::Expression;
 using duckdb::LogicalGet;
 
-/// The table's own column that a scan gives at this place.
+/// Returns the table column that `reference` reads from the scan.
 duckdb::idx_t column_at(const LogicalGet& scan, const BoundColumnRefExpression& reference) {
     return scan.GetColumnIds().at(reference.binding.column_index).GetPrimaryIndex();
 }
@@ -32,7 +32,7 @@ bool names_column(const Expression& expression) {
     return names;
 }
 
-/// Whether it may fail for one row and not for another. A parameter's cast fails for all or none.
+/// Whether the expression can fail for some rows only. A parameter cast fails for all rows or none.
 bool may_fail_for_some(const Expression& expression) {
     const auto kind = expression.GetExpressionClass();
     if (kind == duckdb::ExpressionClass::BOUND_CAST ||
@@ -44,8 +44,8 @@ bool may_fail_for_some(const Expression& expression) {
     return may_fail;
 }
 
-/// Whether it can be asked of any record of the key instead. An error may not come from a record
-/// that is no row any more.
+/// Whether the condition can be evaluated on any record of a key instead of on its row. It must not
+/// be able to fail, because a superseded record must not raise an error.
 bool is_about_key(const Expression& condition, const LogicalGet& scan,
                   const std::vector<std::size_t>& key) {
     if (condition.IsVolatile() || condition.HasSubquery() || may_fail_for_some(condition))
@@ -61,7 +61,8 @@ bool is_about_key(const Expression& condition, const LogicalGet& scan,
     return names_key && !names_other;
 }
 
-/// The place where a scan of a view's table gives this column.
+/// Returns the column's position in a scan of a row store table, and adds the column if it is
+/// missing.
 duckdb::idx_t scanned_column_place(LogicalGet& scan, duckdb::idx_t column) {
     const auto& ids = scan.GetColumnIds();
     const auto found = std::ranges::find(ids, column, &duckdb::ColumnIndex::GetPrimaryIndex);
@@ -70,13 +71,13 @@ duckdb::idx_t scanned_column_place(LogicalGet& scan, duckdb::idx_t column) {
     return place;
 }
 
-/// Whether equal values of the type are always written in the same way: 0.0 is equal to -0.0.
+/// Whether equal values of the type always have the same text form, unlike 0.0 and -0.0.
 bool has_one_text(const duckdb::LogicalType& type) {
     return type.IsIntegral() || type.id() == duckdb::LogicalTypeId::VARCHAR ||
            type.id() == duckdb::LogicalTypeId::UUID;
 }
 
-/// The column of the table that the condition sets equal to one value, if it does that.
+/// Returns the table column if the condition equates it with a single value.
 std::optional<duckdb::idx_t> fixed_column(const Expression& condition, const LogicalGet& scan) {
     if (condition.GetExpressionType() != duckdb::ExpressionType::COMPARE_EQUAL) return {};
     const auto& equal = condition.Cast<duckdb::BoundComparisonExpression>();
@@ -112,7 +113,7 @@ void KeyConditions::add_to(duckdb::unique_ptr<duckdb::LogicalOperator>& rows) co
     if (rows->type != duckdb::LogicalOperatorType::LOGICAL_GET) return;
     auto& scan = rows->Cast<LogicalGet>();
     if (!scan.GetTable() && scan.function.name != kTailFunction)
-        return;  // the transaction's own changes
+        return;  // This scan reads the transaction's own writes.
     auto filter = duckdb::make_uniq<duckdb::LogicalFilter>();
     for (const auto& condition : conditions_) {
         auto asked = condition->Copy();

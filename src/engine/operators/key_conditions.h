@@ -1,4 +1,5 @@
-/// Conditions on the key of a table, which hold for all records of a key or for none.
+/// Pushes down conditions on a table's primary key, which hold for all records of a key or for
+/// none.
 #pragma once
 
 #include <vector>
@@ -8,17 +9,17 @@
 
 namespace dlog::duck {
 
-/// The conditions on the key in the filter above a table's scan. A view has many records; these
-/// conditions choose the few among which the newest of each key is then searched.
+/// The primary key conditions in the filter above a table's scan. They narrow the row store's
+/// records before the latest record of each key is selected.
 class KeyConditions {
   public:
-    /// `filter` may be null, and stays as it is.
+    /// `filter` may be null. It keeps all its conditions.
     KeyConditions(duckdb::LogicalFilter* filter, const duckdb::LogicalGet& scan,
                   const KeyedTable& table);
 
-    /// Whether no two keys meet them.
+    /// Whether at most one key satisfies the conditions.
     bool is_one_key() const { return is_one_key_; }
-    /// Puts them above all scans of `rows`, the plan that makes the table's rows from its view.
+    /// Adds the conditions above every scan in `rows`, the plan that reads the table's row store.
     void add_to(duckdb::unique_ptr<duckdb::LogicalOperator>& rows) const;
 
   private:

@@ -17,8 +17,8 @@ struct Spread {
         REQUIRE(sql("INSERT INTO t SELECT i, i * 10 FROM generate_series(1, 40) AS s(i)") == "");
     }
 
-    /// Writes a record next to its key's partition.
-    void add_stray(const std::string& key, const std::string& value) const {
+    /// Writes a record to a partition other than its key's.
+    void add_misplaced(const std::string& key, const std::string& value) const {
         std::vector<NewRecord> records;
         records.push_back({.key = key, .value = value});
         log->append("t", (partition_for_key(as_bytes(key), kCount) + 1) % kCount,
@@ -26,7 +26,7 @@ struct Spread {
     }
 
     const std::shared_ptr<TestingLog> log = std::make_shared<TestingLog>();
-    /// Some rows are in the views' files, and some in memory.
+    /// Some rows are in the row store files, and some in memory.
     const std::unique_ptr<Engine> engine = *open_engine({.table_tail_records = 12, .threads = 2});
     TestingSession sql{log, *engine};
     TestingSession other{log, *engine};
@@ -44,7 +44,7 @@ TEST_CASE_FIXTURE(Spread, "each row lies in the partition of its key") {
 }
 
 TEST_CASE("a statement that names a whole key reads only that key's partition") {
-    /// Notes the partitions that are read.
+    /// Records which partitions are read.
     struct WatchedLog : TestingLog {
         std::unique_ptr<Cursor> read(Scan scan) override {
             partitions |= 1U << scan.partition;
@@ -100,7 +100,7 @@ TEST_CASE_FIXTURE(Spread, "one version does not name a moment of several partiti
 }
 
 TEST_CASE_FIXTURE(Spread, "a record in the wrong partition is a row without a key") {
-    add_stray("7", R"({"n":-1})");
+    add_misplaced("7", R"({"n":-1})");
     CHECK(sql("SELECT n FROM t WHERE id = 7") == "70\n");
     CHECK(sql("SELECT id, n, _key, _error LIKE '%murmur2%' FROM t WHERE n < 0") ==
           "NULL|-1|7|true\n");

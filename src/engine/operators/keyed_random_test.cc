@@ -1,4 +1,4 @@
-/// Random statements on a keyed table, compared with what its records say.
+/// Random statements on a keyed table, compared with a replay of its records.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -71,7 +71,7 @@ class KeyedStatements {
         return ends;
     }
 
-    /// One statement, and what it does to the rows.
+    /// Returns a random statement, and applies its effect to `rows`.
     std::string next(ValuesByKey& rows) {
         const int id = number(12);
         const int n = number(100);
@@ -116,7 +116,8 @@ class KeyedStatements {
     std::mt19937 random_;
 };
 
-/// Between two statements: the log may lose its end, and the engine may fold by itself.
+/// Runs between two statements: the log may be truncated, and the engine may replay in the
+/// background.
 void disturb(Engine& engine, TestingLog& log, KeyedStatements& statements) {
     const EndOffsets ends = ends_of(log);
     const int partition = statements.number(static_cast<int>(ends.size()));
@@ -126,14 +127,14 @@ void disturb(Engine& engine, TestingLog& log, KeyedStatements& statements) {
     if (statements.number(2) == 0) return;
     const std::atomic<bool> is_unwanted = false;
     for (const TopicPtr& topic : engine.open_tables())
-        REQUIRE(engine.fold_table(log, topic, is_unwanted).has_value());
+        REQUIRE(engine.refresh_table(log, topic, is_unwanted).has_value());
 }
 
 void compare_with_replay(unsigned seed, int partition_count) {
     CAPTURE(seed);
     CAPTURE(partition_count);
     const auto log = std::make_shared<TestingLog>();
-    // There are so few that rows go from memory to the file and to the history all the time.
+    // The tail limit is so low that rows are constantly merged into `base` and `hist`.
     const auto engine = *open_engine({.table_tail_records = 7, .threads = 1});
     TestingSession sql(log, *engine);
     REQUIRE(sql("CREATE TABLE t (id INTEGER PRIMARY KEY, n INTEGER) "
@@ -167,7 +168,7 @@ void compare_with_replay(unsigned seed, int partition_count) {
         const EndOffsets ends = statements.earlier(ends_of(*log));
         REQUIRE(sql(select_before(ends)) == rows_text(replay_before(*log, ends)));
     }
-    // Another engine reads all of it at once, with what each key was before.
+    // Another engine replays the whole log at once, including each key's history.
     const auto other = *open_engine({.table_tail_records = 7, .threads = 2});
     TestingSession late(log, *other);
     for (int i = 0; i < 12; ++i) {

@@ -17,31 +17,31 @@
 
 #include "base/assert.h"
 #include "base/sorted.h"
-#include "tables/assigned_values.h"
-#include "functions/corrected_functions.h"
 #include "duck/errors.h"
+#include "functions/corrected_functions.h"
+#include "functions/jsonb_aggregates.h"
+#include "operators/assigned_values.h"
 #include "operators/fixed_values.h"
 #include "operators/index_scan.h"
-#include "functions/jsonb_aggregates.h"
 #include "operators/key_conditions.h"
-#include "tables/keyed_rows.h"
-#include "types/literals.h"
-#include "translate/nested_nulls.h"
-#include "rowstore/ordered_lookup.h"
-#include "tables/char_padding.h"
-#include "tables/time_travel.h"
-#include "tables/plan_copies.h"
 #include "operators/plan_privileges.h"
-#include "types/postgres_casts.h"
-#include "tables/read_validation.h"
-#include "translate/row_comparisons.h"
 #include "operators/row_locks.h"
-#include "tables/scan_plan.h"
-#include "rowstore/store_snapshots.h"
-#include "rowstore/row_stores.h"
 #include "operators/temporary_savepoints.h"
-#include "tables/transaction.h"
 #include "operators/upserts.h"
+#include "rowstore/ordered_lookup.h"
+#include "rowstore/row_stores.h"
+#include "rowstore/store_snapshots.h"
+#include "tables/char_padding.h"
+#include "tables/keyed_rows.h"
+#include "tables/plan_copies.h"
+#include "tables/read_validation.h"
+#include "tables/scan_plan.h"
+#include "tables/time_travel.h"
+#include "tables/transaction.h"
+#include "translate/nested_nulls.h"
+#include "translate/row_comparisons.h"
+#include "types/literals.h"
+#include "types/postgres_casts.h"
 
 namespace dlog::duck {
 namespace {
@@ -50,14 +50,15 @@ using duckdb::ClientContext;
 using duckdb::LogicalOperator;
 
 constexpr const char* kChangesFunction = "dlog_changes";
-/// A scan reads so many rows in the time in which one is read by its place.
+/// A scan reads this many rows in the time that it takes to fetch one row by position.
 constexpr std::int64_t kKeyedScanFactor = 200;
-/// So many rows are read by their places whatever the size of their table.
+/// Up to this many rows are fetched by position, regardless of the table's size.
 constexpr std::int64_t kKeyedFewRows = 100;
 
-// ---- The transaction's own changes, as a table function
+// ---- The transaction's write set, as a table function
 
-/// The table that is being put into a plan: only then is the function there.
+/// The bind data of `dlog_changes()`, which reads the transaction's write set. Only the engine can
+/// bind it, while it expands a keyed table's placeholder scan.
 struct ChangesData : duckdb::TableFunctionData {
     explicit ChangesData(KeyedTable& of) : table(of) {}
     KeyedTable& table;
@@ -103,14 +104,14 @@ void scan_changes(ClientContext& /*context*/, duckdb::TableFunctionInput& input,
         const RowChange& change = state.changes[state.next];
         contract::Record record{.offset = change.expected, .key = change.key};
         if (change.value) record.value = *change.value;
-        state.rows.add(record, change.stray);
+        state.rows.add(record, change.misplaced);
     }
     out.Reference(state.rows.chunk());
 }
 
-// ---- What a statement sees
+// ---- The rows that a statement sees
 
-/// The key of the record that the row with these values of its key's columns has.
+/// Returns the record key of the row with these primary key values.
 std::string record_key_of(const KeyedTable& table, const std::vector<duckdb::Value>& key) {
     const auto columns = table.key_columns();
     DLOG_ASSERT(key.size() == columns.size(), key.size(), columns.size());
@@ -125,7 +126,7 @@ std::string record_key_of(const KeyedTable& table, const std::vector<duckdb::Val
     return RowKeys(table).read(row).at(0).value();
 }
 
-/// The partitions that may have rows which pass the filter; empty stands for all.
+/// Returns the partitions that can have rows passing the filter. Empty means all partitions.
 std::vector<std::int32_t> partitions_for(ClientContext& context, const duckdb::LogicalGet& get,
                                          const duckdb::LogicalFilter* filter) {
     const KeyedTable& table = get.bind_data->Cast<KeyedScanData>().table;
@@ -139,19 +140,19 @@ std::vector<std::int32_t> partitions_for(ClientContext& context, const duckdb::L
 std::string rows_for(ClientContext& context, const KeyedScanData& scan,
                      std::span<const std::int32_t> partitions, bool is_one_key) {
     const std::string rows =
-        rows_before(see_views(context, scan.table, scan.at, partitions), is_one_key);
+        rows_before(snapshot_stores(context, scan.table, scan.at, partitions), is_one_key);
     auto& transaction = LogTransaction::of(context, scan.table.ParentCatalog());
     if (scan.at || transaction.changes(scan.table.topic()).all().empty()) return rows;
     const std::string changes = std::string(kChangesFunction) + "()";
-    // A stray may have the key of a row in another partition.
+    // A record that a producer wrote to the wrong partition can have the same key as a row in
+    // another partition.
     const char* const same = scan.table.topic()->partition_count == 1 ? "key" : "key, part";
     return "SELECT * FROM (" + rows + ") ANTI JOIN " + changes + " USING (" + same +
            ") UNION ALL SELECT " + column_list(scan.table.sources().size()) + " FROM " + changes +
            " WHERE NOT gone";
 }
 
-/// The place in `KeyedRows::types` of a column that a scan gives; nothing if all rows have the
-/// same.
+/// Returns the position of a scan column in `KeyedRows::types`, or nothing for a constant column.
 std::optional<duckdb::idx_t> keyed_column_place(const KeyedTable& table, duckdb::column_t column) {
     const std::size_t own = table.sources().size();
     if (column < own) return column;
@@ -182,7 +183,8 @@ std::vector<duckdb::idx_t> places_of(const KeyedTable& table, const duckdb::Logi
     return places;
 }
 
-/// A projection that gives what the table's scan would. `rows` has the columns at these `places`.
+/// Returns a projection with the same output as the table's scan. `rows` has the columns at
+/// `places`.
 duckdb::unique_ptr<LogicalOperator> project(const duckdb::LogicalGet& get, const KeyedTable& table,
                                             duckdb::unique_ptr<LogicalOperator> rows,
                                             const std::vector<duckdb::idx_t>& places) {
@@ -209,18 +211,19 @@ duckdb::unique_ptr<LogicalOperator> project(const duckdb::LogicalGet& get, const
     return result;
 }
 
-/// The few rows that the filter may let pass, found by an index. Null if there are many, or none of
-/// its conditions has an index.
-duckdb::unique_ptr<LogicalOperator> find_few_rows(duckdb::PlannerExtensionInput& input,
-                                                  duckdb::LogicalGet& get,
-                                                  const duckdb::LogicalFilter& filter,
-                                                  std::span<const std::int32_t> partitions) {
+/// Uses an index to find a small superset of the rows that pass the filter. Returns null if there
+/// are too many rows, or if no condition has an index.
+duckdb::unique_ptr<LogicalOperator> find_by_hash_index(duckdb::PlannerExtensionInput& input,
+                                                       duckdb::LogicalGet& get,
+                                                       const duckdb::LogicalFilter& filter,
+                                                       std::span<const std::int32_t> partitions) {
     auto& scan = get.bind_data->Cast<KeyedScanData>();
     const auto fixed = find_fixed_values(input.context, filter, get, scan.table);
     auto& transaction = LogTransaction::of(input.context, scan.table.ParentCatalog());
     if (fixed.empty() || (!scan.at && !transaction.changes(scan.table.topic()).all().empty()))
         return nullptr;
-    const std::vector<ViewAt> views = see_views(input.context, scan.table, scan.at, partitions);
+    const std::vector<StoreAt> views =
+        snapshot_stores(input.context, scan.table, scan.at, partitions);
     const auto all_types = KeyedRows::types(scan.table);
     const std::vector<duckdb::idx_t> places = places_of(scan.table, get);
     duckdb::vector<duckdb::LogicalType> types;
@@ -249,8 +252,8 @@ duckdb::unique_ptr<LogicalOperator> find_few_rows(duckdb::PlannerExtensionInput&
                    places);
 }
 
-/// The rows that the operators `above` the scan need, found by the PRIMARY KEY or by an index that
-/// a user has made. Null if none of these pays.
+/// Finds the rows that the operators `above` the scan need, through the PRIMARY KEY or a
+/// user-defined index. Returns null if no index is cheaper than a scan.
 duckdb::unique_ptr<LogicalOperator> find_by_order(duckdb::PlannerExtensionInput& input,
                                                   duckdb::LogicalGet& get,
                                                   std::span<LogicalOperator* const> above,
@@ -262,7 +265,7 @@ duckdb::unique_ptr<LogicalOperator> find_by_order(duckdb::PlannerExtensionInput&
     if (plans.empty()) return nullptr;
     auto& transaction = LogTransaction::of(input.context, scan.table.ParentCatalog());
     const SeenRows seen{.table = scan.table,
-                        .views = see_views(input.context, scan.table, scan.at, partitions),
+                        .views = snapshot_stores(input.context, scan.table, scan.at, partitions),
                         .changes = scan.at ? nullptr : &transaction.changes(scan.table.topic())};
 
     for (const IndexPlan& plan : plans) {
@@ -276,7 +279,7 @@ duckdb::unique_ptr<LogicalOperator> find_by_order(duckdb::PlannerExtensionInput&
     return nullptr;
 }
 
-/// Lets `dlog_changes()` and `dlog_tail()` know the table.
+/// Tells `dlog_changes()` and `dlog_tail()` which table to bind to, for the lifetime of this guard.
 class BoundTable {
   public:
     BoundTable(SessionState& session, KeyedTable& table) : session_(session) {
@@ -291,8 +294,8 @@ class BoundTable {
     SessionState& session_;
 };
 
-/// A projection of the rows' SQL that gives what the table's scan would. `above` has the
-/// operators from the plan's root to the scan's parent.
+/// Returns the plan that replaces the table's placeholder scan. `above` lists the operators from
+/// the plan's root to the scan's parent.
 duckdb::unique_ptr<LogicalOperator> rows_in_place_of(duckdb::PlannerExtensionInput& input,
                                                      duckdb::LogicalGet& get,
                                                      std::span<LogicalOperator* const> above) {
@@ -303,7 +306,7 @@ duckdb::unique_ptr<LogicalOperator> rows_in_place_of(duckdb::PlannerExtensionInp
     auto* const filter = has_filter ? &above.back()->Cast<duckdb::LogicalFilter>() : nullptr;
     const KeyConditions conditions(filter, get, scan.table);
     const std::vector<std::int32_t> partitions = partitions_for(input.context, get, filter);
-    auto result = filter == nullptr ? nullptr : find_few_rows(input, get, *filter, partitions);
+    auto result = filter == nullptr ? nullptr : find_by_hash_index(input, get, *filter, partitions);
     if (!result) result = find_by_order(input, get, above, partitions);
     if (result) return result;
     duckdb::Parser parser;
@@ -328,11 +331,11 @@ duckdb::LogicalGet* find_scan(LogicalOperator& plan, duckdb::idx_t table_index) 
     return nullptr;
 }
 
-/// DuckDB asks for the ids of rows to be deleted only; RETURNING needs their columns.
+/// DuckDB scans only the row ids for a DELETE, but RETURNING needs the columns too.
 void return_deleted(duckdb::LogicalDelete& remove) {
     const auto& id = remove.expressions.at(0)->Cast<duckdb::BoundColumnRefExpression>();
     auto* const scan = find_scan(remove, id.binding.table_index);
-    if (scan == nullptr) refuse("this DELETE cannot return rows");
+    if (scan == nullptr) reject("this DELETE does not support RETURNING");
     for (const auto& column : remove.table.GetColumns().Logical()) {
         remove.expressions.push_back(duckdb::make_uniq<duckdb::BoundColumnRefExpression>(
             column.Type(), duckdb::ColumnBinding(scan->table_index, scan->GetColumnIds().size())));
@@ -348,7 +351,7 @@ void put_rows(duckdb::PlannerExtensionInput& input, duckdb::unique_ptr<LogicalOp
         auto& remove = plan->Cast<duckdb::LogicalDelete>();
         if (remove.return_chunk && is_keyed(remove.table)) return_deleted(remove);
     }
-    // The plan below an EXECUTE was bound, and so handled, by itself.
+    // The plan below an EXECUTE was already handled when it was bound.
     if (plan->type == duckdb::LogicalOperatorType::LOGICAL_MERGE_INTO &&
         std::ranges::count(above, duckdb::LogicalOperatorType::LOGICAL_EXECUTE,
                            &LogicalOperator::type) == 0)
@@ -366,15 +369,16 @@ void put_rows(duckdb::PlannerExtensionInput& input, duckdb::unique_ptr<LogicalOp
 
 void after_bind(duckdb::PlannerExtensionInput& input, duckdb::BoundStatement& statement) {
     const auto session = SessionState::of(input.context);
-    if (!session) return;  // a view's own
+    if (!session) return;  // a row store's internal connection
     check_plan(input, statement);
     if (!statement.plan || session->is_describing) return;
-    // Otherwise EXECUTE would begin to read the views' databases before they have new records.
+    // Otherwise EXECUTE would start reading the row stores' databases before they have the new
+    // records.
     input.binder.SetAlwaysRequireRebind();
-    // The plan below an EXECUTE has been through this.
+    // The plan below an EXECUTE has already been through these passes.
     if (statement.plan->type != duckdb::LogicalOperatorType::LOGICAL_EXECUTE) {
         fit_assigned_values(input.binder, *statement.plan, session->on_conflict);
-        correct_padded_texts(input.context, statement.plan);
+        apply_char_padding(input.context, statement.plan);
     }
     correct_nested_nulls(input.binder, *statement.plan);
     cast_row_fields(input.context, *statement.plan);
@@ -386,20 +390,20 @@ void after_bind(duckdb::PlannerExtensionInput& input, duckdb::BoundStatement& st
     put_rows(input, statement.plan, above);
 }
 
-// ---- One row without a plan
+// ---- Single-row lookup without a plan
 
-/// The schemas in which a session has found tables. The search through all schemas is dear, and
-/// only a query of DuckDB's can change its result, as CREATE TEMP TABLE or SET search_path do.
+/// Caches the schema in which a session found each table. Searching all schemas is expensive, and
+/// only a DuckDB query such as CREATE TEMP TABLE or SET search_path can change the result.
 struct FoundSchemas : duckdb::ClientContextState {
     void QueryBegin(ClientContext& /*context*/) override { by_name.clear(); }
     void QueryEnd() override { by_name.clear(); }
 
-    /// By the schema and the table that a statement names. The log's schemas live for ever.
+    /// Keyed by the schema and table names in the statement. The log's schemas are never destroyed.
     std::map<std::pair<std::string, std::string>, duckdb::SchemaCatalogEntry*> by_name;
 };
-constexpr std::size_t kFoundSchemasMost = 256;
+constexpr std::size_t kFoundSchemasMax = 256;
 
-/// The copy outlives what the chunk refers to.
+/// Makes a deep copy, which stays valid after the data that `rows` references is freed.
 duckdb::unique_ptr<duckdb::DataChunk> copy_row(duckdb::DataChunk& rows, duckdb::idx_t row,
                                                const std::vector<duckdb::idx_t>& columns) {
     duckdb::vector<duckdb::LogicalType> types;
@@ -412,11 +416,11 @@ duckdb::unique_ptr<duckdb::DataChunk> copy_row(duckdb::DataChunk& rows, duckdb::
     return copy;
 }
 
-/// Like `open_lookup`, but the table does not count as read.
+/// Like `open_lookup`, but does not add the table to the transaction's read set.
 RowLookup lookup_in(ClientContext& context, KeyedTable& table, std::vector<duckdb::idx_t> columns,
                     std::span<const std::int32_t> partitions,
                     const std::optional<PointInTime>& at = {}) {
-    return {context, table, see_views(context, table, at ? at : as_of(context), partitions),
+    return {context, table, snapshot_stores(context, table, at ? at : as_of(context), partitions),
             std::move(columns)};
 }
 
@@ -439,7 +443,7 @@ KeyedTable* find_keyed_table(ClientContext& context, const std::string& schema,
     if (!entry || entry->type != duckdb::CatalogType::TABLE_ENTRY) return nullptr;
     auto& table = entry->Cast<duckdb::TableCatalogEntry>();
     if (!is_keyed(table)) return nullptr;
-    if (home == nullptr && found->by_name.size() < kFoundSchemasMost)
+    if (home == nullptr && found->by_name.size() < kFoundSchemasMax)
         found->by_name.emplace(std::pair(schema, name), &table.schema);
     return &table.Cast<KeyedTable>();
 }
@@ -458,14 +462,16 @@ FoundRow look_up_row(ClientContext& context, KeyedTable& table,
     const contract::Topic& topic = *table.topic();
     const std::string text = record_key_of(table, key);
     const std::int32_t home = home_of(text, topic.partition_count);
-    // The checks of constraints read other rows, which must be as of the same moment.
+    // An autocommit statement needs a snapshot of only the key's partition, unless constraint
+    // checks will read other rows.
     if (topic.partition_count > 1 && context.transaction.IsAutoCommit() &&
         topic.constraints.empty())
-        transaction.ask_alone(table.topic(), home);
-    // Needed even for a row that the transaction has written itself: its first look at a table
-    // decides as of when it sees all of them.
+        transaction.pin_partition(table.topic(), home);
+    // Needed even for a row that the transaction wrote itself: its first table access fixes the
+    // snapshot for all tables.
     RowLookup lookup = lookup_in(context, table, columns, {&home, 1});
-    // A statement by itself reads only the row that it writes, or writes nothing.
+    // An autocommit statement needs no read set: it either writes the row that it reads, or writes
+    // nothing.
     if (!context.transaction.IsAutoCommit())
         transaction.checks().note_key_read(table.topic(), text);
     if (const RowChange* const change = transaction.changes(table.topic()).find(text)) {
@@ -477,7 +483,7 @@ FoundRow look_up_row(ClientContext& context, KeyedTable& table,
     std::vector<duckdb::idx_t> places(columns.size());
     std::iota(places.begin(), places.end(), 0);
     FoundRow found;
-    found.is_known = lookup.find_keys({text}, Making::kWhenItPays,
+    found.is_known = lookup.find_keys({text}, Making::kAmortized,
                                       [&](duckdb::DataChunk& rows, duckdb::idx_t row) {
                                           found.row = copy_row(rows, row, places);
                                       });
@@ -495,9 +501,10 @@ std::optional<std::string> find_row(ClientContext& context, KeyedTable& table,
     std::vector<std::int32_t> homes;
     for (const std::string& text : keys)
         homes.push_back(home_of(text, table.topic()->partition_count));
-    sort_without_repeats(homes);
+    sort_unique(homes);
     lookup_in(context, table, {key}, homes).search_keys({keys.begin(), keys.end()}, take);
-    // COMMIT checks the keys that are written. One that is refused is only read.
+    // COMMIT validates written keys. A key rejected as a duplicate is not written, so it counts as
+    // read.
     if (found)
         LogTransaction::of(context, table.catalog).checks().note_key_read(table.topic(), *found);
     return found;

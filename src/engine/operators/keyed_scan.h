@@ -1,4 +1,4 @@
-/// How statements see keyed tables.
+/// Reads keyed tables (tables with a PRIMARY KEY), through a plan or by direct lookup.
 #pragma once
 
 #include <cstdint>
@@ -9,42 +9,42 @@
 #include <vector>
 
 #include "duck/duckdb.h"
-#include "tables/keyed_table.h"
 #include "rowstore/row_lookup.h"
+#include "tables/keyed_table.h"
 
 namespace dlog::duck {
 
-/// Lets a bound plan read the rows of keyed tables: in place of each table's scan it gets the SQL
-/// of its rows as of the statement.
+/// Registers a planner hook that replaces each placeholder scan of a keyed table by a query of its
+/// rows as of the statement's snapshot.
 void register_keyed_tables(duckdb::DBConfig& config);
-/// After the functions that statements may not call are gone.
+/// Call this after the disallowed functions have been removed from the catalog.
 void add_changes_function(duckdb::DatabaseInstance& database);
 
-/// Null if the name stands for a view, a temporary table or anything else.
+/// Returns null if the name refers to a view, a temporary table or any other object.
 KeyedTable* find_keyed_table(duckdb::ClientContext& context, const std::string& schema,
                              const std::string& name);
 
 struct FoundRow {
-    /// False if a plan has to find it, since there is no index yet.
+    /// False if there is no index yet, so the caller must fall back to a plan.
     bool is_known = true;
-    /// Null if there is none.
+    /// Null if no row has the key.
     duckdb::unique_ptr<duckdb::DataChunk> row = nullptr;
 };
-/// Finds a row by its whole key as the transaction sees it, with its own changes. `key` has a value
-/// for each of `KeyedTable::key_columns`, and of its type. The row begins with the `columns`, which
-/// are places in `KeyedRows::types`.
+/// Finds a row by its full primary key in the transaction's snapshot, including its own writes.
+/// `key` has one value of the right type for each of `KeyedTable::key_columns`. The row begins with
+/// `columns`, which are positions in `KeyedRows::types`.
 FoundRow look_up_row(duckdb::ClientContext& context, KeyedTable& table,
                      const std::vector<duckdb::Value>& key,
                      const std::vector<duckdb::idx_t>& columns);
 
-/// Finds rows as the transaction sees the table, but for its own changes; or as they were `at`.
-/// It looks only in the `partitions`, unless these are empty.
+/// Opens a lookup on the transaction's snapshot without its own writes, or on the table as of `at`.
+/// It searches only `partitions`, or all partitions if that is empty.
 RowLookup open_lookup(duckdb::ClientContext& context, KeyedTable& table,
                       std::vector<duckdb::idx_t> columns, const std::optional<PointInTime>& at = {},
                       std::span<const std::int32_t> partitions = {});
 
-/// Returns one of the keys that has a row, as the transaction sees the table without its own
-/// changes. Returns nothing if none has.
+/// Returns one of `keys` that has a row in the transaction's snapshot, ignoring its own writes.
+/// Returns nothing if none has.
 std::optional<std::string> find_row(duckdb::ClientContext& context, KeyedTable& table,
                                     const std::vector<std::string>& keys);
 

@@ -1,4 +1,4 @@
-/// Tables with a PRIMARY KEY: rows that change, over records that do not.
+/// Tables with a PRIMARY KEY: mutable rows on top of immutable records.
 #include <doctest/doctest.h>
 
 #include <thread>
@@ -76,7 +76,7 @@ TEST_CASE("a transaction sees all tables as they were at its first look") {
     CHECK(sql("SELECT id FROM hidden").substr(0, 5) == "42501");
     CHECK(sql("ROLLBACK") == "");
     CHECK(sql("SELECT name FROM there") == "eve\n");
-    // A transaction that changes a row which has changed since gets an error.
+    // A transaction fails if it changes a row that was modified after its snapshot.
     CHECK(sql("BEGIN") == "");
     CHECK(sql("SELECT name FROM here") == "ann\n");
     CHECK(other("UPDATE there SET name = 'dan'") == "");
@@ -94,7 +94,7 @@ TEST_CASE("a transaction sees a table's columns as they were at its first look")
     CHECK(sql("BEGIN") == "");
     CHECK(sql("SELECT * FROM users ORDER BY id") == "1|ann\n2|bob\n");
     CHECK(other("ALTER TABLE users ADD COLUMN age INTEGER") == "");
-    // However the table is spelled.
+    // The case of the table name does not matter.
     CHECK(sql("SELECT *, _offset FROM Users ORDER BY id") == "1|ann|0\n2|bob|1\n");
     CHECK(sql("SELECT name FROM USERS WHERE id = 2") == "bob\n");
     CHECK(sql("DELETE FROM Users WHERE name = 'ann'") == "");
@@ -114,7 +114,7 @@ TEST_CASE("conditions on a key choose rows, not what their records said before")
     CHECK(sql("DELETE FROM pairs WHERE a = 1 AND b = 'x'") == "");
     CHECK(sql("SELECT n FROM pairs WHERE a = 1 AND b = 'x'") == "");
     CHECK(sql("SELECT n FROM pairs WHERE b = 'x'") == "3\n");
-    // Two keys, though the numbers are equal.
+    // These are two different keys, although the numbers are equal.
     CHECK(sql("CREATE TABLE zeros (x DOUBLE PRIMARY KEY)") == "");
     CHECK(sql("INSERT INTO zeros VALUES (0.0), ('-0.0'::DOUBLE)") == "");
     CHECK(sql("SELECT count(*) FROM zeros WHERE x = 0") == "2\n");
@@ -133,12 +133,12 @@ TEST_CASE("a key is there once") {
     CHECK(state_of(sql.run("INSERT INTO users VALUES (3, 'a'), (3, 'b')")) == "23505");
     CHECK(state_of(sql.run("INSERT INTO users (name) VALUES ('nobody')")) == "23502");
     CHECK(sql("SELECT * FROM users") == "1|ann\n");
-    // All keys move at once, as the standard has it.
+    // All keys change at once, as the SQL standard requires.
     CHECK(sql("INSERT INTO users VALUES (2, 'bob')") == "");
     CHECK(sql("UPDATE users SET id = id + 1") == "");
     CHECK(sql("SELECT * FROM users ORDER BY id") == "2|ann\n3|bob\n");
     CHECK(state_of(sql.run("UPDATE users SET id = 3 WHERE id = 2")) == "23505");
-    // An empty text is a key like any other.
+    // An empty string is a valid key.
     CHECK(sql("CREATE TABLE pages (path VARCHAR PRIMARY KEY)") == "");
     CHECK(sql("INSERT INTO pages VALUES ('')") == "");
     CHECK(state_of(sql.run("INSERT INTO pages VALUES ('')")) == "23505");
@@ -159,7 +159,7 @@ TEST_CASE("a key of several columns is a JSON array") {
         log->append("seats", 0, {{.key = key, .value = "{}"}});
     CHECK(sql("SELECT count(*) FROM seats WHERE number IS NULL") == "6\n");
     CHECK(sql("SELECT DISTINCT _error FROM seats WHERE number IS NULL ORDER BY 1") ==
-          "the key is no JSON array as SQL writes it\nthe key is no JSON array of 2\n");
+          "the key is not a JSON array of length 2\nthe key is not a canonical JSON array\n");
 }
 
 TEST_CASE("ON CONFLICT updates, or does nothing") {
@@ -190,17 +190,17 @@ TEST_CASE("no statement changes a row twice") {
     CHECK(sql("SELECT * FROM t ORDER BY id") == "1|1\n2|5\n");
     CHECK(sql(twice + upsert) == refused);
     CHECK(sql("INSERT OR REPLACE INTO t VALUES (1, 1), (1, 2)") == refused);
-    // A row that DO UPDATE skips may come twice.
+    // A row that DO UPDATE skips may appear twice.
     CHECK(sql("INSERT INTO t VALUES (1, 1), (1, 20)" + upsert + " WHERE excluded.n > 10") == "");
     CHECK(sql("INSERT INTO t SELECT DISTINCT ON (id) * FROM (VALUES (2, 1), (2, 1)) v(id, n)" +
               upsert) == "");
     CHECK(sql("SELECT * FROM t ORDER BY id") == "1|21\n2|6\n");
 
     const std::string merge = "MERGE INTO t USING (VALUES (1, 1), (1, 2)) s(id, n) ON t.id = s.id ";
-    const std::string merge_refused = "21000 MERGE command cannot affect row a second time";
-    CHECK(sql(merge + "WHEN MATCHED THEN UPDATE SET n = s.n") == merge_refused);
+    const std::string merge_rejected = "21000 MERGE command cannot affect row a second time";
+    CHECK(sql(merge + "WHEN MATCHED THEN UPDATE SET n = s.n") == merge_rejected);
     CHECK(sql(merge + "WHEN MATCHED AND s.n = 1 THEN UPDATE SET n = 0 WHEN MATCHED THEN DELETE") ==
-          merge_refused);
+          merge_rejected);
     CHECK(sql(merge + "WHEN MATCHED AND s.n = 2 THEN DELETE") == "");
     CHECK(sql(merge + "WHEN NOT MATCHED THEN INSERT VALUES (s.id, s.n)").substr(0, 5) == "23505");
     CHECK(sql("SELECT * FROM t") == "2|6\n");
@@ -285,7 +285,7 @@ TEST_CASE("AT shows the rows as they were, as far back as the topic keeps them")
     const auto early = sql.run("SELECT * FROM brief AT (VERSION => 1)");
     REQUIRE(early.error);
     CHECK(early.error->sqlstate == "72000");
-    CHECK(early.error->message.starts_with("the rows of \"brief\" are known since 20"));
+    CHECK(early.error->message.starts_with("the history of \"brief\" starts at 20"));
 }
 
 TEST_CASE("a topic of others becomes a table: the key says who a row is") {
@@ -299,9 +299,9 @@ TEST_CASE("a topic of others becomes a table: the key says who a row is") {
     log->append("devices", 0, {{.key = "9"}});
     TestingSession sql(log);
     CHECK(sql("SELECT id, place, t, _error FROM devices ORDER BY _offset") ==
-          "7|roof|1.5|NULL\n8|NULL|NULL|t: \"warm\" is no DOUBLE\n"
-          "NULL|NULL|NULL|the value is no JSON: invalid literal\n");
-    // Members that no column declares stay.
+          "7|roof|1.5|NULL\n8|NULL|NULL|t: \"warm\" is not a valid DOUBLE\n"
+          "NULL|NULL|NULL|the value is not valid JSON: invalid literal\n");
+    // Undeclared members are preserved.
     CHECK(sql("UPDATE devices SET t = 2 WHERE id = 7") == "");
     CHECK(*log->records("devices").back().value ==
           R"({"id":7,"place":"roof","t":2.0,"by":{"x":1}})");
@@ -319,11 +319,12 @@ TEST_CASE("a record whose key SQL would write otherwise is no row's, and stops n
     CHECK(sql("SELECT id, n FROM users WHERE id IS NOT NULL") == "1|1\n");
     CHECK(sql("SELECT count(*) FROM users WHERE id IS NULL") == "10\n");
     CHECK(sql("SELECT _error FROM users WHERE _key IN ('x', '01') ORDER BY _offset") ==
-          "id: the key \"x\" is no BIGINT\nid: the key \"01\" is no BIGINT as SQL writes it\n");
+          "id: the key \"x\" is not a valid BIGINT\nid: the key \"01\" is not a valid BIGINT in "
+          "canonical form\n");
 
     CHECK(sql.run("UPDATE users SET n = n + 1").affected == 11);
     CHECK(sql("SELECT n, _error FROM users WHERE _key = 'y'") ==
-          "NULL|id: the key \"y\" is no BIGINT\n");
+          "NULL|id: the key \"y\" is not a valid BIGINT\n");
     CHECK(sql("SELECT id, n, _rest FROM users WHERE _key IN ('1', '01') ORDER BY id") ==
           "1|2|NULL\nNULL|8|{\"by\":1}\n");
     CHECK(sql("UPDATE users SET id = id + 1") == "");

@@ -1,5 +1,5 @@
-/// INSERT, UPDATE, DELETE, MERGE and ON CONFLICT on keyed tables: rows become changes of the
-/// transaction, which COMMIT sends to the log.
+/// INSERT, UPDATE, DELETE, MERGE and ON CONFLICT on keyed tables. Rows go into the transaction's
+/// write set, which COMMIT sends to the log.
 #include "operators/keyed_write.h"
 
 #include <array>
@@ -19,21 +19,23 @@
 #include <duckdb/planner/operator/logical_update.hpp>
 
 #include "base/assert.h"
+#include "base/sqlstate.h"
 #include "builtins/json_parts.h"
+#include "contract/staged_log.h"
 #include "duck/errors.h"
 #include "duck/key_set.h"
-#include "tables/keyed_rows.h"
-#include "operators/keyed_scan.h"
 #include "duck/memory_limit.h"
+#include "duck/vectors.h"
+#include "operators/keyed_scan.h"
+#include "operators/row_collector.h"
+#include "operators/upserts.h"
+#include "sparql/fact_record.h"
+#include "sparql/term.h"
+#include "tables/keyed_rows.h"
 #include "tables/row_records.h"
 #include "tables/table_indexes.h"
 #include "tables/transaction.h"
-#include "operators/upserts.h"
-#include "duck/vectors.h"
-#include "operators/written_rows.h"
-#include "contract/staged_log.h"
-#include "sparql/fact_record.h"
-#include "sparql/term.h"
+#include "tables/written_rows.h"
 
 namespace dlog::duck {
 namespace {
@@ -44,17 +46,17 @@ using duckdb::idx_t;
 
 constexpr idx_t kNoColumn = static_cast<idx_t>(-1);
 
-/// The rows that a MERGE has changed with any of its actions. As in PostgreSQL, each may change
-/// once: which change came last would be chance.
+/// The rows that any action of a MERGE has changed. As in PostgreSQL, a row may change only once,
+/// because the order of several changes would be nondeterministic.
 class MergedRows {
   public:
     explicit MergedRows(bool is_upsert) : is_upsert_(is_upsert) {}
 
     void clear() { keys_.clear(); }
-    /// `stray` is as in `RowChange`.
+    /// `misplaced` is the record's partition if that is not its key's partition; see `RowChange`.
     void add(ClientContext& context, const std::string& key,
-             std::optional<std::int32_t> stray = {}) {
-        if (!keys_.try_emplace(stray, context).first->second.insert(key))
+             std::optional<std::int32_t> misplaced = {}) {
+        if (!keys_.try_emplace(misplaced, context).first->second.insert(key))
             reject_second_change(is_upsert_);
     }
 
@@ -71,17 +73,17 @@ RowIds row_ids_from(idx_t first) {
     return places;
 }
 
-/// Where a `RowWriter` finds what it needs in the chunks that it gets.
+/// The positions of a `RowWriter`'s inputs within each chunk.
 struct Layout {
     Action action = Action::kInsert;
-    /// For each column of the table; kNoColumn is NULL.
+    /// The position of each table column. kNoColumn means that the value is NULL.
     std::vector<idx_t> columns;
-    /// For each of `KeyedTable::kRowIds`.
+    /// The position of each of `KeyedTable::kRowIds`.
     RowIds row_ids = {};
     bool is_returning = false;
-    /// All actions of a MERGE share it. Null for other statements.
+    /// Shared by all actions of a MERGE. Null for other statements.
     std::shared_ptr<MergedRows> merged = nullptr;
-    /// The JSON object whose undeclared members an inserted row keeps.
+    /// The position of a JSON object whose undeclared members an inserted row keeps.
     idx_t original = kNoColumn;
 };
 
@@ -94,7 +96,7 @@ struct WriteState : duckdb::GlobalSinkState {
     RowKeys keys;
     JsonRows json;
     RowCollector collector;
-    std::optional<KeyedRows> seen;  ///< for a look at one record
+    std::optional<KeyedRows> seen;  ///< scratch space for decoding one record
     DataChunk rows;
     std::vector<RowChange> removed;
     std::vector<RowChange> updated;
@@ -105,16 +107,16 @@ struct WriteState : duckdb::GlobalSinkState {
     bool is_returning = false;
 };
 
-/// SPARQL looks for a term by its text.
+/// Rejects a term that is not in canonical form, because SPARQL looks terms up by their text.
 void check_spelling(std::string_view term) {
     const std::string stored = sparql::stored_term(term);
     if (stored == term) return;
-    raise({.sqlstate = "23514",
-           .message = "the object of a fact cannot be '" + std::string(term.substr(0, 100)) + "'",
-           .hint = "Facts have this term as '" + stored.substr(0, 100) + "'."});
+    raise(sqlstate::kCheckViolation,
+          "the object of an RDF triple cannot be '" + std::string(term.substr(0, 100)) + "'",
+          "Write this term as '" + stored.substr(0, 100) + "'.");
 }
 
-/// SPARQL reads what identifies a fact as terms, and would never find one that has others.
+/// Rejects key columns that are not valid RDF terms, because SPARQL would never find such a triple.
 void check_terms(const KeyedTable& table, DataChunk& rows) {
     constexpr std::array kParts = {"subject", "predicate", "object", "graph"};
     const std::vector<std::size_t> key = table.key_columns();
@@ -125,7 +127,7 @@ void check_terms(const KeyedTable& table, DataChunk& rows) {
         const Texts texts(column, rows.size());
         for (idx_t row = 0; row < rows.size(); ++row) {
             const auto text = texts.at(row);
-            if (!text) continue;  // `RowKeys` refuses it.
+            if (!text) continue;  // `RowKeys` rejects a NULL.
             const std::string_view term = *text;
             const auto view = sparql::view_term(term);
             const bool is_object = part == 2;
@@ -137,30 +139,30 @@ void check_terms(const KeyedTable& table, DataChunk& rows) {
             if (is_default_graph) continue;
             if (view && view->kind == sparql::TermKind::kIri) continue;
             if (view && view->kind == sparql::TermKind::kBlank && part != 1) continue;
-            raise({.sqlstate = "23514",
-                   .message = std::string("the ") + kParts[part] + " of a fact cannot be '" +
-                              std::string(term.substr(0, 100)) + "'",
-                   .hint = "Write terms as N-Triples does: '<ann>', '\"text\"'. An empty graph is "
-                           "the default one."});
+            raise(sqlstate::kCheckViolation,
+                  std::string("the ") + kParts[part] + " of an RDF triple cannot be '" +
+                      std::string(term.substr(0, 100)) + "'",
+                  "Write terms in N-Triples syntax: '<ann>', '\"text\"'. An empty graph means the "
+                  "default graph.");
         }
     }
 }
 
-/// Throws 42501 if the user may not write to the table. The log refuses the changes only when
-/// COMMIT sends them, but users look for the mistake in the statement that fails.
+/// Throws SQLSTATE 42501 if the user may not write to the table. The log would deny the write only
+/// at COMMIT, but users expect the error from the offending statement.
 void check_right(ClientContext& context, KeyedTable& table) {
     if (context.transaction.IsAutoCommit()) return;
     value_or_raise(LogTransaction::of(context, table.catalog).staged().check_write(table.topic()));
 }
 
-/// Turns chunks of rows into changes of the transaction.
+/// Converts chunks of rows into entries of the transaction's write set.
 class RowWriter {
   public:
     RowWriter(KeyedTable& table, Layout layout) : table_(table), layout_(std::move(layout)) {}
 
     KeyedTable& table() const { return table_; }
     bool is_returning() const { return layout_.is_returning; }
-    /// Before the first chunk of any action: a plan may run several times.
+    /// Call this before the first chunk of any action, because a plan may run several times.
     void start() const {
         if (layout_.merged) layout_.merged->clear();
     }
@@ -176,7 +178,7 @@ class RowWriter {
         if (layout_.action == Action::kDelete) {
             for (idx_t row = 0; row < chunk.size(); ++row) {
                 const RowChange& old = state.removed.emplace_back(deletion_of(context, chunk, row));
-                if (layout_.merged) layout_.merged->add(context, old.key, old.stray);
+                if (layout_.merged) layout_.merged->add(context, old.key, old.misplaced);
             }
             return;
         }
@@ -191,21 +193,22 @@ class RowWriter {
                 update(context, state, chunk, row, std::move(keys[row]), std::move(value));
                 continue;
             }
-            if (!keys[row]) state.keys.refuse_null(state.rows, row);
+            if (!keys[row]) state.keys.reject_null(state.rows, row);
             if (layout_.original == kNoColumn) state.keys.check_new(state.rows, row);
             if (layout_.original != kNoColumn)
                 value = with_rest(context, state, row, std::move(value),
                                   rest_in(context, state, chunk.GetValue(layout_.original, row)));
-            state.inserted.push_back({*std::move(keys[row]), contract::kNoRecord, std::move(value)});
+            state.inserted.push_back(
+                {*std::move(keys[row]), contract::kNoRecord, std::move(value)});
         }
     }
 
-    /// After the last chunk.
+    /// Adds the buffered changes to the write set. Call this after the last chunk.
     void finish(ClientContext& context, WriteState& state) const {
         check_right(context, table_);
         Changes& changes =
             LogTransaction::of(context, table_.ParentCatalog()).changes(table_.topic());
-        // In this order, so that a key may go from one row to another.
+        // Deletes come before inserts, so that a key can move from one row to another.
         changes.add(std::exchange(state.removed, {}));
         changes.add(std::exchange(state.updated, {}));
         check_new(context, changes, state);
@@ -219,12 +222,12 @@ class RowWriter {
         if (layout_.action == Action::kInsert) return;
         std::vector<std::optional<std::string>> keys(chunk.size());
         for (idx_t row = 0; row < chunk.size(); ++row)
-            if (RowChange old = deletion_of(context, chunk, row); !old.stray)
+            if (RowChange old = deletion_of(context, chunk, row); !old.misplaced)
                 keys[row] = std::move(old.key);
         state.collector.add_before(keys);
     }
 
-    /// The columns of the table in their order.
+    /// Makes `rows` reference the chunk's columns in table order.
     void arrange(DataChunk& chunk, DataChunk& rows) const {
         DLOG_ASSERT(layout_.columns.size() == rows.ColumnCount(), layout_.columns.size(),
                     rows.ColumnCount());
@@ -242,7 +245,7 @@ class RowWriter {
         const auto id = [&](idx_t which) { return chunk.GetValue(layout_.row_ids[which], row); };
         RowChange old{id(1).GetValue<std::string>(), id(0).GetValue<std::int64_t>()};
         const auto partition = id(3).GetValue<std::int32_t>();
-        // Where the key's text has escapes, only the log knows which bytes it was.
+        // If the key's text form has escapes, the original bytes must be read from the log.
         if (old.expected >= 0 && old.key.contains("\\x")) {
             const auto cursor =
                 LogTransaction::of(context, table_.ParentCatalog())
@@ -253,12 +256,13 @@ class RowWriter {
             const contract::RecordsPtr records = value_or_raise(cursor->next());
             if (records) old.key = records->all().front().key;
         }
-        old.stray = stray_in(*table_.topic(), partition, old.key);
+        old.misplaced = misplaced_in(*table_.topic(), partition, old.key);
         return old;
     }
 
-    /// Other clients may have written a key that fits no columns. Such a row keeps it, unless the
-    /// statement gives it another. A stray has to get one, and so moves to its key's partition.
+    /// Updates one row. If another client wrote a record key that does not match the key columns,
+    /// the row keeps that key unless the statement assigns a new one. A record in the wrong
+    /// partition must get a valid key, and then moves to that key's partition.
     void update(ClientContext& context, WriteState& state, DataChunk& chunk, idx_t row,
                 std::optional<std::string> key, std::string value) const {
         const duckdb::Value rest = chunk.GetValue(layout_.row_ids[2], row);
@@ -266,10 +270,10 @@ class RowWriter {
             value = with_rest(context, state, row, std::move(value),
                               rest.IsNull() ? "" : rest.ToString());
         RowChange old = deletion_of(context, chunk, row);
-        if (layout_.merged) layout_.merged->add(context, old.key, old.stray);
-        if (!key && (old.stray || decode(context, state, {.key = old.key}).error().empty()))
-            state.keys.refuse_null(state.rows, row);
-        if (!old.stray && (!key || *key == old.key)) {
+        if (layout_.merged) layout_.merged->add(context, old.key, old.misplaced);
+        if (!key && (old.misplaced || decode(context, state, {.key = old.key}).error().empty()))
+            state.keys.reject_null(state.rows, row);
+        if (!old.misplaced && (!key || *key == old.key)) {
             old.value = std::move(value);
             state.updated.push_back(std::move(old));
             return;
@@ -279,8 +283,8 @@ class RowWriter {
         state.inserted.push_back({*std::move(key), contract::kNoRecord, std::move(value)});
     }
 
-    /// Adds the old record's undeclared members to an updated row. A STRUCT that has some is in
-    /// `rest` as a whole, and stays as it is unless the statement changes its value.
+    /// Adds the old record's undeclared members to an updated row. A STRUCT with undeclared members
+    /// is stored whole in `rest`, and is preserved unless the statement changes its value.
     std::string with_rest(ClientContext& context, WriteState& state, idx_t row, std::string value,
                           std::string rest) const {
         for (idx_t i = 0; !rest.empty() && i < state.rows.ColumnCount(); ++i) {
@@ -301,8 +305,8 @@ class RowWriter {
         if (json.IsNull()) return {};
         const idx_t column = table_.sources().size() + static_cast<idx_t>(RowPart::kRest);
         const std::string& text = duckdb::StringValue::Get(json);
-        // `KeyedRows` would skip a longer value.
-        expect_room_for_value(4 * text.size());
+        // Reject a value that is too long for `KeyedRows` to decode.
+        check_value_size(4 * text.size());
         const duckdb::Value rest =
             decode(context, state, {.value = text}).chunk().GetValue(column, 0);
         return rest.IsNull() ? "" : rest.ToString();
@@ -323,16 +327,17 @@ class RowWriter {
         for (const RowChange& row : state.inserted) {
             const RowChange* const own = changes.find(row.key);
             if (!added.insert(row.key).second || (own != nullptr && own->value))
-                refuse_key(state, row.key);
+                reject_key(state, row.key);
             if (own == nullptr) unknown.push_back(row.key);
         }
-        // The log refuses a key that is there. Only then does a statement by itself look for it.
+        // The log rejects a duplicate key at commit, so an autocommit statement searches for the
+        // duplicate only when it is retried.
         if (context.transaction.IsAutoCommit() && !SessionState::of(context)->is_rerun) return;
-        if (const auto found = find_row(context, table_, unknown)) refuse_key(state, *found);
+        if (const auto found = find_row(context, table_, unknown)) reject_key(state, *found);
     }
 
-    [[noreturn]] void refuse_key(const WriteState& state, const std::string& key) const {
-        raise({.sqlstate = "23505",
+    [[noreturn]] void reject_key(const WriteState& state, const std::string& key) const {
+        raise({.sqlstate = sqlstate::kUniqueViolation,
                .message = "duplicate key value violates unique constraint \"" +
                           key_index_name(*table_.topic()) + '"',
                .detail = "Key (" + state.keys.names() + ")=(" + key + ") already exists."});
@@ -400,7 +405,8 @@ std::vector<idx_t> columns_in_order(const KeyedTable& table) {
     return columns;
 }
 
-/// Where an update's chunk has each column of the table. All are there: `BindUpdateConstraints`.
+/// Returns each table column's position in an UPDATE's chunk. `BindUpdateConstraints` adds them
+/// all.
 std::vector<idx_t> updated_columns(
     const KeyedTable& table, const duckdb::vector<duckdb::PhysicalIndex>& columns,
     const duckdb::vector<duckdb::unique_ptr<duckdb::Expression>>& expressions) {
@@ -430,7 +436,7 @@ duckdb::unique_ptr<duckdb::MergeIntoOperator> plan_action(ClientContext& context
             layout.columns = updated_columns(table, action.columns, action.expressions);
             break;
         case duckdb::MergeActionType::MERGE_DELETE:
-            if (op.return_chunk) refuse("MERGE that deletes rows cannot return them");
+            if (op.return_chunk) reject("MERGE with a DELETE action does not support RETURNING");
             layout.action = Action::kDelete;
             break;
         case duckdb::MergeActionType::MERGE_INSERT: {
@@ -453,7 +459,7 @@ duckdb::unique_ptr<duckdb::MergeIntoOperator> plan_action(ClientContext& context
             return result;
     }
     auto types = op.types;
-    if (op.return_chunk) types.pop_back();  // what was done, which the merge adds
+    if (op.return_chunk) types.pop_back();  // the action column, which the merge operator adds
     result->op = planner.Make<WriteOperator>(std::move(types), op.EstimateCardinality(context),
                                              table, std::move(layout));
     return result;
@@ -518,12 +524,13 @@ duckdb::PhysicalOperator& plan_keyed_delete(duckdb::PhysicalPlanGenerator& plann
                                             duckdb::LogicalDelete& op,
                                             duckdb::PhysicalOperator& rows) {
     auto& table = op.table.Cast<KeyedTable>();
-    // After the row's ids, `return_deleted` adds its columns.
+    // `return_deleted` adds the row's columns after its row ids.
     const auto position = [&](idx_t i) {
         return op.expressions.at(i)->Cast<duckdb::BoundReferenceExpression>().index;
     };
     Layout layout{.action = Action::kDelete, .is_returning = op.return_chunk};
-    // An id that the condition names too has its place already, so they need not be neighbours.
+    // The row id columns need not be adjacent, because the WHERE condition may already have
+    // selected one of them.
     for (idx_t i = 0; i < KeyedTable::kRowIds; ++i) layout.row_ids[i] = position(i);
     for (idx_t i = KeyedTable::kRowIds; i < op.expressions.size(); ++i)
         layout.columns.push_back(position(i));

@@ -1,4 +1,4 @@
-/// How statements change keyed tables.
+/// Executes writes to keyed tables (tables with a PRIMARY KEY).
 #pragma once
 
 #include <cstdint>
@@ -10,16 +10,16 @@ namespace dlog::duck {
 
 enum class Action : std::uint8_t { kInsert, kUpdate, kDelete };
 
-/// Inserts, updates or deletes one row without a plan. `row` has the table's columns. If the row is
-/// not new, the ids with which it was read stand behind them (`KeyedTable::kRowIds`).
+/// Inserts, updates or deletes one row without a plan. `row` has the table's columns, followed for
+/// an existing row by the row ids with which it was read (`KeyedTable::kRowIds`).
 void change_row(duckdb::ClientContext& context, KeyedTable& table, Action action,
                 duckdb::DataChunk& row);
 
-/// Inserts rows that are laid out as for `ddl::Database::copy_rows`.
+/// Inserts rows in the layout that `ddl::Database::copy_rows` describes.
 void insert_copies(duckdb::ClientContext& context, KeyedTable& table,
                    duckdb::ColumnDataCollection& rows);
 
-/// Each ends a plan whose `rows` say what to change.
+/// These functions return the sink of a write plan. `rows` produces the rows to change.
 duckdb::PhysicalOperator& plan_keyed_insert(duckdb::PhysicalPlanGenerator& planner,
                                             duckdb::LogicalInsert& op,
                                             duckdb::PhysicalOperator& rows);

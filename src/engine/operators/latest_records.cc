@@ -1,5 +1,6 @@
-/// Plans that need only the ends of partitions: ORDER BY _timestamp DESC LIMIT 10, max(_offset).
-/// Looked for once DuckDB has optimized the plan, so that all its spellings look alike.
+/// Optimizes plans that need only the first or last records of each partition, such as ORDER BY
+/// _timestamp DESC LIMIT 10 or max(_offset). Runs after DuckDB's optimizer, which normalizes
+/// equivalent queries.
 #include <algorithm>
 
 #include "tables/scan_plan.h"
@@ -11,7 +12,7 @@ using duckdb::ExpressionType;
 using duckdb::LogicalOperator;
 using duckdb::LogicalOperatorType;
 
-/// More than these are read as ever: it is no shortcut.
+/// A query that needs more records than this uses a regular scan.
 constexpr std::size_t kMostRecords = 10000;
 
 struct Column {
@@ -19,7 +20,8 @@ struct Column {
     Source source = Source::kRow;
 };
 
-/// Filters that only spare work, such as the one of the top-N operator itself.
+/// Whether the scan has filters that affect the result. Optional and dynamic filters only save
+/// work.
 bool has_filters(const duckdb::LogicalGet& get) {
     return std::ranges::any_of(get.table_filters.filters, [](const auto& each) {
         return each.second->filter_type != duckdb::TableFilterType::OPTIONAL_FILTER &&
@@ -27,8 +29,8 @@ bool has_filters(const duckdb::LogicalGet& get) {
     });
 }
 
-/// The column of a topic that the expression above `below` names, if nothing between them adds or
-/// removes rows.
+/// Resolves `expression`, evaluated above `below`, to a topic column, provided that no operator in
+/// between adds or removes rows.
 Column find_topic_column(LogicalOperator& below, const duckdb::Expression& expression) {
     if (expression.GetExpressionType() != ExpressionType::BOUND_COLUMN_REF) return {};
     auto binding = expression.Cast<duckdb::BoundColumnRefExpression>().binding;
@@ -70,7 +72,7 @@ void shorten_limit(duckdb::LogicalLimit& limit) {
         shorten_order(*at->children[0], at->Cast<duckdb::LogicalOrder>().orders, count);
 }
 
-/// Only min(_offset), max(_offset) or only max(_timestamp).
+/// Handles aggregates that are only min(_offset) and max(_offset), or only max(_timestamp).
 void shorten_aggregate(duckdb::LogicalAggregate& aggregate) {
     if (!aggregate.groups.empty() || aggregate.expressions.empty()) return;
     Ends ends{.last = 1};

@@ -7,19 +7,19 @@
 #include <duckdb/parser/parsed_data/create_type_info.hpp>
 #include <duckdb/parser/parsed_data/create_view_info.hpp>
 #include <duckdb/parser/qualified_name.hpp>
-#include <duckdb/planner/binder.hpp>
 #include <duckdb/planner/operator/logical_create.hpp>
 #include <duckdb/planner/operator/logical_insert.hpp>
 #include <duckdb/planner/operator/logical_merge_into.hpp>
 #include <duckdb/planner/operator/logical_set.hpp>
 #include <duckdb/planner/operator/logical_update.hpp>
 
-#include "tables/catalog.h"
+#include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "duck/plan_expressions.h"
-#include "translate/postgres_sql.h"
+#include "tables/catalog.h"
 #include "tables/table.h"
 #include "tables/table_expressions.h"
+#include "translate/postgres_sql.h"
 
 namespace dlog::duck {
 namespace {
@@ -27,15 +27,15 @@ namespace {
 using duckdb::CatalogType;
 using duckdb::StringUtil;
 
-/// The databases that statements may read. They may change the log and their own entries.
+/// The databases that statements may read. They may modify only the log and temporary objects.
 constexpr std::array kDatabases = {LogCatalog::kDatabase, TEMP_CATALOG, SYSTEM_CATALOG};
-/// Other words that may stand before the name of a table.
+/// The schema names that may qualify a table name.
 constexpr std::array kKnownSchemas = {DEFAULT_SCHEMA, "public", "pg_catalog", "information_schema",
                                       LogCatalog::kRecordsSchema};
-/// The names that the log's schema has in a search path.
+/// The names by which a search path can refer to the log's schema.
 constexpr std::array kPaths = {"main", "public", "dlog", "dlog.main", "dlog.public"};
 
-/// Operators that read, and those that change what `check_databases` and `check_kind` allow.
+/// Read-only operators, and write operators that `check_databases` and `check_kind` restrict.
 constexpr std::array kAllowedOperators = {
     Operator::LOGICAL_AGGREGATE_AND_GROUP_BY,
     Operator::LOGICAL_ANY_JOIN,
@@ -67,13 +67,13 @@ constexpr std::array kAllowedOperators = {
     Operator::LOGICAL_UNION,
     Operator::LOGICAL_UNNEST,
     Operator::LOGICAL_WINDOW,
-    // Changes
+    // Writes and DDL
     Operator::LOGICAL_ALTER,
     Operator::LOGICAL_CREATE_INDEX,
     Operator::LOGICAL_CREATE_SCHEMA,
     Operator::LOGICAL_DELETE,
     Operator::LOGICAL_DROP,
-    // Statements about statements
+    // Utility statements
     Operator::LOGICAL_EXPLAIN,
     Operator::LOGICAL_PRAGMA,
     Operator::LOGICAL_PREPARE,
@@ -89,18 +89,18 @@ bool is_name_among(const Names& names, const std::string& name) {
 
 void check_database(const std::string& name) {
     if (!is_name_among(kDatabases, name))
-        raise({.sqlstate = "3D000", .message = "database \"" + name + "\" does not exist"});
+        raise(sqlstate::kInvalidCatalogName, "database \"" + name + "\" does not exist");
 }
 
 void check_databases(const duckdb::StatementProperties& properties) {
     for (const auto& [name, identity] : properties.read_databases) check_database(name);
     for (const auto& [name, change] : properties.modified_databases) {
         check_database(name);
-        if (StringUtil::CIEquals(name, SYSTEM_CATALOG)) forbid("a change of the server's entries");
+        if (StringUtil::CIEquals(name, SYSTEM_CATALOG)) forbid("modifying the system catalog");
     }
 }
 
-/// Some functions find a table by a text, which `StatementProperties` says nothing about.
+/// Some functions take a table name as a string, which `StatementProperties` does not record.
 void check_named_table(const duckdb::LogicalGet& get) {
     const std::string& function = get.function.name;
     if ((function != "pragma_show" && function != "pragma_table_info") || get.parameters.empty())
@@ -110,37 +110,37 @@ void check_named_table(const duckdb::LogicalGet& get) {
         if (!place.empty() && !is_name_among(kKnownSchemas, place)) check_database(place);
 }
 
-/// The engine finds the log by the path.
+/// The engine resolves the log's tables through the search path, so it must name their schema.
 void check_search_path(const duckdb::LogicalSet& set) {
     const bool is_path = set.scope != duckdb::SetScope::VARIABLE &&
                          is_name_among(std::array{"search_path", "schema"}, set.name);
     if (!is_path) return;
     for (const auto& place : duckdb::CatalogSearchEntry::ParseList(set.value.ToString()))
         if (!is_name_among(kPaths, place.ToString()))
-            raise({.sqlstate = "3F000",
-                   .message = "schema \"" + place.ToString() + "\" does not exist",
-                   .hint = "All tables are in the schema \"public\"."});
+            raise(sqlstate::kInvalidSchemaName,
+                  "schema \"" + place.ToString() + "\" does not exist",
+                  "All tables are in the schema \"public\".");
 }
 
-/// DuckDB finds a session's own entries before the server's. The SQL that the engine writes into
-/// statements means the same in all sessions, because none can take a name that the server has.
+/// DuckDB resolves a session's objects before built-in ones. Reusing a built-in name is rejected,
+/// so that SQL generated by the engine means the same in every session.
 void check_new_name(duckdb::ClientContext& context, const duckdb::CreateInfo& info) {
     const auto check = [&](const std::string& name, const char* sqlstate) {
-        if (is_of_server(context, info.type, name))
-            raise({.sqlstate = sqlstate,
-                   .message = "the server has \"" + name + "\" already",
-                   .hint = "Choose another name."});
+        if (is_builtin_entry(context, info.type, name))
+            raise(sqlstate, "a built-in object named \"" + name + "\" already exists",
+                  "Choose another name.");
     };
     switch (info.type) {
         case CatalogType::TABLE_ENTRY:
-            return check(info.Cast<duckdb::CreateTableInfo>().table, "42P07");
+            return check(info.Cast<duckdb::CreateTableInfo>().table, sqlstate::kDuplicateTable);
         case CatalogType::VIEW_ENTRY:
-            return check(info.Cast<duckdb::CreateViewInfo>().view_name, "42P07");
+            return check(info.Cast<duckdb::CreateViewInfo>().view_name, sqlstate::kDuplicateTable);
         case CatalogType::TYPE_ENTRY:
-            return check(info.Cast<duckdb::CreateTypeInfo>().name, "42710");
+            return check(info.Cast<duckdb::CreateTypeInfo>().name, sqlstate::kDuplicateObject);
         case CatalogType::MACRO_ENTRY:
         case CatalogType::TABLE_MACRO_ENTRY:
-            return check(info.Cast<duckdb::CreateFunctionInfo>().name, "42723");
+            return check(info.Cast<duckdb::CreateFunctionInfo>().name,
+                         sqlstate::kDuplicateFunction);
         default:
             return;
     }
@@ -152,7 +152,7 @@ void check_defaults(duckdb::ClientContext& context, duckdb::TableCatalogEntry& t
     for (const contract::Field& column : topic->fields) check_default(context, topic, column);
 }
 
-/// Throws for an operator that nobody has judged.
+/// Checks one operator, and throws if it is not on the allowlist.
 void check_operator(duckdb::ClientContext& context, const duckdb::LogicalOperator& plan) {
     switch (plan.type) {
         case Operator::LOGICAL_GET:
@@ -185,13 +185,14 @@ void check_operators(duckdb::ClientContext& context, const duckdb::LogicalOperat
 }  // namespace
 
 void check_plan(duckdb::PlannerExtensionInput& input, const duckdb::BoundStatement& statement) {
-    // The plan of EXECUTE was judged when it was bound, and has the engine's own scans by now.
+    // The plan of an EXECUTE was checked when it was bound, and now contains the engine's own
+    // scans.
     if (!statement.plan || statement.plan->type == Operator::LOGICAL_EXECUTE) return;
     check_databases(input.binder.GetStatementProperties());
     check_operators(input.context, *statement.plan);
 }
 
-bool is_of_server(duckdb::ClientContext& context, CatalogType type, const std::string& name) {
+bool is_builtin_entry(duckdb::ClientContext& context, CatalogType type, const std::string& name) {
     const bool is_macro =
         type == CatalogType::MACRO_ENTRY || type == CatalogType::TABLE_MACRO_ENTRY;
     if (is_macro && is_postgres_function(StringUtil::Lower(name))) return true;

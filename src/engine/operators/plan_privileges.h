@@ -1,4 +1,5 @@
-/// The rights of a bound statement: it may use the log, and entries of the session's own.
+/// Privilege checks on a bound plan: a statement may use only the log and its session's own
+/// objects.
 #pragma once
 
 #include <string>
@@ -9,12 +10,12 @@
 
 namespace dlog::duck {
 
-/// Throws unless the statement leaves the server's own entries alone, and the databases that the
-/// engine has for itself. To be called before the engine puts its scans into the plan.
+/// Throws if the statement modifies system catalog entries or accesses the engine's internal
+/// databases. Call this before the engine adds its own scans to the plan.
 void check_plan(duckdb::PlannerExtensionInput& input, const duckdb::BoundStatement& statement);
 
-/// Whether the server itself has an entry of this name and type, such as the view `pg_class`.
-bool is_of_server(duckdb::ClientContext& context, duckdb::CatalogType type,
-                  const std::string& name);
+/// Whether the system catalog has an entry of this name and type, such as the view `pg_class`.
+bool is_builtin_entry(duckdb::ClientContext& context, duckdb::CatalogType type,
+                      const std::string& name);
 
 }  // namespace dlog::duck

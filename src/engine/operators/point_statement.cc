@@ -11,21 +11,20 @@
 #include <duckdb/parser/tableref/expressionlistref.hpp>
 
 #include "ddl/column_types.h"
-#include "types/decimals.h"
-#include "operators/fixed_values.h"
-#include "tables/keyed_rows.h"
-#include "operators/keyed_scan.h"
-#include "types/literals.h"
-#include "translate/operand_types.h"
 #include "duck/plain_select.h"
+#include "operators/fixed_values.h"
+#include "operators/keyed_scan.h"
+#include "tables/keyed_rows.h"
+#include "translate/operand_types.h"
 #include "translate/type_modifiers.h"
+#include "types/decimals.h"
+#include "types/literals.h"
 
 namespace dlog::duck {
 namespace {
 
 using duckdb::ClientContext;
 using duckdb::ExpressionClass;
-using duckdb::ExpressionType;
 using duckdb::idx_t;
 using duckdb::LogicalType;
 using duckdb::LogicalTypeId;
@@ -36,7 +35,7 @@ using duckdb::Value;
 
 constexpr std::array kIntegers = {LogicalTypeId::TINYINT, LogicalTypeId::SMALLINT,
                                   LogicalTypeId::INTEGER, LogicalTypeId::BIGINT};
-/// Types that a CAST may name here. Others have parameters of their own, as DECIMAL(9,2) has.
+/// The types that a CAST may name here. Parameterized types such as DECIMAL(9,2) are excluded.
 constexpr std::array kCastTypes = {
     LogicalTypeId::SMALLINT,  LogicalTypeId::INTEGER,     LogicalTypeId::BIGINT,
     LogicalTypeId::BOOLEAN,   LogicalTypeId::FLOAT,       LogicalTypeId::DOUBLE,
@@ -48,7 +47,8 @@ bool is_type_among(const Types& types, const LogicalType& type) {
     return std::ranges::find(types, type.id()) != types.end();
 }
 
-/// Reads DuckDB's tree of a statement. Its functions return false if that is something else.
+/// Matches DuckDB's parse tree against the supported forms. The functions return false on a
+/// mismatch.
 class PointStatementReader {
   public:
     PointStatementReader(ClientContext& context, const duckdb::SQLStatement& statement,
@@ -95,7 +95,7 @@ class PointStatementReader {
             const auto column = names.empty() ? i : column_named(names[i]);
             if (!column || !set(*column, read_value(*values[i], types_[*column]))) return false;
         }
-        // `run` writes NULL to columns that the statement leaves out: a plan gives them defaults.
+        // `run` writes NULL to omitted columns, so columns with defaults need a plan.
         for (const auto& column : table_->GetColumns().Logical())
             if (column.HasDefaultValue() && !to_.values.contains(column.Logical().index))
                 return false;
@@ -117,7 +117,7 @@ class PointStatementReader {
         return true;
     }
 
-    /// Reads the table, and the condition that names its whole key. `action` is nothing for SELECT.
+    /// Reads the table, and a condition that fixes its full key. `action` is unset for SELECT.
     bool read_row(const duckdb::unique_ptr<duckdb::TableRef>& from,
                   const duckdb::unique_ptr<ParsedExpression>& condition,
                   std::optional<Action> action) {
@@ -132,7 +132,7 @@ class PointStatementReader {
             return false;
         to_.action = action;
         if (!action) return true;
-        // In the order that `change_row` wants.
+        // Read the columns in the order that `change_row` expects.
         for (idx_t i = 0; i < types_.size(); ++i) to_.columns.push_back(i);
         for (const RowPart part :
              {RowPart::kOffset, RowPart::kKey, RowPart::kRest, RowPart::kPartition})
@@ -150,12 +150,12 @@ class PointStatementReader {
         return true;
     }
 
-    /// `a = 1 AND b = $1`, where each is another column of the key.
+    /// Accepts `a = 1 AND b = $1`, where each comparison is on a different key column.
     bool read_key(const ParsedExpression& condition) {
-        if (condition.GetExpressionType() == ExpressionType::CONJUNCTION_AND)
+        if (condition.GetExpressionType() == duckdb::ExpressionType::CONJUNCTION_AND)
             return std::ranges::all_of(condition.Cast<duckdb::ConjunctionExpression>().children,
                                        [&](const auto& part) { return read_key(*part); });
-        if (condition.GetExpressionType() != ExpressionType::COMPARE_EQUAL) return false;
+        if (condition.GetExpressionType() != duckdb::ExpressionType::COMPARE_EQUAL) return false;
         const auto& equal = condition.Cast<duckdb::ComparisonExpression>();
         const bool is_turned = !column_in(*equal.left);
         const auto column = column_in(is_turned ? *equal.right : *equal.left);
@@ -165,7 +165,8 @@ class PointStatementReader {
         const LogicalType& type = types_[*column];
         auto value = read_value(other, type);
         if (!value || !is_exact(type)) return false;
-        // DuckDB compares texts in the column's type, and integers in the greater one of the two.
+        // DuckDB casts a string literal to the column's type, and compares integers in the wider
+        // type.
         const bool is_text = other.GetExpressionClass() == ExpressionClass::CONSTANT &&
                              value->type.id() == LogicalTypeId::VARCHAR;
         const bool are_integers =
@@ -174,7 +175,7 @@ class PointStatementReader {
                to_.key.emplace(*column, *std::move(value)).second;
     }
 
-    /// A column of the SELECT, or all of them.
+    /// Accepts a column or `*` in the select list.
     bool read_output(const ParsedExpression& expression) {
         const auto add = [&](const duckdb::ColumnDefinition& column, const std::string& name) {
             to_.columns.push_back(column.Logical().index);
@@ -203,12 +204,12 @@ class PointStatementReader {
         return to_.limit && is_type_among(kIntegers, to_.limit->type);
     }
 
-    /// `wanted` is the type of a parameter that has none of its own.
+    /// `wanted` is the type to give a parameter without a cast.
     std::optional<GivenValue> read_value(const ParsedExpression& expression,
                                          const LogicalType& wanted) {
         const ParsedExpression* inner = &expression;
         GivenValue given;
-        // A column of decimals takes the digits that the value has.
+        // For a DECIMAL column, a numeric parameter keeps the digits of its value.
         const auto* const number =
             wanted.id() == LogicalTypeId::DECIMAL ? numeric_parameter(expression) : nullptr;
         const bool is_cast =
@@ -232,7 +233,7 @@ class PointStatementReader {
         given.parameter =
             statement_.named_param_map.at(inner->Cast<duckdb::ParameterExpression>().identifier) -
             1;
-        // A parameter that stands in two places gets its type from both.
+        // A parameter that appears twice gets its type from both uses, which needs the planner.
         if (*given.parameter >= to_.parameter_types.size() ||
             to_.parameter_types[*given.parameter].IsValid())
             return std::nullopt;
@@ -240,7 +241,7 @@ class PointStatementReader {
         return given;
     }
 
-    /// n = n + 1, or n + $1
+    /// Accepts `n + 1`, `n - $1` and similar, where `n` is the assigned column.
     std::optional<GivenValue> read_sum(const ParsedExpression& expression, idx_t column) {
         if (expression.GetExpressionClass() != ExpressionClass::FUNCTION) return std::nullopt;
         const auto& sum = expression.Cast<duckdb::FunctionExpression>();
@@ -274,15 +275,15 @@ class PointStatementReader {
     const duckdb::SQLStatement& statement_;
     PointStatement& to_;
     KeyedTable* table_ = nullptr;
-    std::string name_;  ///< what the statement calls the table
+    std::string name_;  ///< the table's name or alias in the statement
     duckdb::vector<LogicalType> types_;
 };
 
-/// Returns nothing if the value cannot be of this type, or needs a plan to become one.
+/// Returns nothing if the cast fails or needs a plan.
 std::optional<Value> cast(ClientContext& context, const Value& value, const LogicalType& type) {
     Value result(type);
     if (value.IsNull()) return result;
-    // Most keys are BIGINT, which every other integer fits.
+    // Most keys are BIGINT, which can hold every other integer type.
     if (type == LogicalType::BIGINT && is_type_among(kIntegers, value.type()))
         return Value::BIGINT(value.GetValue<std::int64_t>());
     if (is_inexact_cast(value.type(), type)) return std::nullopt;
@@ -299,7 +300,7 @@ std::optional<Value> value_as(ClientContext& context, const GivenValue& given,
     return own ? cast(context, *own, type) : std::nullopt;
 }
 
-/// Adds the value to the column's old one, or takes it away.
+/// Adds the value to the column's old value, or subtracts it.
 std::optional<Value> sum_of(ClientContext& context, const GivenValue& given, const Value& old,
                             const std::vector<Value>& parameters) {
     const auto added = value_as(context, given, given.type, parameters);
@@ -322,7 +323,7 @@ std::unique_ptr<PointStatement> PointStatement::recognize(ClientContext& context
     return is_point ? std::move(point) : nullptr;
 }
 
-std::optional<PointStatement::Answer> PointStatement::run(
+std::optional<PointStatement::PointResult> PointStatement::run(
     ClientContext& context, const std::vector<Value>& parameters) const {
     KeyedTable* const from = find_keyed_table(context, schema, table);
     if (from == nullptr || from->topic()->fields != fields) return std::nullopt;
@@ -347,20 +348,20 @@ std::optional<PointStatement::Answer> PointStatement::run(
         found = look_up_row(context, *from, parts, columns);
     }
     if (!found.is_known) return std::nullopt;
-    if (!action) return Answer{.row = std::move(found.row)};
-    if (!found.row) return Answer{};
+    if (!action) return PointResult{.row = std::move(found.row)};
+    if (!found.row) return PointResult{};
     for (const auto& [column, given] : values) {
         const auto value = given.sign == 0
                                ? value_as(context, given, row_types[column], parameters)
                                : sum_of(context, given, found.row->GetValue(column, 0), parameters);
         if (!value) return std::nullopt;
         const std::string& type = fields[field_index(from->sources()[column])].type;
-        // The writer does not know which keys an UPDATE assigns.
+        // Round here, because the writer does not know which columns an UPDATE assigns.
         const bool is_rounded = action == Action::kUpdate && ddl::precision_of(type);
         found.row->SetValue(column, 0, is_rounded ? fit_value(*value, type) : *value);
     }
     change_row(context, *from, *action, *found.row);
-    return Answer{.changed_count = 1};
+    return PointResult{.changed_count = 1};
 }
 
 }  // namespace dlog::duck

@@ -1,4 +1,4 @@
-/// Statements about one row run without a plan, and do what plans do.
+/// Single-row statements run without a plan, and behave like their planned equivalents.
 #include <doctest/doctest.h>
 
 #include <random>
@@ -58,7 +58,7 @@ std::string described(const Answer& answer) {
     return text;
 }
 
-/// A log and an engine of its own for each form.
+/// A separate log and engine for each form.
 struct Side {
     Side() {
         REQUIRE(sql("CREATE TABLE t (id BIGINT, part VARCHAR, name VARCHAR, n INTEGER, "
@@ -66,7 +66,7 @@ struct Side {
         log->append("t", 0, {{.key = R"([1,"a"])", .value = R"({"name":"by others","x":[1]})"}});
     }
     const std::shared_ptr<TestingLog> log = std::make_shared<TestingLog>();
-    /// There are so few that rows go from one of the view's tables to the other all the time.
+    /// The tail limit is so low that rows constantly move between the row store's parts.
     const std::unique_ptr<Engine> engine = *open_engine({.table_tail_records = 5, .threads = 1});
     TestingSession sql{log, *engine};
 };
@@ -129,7 +129,7 @@ TEST_CASE("a statement about one row begins no query of DuckDB's, and asks for o
     CHECK(sql.run("DELETE FROM users WHERE id = $1", {id}).affected == 1);
     CHECK(query_number() - number == 1);
 
-    // Within BEGIN, all tables are as they were at the first look.
+    // Within BEGIN, all tables are read as of the first access.
     CHECK(sql("BEGIN") == "");
     CHECK(sql("SELECT name FROM users WHERE id = $1", {id}) == "");
     CHECK(other("UPDATE others SET name = 'new' WHERE id = 1") == "");

@@ -1,4 +1,4 @@
-/// The records that a statement reads of the log, and how few they are.
+/// Checks that statements read no more records from the log than they need.
 #include <doctest/doctest.h>
 
 #include <atomic>
@@ -22,7 +22,7 @@ std::shared_ptr<TestingLog> long_log() {
     return log;
 }
 
-/// The answer, and how many records were read for it.
+/// Returns the result, and how many records were read for it.
 std::pair<std::string, std::int64_t> read(TestingLog& log, TestingSession& sql,
                                           std::string_view text) {
     const auto before = log.records_read();
@@ -77,7 +77,7 @@ TEST_CASE("tables with the same columns, and parts of one, are read by themselve
 TEST_CASE("a query that is used twice is read twice where that is faster") {
     const auto log = long_log();
     TestingSession sql(log);
-    // DuckDB copies the plan of a WITH query that stands below a LIMIT.
+    // DuckDB copies the plan of a WITH query below a LIMIT.
     const std::string twice =
         " SELECT a.n FROM e a JOIN e b USING (n) WHERE b.n > 0 ORDER BY n LIMIT 2";
     CHECK(sql("WITH e AS (SELECT n FROM events WHERE _partition = 1 AND _offset < 9)" + twice) ==
@@ -130,7 +130,7 @@ TEST_CASE("count, min and max need few records or none") {
           Read("0|20000\n1|20000\n2|20000\n", 0));
     log->erase("events", 1, 4);
     CHECK(read(*log, sql, "SELECT count(*) FROM events") == Read("59999\n", 0));
-    // The log knows how many there are, not where.
+    // The log knows the number of records, but not their offsets.
     CHECK(read(*log, sql, "SELECT count(*) FROM events WHERE _offset < 10 AND _partition = 1") ==
           Read("9\n", 9));
     log->erase("events", 0, 0);
@@ -161,7 +161,7 @@ TEST_CASE("the newest records are read from the end") {
         CHECK(answer == expected);
         CHECK_MESSAGE(count < 100, text);
     }
-    // With another filter, all may have to be read.
+    // With another filter, all records may have to be read.
     CHECK(sql("SELECT n FROM events WHERE n < 3 ORDER BY _timestamp DESC LIMIT 1") == "2\n");
 }
 

@@ -18,34 +18,32 @@
 #include "base/ascii.h"
 #include "base/quotes.h"
 #include "base/sql_lexer.h"
+#include "base/sqlstate.h"
 #include "duck/errors.h"
+#include "duck/sql_trees.h"
+#include "operators/ctid.h"
 #include "tables/keyed_table.h"
 #include "tables/read_validation.h"
-#include "operators/ctid.h"
-#include "duck/sql_trees.h"
 #include "tables/transaction.h"
-#include "session/transaction_block.h"
 
 namespace dlog::duck {
 namespace {
 
 using duckdb::ClientContext;
 using duckdb::ExpressionClass;
-using duckdb::LogicalOperator;
 using duckdb::LogicalOperatorType;
 using duckdb::LogicalType;
-using duckdb::QueryNodeType;
 using duckdb::StatementType;
 using duckdb::TableReferenceType;
 
-/// dlog_lock_clause('FOR UPDATE', 'name behind OF', ...)
+/// dlog_lock_clause('FOR UPDATE', 'table named after OF', ...)
 constexpr const char* kClauseFunction = "dlog_lock_clause";
 /// Locks a row: (offset, 'topic', 'FOR UPDATE'). Returns the offset.
 constexpr const char* kLockFunction = "dlog_lock_row";
 
-// ---- The text
+// ---- Step 1: rewrite the locking clauses in the SQL text
 
-/// Finds the locking clauses of a text.
+/// Finds and rewrites the locking clauses in SQL text.
 class Marker {
   public:
     explicit Marker(const std::string& text) : text_(text), lexer_(text) {}
@@ -64,11 +62,11 @@ class Marker {
     }
 
   private:
-    /// What stands within one pair of parentheses, so far.
+    /// The parser state for one level of parentheses.
     struct Level {
-        /// Where the columns of its last SELECT begin.
+        /// The position at which the select list of the level's last SELECT begins.
         std::optional<std::size_t> columns = {};
-        /// The part of the query that allows no lock; null if there is none.
+        /// The name of a clause that forbids locking, or null if there is none.
         const char* obstacle = nullptr;
     };
     struct Edit {
@@ -105,7 +103,7 @@ class Marker {
             levels_.emplace_back();
             is_combined_ = false;
         } else if (token_.is_sign(')') && levels_.size() > 1) {
-            // (SELECT ...) FOR UPDATE
+            // A locking clause may follow a parenthesized query, as in (SELECT ...) FOR UPDATE.
             const Level inner = level;
             levels_.pop_back();
             if (!levels_.back().columns) levels_.back() = inner;
@@ -127,20 +125,19 @@ class Marker {
         const char* const strength = read_strength();
         if (strength == nullptr) return;
         if (level.obstacle != nullptr)
-            refuse(std::string(strength) + " is not allowed with " + level.obstacle);
+            reject(std::string(strength) + " is not allowed with " + level.obstacle);
         std::string call = ' ' + std::string(kClauseFunction) + "('" + strength + '\'';
         for (bool has_more = token_.is("of"); has_more; has_more = token_.is_sign(',')) {
             step();
             call += ", " + in_quotes(token_.value(), '\'');
             step();
             if (token_.is_sign('.'))
-                raise({.sqlstate = "42601",
-                       .message =
-                           std::string(strength) + " must specify unqualified relation names"});
+                raise(sqlstate::kSyntaxError,
+                      std::string(strength) + " must specify unqualified relation names");
         }
-        // No row is ever locked in a way that others would wait for.
+        // NOWAIT and SKIP LOCKED are ignored, because row locks never block.
         if (!take("nowait") && take("skip") && !take("locked"))
-            raise({.sqlstate = "42601", .message = "syntax error: SKIP needs LOCKED"});
+            raise(sqlstate::kSyntaxError, "syntax error: expected LOCKED after SKIP");
         edits_.push_back({*level.columns, *level.columns, call + "), "});
         edits_.push_back({first, position(), " "});
     }
@@ -149,15 +146,15 @@ class Marker {
     SqlLexer lexer_;
     SqlToken token_;
     std::vector<Level> levels_{1};
-    bool is_combined_ = false;  ///< The next SELECT follows UNION or its like.
+    bool is_combined_ = false;  ///< The next SELECT follows UNION, INTERSECT or EXCEPT.
     std::vector<Edit> edits_;
 };
 
-// ---- The parsed statement
+// ---- Step 2: turn the locking clauses into sort keys in the parse tree
 
 struct Clause {
     std::string strength;
-    std::vector<std::string> tables;  ///< empty for all
+    std::vector<std::string> tables;  ///< empty means all tables
 };
 
 std::optional<Clause> clause_in(const duckdb::ParsedExpression& column) {
@@ -235,7 +232,7 @@ class ClauseReader {
     void visit(duckdb::QueryNode& query) {
         const std::size_t outer_count = named_queries_.size();
         visit(query.cte_map);
-        if (query.type == QueryNodeType::SELECT_NODE) {
+        if (query.type == duckdb::QueryNodeType::SELECT_NODE) {
             auto& select = query.Cast<duckdb::SelectNode>();
             visit(*select.from_table);
             for (const ExpressionTree& column : select.select_list) visit(*column);
@@ -255,18 +252,18 @@ class ClauseReader {
             return modifier->type == duckdb::ResultModifierType::DISTINCT_MODIFIER;
         };
         if (std::ranges::any_of(select.modifiers, is_distinct))
-            refuse(clause.strength + " is not allowed with DISTINCT clause");
+            reject(clause.strength + " is not allowed with DISTINCT clause");
         if (!select.groups.group_expressions.empty() || select.having)
-            refuse(clause.strength + " is not allowed with GROUP BY clause");
+            reject(clause.strength + " is not allowed with GROUP BY clause");
         std::vector<std::string> missing = clause.tables;
         lock(select, *select.from_table, clause, missing);
         if (!missing.empty())
-            raise({.sqlstate = "42P01",
-                   .message = "relation \"" + missing[0] + "\" in " + clause.strength +
-                              " clause not found in FROM clause"});
+            raise(sqlstate::kUndefinedTable, "relation \"" + missing[0] + "\" in " +
+                                                 clause.strength +
+                                                 " clause not found in FROM clause");
     }
 
-    /// Takes the names that it finds out of `missing`.
+    /// Removes the table names that it finds from `missing`.
     void lock(duckdb::SelectNode& select, duckdb::TableRef& from, const Clause& clause,
               std::vector<std::string>& missing) {
         if (from.type == TableReferenceType::JOIN) {
@@ -283,8 +280,8 @@ class ClauseReader {
         if (is_table) return lock_table(select, from.Cast<duckdb::BaseTableRef>(), name, clause);
         if (from.type != TableReferenceType::SUBQUERY) return;
         duckdb::QueryNode& inner = *from.Cast<duckdb::SubqueryRef>().subquery->node;
-        if (inner.type != QueryNodeType::SELECT_NODE)
-            refuse(clause.strength + " is not allowed with UNION/INTERSECT/EXCEPT");
+        if (inner.type != duckdb::QueryNodeType::SELECT_NODE)
+            reject(clause.strength + " is not allowed with UNION/INTERSECT/EXCEPT");
         lock(inner.Cast<duckdb::SelectNode>(), {.strength = clause.strength, .tables = {}});
     }
 
@@ -299,16 +296,17 @@ class ClauseReader {
             duckdb::EntryLookupInfo(duckdb::CatalogType::TABLE_ENTRY, table.table_name),
             duckdb::OnEntryNotFound::RETURN_NULL);
         if (entry && entry->type == duckdb::CatalogType::VIEW_ENTRY && !entry->internal)
-            refuse(clause.strength + " cannot be applied to a view",
-                   "Select from its tables, or name the others behind OF.");
-        // Rows of logs never change, and only this session has its temporary tables.
+            reject(clause.strength + " cannot be applied to a view",
+                   "Select from the view's tables, or list only the other tables after OF.");
+        // Only keyed tables need locks: other topics are append-only, and temporary tables are
+        // private.
         const auto* const keyed = dynamic_cast<const KeyedTable*>(entry.get());
         if (keyed == nullptr) return;
         const bool has_partitions = keyed->topic()->partition_count > 1;
         if (keyed->topic()->find_field("_offset") != nullptr ||
             (has_partitions && keyed->topic()->find_field("_partition") != nullptr))
-            refuse(clause.strength +
-                   " is not possible for a table that declares a column _offset or _partition");
+            reject(clause.strength +
+                   " is not supported for a table that declares a column _offset or _partition");
         auto offset = duckdb::make_uniq<duckdb::ColumnRefExpression>("_offset", name);
         duckdb::vector<ExpressionTree> arguments;
         arguments.push_back(has_partitions ? with_partition(*offset, kOffsetBits)
@@ -320,14 +318,14 @@ class ClauseReader {
     }
 
     ClientContext& context_;
-    /// The names that WITH has given, which are no tables.
+    /// The names of the WITH queries in scope, which are not tables.
     std::vector<std::string> named_queries_;
 };
 
-// ---- The plan
+// ---- Step 3: replace those sort keys by locking filters in the plan
 
-/// The call of `kLockFunction` that a sort key names in the projection below; null for other keys.
-duckdb::unique_ptr<duckdb::Expression>* lock_call_in(LogicalOperator& below,
+/// Returns the `kLockFunction` call in the projection `below` that a sort key refers to, or null.
+duckdb::unique_ptr<duckdb::Expression>* lock_call_in(duckdb::LogicalOperator& below,
                                                      const duckdb::BoundOrderByNode& key) {
     if (below.type != LogicalOperatorType::LOGICAL_PROJECTION ||
         key.expression->GetExpressionClass() != ExpressionClass::BOUND_COLUMN_REF)
@@ -339,7 +337,7 @@ duckdb::unique_ptr<duckdb::Expression>* lock_call_in(LogicalOperator& below,
         column->GetExpressionClass() == ExpressionClass::BOUND_FUNCTION &&
         column->Cast<duckdb::BoundFunctionExpression>().function.name == kLockFunction;
     if (!is_lock) return nullptr;
-    // The call moves above the projection, so its other arguments must need no columns.
+    // The call moves above the projection, so its other arguments must be constant.
     const auto& arguments = column->Cast<duckdb::BoundFunctionExpression>().children;
     return arguments.at(1)->IsFoldable() && arguments.at(2)->IsFoldable() ? &column : nullptr;
 }
@@ -359,7 +357,7 @@ void lock_rows(duckdb::DataChunk& input, duckdb::ExpressionState& state, duckdb:
     std::vector<std::int64_t> places;
     for (duckdb::idx_t row = 0; row < input.size(); ++row) {
         const duckdb::idx_t cell = cells.sel->get_index(row);
-        if (!cells.validity.RowIsValid(cell)) continue;  // An outer join has found no row.
+        if (!cells.validity.RowIsValid(cell)) continue;  // An outer join found no matching row.
         // Rows that the transaction has inserted have no record yet.
         const auto place = duckdb::UnifiedVectorFormat::GetData<std::int64_t>(cells)[cell];
         const auto partition = static_cast<std::size_t>(place >> kOffsetBits);
@@ -369,11 +367,11 @@ void lock_rows(duckdb::DataChunk& input, duckdb::ExpressionState& state, duckdb:
     transaction.checks().lock_rows(topic, places, transaction.staged().step());
 }
 
-duckdb::unique_ptr<duckdb::FunctionData> refuse_clause(
+duckdb::unique_ptr<duckdb::FunctionData> reject_clause(
     ClientContext& /*context*/, duckdb::ScalarFunction& /*function*/,
     duckdb::vector<duckdb::unique_ptr<duckdb::Expression>>& /*arguments*/) {
-    refuse("rows cannot be locked in this part of a statement",
-           "Lock them by a SELECT ... FOR UPDATE of its own.");
+    reject("rows cannot be locked in this part of a statement",
+           "Lock them with a separate SELECT ... FOR UPDATE.");
 }
 
 }  // namespace
@@ -389,7 +387,7 @@ void read_row_locks(ClientContext& context, duckdb::SQLStatement& statement) {
     context.RunFunctionInTransaction([&] { ClauseReader(context).visit(statement); });
 }
 
-void place_row_locks(duckdb::unique_ptr<LogicalOperator>& plan) {
+void place_row_locks(duckdb::unique_ptr<duckdb::LogicalOperator>& plan) {
     auto& sorted = plan->type == LogicalOperatorType::LOGICAL_LIMIT ? plan->children[0] : plan;
     if (sorted->type != LogicalOperatorType::LOGICAL_ORDER_BY) return;
     auto& keys = sorted->Cast<duckdb::LogicalOrder>().orders;
@@ -398,19 +396,20 @@ void place_row_locks(duckdb::unique_ptr<LogicalOperator>& plan) {
     for (; !keys.empty(); keys.pop_back()) {
         auto* const column = lock_call_in(*sorted->children[0], keys.back());
         if (column == nullptr) break;
-        // The projection gives the offset in the place of the call.
+        // The projection now outputs the offset instead of the call.
         auto call = std::move(*column);
         auto& offset = call->Cast<duckdb::BoundFunctionExpression>().children[0];
         *column = std::move(offset);
         offset = std::move(keys.back().expression);
-        // All rows pass: no record has this offset.
+        // The filter accepts all rows, because no record has this offset.
         filter->expressions.push_back(duckdb::make_uniq<duckdb::BoundComparisonExpression>(
             duckdb::ExpressionType::COMPARE_DISTINCT_FROM, std::move(call),
             duckdb::make_uniq<duckdb::BoundConstantExpression>(duckdb::Value::BIGINT(INT64_MIN))));
     }
     if (keys.empty()) sorted = std::move(sorted->children[0]);
     if (plan->type != LogicalOperatorType::LOGICAL_LIMIT) {
-        // Otherwise DuckDB would move the filter below joins, to rows that are not returned.
+        // Without a barrier, DuckDB would push the filter below joins and lock rows that are not
+        // returned.
         auto barrier = duckdb::make_uniq<duckdb::LogicalLimit>(
             duckdb::BoundLimitNode(), duckdb::BoundLimitNode::ConstantValue(0));
         barrier->children.push_back(std::move(plan));
@@ -427,7 +426,7 @@ void add_lock_functions(duckdb::DatabaseInstance& database) {
     lock.SetNullHandling(duckdb::FunctionNullHandling::SPECIAL_HANDLING);
     lock.SetStability(duckdb::FunctionStability::VOLATILE);
     duckdb::ScalarFunction clause(kClauseFunction, {}, LogicalType::BOOLEAN, lock_rows,
-                                  refuse_clause);
+                                  reject_clause);
     clause.varargs = LogicalType::ANY;
     duckdb::Connection connection(database);
     connection.context->RunFunctionInTransaction([&] {

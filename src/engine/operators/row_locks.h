@@ -1,5 +1,6 @@
-/// SELECT ... FOR UPDATE and its kin: tells the transaction's `ReadChecks` which rows a query has
-/// returned. DuckDB has no such clause, so it takes three steps from the text to the plan.
+/// SELECT ... FOR UPDATE and the other locking clauses: reports the rows that a query returns to
+/// the transaction's `ReadValidation`. DuckDB has no such clause, so it is carried from SQL text to
+/// plan in the three steps below.
 #pragma once
 
 #include <string>
@@ -8,15 +9,16 @@
 
 namespace dlog::duck {
 
-/// Turns each locking clause into a call of a function, as the first column of its SELECT. Throws.
+/// Rewrites each locking clause as a function call in the first column of its SELECT. Throws if a
+/// clause is invalid.
 [[nodiscard]] std::string mark_row_locks(std::string text);
 
-/// Replaces these calls by sort keys that have the offsets of the locked tables' rows. Unlike
-/// columns, sort keys do not change what a query returns. Throws.
+/// Replaces those calls by sort keys that carry the offsets of the rows to lock. Unlike columns,
+/// sort keys do not change a query's output. Throws if a clause is not allowed.
 void read_row_locks(duckdb::ClientContext& context, duckdb::SQLStatement& statement);
 
-/// If the operator sorts by such keys, or limits rows that are sorted so, puts a filter above it
-/// that locks the rows instead. To be called for each operator, from the root down.
+/// If the operator is a sort on those keys, or a LIMIT over such a sort, replaces the keys by a
+/// filter above it that locks the rows. Call this for each operator, top-down.
 void place_row_locks(duckdb::unique_ptr<duckdb::LogicalOperator>& plan);
 
 void add_lock_functions(duckdb::DatabaseInstance& database);

@@ -1,24 +1,23 @@
-/// FROM events: the table function that reads a topic, and what it tells the planner.
+/// The table function that scans a topic (FROM events), and its planner callbacks.
 #include <algorithm>
 #include <utility>
 #include <vector>
 
-#include "tables/time_travel.h"
-#include "tables/plan_copies.h"
 #include "operators/scan_parts.h"
+#include "tables/plan_copies.h"
 #include "tables/scan_plan.h"
+#include "tables/time_travel.h"
 #include "tables/transaction.h"
 
 namespace dlog::duck {
 namespace {
 
 using duckdb::ClientContext;
-using duckdb::DataChunk;
 using duckdb::idx_t;
 
 struct GlobalState : duckdb::GlobalTableFunctionState {
     GlobalState(ClientContext& context, ScanRequest request) : parts(context, std::move(request)) {}
-    idx_t MaxThreads() const override { return std::max<idx_t>(parts.threads_most(), 1); }
+    idx_t MaxThreads() const override { return std::max<idx_t>(parts.threads_max(), 1); }
 
     ScanParts parts;
 };
@@ -55,8 +54,8 @@ duckdb::unique_ptr<duckdb::LocalTableFunctionState> start_thread(
     return state;
 }
 
-/// Filters come from WHERE, and from joins and top-N operators while the statement runs.
-void apply_filters(const ScanRequest& request, LocalState& local, DataChunk& out) {
+/// Applies the filters from WHERE, and the dynamic filters from joins and top-N operators.
+void apply_filters(const ScanRequest& request, LocalState& local, duckdb::DataChunk& out) {
     if (local.filters.empty()) return;
     const idx_t count = out.size();
     duckdb::SelectionVector chosen(STANDARD_VECTOR_SIZE);
@@ -71,10 +70,10 @@ void apply_filters(const ScanRequest& request, LocalState& local, DataChunk& out
     if (left < count) out.Slice(chosen, left);
 }
 
-void scan_topic(ClientContext& context, duckdb::TableFunctionInput& input, DataChunk& out) {
+void scan_topic(ClientContext& context, duckdb::TableFunctionInput& input, duckdb::DataChunk& out) {
     const ScanRequest& request = input.global_state->Cast<GlobalState>().parts.request();
     auto& local = input.local_state->Cast<LocalState>();
-    while (out.size() == 0) {  // An empty chunk would mean the end.
+    while (out.size() == 0) {  // DuckDB treats an empty chunk as the end of the scan.
         if (context.IsInterrupted()) throw duckdb::InterruptException();
         const auto read = local.worker.read(out);
         if (read == ScanParts::Worker::Read::kEnd) return;
@@ -83,7 +82,7 @@ void scan_topic(ClientContext& context, duckdb::TableFunctionInput& input, DataC
     }
 }
 
-// ---- What the planner asks
+// ---- Planner callbacks
 
 duckdb::unique_ptr<duckdb::NodeStatistics> estimate(ClientContext& context,
                                                     const duckdb::FunctionData* data) {
@@ -93,8 +92,8 @@ duckdb::unique_ptr<duckdb::NodeStatistics> estimate(ClientContext& context,
     return duckdb::make_uniq<duckdb::NodeStatistics>(count, count);
 }
 
-/// DuckDB answers count(*) by these, if there are any: only where the log knows how many records
-/// there are, and none is left out for its time.
+/// DuckDB computes count(*) from these statistics. They are returned only if the log knows the
+/// exact record counts and there is no timestamp filter.
 duckdb::vector<duckdb::PartitionStatistics> count_partition_rows(
     ClientContext& context, duckdb::GetPartitionStatsInput& input) {
     const auto& data = input.bind_data->Cast<ScanData>();
@@ -125,7 +124,7 @@ duckdb::TableFunction make_scan_function() {
                                       duckdb::optional_ptr<duckdb::FunctionData> data) {
         return data->Cast<ScanData>().table.GetVirtualColumns();
     };
-    // Numbered pieces let DuckDB read in parallel and still return rows in the order of the log.
+    // Batch indexes let DuckDB scan in parallel and still return rows in log order.
     function.get_partition_data = [](ClientContext&,
                                      duckdb::TableFunctionGetPartitionInput& input) {
         return duckdb::OperatorPartitionData(input.local_state->Cast<LocalState>().worker.order());

@@ -5,24 +5,23 @@
 
 #include <duckdb/planner/filter/constant_filter.hpp>
 
-#include "base/assert.h"
 #include "columnstore/column_layout.h"
+#include "contract/staged_log.h"
 #include "duck/errors.h"
 #include "tables/record_lookup.h"
 #include "tables/transaction.h"
-#include "contract/staged_log.h"
 
 namespace dlog::duck {
 namespace {
 
-using columnar::Stretch;
+using columnar::OffsetSpan;
 
-/// Offsets that one thread reads in a row from records.
+/// The number of offsets that a thread claims at a time when it reads from the log.
 constexpr std::int64_t kPieceSize = std::int64_t{1} << 18;
-/// Offsets of a file for each thread that shares it: about one row group.
+/// A column file gets one scan thread per this many offsets, about one row group.
 constexpr std::int64_t kSeatSize = std::int64_t{1} << 17;
-/// To read fewer records costs less than to cut them out of a row group.
-constexpr std::int64_t kCutLeast = 2000;
+/// Fewer records than this are cheaper to read from the log than to extract from a row group.
+constexpr std::int64_t kCutMin = 2000;
 
 Needs needs_of(const ScanRequest& request) {
     const auto is_offset = [](Source source) {
@@ -41,13 +40,13 @@ std::vector<DeclaredColumn> declared_columns(const LogTable& table) {
     return columns;
 }
 
-/// Whether the error is the file's fault, and not the statement's or the machine's.
-bool is_damage(const std::exception& thrown) {
+/// Whether the error indicates a corrupt file, rather than a cancellation or lack of memory.
+bool is_corruption(const std::exception& thrown) {
     const auto type = duckdb::ErrorData(thrown).Type();
     return type != duckdb::ExceptionType::INTERRUPT && type != duckdb::ExceptionType::OUT_OF_MEMORY;
 }
 
-/// The id that a declared column of text must be equal to; empty if there is none.
+/// Returns the id that a filter requires a declared string column to equal, or an empty string.
 std::string wanted_id(const ScanRequest& request) {
     for (std::size_t place = 0; place < request.sources.size(); ++place) {
         const duckdb::TableFilter* const filter = request.filter_at(place);
@@ -69,7 +68,7 @@ ScanParts::ScanParts(duckdb::ClientContext& context, ScanRequest request)
     : request_(std::move(request)),
       needs_(needs_of(request_)),
       log_(LogTransaction::of(context, request_.data.table.ParentCatalog()).log()),
-      // This is also where the log refuses a user who may not read the topic.
+      // The log also checks the user's read privilege here.
       ranges_(LogTransaction::of(context, request_.data.table.ParentCatalog())
                   .ranges(request_.data.table.topic())),
       committed_ends_(LogTransaction::of(context, request_.data.table.ParentCatalog())
@@ -77,16 +76,16 @@ ScanParts::ScanParts(duckdb::ClientContext& context, ScanRequest request)
                           .committed_ends(*request_.data.table.topic())) {
     const contract::Topic& topic = *request_.data.table.topic();
     if (may_have_files(topic) && !contract::StagedTopic::is_new(topic) && !request_.data.ends &&
-        request_.gains_by_files())
+        request_.benefits_from_files())
         store_ = SessionState::of(context)->columns;
     for (const Piece& partition : ranges_to_read(context, request_.data)) add_partition(partition);
 }
 
-void ScanParts::add_part(const Piece& partition, Stretch offsets,
+void ScanParts::add_part(const Piece& partition, OffsetSpan offsets,
                          std::vector<ColumnFilePtr> files) {
     if (offsets.is_empty()) return;
     const std::int64_t seats = (offsets.size() - 1) / (files.empty() ? kPieceSize : kSeatSize) + 1;
-    threads_most_ += static_cast<std::size_t>(seats);
+    threads_max_ += static_cast<std::size_t>(seats);
     Part& part = parts_.emplace_back();
     part.piece = {partition.partition, partition.range.part(offsets.first, offsets.end)};
     part.files = std::move(files);
@@ -95,17 +94,18 @@ void ScanParts::add_part(const Piece& partition, Stretch offsets,
 }
 
 void ScanParts::add_partition(const Piece& partition) {
-    Stretch left{partition.range.first, partition.range.end};
-    if (!store_ || is_known_unread(request_.data, partition, needs_))
+    OffsetSpan left{partition.range.first, partition.range.end};
+    if (!store_ || needs_no_records(request_.data, partition, needs_))
         return add_part(partition, left);
-    const Stretch committed{0, committed_ends_.at(static_cast<std::size_t>(partition.partition))};
+    const OffsetSpan committed{0,
+                               committed_ends_.at(static_cast<std::size_t>(partition.partition))};
     const auto files = store_->files(request_.data.table.topic()->id, partition.partition);
     for (auto file = files.begin(); file != files.end();) {
         const auto next = std::find_if_not(std::next(file), files.end(),
                                            [](const auto& each) { return each->is_sorted_copy(); });
-        const Stretch in_file = (*file)->name().offsets;
-        const Stretch covered = left.within(in_file).within(committed);
-        if (covered == in_file || covered.size() >= kCutLeast) {
+        const OffsetSpan in_file = (*file)->name().offsets;
+        const OffsetSpan covered = left.within(in_file).within(committed);
+        if (covered == in_file || covered.size() >= kCutMin) {
             add_part(partition, {left.first, covered.first});
             add_part(partition, covered, {file, next});
             left.first = covered.end;
@@ -121,27 +121,28 @@ std::shared_ptr<FileScan> ScanParts::open_file(duckdb::ClientContext& context, c
     const std::int32_t epoch = ranges_.at(static_cast<std::size_t>(part.piece.partition)).epoch;
     if (!value_or_raise(store_->check_records(file, log_, topic, epoch))) return nullptr;
     if (!store_->check_bytes(file)) return nullptr;
-    const Stretch offsets{part.piece.range.first, part.piece.range.end};
+    const OffsetSpan offsets{part.piece.range.first, part.piece.range.end};
     std::shared_ptr<FileScan> scan;
     try {
         scan = FileScan::open(context, *store_, request_, part.files, offsets);
     } catch (const std::exception& thrown) {
-        if (!is_damage(thrown)) throw;
-        store_->remove_damaged(file);
+        if (!is_corruption(thrown)) throw;
+        store_->remove_corrupt(file);
     }
     if (!scan) return nullptr;
     file->touch();
     log_.charge(scan->bytes());
     ++file_count_;
     if (scan->is_narrowed()) ++narrowed_count_;
-    // A file for the present columns may spare the records.
+    // This file lacks a needed column. Record demand for a new file with the topic's current
+    // columns, which might avoid reading the log.
     if (scan->file() != nullptr && !scan->has_rows() &&
         file->name().columns != hash_of_columns(*topic))
         note_read(part.piece.partition, offsets);
     return scan;
 }
 
-void ScanParts::note_read(std::int32_t partition, Stretch offsets) {
+void ScanParts::note_read(std::int32_t partition, OffsetSpan offsets) {
     offsets = offsets.within({0, committed_ends_.at(static_cast<std::size_t>(partition))});
     if (store_ && !offsets.is_empty())
         store_->note_read(request_.data.table.topic()->id, partition, offsets);
@@ -165,7 +166,8 @@ ScanParts::Worker::Read ScanParts::Worker::read(duckdb::DataChunk& out) {
     if (has_records_) {
         has_records_ = records_.read(out);
         parts_.record_count_ += static_cast<std::int64_t>(out.size());
-        // A statement that stops early, as LIMIT does, has not read the piece.
+        // Record demand only for a fully read range, not if the statement stops early, as with
+        // LIMIT.
         if (!has_records_)
             parts_.note_read(parts_.parts_[part_].piece.partition, std::exchange(piece_, {}));
         return Read::kUnfiltered;
@@ -196,9 +198,9 @@ ScanParts::Worker::Read ScanParts::Worker::read_file(duckdb::DataChunk& out) {
 void ScanParts::Worker::open_found(std::vector<std::int64_t> offsets) {
     const ScanData& data = parts_.request_.data;
     const contract::Scan wanted{.topic = data.table.topic(),
-                              .partition = parts_.parts_[part_].piece.partition,
-                              .range = {},
-                              .needs_headers = parts_.needs_ == Needs::kHeaders};
+                                .partition = parts_.parts_[part_].piece.partition,
+                                .range = {},
+                                .needs_headers = parts_.needs_ == Needs::kHeaders};
     records_.open(wanted.partition, read_found(parts_.log_, wanted, std::move(offsets)),
                   data.timestamps);
     has_records_ = true;
@@ -232,10 +234,10 @@ bool ScanParts::Worker::take_work() {
         part.next_offset = piece.range.end;
         lock.unlock();
         step_ = static_cast<duckdb::idx_t>((piece.range.first - range.first) / kPieceSize);
-        if (!is_known_unread(data, piece, parts_.needs_))
+        if (!needs_no_records(data, piece, parts_.needs_))
             piece_ = {piece.range.first, piece.range.end};
         auto cursor = open_piece(parts_.log_, data, piece, parts_.needs_);
-        // No index has these records yet, and to parse them costs more than to search their bytes.
+        // These records have no index yet, and searching their bytes is cheaper than parsing them.
         if (std::string id = wanted_id(parts_.request_); !id.empty())
             cursor = keep_with_id(std::move(cursor), std::move(id), parts_.record_count_);
         records_.open(piece.partition, std::move(cursor), data.timestamps);

@@ -1,5 +1,5 @@
-/// The parts of a topic's scan, which its threads share: column files for the offsets that they
-/// cover, and records for the rest.
+/// Splits a topic scan into parts that its threads share: column files for the offsets that they
+/// cover, and log records for the rest.
 #pragma once
 
 #include <atomic>
@@ -11,26 +11,27 @@
 #include <vector>
 
 #include "columnstore/column_store.h"
-#include "duck/duckdb.h"
 #include "columnstore/file_scan.h"
+#include "duck/duckdb.h"
 #include "tables/record_columns.h"
 #include "tables/scan_plan.h"
 
 namespace dlog::duck {
 
-/// A file is checked and opened by the first thread that reaches it. If it is of no use, its part
-/// is read from records.
+/// The first thread to reach a column file verifies and opens it. If the file is unusable, that
+/// part is read from the log.
 class ScanParts {
   public:
     ScanParts(duckdb::ClientContext& context, ScanRequest request);
 
     [[nodiscard]] const ScanRequest& request() const { return request_; }
-    /// The threads that it has work for.
-    [[nodiscard]] std::size_t threads_most() const { return threads_most_; }
-    /// Where the rows have come from so far, for EXPLAIN ANALYZE.
+    /// The number of threads that the scan can keep busy.
+    [[nodiscard]] std::size_t threads_max() const { return threads_max_; }
+    /// Reports the sources of the rows read so far, for EXPLAIN ANALYZE.
     [[nodiscard]] duckdb::InsertionOrderPreservingMap<std::string> describe() const;
 
-    /// One thread. It goes through all parts in order, and takes what others have left of each.
+    /// The state of one scan thread. It visits all parts in order, and takes the remaining work of
+    /// each.
     class Worker {
       public:
         Worker(duckdb::ClientContext& context, ScanParts& parts);
@@ -40,19 +41,19 @@ class ScanParts {
             kFiltered,  ///< The rows have passed the request's filters.
             kUnfiltered,
         };
-        /// Fills `out`, which may get no row before the end.
+        /// Fills `out`. An empty chunk does not mean that the scan has ended.
         Read read(duckdb::DataChunk& out);
-        /// The place of the last rows in the order of the log. It never goes back.
+        /// The position of the last returned rows in log order. It never decreases.
         [[nodiscard]] duckdb::idx_t order() const { return (part_ << kStepBits) + step_; }
 
       private:
-        /// A part has fewer row groups or pieces than 2 to this power.
+        /// A part has fewer than 2^kStepBits row groups or record ranges.
         static constexpr int kStepBits = 24;
 
-        /// Opens the next file or piece of records. Returns false if none is left.
+        /// Opens the next file or record range. Returns false if none is left.
         bool take_work();
         Read read_file(duckdb::DataChunk& out);
-        /// Goes on with the records at these offsets of the present part.
+        /// Continues with the records at these offsets of the current part.
         void open_found(std::vector<std::int64_t> offsets);
 
         duckdb::ClientContext& context_;
@@ -62,7 +63,7 @@ class ScanParts {
         bool has_seat_ = false;
         RecordColumns records_;
         bool has_records_ = false;
-        columnar::Stretch piece_;  ///< the records that are being read, unless a file found them
+        columnar::OffsetSpan piece_;  ///< the range being read, unless a file supplied the offsets
         std::shared_ptr<FileScan> scan_;
         std::optional<ParquetFile::Reader> reader_;
     };
@@ -70,36 +71,37 @@ class ScanParts {
   private:
     struct Part {
         Piece piece;
-        /// The file and its sorted copies; empty for records.
+        /// The column file and its sorted copies; empty for a part that is read from the log.
         std::vector<ColumnFilePtr> files;
-        /// The threads that may still join in. Others go on to the next part, and do not wait here.
+        /// How many more threads may join this part. Other threads move on to the next part without
+        /// waiting.
         std::atomic<std::int64_t> seats = 0;
 
         std::mutex mutex;
         bool is_opened = false;
         std::shared_ptr<FileScan> scan;
-        std::int64_t next_offset = 0;  ///< of the records that no thread has taken
+        std::int64_t next_offset = 0;  ///< the first offset that no thread has claimed
     };
 
-    void add_part(const Piece& partition, columnar::Stretch offsets,
+    void add_part(const Piece& partition, columnar::OffsetSpan offsets,
                   std::vector<ColumnFilePtr> files = {});
     void add_partition(const Piece& partition);
-    /// Needs the part's mutex. Returns null if the records have to be read.
+    /// Requires the part's mutex. Returns null if the part must be read from the log.
     std::shared_ptr<FileScan> open_file(duckdb::ClientContext& context, const Part& part);
-    /// Counts towards a file for these offsets.
-    void note_read(std::int32_t partition, columnar::Stretch offsets);
+    /// Records that a column file would have sped up the read of these offsets.
+    void note_read(std::int32_t partition, columnar::OffsetSpan offsets);
 
     const ScanRequest request_;
     const Needs needs_;
     contract::Log& log_;
-    /// The topic's ranges as the statement sees them.
+    /// The topic's offset ranges in the statement's snapshot.
     const std::vector<contract::OffsetRange> ranges_;
-    /// The offsets from these on are the transaction's own records, which no file has.
+    /// By partition: records from this offset on are the transaction's own, and are in no file.
     const std::vector<std::int64_t> committed_ends_;
-    /// Null if the scan has no use for files.
+    /// Null if the scan cannot use column files.
     std::shared_ptr<ColumnStore> store_;
     std::deque<Part> parts_;
-    std::size_t threads_most_ = 0;
+    std::size_t threads_max_ = 0;
     std::atomic<std::int64_t> file_count_ = 0;
     std::atomic<std::int64_t> narrowed_count_ = 0;
     std::atomic<std::int64_t> record_count_ = 0;

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <optional>
 #include <set>
 #include <utility>
 #include <vector>
@@ -24,10 +23,11 @@
 #include <duckdb/storage/table/scan_state.hpp>
 #include <duckdb/transaction/duck_transaction.hpp>
 
-#include "tables/column_origins.h"
 #include "duck/errors.h"
 #include "duck/plan_expressions.h"
 #include "duck/transaction_hooks.h"
+#include "tables/column_origins.h"
+#include "tables/transaction.h"
 
 namespace dlog::duck {
 namespace {
@@ -36,9 +36,10 @@ using duckdb::CatalogEntry;
 using duckdb::CatalogType;
 using duckdb::ClientContext;
 
-/// A client that sets a savepoint for each statement has its tables copied as often.
-constexpr std::size_t kCopyBytesMost = std::size_t{8} << 20;
-/// Of all copies of a transaction. Beyond it the oldest ones go.
+/// The size limit of one copy. A client that sets a savepoint per statement causes a copy per
+/// statement.
+constexpr std::size_t kCopyBytesMax = std::size_t{8} << 20;
+/// The size limit for all copies of a transaction. Beyond it, the oldest copies are dropped.
 constexpr std::size_t kAllCopiesBytesMax = std::size_t{64} << 20;
 constexpr std::size_t kEntryBytes = 4096;
 
@@ -46,7 +47,7 @@ duckdb::Catalog& temporary_catalog(ClientContext& context) {
     return duckdb::Catalog::GetCatalog(context, TEMP_CATALOG);
 }
 
-/// The session's own entries. Each stands behind those that it may depend on.
+/// Lists the session's temporary objects, each after the objects that it may depend on.
 std::vector<CatalogEntry*> list_entries(ClientContext& context) {
     // Views are listed with tables.
     constexpr std::array kTypes = {CatalogType::TYPE_ENTRY,  CatalogType::SEQUENCE_ENTRY,
@@ -64,17 +65,17 @@ std::vector<CatalogEntry*> list_entries(ClientContext& context) {
 struct EntryCopy {
     duckdb::idx_t oid = 0;
     duckdb::unique_ptr<duckdb::CreateInfo> info;
-    /// Only for a table. It has the stored columns.
+    /// The stored columns of a table. Null for other objects.
     duckdb::unique_ptr<duckdb::ColumnDataCollection> rows = nullptr;
 };
 
-/// The temporary entries at one moment of a transaction.
+/// A snapshot of the temporary objects at one point in a transaction.
 struct Copy {
-    /// The transaction had changed none of them.
+    /// True if the transaction had not changed any temporary object when this snapshot was taken.
     bool is_as_at_begin = false;
-    /// Why there is no copy; empty if there is one.
+    /// The reason why the copy is unavailable; empty if it is available.
     std::string obstacle;
-    /// The entries that were as before the transaction, and copies of the others.
+    /// The objects unchanged since the transaction began, and copies of the others.
     std::set<std::pair<CatalogType, std::string>> unchanged;
     std::vector<EntryCopy> changed;
     std::size_t bytes = kEntryBytes;
@@ -85,10 +86,10 @@ struct Copy {
     }
 };
 
-/// Returns null if the rows take more than `bytes_most`.
+/// Returns null if the rows take more than `bytes_max`.
 duckdb::unique_ptr<duckdb::ColumnDataCollection> copy_rows(ClientContext& context,
                                                            duckdb::TableCatalogEntry& table,
-                                                           std::size_t bytes_most) {
+                                                           std::size_t bytes_max) {
     duckdb::DataTable& storage = table.GetStorage();
     const auto types = storage.GetTypes();
     duckdb::vector<duckdb::StorageIndex> columns;
@@ -104,7 +105,7 @@ duckdb::unique_ptr<duckdb::ColumnDataCollection> copy_rows(ClientContext& contex
         storage.Scan(transaction, chunk, scan);
         if (chunk.size() == 0) return rows;
         rows->Append(chunk);
-        if (rows->AllocationSize() > bytes_most) return nullptr;
+        if (rows->AllocationSize() > bytes_max) return nullptr;
     }
 }
 
@@ -118,7 +119,7 @@ void drop(ClientContext& context, CatalogType type, const std::string& name) {
     temporary_catalog(context).DropEntry(context, info);
 }
 
-/// Not for an index, which takes a statement.
+/// Recreates any object except an index, which needs a SQL statement.
 void create(ClientContext& context, const EntryCopy& copy) {
     duckdb::Catalog& catalog = temporary_catalog(context);
     auto info = copy.info->Copy();
@@ -161,7 +162,7 @@ class TemporaryEntries : public TransactionPart {
     /// The context outlives the transaction.
     explicit TemporaryEntries(ClientContext& context) : context_(context) {}
 
-    /// `table` is null if no rows change.
+    /// `table` is null for DDL, which changes no rows.
     void before_change(const duckdb::TableCatalogEntry* table) {
         if (!copies_.empty() && !copies_.back()) {
             const auto copy = std::make_shared<Copy>(take_copy());
@@ -194,7 +195,7 @@ class TemporaryEntries : public TransactionPart {
         duckdb::case_insensitive_set_t tables;
         for (CatalogEntry* const entry : list_entries(context_)) {
             const bool is_table = entry->type == CatalogType::TABLE_ENTRY;
-            // An index goes with its table.
+            // An index is copied whenever its table is.
             const bool is_changed =
                 entry->timestamp >= duckdb::TRANSACTION_ID_START ||
                 (is_table && written_.contains(entry->name)) ||
@@ -218,8 +219,7 @@ class TemporaryEntries : public TransactionPart {
         for (const auto& constraint : table.GetConstraints())
             if (constraint->type == duckdb::ConstraintType::FOREIGN_KEY)
                 return copy.give_up("a temporary table has a foreign key");
-        auto rows =
-            copy_rows(context_, table, kCopyBytesMost - std::min(copy.bytes, kCopyBytesMost));
+        auto rows = copy_rows(context_, table, kCopyBytesMax - std::min(copy.bytes, kCopyBytesMax));
         if (!rows) return copy.give_up("the temporary tables had too many rows");
         copy.bytes += rows->AllocationSize();
         copy.changed.back().rows = std::move(rows);
@@ -231,19 +231,20 @@ class TemporaryEntries : public TransactionPart {
         for (auto at = copies_.rbegin(); at != copies_.rend(); ++at) {
             Copy& copy = **at;
             if (std::exchange(last, &copy) == &copy) continue;
-            // An earlier call has given up this one and all older ones.
+            // An earlier call already dropped this copy and all older ones.
             if (copy.bytes == 0) return;
             bytes += copy.bytes;
             if (bytes <= kAllCopiesBytesMax) continue;
-            if (!copy.is_as_at_begin) copy.give_up("temporary tables have changed too often since");
+            if (!copy.is_as_at_begin)
+                copy.give_up("temporary tables have changed too often since it was set");
             copy.bytes = 0;
         }
     }
 
     void restore(Copy& copy) {
         if (!copy.obstacle.empty())
-            refuse("cannot go back to the savepoint: " + copy.obstacle,
-                   "ROLLBACK takes back the whole transaction.");
+            reject("cannot roll back to the savepoint: " + copy.obstacle,
+                   "Use ROLLBACK to abort the whole transaction.");
         context_.RunFunctionInTransaction([&] {
             keep_counters(copy);
             undo_all();
@@ -252,16 +253,17 @@ class TemporaryEntries : public TransactionPart {
         for (const EntryCopy& entry : copy.changed)
             if (entry.info->type == CatalogType::INDEX_ENTRY)
                 run_in_context(context_, entry.info->ToString());
-        // An index would not know the rows that the transaction had inserted before it.
+        // Restore the rows last: a new index would miss rows that the transaction inserted before
+        // it.
         context_.RunFunctionInTransaction([&] {
             for (const EntryCopy& entry : copy.changed)
                 if (entry.rows) restore_rows(context_, entry);
         });
-        // Sessions remember which names are temporary until their next query.
+        // Run a query to invalidate the session's cache of which names are temporary.
         run_in_context(context_, "SELECT 1");
     }
 
-    /// As in PostgreSQL, a sequence does not hand out its numbers again.
+    /// As in PostgreSQL, sequence values are not rolled back.
     void keep_counters(Copy& copy) const {
         for (const CatalogEntry* const entry : list_entries(context_))
             for (EntryCopy& earlier : copy.changed)
@@ -269,7 +271,7 @@ class TemporaryEntries : public TransactionPart {
                     earlier.info = entry->GetInfo();
     }
 
-    /// The next use of the temporary entries begins a new transaction on them.
+    /// Rolls back DuckDB's transaction on the temporary objects. Their next use begins a new one.
     void undo_all() const {
         duckdb::AttachedDatabase& database = temporary_catalog(context_).GetAttached();
         auto& all = context_.ActiveTransaction();
@@ -290,7 +292,7 @@ class TemporaryEntries : public TransactionPart {
     }
 
     ClientContext& context_;
-    /// By the depth of the savepoint. Null if nothing has changed since.
+    /// Indexed by savepoint depth. Null if nothing has changed since that savepoint.
     std::vector<std::shared_ptr<Copy>> copies_;
     /// The tables whose rows the transaction has changed.
     duckdb::case_insensitive_set_t written_;
@@ -333,7 +335,7 @@ void note_temporary_change(ClientContext& context, duckdb::LogicalOperator& plan
         return;
     const auto entries =
         context.registered_state->GetOrCreate<TemporaryState>("dlog_temporary", context)->entries;
-    join_transaction(context, entries);
+    SessionState::of(context)->block->join(entries);
     entries->before_change(table);
 }
 

@@ -1,15 +1,15 @@
-/// Lets temporary tables go back to a savepoint, which DuckDB cannot do for its own tables.
+/// Implements ROLLBACK TO SAVEPOINT for temporary tables, which DuckDB does not support.
 ///
-/// Before the first change after a savepoint, the tables that the transaction has changed until
-/// then are copied. To go back, DuckDB undoes all that the transaction has done to temporary
-/// entries, and the copies take the place of their tables.
+/// Before the first change after a savepoint, the tables that the transaction has modified so far
+/// are copied. To roll back, DuckDB undoes all of the transaction's changes to temporary objects,
+/// and the tables are then restored from the copies.
 #pragma once
 
 #include "duck/duckdb.h"
 
 namespace dlog::duck {
 
-/// To be called for each operator of a plan, before the plan runs.
+/// Call this for each operator of a plan, before the plan runs.
 void note_temporary_change(duckdb::ClientContext& context, duckdb::LogicalOperator& plan);
 
 }  // namespace dlog::duck

@@ -6,12 +6,11 @@
 #include "duck/errors.h"
 #include "tables/scan_plan.h"
 #include "tables/transaction.h"
-#include "operators/written_rows.h"
+#include "tables/written_rows.h"
 
 namespace dlog::duck {
 namespace {
 
-using duckdb::ClientContext;
 using duckdb::PhysicalOperatorType;
 
 class TruncateOperator : public duckdb::PhysicalOperator {
@@ -26,10 +25,10 @@ class TruncateOperator : public duckdb::PhysicalOperator {
     bool IsSource() const override { return true; }
 
     duckdb::unique_ptr<duckdb::GlobalSinkState> GetGlobalSinkState(
-        ClientContext& context) const override {
+        duckdb::ClientContext& context) const override {
         if (is_referenced(context, *table_.topic()))
-            refuse("a foreign key refers to \"" + table_.name + "\", which has no PRIMARY KEY",
-                   "Use TRUNCATE, with the tables that refer to it.");
+            reject("a foreign key refers to \"" + table_.name + "\", which has no PRIMARY KEY",
+                   "Use TRUNCATE, and include the referencing tables.");
         return duckdb::make_uniq<State>();
     }
 
@@ -40,7 +39,7 @@ class TruncateOperator : public duckdb::PhysicalOperator {
     }
 
     duckdb::SinkFinalizeType Finalize(duckdb::Pipeline& /*pipeline*/, duckdb::Event& /*event*/,
-                                      ClientContext& context,
+                                      duckdb::ClientContext& context,
                                       duckdb::OperatorSinkFinalizeInput& /*input*/) const override {
         value_or_raise(LogTransaction::of(context, table_.catalog).log().truncate(table_.topic()));
         return duckdb::SinkFinalizeType::READY;
@@ -63,7 +62,8 @@ class TruncateOperator : public duckdb::PhysicalOperator {
     LogTable& table_;
 };
 
-/// The optimizer has moved conditions into the scan, and left out those that are always true.
+/// The optimizer has already pushed conditions into the scan, and removed those that are always
+/// true.
 bool are_all_rows(const duckdb::PhysicalOperator& rows, LogTable& table) {
     if (rows.type == PhysicalOperatorType::PROJECTION) return are_all_rows(rows.children[0], table);
     if (rows.type != PhysicalOperatorType::TABLE_SCAN) return false;

@@ -1,12 +1,12 @@
-/// DELETE of all rows of a table without a PRIMARY KEY.
+/// Executes an unconditional DELETE on a table without a PRIMARY KEY by truncating the topic.
 #pragma once
 
 #include "duck/duckdb.h"
 
 namespace dlog::duck {
 
-/// Ends the plan with an operator that counts the rows and truncates the topic. Returns null unless
-/// `rows` are all rows of the table, and the statement returns none of them.
+/// Adds a sink that counts the rows and truncates the topic. Returns null unless `rows` scans the
+/// whole table and the statement has no RETURNING.
 duckdb::PhysicalOperator* plan_truncation(duckdb::PhysicalPlanGenerator& planner,
                                           duckdb::LogicalDelete& op,
                                           duckdb::PhysicalOperator& rows);

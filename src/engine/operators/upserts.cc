@@ -17,6 +17,7 @@
 #include <duckdb/planner/operator/logical_merge_into.hpp>
 #include <duckdb/planner/operator/logical_window.hpp>
 
+#include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "duck/key_set.h"
 #include "duck/plan_expressions.h"
@@ -32,7 +33,8 @@ using duckdb::OnConflictAction;
 /// The physical column indexes of each key.
 using UniqueKeys = std::vector<std::vector<idx_t>>;
 
-/// Takes the outermost DISTINCT ON out of a plan. Returns its place, or null if there is none.
+/// Removes the outermost DISTINCT ON from a plan. Returns the slot that held it, or null if there
+/// is none.
 duckdb::unique_ptr<duckdb::LogicalOperator>* remove_distinct(
     duckdb::unique_ptr<duckdb::LogicalOperator>& plan) {
     if (plan->type == duckdb::LogicalOperatorType::LOGICAL_DISTINCT &&
@@ -75,8 +77,9 @@ class ClaimedKeys {
     ClaimedKeys(duckdb::ClientContext& context, UniqueKeys keys, ConflictClause clause)
         : keys_(std::move(keys)), clause_(std::move(clause)), claimed_(context) {}
 
-    /// `input` has the columns of one key after another. Sets `result` to whether all keys of a row
-    /// were free; only then does the row claim them. Except for DO NOTHING, a conflict throws.
+    /// `input` has the columns of all keys, concatenated. Sets `result` to whether all keys of a
+    /// row were unclaimed; only then does the row claim them. A conflict throws, except for DO
+    /// NOTHING.
     void claim(duckdb::DataChunk& input, duckdb::Vector& result) {
         const auto rows = encode(input);
         const std::lock_guard lock(mutex_);
@@ -92,7 +95,8 @@ class ClaimedKeys {
     }
 
   private:
-    /// Returns the keys of each row, without those that have a NULL: they conflict with nothing.
+    /// Returns the keys of each row. Keys that contain a NULL are omitted, because they never
+    /// conflict.
     std::vector<std::vector<std::string>> encode(duckdb::DataChunk& input) const {
         input.Flatten();
         std::vector<std::vector<std::string>> rows(input.size());
@@ -107,7 +111,7 @@ class ClaimedKeys {
         return rows;
     }
 
-    /// A NULL empties its key for good.
+    /// Appends a column to each row's key. A NULL clears the key, which then stays empty.
     static void append_column(duckdb::Vector& column, std::vector<std::string>& keys) {
         duckdb::Vector sort_keys(LogicalType::BLOB, keys.size());
         duckdb::CreateSortKeyHelpers::CreateSortKey(
@@ -126,7 +130,8 @@ class ClaimedKeys {
     CountedKeySet claimed_;
 };
 
-/// Restricts the action to the rows that pass its own condition, and then claim their keys.
+/// Restricts the action to the rows that pass its own condition and then succeed in claiming their
+/// keys.
 void require_claim(duckdb::BoundMergeIntoAction& action,
                    const std::shared_ptr<ClaimedKeys>& claimed, duckdb::vector<BoundPtr> columns) {
     duckdb::ScalarFunction function(
@@ -198,12 +203,12 @@ ConflictClause conflict_clause_of(duckdb::ClientContext& context,
 void handle_repeated_keys(duckdb::Binder& binder, duckdb::LogicalMergeInto& merge,
                           const ConflictClause& clause) {
     const UniqueKeys keys = conflict_keys(binder.context, merge.table, clause);
-    // DuckDB drops rows before it looks for conflicts, with one DISTINCT ON for each key. These are
-    // above the statement's own.
+    // DuckDB deduplicates rows before it checks for conflicts, with one DISTINCT ON per key. These
+    // operators are above any DISTINCT ON of the statement itself.
     for (std::size_t i = 0; i < keys.size(); ++i) {
         auto& join = merge.children[0]->children[0];
         auto* const source = remove_distinct(join);
-        // Of several new rows with one key, DO NOTHING inserts the first.
+        // If several new rows have the same key, DO NOTHING inserts the first.
         if (i == 0 && source != nullptr && clause.action == OnConflictAction::NOTHING)
             keep_source_order(binder, *source, join);
     }
@@ -231,10 +236,10 @@ void reject_second_change(bool is_upsert) {
         is_upsert ? "Ensure that no rows proposed for insertion within the same command have "
                     "duplicate constrained values."
                   : "Ensure that not more than one source row matches any one target row.";
-    raise({.sqlstate = "21000",
-           .message = std::string(is_upsert ? "ON CONFLICT DO UPDATE" : "MERGE") +
-                      " command cannot affect row a second time",
-           .hint = hint});
+    raise(sqlstate::kCardinalityViolation,
+          std::string(is_upsert ? "ON CONFLICT DO UPDATE" : "MERGE") +
+              " command cannot affect row a second time",
+          hint);
 }
 
 }  // namespace dlog::duck

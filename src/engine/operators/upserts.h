@@ -1,26 +1,13 @@
-/// INSERT ... ON CONFLICT, INSERT OR REPLACE and INSERT OR IGNORE. DuckDB plans them as a MERGE.
+/// INSERT ... ON CONFLICT, INSERT OR REPLACE and INSERT OR IGNORE. DuckDB plans them as a MERGE,
+/// which `keyed_write.h` executes. This file finds the conflict clause and handles repeated keys.
 #pragma once
 
-#include <string>
-#include <vector>
-
 #include "duck/duckdb.h"
+#include "tables/transaction.h"
 
 namespace dlog::duck {
 
-struct ConflictClause {
-    /// THROW if the statement has no such clause.
-    duckdb::OnConflictAction action = duckdb::OnConflictAction::THROW;
-    /// Empty for all unique keys.
-    std::vector<std::string> columns = {};
-
-    bool is_upsert() const {
-        return action == duckdb::OnConflictAction::UPDATE ||
-               action == duckdb::OnConflictAction::REPLACE;
-    }
-};
-
-/// The clause of the statement, or of the one that it explains or executes.
+/// Returns the conflict clause of the statement, or of the statement that it explains or executes.
 ConflictClause conflict_clause_of(duckdb::ClientContext& context,
                                   const duckdb::SQLStatement& statement);
 
@@ -29,7 +16,7 @@ ConflictClause conflict_clause_of(duckdb::ClientContext& context,
 void handle_repeated_keys(duckdb::Binder& binder, duckdb::LogicalMergeInto& merge,
                           const ConflictClause& clause);
 
-/// Throws 21000.
+/// Throws SQLSTATE 21000 (cardinality_violation).
 [[noreturn]] void reject_second_change(bool is_upsert);
 
 }  // namespace dlog::duck

@@ -72,7 +72,7 @@ TEST_CASE("what a topic cannot do is refused in words") {
         REQUIRE_MESSAGE(answer.error.has_value(), text);
         CHECK_MESSAGE(answer.error->sqlstate == "0A000", text << ": " << answer.text());
     }
-    // None of them was an internal error, after which DuckDB would refuse everything.
+    // None of these was an internal error, after which DuckDB would reject all statements.
     CHECK(sql("SELECT count(*) FROM events") == "1\n");
 }
 
@@ -176,7 +176,7 @@ TEST_CASE("a transaction is PostgreSQL's") {
     CHECK(sql("INSERT INTO t VALUES (3)") == "");
     CHECK(sql("ROLLBACK") == "");
     CHECK(sql("SELECT n FROM t") == "1\n");
-    // A failure outside of a transaction leaves nothing behind.
+    // A failure outside a transaction has no lasting effect.
     CHECK(sql.run("SELECT absent").error.has_value());
     CHECK(sql("SELECT 1") == "1\n");
 }

@@ -1,4 +1,4 @@
-/// A value that an index has of each row, though no column has it: a property of a node.
+/// An indexed value that is computed from a row's columns, such as a property of a graph node.
 #pragma once
 
 #include <functional>
@@ -12,12 +12,12 @@
 namespace dlog::duck {
 
 struct ComputedValue {
-    /// Values of one name are computed in the same way, and share their indexes.
+    /// Values with the same name must be computed identically, because they share their indexes.
     std::string name;
-    /// The columns that it is computed of, as places in `KeyedRows::types`.
+    /// The input columns, as positions in `KeyedRows::types`.
     std::vector<duckdb::idx_t> columns;
-    /// Takes flat vectors of these columns. The bytes live until the next call, and have no data if
-    /// the row has no value.
+    /// Computes the value from flat vectors of `columns`. The bytes are valid until the next call.
+    /// `data()` is null if the row has no value.
     std::function<std::string_view(std::span<const duckdb::Vector* const> cells, duckdb::idx_t row)>
         at;
 };

@@ -1,4 +1,4 @@
-/// From a hash to the records that have it, for records that only become more.
+/// An append-only hash table from a hash to the records that have it.
 #pragma once
 
 #include <cstddef>
@@ -7,11 +7,11 @@
 
 namespace dlog::duck {
 
-/// The records with one hash are a chain, the newest first. A record's place is the number of
-/// records before it. Only 32 bits of a hash count: the caller compares the values.
+/// Records with the same hash form a chain, newest first. A record's position is the number of
+/// records added before it. Only 32 bits of the hash are used, so the caller must compare values.
 class HashChains {
   public:
-    /// Ends a chain.
+    /// Marks the end of a chain.
     static constexpr std::int32_t kNone = -1;
 
     /// Adds the next record. If it throws, nothing has changed.
@@ -30,12 +30,12 @@ class HashChains {
         std::uint32_t hash = 0;
         std::int32_t newest = kNone;
     };
-    /// The slot with this hash, or the free one where it belongs.
+    /// Returns the slot with this hash, or the free slot where it belongs.
     [[nodiscard]] static std::size_t find(const std::vector<Slot>& slots, std::uint32_t hash);
 
     std::vector<Slot> slots_ = std::vector<Slot>(16);  ///< a power of two, at most half full
     std::size_t used_ = 0;
-    std::vector<std::int32_t> former_;  ///< by place
+    std::vector<std::int32_t> former_;  ///< the next older record of each chain, by position
 };
 
 }  // namespace dlog::duck

@@ -12,11 +12,10 @@
 namespace dlog::duck {
 namespace {
 
-using duckdb::idx_t;
 using duckdb::Value;
 
-/// More values than these in IN lists are left to a scan.
-constexpr std::size_t kGroupsMost = 2000;
+/// IN lists with more value combinations than this are not looked up in the index.
+constexpr std::size_t kGroupsMax = 2000;
 
 std::string index_key_of(const Value& value, const SortColumn& column) {
     duckdb::DataChunk row;
@@ -27,8 +26,9 @@ std::string index_key_of(const Value& value, const SortColumn& column) {
     return duckdb::FlatVector::GetData<duckdb::string_t>(key)[0].GetString();
 }
 
-/// The one with the fewest values. Null if the column has none.
-const ScanConditions::Choice* find_choice(const ScanConditions& conditions, idx_t column) {
+/// Returns the column's `=`, IN or IS NULL condition with the fewest values, or null if it has
+/// none.
+const ScanConditions::Choice* find_choice(const ScanConditions& conditions, duckdb::idx_t column) {
     const ScanConditions::Choice* best = nullptr;
     for (const auto& choice : conditions.choices)
         if (choice.column == column && (!best || choice.values.size() < best->values.size()))
@@ -36,26 +36,27 @@ const ScanConditions::Choice* find_choice(const ScanConditions& conditions, idx_
     return best;
 }
 
-/// Returns the keys of the fixed columns, one for each group.
+/// Returns one key prefix for each combination of values that the conditions allow in the leading
+/// index columns.
 std::vector<std::string> fix_columns(const ScanConditions& conditions, IndexPlan& plan) {
     std::vector<std::string> prefixes{""};
     for (const SortColumn& column : plan.index.columns) {
         const auto* const choice = find_choice(conditions, column.column);
-        if (choice == nullptr || prefixes.size() * choice->values.size() > kGroupsMost) break;
+        if (choice == nullptr || prefixes.size() * choice->values.size() > kGroupsMax) break;
         std::vector<std::string> longer;
         for (const Value& value : choice->values) {
             const std::string key = index_key_of(value, column);
             for (const std::string& prefix : prefixes) longer.push_back(prefix + key);
         }
-        sort_without_repeats(longer);
+        sort_unique(longer);
         prefixes = std::move(longer);
         ++plan.fixed_count;
     }
     return prefixes;
 }
 
-/// Narrows a range of the keys of `columns` as far as the bound is about the first of them. Returns
-/// false if it is about none.
+/// Narrows a key range over `columns` by the part of `bound` that matches their prefix. Returns
+/// false if no column matches.
 bool narrow_key_range(KeyRange& range, const ScanConditions::Bound& bound,
                       std::span<const SortColumn> columns) {
     const bool is_descending = columns.front().is_descending;
@@ -75,11 +76,11 @@ bool narrow_key_range(KeyRange& range, const ScanConditions::Bound& bound,
     return true;
 }
 
-/// Compares ORDER BY with the index. Returns whether the statement wants NULL first in the column
-/// after the fixed ones.
+/// Matches ORDER BY against the index. Returns whether the statement wants NULLS FIRST in the first
+/// index column that is not fixed to a value.
 bool follow_orders(const ScanConditions& conditions, IndexPlan& plan) {
     const std::span<const SortColumn> columns = plan.index.columns;
-    const auto is_constant = [&](idx_t column) {
+    const auto is_constant = [&](duckdb::idx_t column) {
         const auto* const choice = find_choice(conditions, column);
         return (choice != nullptr && choice->values.size() == 1) ||
                std::ranges::count(columns.first(plan.fixed_count), column, &SortColumn::column) > 0;
@@ -94,7 +95,7 @@ bool follow_orders(const ScanConditions& conditions, IndexPlan& plan) {
         plan.has_other_orders = !is_next || (!is_first && is_backward != plan.is_backward);
         if (plan.has_other_orders) break;
         plan.is_backward = is_backward;
-        // NULL in the first of them is a range of its own, which can be read first or last.
+        // The first column's NULLs are a separate range, which can be read first or last.
         if (is_first) has_nulls_first = order.has_nulls_first;
         plan.misplaces_nulls.push_back(!is_first && order.has_nulls_first != order.is_descending);
     }
@@ -102,7 +103,7 @@ bool follow_orders(const ScanConditions& conditions, IndexPlan& plan) {
     return has_nulls_first;
 }
 
-/// The ranges of the columns after the fixed ones, in the order in which they are read.
+/// Returns the key ranges of the index columns that are not fixed to a value, in read order.
 std::vector<KeyRange> find_ranges(const KeyedTable& table, const ScanConditions& conditions,
                                   bool has_nulls_first, IndexPlan& plan) {
     KeyRange all{.from = "", .to = after("")};
@@ -153,7 +154,7 @@ duckdb::Vector sort_keys(duckdb::DataChunk& rows, std::span<const SortColumn> co
     return keys;
 }
 
-/// The key of each column begins with a small byte, which says whether it is NULL.
+/// Each column's key begins with a NULL marker byte, which is less than 0xFF.
 std::string after(std::string key) {
     return std::move(key) + '\xFF';
 }
@@ -168,7 +169,7 @@ std::vector<IndexPlan> plan_indexes(const KeyedTable& table, const ScanCondition
         const std::vector<KeyRange> ranges = find_ranges(table, conditions, has_nulls_first, plan);
         const bool is_ordered = !plan.misplaces_nulls.empty();
         if (plan.fixed_count == 0 && !plan.is_bounded && !is_ordered) continue;
-        // The keys of facts are long, and their subjects have an index of their own.
+        // The keys of RDF triples are long, and the subject column has its own index.
         if (!plan.index.is_declared && !is_ordered && table.topic()->model == "facts") continue;
         for (const std::string& prefix : prefixes) {
             auto& group = plan.groups.emplace_back();

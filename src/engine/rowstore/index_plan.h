@@ -1,4 +1,4 @@
-/// Which indexes can find the rows that a statement needs, and which of their keys these rows have.
+/// Chooses the indexes that can serve a statement, and the key ranges to read from them.
 #pragma once
 
 #include <cstddef>
@@ -13,15 +13,15 @@
 
 namespace dlog::duck {
 
-/// Makes the keys of rows in an index: their bytes have the order of the rows. `rows` begins with
-/// the `columns`. The key of several columns is those of each one, joined.
+/// Encodes the index keys of `rows`, which begins with `columns`. Keys compare bytewise in row
+/// order. A multi-column key is the concatenation of its columns' keys.
 [[nodiscard]] duckdb::Vector sort_keys(duckdb::DataChunk& rows,
                                        std::span<const SortColumn> columns);
-/// Returns a bound above all keys that begin with the key of some columns, and below all later
-/// ones.
+/// Returns a bound above all keys with the prefix `key`, and below all later keys. `key` must
+/// consist of whole columns.
 [[nodiscard]] std::string after(std::string key);
 
-/// The keys from `from` on and below `to`.
+/// The half-open key range [`from`, `to`).
 struct KeyRange {
     std::string from;
     std::string to;
@@ -29,24 +29,25 @@ struct KeyRange {
 
 struct IndexPlan {
     TableIndex index;
-    /// So many of the index's first columns have one value within a group.
+    /// The number of leading index columns that `=`, IN or IS NULL fixes. Each combination of their
+    /// values is a group.
     std::size_t fixed_count = 0;
-    /// Each group has its ranges in the order in which they are read. No two ranges overlap.
+    /// The key ranges of each group, in read order. No two ranges overlap.
     std::vector<std::vector<KeyRange>> groups = {};
-    /// Whether a condition bounds the column after the fixed ones.
+    /// Whether a range condition restricts the first index column that is not fixed to a value.
     bool is_bounded = false;
 
-    /// Only so many rows of each group are needed, as `ScanConditions::limit` says.
+    /// The number of rows needed from each group; see `ScanConditions::limit`.
     std::optional<std::size_t> limit = {};
     bool is_backward = false;
-    /// One for each column after the fixed ones by which ORDER BY sorts as the index does. It is
-    /// true if that holds only as long as the column has no NULL.
+    /// One entry for each index column, after the equality-matched ones, whose order matches ORDER
+    /// BY. True means that the orders differ in where they put NULL.
     std::vector<bool> misplaces_nulls = {};
-    /// ORDER BY sorts by more than these, so all rows that tie with the last one are needed.
+    /// ORDER BY has further sort keys, so all rows that tie with the last row are needed.
     bool has_other_orders = false;
 };
 
-/// The plan that seems to read the fewest rows comes first.
+/// Returns the usable index plans, starting with the one estimated to read the fewest rows.
 [[nodiscard]] std::vector<IndexPlan> plan_indexes(const KeyedTable& table,
                                                   const ScanConditions& conditions);
 

@@ -10,11 +10,11 @@
 namespace dlog::duck {
 namespace {
 
-constexpr std::size_t kStepLeast = 16;
-/// So many rows are sorted in a few milliseconds.
+constexpr std::size_t kStepMin = 16;
+/// This many rows are sorted in a few milliseconds.
 constexpr std::size_t kSortedAtOnce = std::size_t{1} << 16;
 
-/// Eight bytes from `depth` on, as a number of the same order. Zeros follow the key's end.
+/// Returns eight key bytes from `depth` as a big-endian integer, padded with zeros.
 std::uint64_t word_at(std::string_view key, std::size_t depth) {
     std::uint64_t word = 0;
     if (depth < key.size())
@@ -22,7 +22,7 @@ std::uint64_t word_at(std::string_view key, std::size_t depth) {
     return std::endian::native == std::endian::little ? std::byteswap(word) : word;
 }
 
-/// The first number from `first` to `end` for which `is_below` is false.
+/// Binary search for the first number in [`first`, `end`) for which `is_below` is false.
 template <class IsBelow>
 std::size_t first_not_below(std::size_t first, std::size_t end, const IsBelow& is_below) {
     while (first < end) {
@@ -62,7 +62,7 @@ void OrderedIndex::Builder::sort_by_words(std::span<Entry> entries,
     const auto is_before = [](const Entry& one, const Entry& other) {
         return std::tie(one.word, one.place) < std::tie(other.word, other.place);
     };
-    // Rows often come in the order of their keys.
+    // Rows often arrive already in key order.
     if (std::is_sorted(entries.begin(), entries.end(), is_before)) return;
     if (entries.size() <= kSortedAtOnce)
         return std::sort(entries.begin(), entries.end(), is_before);
@@ -73,8 +73,8 @@ void OrderedIndex::Builder::sort_by_words(std::span<Entry> entries,
     sort_by_words(entries.subspan(half), check);
 }
 
-/// Sorts by the first eight bytes, then each run of equal ones by the next eight, and so on. So no
-/// comparison has to follow a pointer, even if all keys begin alike.
+/// Sorts by the first eight bytes, then each run of ties by the next eight, and so on. No
+/// comparison has to follow a pointer, even if all keys share a prefix.
 void OrderedIndex::Builder::sort(const std::function<void()>& check) {
     struct Run {
         std::span<Entry> entries;
@@ -92,7 +92,7 @@ void OrderedIndex::Builder::sort(const std::function<void()>& check) {
         while (!entries.empty()) {
             std::size_t count = 1;
             while (count < entries.size() && entries[count].word == entries[0].word) ++count;
-            // If one of them ends here, all are equal: no key is the beginning of another one.
+            // If one key ends here, all are equal, because no key is a prefix of another.
             if (count > 1 && key_of(entries[0]).size() > depth)
                 runs.push_back({.entries = entries.first(count), .depth = depth});
             entries = entries.subspan(count);
@@ -105,8 +105,8 @@ OrderedIndex OrderedIndex::Builder::finish(const std::function<void()>& check) &
     OrderedIndex index;
     index.places_.reserve(entries_.size());
     for (const Entry& entry : entries_) index.places_.push_back(entry.place);
-    // The kept keys take about one byte a row.
-    index.step_ = std::max(kStepLeast, keys_.size() / std::max<std::size_t>(entries_.size(), 1));
+    // The sampled keys take about one byte per row.
+    index.step_ = std::max(kStepMin, keys_.size() / std::max<std::size_t>(entries_.size(), 1));
     index.kept_starts_.reserve(entries_.size() / index.step_ + 2);
     index.kept_starts_.push_back(0);
     for (std::size_t rank = 0; rank < entries_.size(); rank += index.step_) {

@@ -1,4 +1,4 @@
-/// The places of rows, in the order of their keys.
+/// An in-memory index that lists row positions in key order.
 #pragma once
 
 #include <cstddef>
@@ -11,27 +11,27 @@
 
 namespace dlog::duck {
 
-/// It never changes, so any number of threads may read it. It takes about five bytes a row, however
-/// long the keys are: it keeps only some of them, and asks the caller for those in between.
-/// Keys are compared as bytes. Rows with equal keys are in the order of their places.
+/// Immutable, so any number of threads may read it. It takes about five bytes per row regardless of
+/// key length, because it stores only a sample of the keys and gets the others from a callback.
+/// Keys are compared bytewise, and rows with equal keys are ordered by position.
 class OrderedIndex {
   public:
-    /// Holds all keys until the index is made.
+    /// Buffers all keys until the index is built.
     class Builder {
       public:
-        /// The memory that a row takes meanwhile, beside its key.
+        /// The memory per row during the build, excluding its key.
         static constexpr std::size_t kRowBytes = 24;
 
-        /// No key may be the beginning of another one. All keys together have less than 4 GiB.
+        /// No key may be a proper prefix of another. The keys must total less than 4 GiB.
         void add(std::string_view key, std::uint32_t place);
         void reserve(std::size_t row_count) { entries_.reserve(row_count); }
         [[nodiscard]] std::size_t bytes() const;
-        /// Calls `check` now and then, which may throw to end a long sort.
+        /// Calls `check` periodically, which may throw to cancel a long sort.
         [[nodiscard]] OrderedIndex finish(const std::function<void()>& check) &&;
 
       private:
         struct Entry {
-            std::uint64_t word = 0;   ///< the eight bytes of the key by which it is sorted now
+            std::uint64_t word = 0;   ///< the eight key bytes that the current pass sorts by
             std::uint32_t start = 0;  ///< in `keys_`
             std::uint32_t place = 0;
         };
@@ -41,15 +41,15 @@ class OrderedIndex {
         static void sort_by_words(std::span<Entry> entries, const std::function<void()>& check);
 
         std::vector<Entry> entries_;
-        std::string keys_;  ///< each behind its length
+        std::string keys_;  ///< each key is prefixed by its length
     };
 
-    /// Returns the key of the row at a place.
+    /// Returns the key of the row at a position.
     using KeyAt = std::function<std::string(std::uint32_t place)>;
 
     /// Returns how many rows have a key below `bound`.
     [[nodiscard]] std::size_t rank_of(std::string_view bound, const KeyAt& key_at) const;
-    /// By rank.
+    /// The row positions in key order.
     [[nodiscard]] std::span<const std::uint32_t> places() const { return places_; }
     [[nodiscard]] std::size_t bytes() const;
 
@@ -57,10 +57,10 @@ class OrderedIndex {
     [[nodiscard]] std::string_view kept_key(std::size_t number) const;
 
     std::vector<std::uint32_t> places_;
-    /// It keeps the keys of the ranks that are multiples of this.
+    /// The sampling interval: the keys of ranks that are multiples of this are stored.
     std::size_t step_ = 1;
     std::string kept_keys_;
-    std::vector<std::uint32_t> kept_starts_;  ///< and the end of the last one
+    std::vector<std::uint32_t> kept_starts_;  ///< offsets in `kept_keys_`, plus its end
 };
 
 }  // namespace dlog::duck

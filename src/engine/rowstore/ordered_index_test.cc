@@ -17,7 +17,7 @@ OrderedIndex ordered_index_of(const std::vector<std::string>& keys,
     return std::move(builder).finish(check);
 }
 
-/// The zero at their ends keeps each from being the beginning of another.
+/// The trailing zero byte keeps any key from being a prefix of another.
 std::vector<std::string> random_keys(std::size_t count, const std::string& beginning) {
     std::mt19937 random(static_cast<unsigned>(count));
     std::vector<std::string> keys(count, beginning);

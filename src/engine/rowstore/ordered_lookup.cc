@@ -2,13 +2,12 @@
 
 #include <algorithm>
 #include <iterator>
-#include <optional>
 #include <span>
 #include <utility>
 
 #include "base/assert.h"
-#include "tables/keyed_rows.h"
 #include "rowstore/sorted_part.h"
+#include "tables/keyed_rows.h"
 
 namespace dlog::duck {
 namespace {
@@ -17,14 +16,15 @@ using duckdb::DataChunk;
 using duckdb::idx_t;
 using Places = std::span<const std::uint32_t>;
 
-/// A scan reads so many rows in the time in which one is read by its place.
+/// A scan reads this many rows in the time that it takes to fetch one row by position.
 constexpr std::int64_t kOrderedScanFactor = 100;
-/// So many rows are read by their places in the time that it takes to plan the scan of a partition.
+/// This many rows can be fetched by position in the time that it takes to plan one partition's
+/// scan.
 constexpr std::int64_t kOrderedFewRows = 500;
-/// The search for both ends of a range takes as long as it takes to read so many rows.
+/// Searching for both ends of a range costs as much as fetching this many rows.
 constexpr std::size_t kRowsOfSearch = 4;
 
-/// Reads the rows of one plan. Its functions return false if a scan has to find them instead.
+/// Executes one index plan. Its functions return false if the caller must fall back to a scan.
 class OrderedLookup {
   public:
     OrderedLookup(duckdb::ClientContext& context, const SeenRows& seen,
@@ -53,7 +53,8 @@ class OrderedLookup {
             return nullptr;
         std::vector<SortedPart> parts;
         bool has_all = true;
-        // Each partition has to learn that its index is wanted, so the loop does not end early.
+        // Do not stop at the first missing index: each partition counts its misses to decide when
+        // to build one.
         for (const auto& [view, end] : seen_.views) {
             auto more = SortedPart::open(context_, *view, end, plan_);
             has_all = has_all && more;
@@ -95,7 +96,8 @@ class OrderedLookup {
         return true;
     }
 
-    /// The first rows of all are among the first ones of each part and group.
+    /// For a LIMIT, reads the first rows of each row store part and each group of key ranges. The
+    /// overall first rows are among them.
     bool read_first(std::vector<SortedPart>& parts) {
         for (SortedPart& part : parts)
             for (const auto& group : plan_.groups)
@@ -103,21 +105,21 @@ class OrderedLookup {
         return true;
     }
 
-    /// Takes so many places off the side at which the walk begins.
+    /// Removes and returns `count` positions from the end at which the traversal starts.
     Places take(Places& places, std::size_t count) const {
         const std::size_t rest = places.size() - count;
         return plan_.is_backward ? std::exchange(places, places.first(rest)).last(count)
                                  : std::exchange(places, places.last(rest)).first(count);
     }
 
-    /// Reads rows in the order of the index until enough of them have passed the filters.
+    /// Reads rows in index order until enough of them have passed the filters.
     bool walk(SortedPart& part, const std::vector<KeyRange>& ranges) {
         const std::size_t enough = found_->Count() + *plan_.limit;
         std::size_t missed = 0;
         for (const KeyRange& range : ranges) {
             Places rest = found_->Count() < enough ? places_in(part, range) : Places();
             while (!rest.empty()) {
-                // The more rows have failed, the more are read at once.
+                // The batch grows with the number of rows that the filters have rejected.
                 const std::size_t before = found_->Count();
                 const Places next = take(rest, std::min(rest.size(), enough - before + missed));
                 if (!take_room(next.size()) || !read(part, next)) return false;
@@ -129,8 +131,8 @@ class OrderedLookup {
         return true;
     }
 
-    /// If the index does not decide the whole order, the rows that tie with the `last` one may come
-    /// before it. They are the next ones in `rest`.
+    /// If the index does not determine the full order, rows that tie with `last` may sort before
+    /// it. Reads those rows, which come next in `rest`.
     bool read_ties(SortedPart& part, std::uint32_t last, Places rest) {
         std::size_t count = 0;
         for (const bool misplaces_nulls : plan_.misplaces_nulls) {
@@ -149,7 +151,7 @@ class OrderedLookup {
         return take_room(ties.size()) && read(part, ties);
     }
 
-    /// Keeps those of the rows that the statement sees and its transaction has not changed.
+    /// Collects the rows that are visible to the statement and not in its transaction's write set.
     bool read(SortedPart& part, Places places) {
         std::vector<idx_t> columns = columns_;
         const auto add_if_needed = [&](RowPart which) {
@@ -163,7 +165,7 @@ class OrderedLookup {
             const std::string text(bytes_at(rows.data[key], row));
             const auto number =
                 duckdb::FlatVector::GetData<std::int32_t>(rows.data[partition])[row];
-            return seen_.changes->find(text, stray_in(*seen_.table.topic(), number, text)) !=
+            return seen_.changes->find(text, misplaced_in(*seen_.table.topic(), number, text)) !=
                    nullptr;
         };
         bool is_good = true;
@@ -184,7 +186,8 @@ class OrderedLookup {
         return is_good;
     }
 
-    /// If a filter fails for a row, the plan with a scan decides whether the statement does.
+    /// Returns false if a filter throws. The fallback scan then decides whether the statement
+    /// fails.
     bool filter(DataChunk& rows) {
         try {
             for (const auto& filter : filters_) {
@@ -200,7 +203,7 @@ class OrderedLookup {
         }
     }
 
-    /// Adds all rows that the transaction has written: the plan's own filters choose among them.
+    /// Adds all rows that the transaction has written. The plan's own filters apply to them later.
     void add_changes() {
         KeyedRows rows(context_, seen_.table);
         const auto add_rows = [&] {
@@ -223,7 +226,7 @@ class OrderedLookup {
     const IndexPlan& plan_;
     const std::vector<idx_t>& columns_;
     const bool has_changes_;
-    /// A scan would be faster than to read more rows than these.
+    /// The remaining row budget. Beyond it, a scan would be faster.
     std::size_t room_;
     std::vector<std::unique_ptr<duckdb::ExpressionExecutor>> filters_;
     duckdb::unique_ptr<duckdb::ColumnDataCollection> found_;

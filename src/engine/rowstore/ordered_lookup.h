@@ -1,29 +1,29 @@
-/// Finds rows of a keyed table by the ordered indexes of its views, without a scan.
+/// Finds rows of a keyed table through the ordered indexes of its row stores, without a scan.
 #pragma once
 
 #include <cstdint>
 #include <vector>
 
-#include "tables/write_set.h"
 #include "duck/duckdb.h"
 #include "rowstore/index_plan.h"
-#include "tables/keyed_table.h"
 #include "rowstore/scan_conditions.h"
 #include "rowstore/store_state.h"
+#include "tables/keyed_table.h"
+#include "tables/write_set.h"
 
 namespace dlog::duck {
 
-/// The rows that a statement sees: those of the `views`, with its `changes`.
+/// The rows that a statement sees: the row store snapshots, overlaid with its write set.
 struct SeenRows {
     const KeyedTable& table;
-    std::vector<ViewAt> views;
-    /// Null for a statement that reads the past.
+    std::vector<StoreAt> views;
+    /// Null for a time travel query.
     const Changes* changes = nullptr;
 };
 
-/// Returns all rows that the statement needs by its `conditions`, and maybe some more, in any
-/// order. They have the `columns`, which are places in `KeyedRows::types`. Returns null if a scan
-/// would be faster, or the statement has to do without the index. Throws.
+/// Returns a superset of the rows that `conditions` requires, in any order. The rows have
+/// `columns`, which are positions in `KeyedRows::types`. Returns null if a scan would be faster or
+/// the index is unavailable. May throw.
 [[nodiscard]] duckdb::unique_ptr<duckdb::ColumnDataCollection> find_ordered_rows(
     duckdb::ClientContext& context, const SeenRows& seen, const std::vector<duckdb::idx_t>& columns,
     const ScanConditions& conditions, const IndexPlan& plan);

@@ -1,4 +1,4 @@
-/// Which statements use an ordered index, and that they find what a scan finds.
+/// Checks which statements use an ordered index, and that they return the same rows as a scan.
 #include <doctest/doctest.h>
 
 #include "instance/testing_session.h"

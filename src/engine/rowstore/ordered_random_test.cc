@@ -1,4 +1,4 @@
-/// Random questions that ordered indexes can answer, compared with a plain model of the table.
+/// Random queries that ordered indexes can serve, compared with a simple model of the table.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -32,7 +32,7 @@ struct Order {
     }
 };
 
-/// It selects the columns that it sorts by, so the order of rows that tie does not show.
+/// A query selects only the columns that it sorts by, so the order of tied rows does not matter.
 struct Question {
     std::string where = "true";
     std::vector<std::function<bool(const IndexedRow&)>> conditions;
@@ -219,7 +219,7 @@ class IndexComparison {
         }
     }
 
-    /// DuckDB gives up its cache before a statement fails for want of memory.
+    /// DuckDB evicts its cache before a statement fails with an out-of-memory error.
     void evict() {
         REQUIRE(engine_->table_memory().index_bytes > 0);
         (void)sql_("CREATE TEMP TABLE large AS SELECT range, range + 1 FROM range(1e9::BIGINT)");
@@ -227,7 +227,7 @@ class IndexComparison {
     }
 
     Chance chance_;
-    /// Each has a row, or deletes that row's key.
+    /// Each record writes a row, or deletes that row's key.
     std::vector<std::pair<IndexedRow, bool>> records_;
     const std::shared_ptr<TestingLog> log_ = std::make_shared<TestingLog>();
     const std::unique_ptr<Engine> engine_;
@@ -236,9 +236,9 @@ class IndexComparison {
 };
 
 TEST_CASE("ordered indexes find the rows of a plain model: now, in the past, in a transaction") {
-    // Few rows, which go from the tail to the file and to the history all the time.
+    // Few rows, which are constantly merged from the tail into `base` and `hist`.
     IndexComparison(1, 60, 23).run(15, 9);
-    // So many that the order of the tail is kept, and that an index does not always pay.
+    // Enough rows that the tail's index is cached, and that an index is not always worthwhile.
     IndexComparison(2, 4000, 5000).run(12, 1000);
 }
 

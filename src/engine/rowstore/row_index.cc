@@ -22,7 +22,7 @@ const std::array<std::uint64_t, 2>& secret() {
     return drawn;
 }
 
-/// Both halves of the product, as in wyhash.
+/// XORs both halves of the 128-bit product, as in wyhash.
 std::uint64_t mix(std::uint64_t one, std::uint64_t other) {
     const auto product = static_cast<__uint128_t>(one) * other;
     return static_cast<std::uint64_t>(product) ^ static_cast<std::uint64_t>(product >> 64U);
@@ -47,7 +47,7 @@ std::uint64_t hash_of(std::string_view bytes) {
 RowIndex::RowIndex(std::span<const Entry> entries)
     : starts_(entries.size() / kBucketRows + 2), marks_(entries.size()), rows_(entries.size()) {
     DLOG_ASSERT(entries.size() <= UINT32_MAX, entries.size());
-    // A counting sort. Each start is its bucket's end at first, and moves back with each row.
+    // A counting sort. Each start begins at its bucket's end, and is decremented for each row.
     for (const Entry& entry : entries) ++starts_[bucket_of(entry.hash)];
     std::partial_sum(starts_.begin(), starts_.end(), starts_.begin());
     for (const Entry& entry : entries) {
@@ -58,7 +58,7 @@ RowIndex::RowIndex(std::span<const Entry> entries)
     DLOG_ASSERT(starts_.front() == 0 && starts_.back() == entries.size(), starts_.back());
 }
 
-/// By the high bits, so that the low ones are left for the mark.
+/// Uses the high bits, so that the low bits remain independent for `marks_`.
 std::size_t RowIndex::bucket_of(std::uint32_t hash) const {
     return (starts_.size() - 1) * hash >> 32U;
 }

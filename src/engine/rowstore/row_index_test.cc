@@ -17,7 +17,7 @@ RowIndex row_index_of(const std::vector<std::string>& values) {
 }
 
 TEST_CASE("an index finds each row, and few others, in six bytes a row") {
-    // Built alike, as the keys of facts are.
+    // Similar strings, like the keys of RDF triples.
     std::vector<std::string> keys;
     for (int i = 0; i < 100'000; ++i)
         keys.push_back("[\"<u" + std::to_string(i / 7) + ">\",\"" + std::to_string(i) + "\"]");

@@ -21,7 +21,7 @@ std::vector<std::uint64_t> hashes_of(const Values& values) {
     return hashes;
 }
 
-/// Returns false if there is no index, or if it names more than `most` places.
+/// Returns false if there is no index, or if it yields more than `most` positions.
 bool find_places(const RowIndex* index, std::span<const std::uint64_t> hashes, std::size_t most,
                  std::vector<std::int64_t>& places) {
     return index != nullptr && std::ranges::all_of(hashes, [&](std::uint64_t hash) {
@@ -29,7 +29,7 @@ bool find_places(const RowIndex* index, std::span<const std::uint64_t> hashes, s
            });
 }
 
-/// `values` are in order.
+/// `values` must be sorted.
 bool is_in_sorted(std::span<const std::string_view> values, std::string_view bytes) {
     return bytes.data() != nullptr && std::ranges::binary_search(values, bytes);
 }
@@ -37,14 +37,14 @@ bool is_in_sorted(std::span<const std::string_view> values, std::string_view byt
 }  // namespace
 
 RowLookup::RowLookup(duckdb::ClientContext& context, const KeyedTable& table,
-                     std::span<const ViewAt> views, std::vector<idx_t> columns)
+                     std::span<const StoreAt> views, std::vector<idx_t> columns)
     : context_(context),
       partition_count_(table.topic()->partition_count),
       key_text_column_(table.sources().size() + static_cast<idx_t>(RowPart::kKey)),
       columns_(std::move(columns)) {
     for (const auto& [view, end] : views) {
         DLOG_ASSERT(view->indexes != nullptr);
-        partitions_.push_back({*view, end, ViewPart::all(context, *view, end)});
+        partitions_.push_back({*view, end, StorePart::all(context, *view, end)});
     }
     if (const auto key = table.key_columns(); !key.empty()) key_column_ = key.front();
 }
@@ -58,7 +58,7 @@ bool RowLookup::find_merged(Candidates& found, idx_t column, std::span<const std
 
 bool RowLookup::find_by_keys(std::vector<std::string_view> keys, const FindMerged& find,
                              const Use& use) {
-    sort_without_repeats(keys);
+    sort_unique(keys);
     const bool is_routed = partitions_.size() > 1 && key_column_;
     std::vector<std::vector<std::string_view>> by_home;
     if (is_routed) {
@@ -77,7 +77,7 @@ bool RowLookup::find_by_keys(std::vector<std::string_view> keys, const FindMerge
             if (!version) merged.push_back(key);
             if (version && !version->is_gone()) in_tail.push_back(version->place);
         }
-        for (ViewPart& part : parts) {
+        for (StorePart& part : parts) {
             Candidates& found = all.emplace_back(view, part);
             if (part.is_tail())
                 found.places.swap(in_tail);
@@ -116,7 +116,7 @@ std::optional<std::vector<RowLookup::Candidates>> RowLookup::find_in_parts(std::
     std::vector<Candidates> all;
     for (Partition& partition : partitions_) {
         std::size_t count = 0;
-        for (ViewPart& part : partition.parts) {
+        for (StorePart& part : partition.parts) {
             if (!find(all.emplace_back(partition.view, part), most)) return std::nullopt;
             count += all.back().places.size();
         }
@@ -127,7 +127,7 @@ std::optional<std::vector<RowLookup::Candidates>> RowLookup::find_in_parts(std::
 
 bool RowLookup::find_values(idx_t column, std::vector<std::string_view> values, std::size_t most,
                             const Use& use) {
-    sort_without_repeats(values);
+    sort_unique(values);
     const std::vector<std::uint64_t> hashes = hashes_of(values);
     auto all = find_in_parts(most, [&](Candidates& found, std::size_t room) {
         if (!found.part.is_tail()) return find_merged(found, column, hashes, room, Making::kAtOnce);
@@ -143,7 +143,7 @@ bool RowLookup::find_computed(const ComputedValue& value, std::span<const std::s
                               std::size_t most, const Use& use) {
     const std::vector<std::uint64_t> hashes = hashes_of(values);
     auto all = find_in_parts(most, [&](Candidates& found, std::size_t room) {
-        const ViewState& view = found.view;
+        const StoreState& view = found.view;
         if (found.part.is_tail())
             return view.tail_rows->find(context_, view.tail_count, value, hashes, room,
                                         found.places);
@@ -159,7 +159,8 @@ void RowLookup::read(std::vector<Candidates> all, std::optional<idx_t> column,
                      std::span<const std::string_view> values, const Use& use) {
     std::vector<idx_t> columns = columns_;
     const std::size_t value = column ? add_column(columns, *column) : 0;
-    // A key that is no UTF-8 is stored as a text that a row's key could be. Its columns are NULL.
+    // A non-UTF-8 key is stored in an escaped form that could equal a valid key. Its key columns
+    // are NULL.
     const bool is_by_key = key_column_ && column == key_text_column_;
     const std::size_t own_key = is_by_key ? add_column(columns, *key_column_) : 0;
     const auto use_wanted = [&](duckdb::DataChunk& rows, std::span<const idx_t> seen) {

@@ -1,4 +1,5 @@
-/// Finds rows of a keyed table by the indexes of its views, without a plan and without a scan.
+/// Finds rows of a keyed table through the hash indexes of its row stores, without a plan or a
+/// scan.
 #pragma once
 
 #include <cstddef>
@@ -11,78 +12,80 @@
 #include <vector>
 
 #include "duck/duckdb.h"
-#include "tables/keyed_rows.h"
 #include "rowstore/store_indexes.h"
 #include "rowstore/store_part.h"
 #include "rowstore/store_state.h"
+#include "tables/keyed_rows.h"
 
 namespace dlog::duck {
 
-/// Finds the rows of some partitions. The transaction's own changes are not among them. For one
-/// thread, within the transaction that sees the views so.
+/// Finds rows in some partitions, ignoring the transaction's own writes. Use it on one thread,
+/// within the transaction that owns the snapshots.
 ///
-/// Its functions return false if the statement has to do without an index, and have not called
-/// `use` then. They throw.
+/// The functions return false, without having called `use`, if no index is available. They may
+/// throw.
 class RowLookup {
   public:
-    /// The row begins with the columns that were asked for, and lives until the call returns.
+    /// The row begins with the requested columns, and is valid only during the call.
     using Use = std::function<void(duckdb::DataChunk& rows, duckdb::idx_t row)>;
 
-    /// `columns` are places in `KeyedRows::types`, but not that of `gone`.
+    /// `columns` are positions in `KeyedRows::types`, and must not include `gone`.
     RowLookup(duckdb::ClientContext& context, const KeyedTable& table,
-              std::span<const ViewAt> views, std::vector<duckdb::idx_t> columns);
+              std::span<const StoreAt> views, std::vector<duckdb::idx_t> columns);
 
-    /// From now on keys also find the rows whose records have a key that fits no row's columns, or
-    /// belongs in another partition.
-    void include_misfits() { key_column_.reset(); }
-    /// `keys` are as `RowKeys` writes them.
+    /// Makes key lookups also find records whose key does not match the key columns, or belongs in
+    /// another partition.
+    void include_invalid_keys() { key_column_.reset(); }
+    /// `keys` are record keys, as encoded by `RowKeys`.
     [[nodiscard]] bool find_keys(std::vector<std::string_view> keys, Making making, const Use& use);
-    /// Like `find_keys`, but reads all keys of the table if there is no index.
+    /// Like `find_keys`, but scans the table's keys if there is no index.
     void search_keys(std::vector<std::string_view> keys, const Use& use);
-    /// `values` are as `bytes_at` reads them in the column. Also returns false if about `most` rows
-    /// or more would have to be read.
+    /// `values` are encoded as `bytes_at` returns them for the column. Also returns false if about
+    /// `most` rows or more would have to be read.
     [[nodiscard]] bool find_values(duckdb::idx_t column, std::vector<std::string_view> values,
                                    std::size_t most, const Use& use);
-    /// Like `find_values`, but may find some rows with other values too.
+    /// Like `find_values`, but may also return rows with other values.
     [[nodiscard]] bool find_computed(const ComputedValue& value,
                                      std::span<const std::string> values, std::size_t most,
                                      const Use& use);
 
   private:
     struct Partition {
-        const ViewState& view;
+        const StoreState& view;
         std::int64_t end;
-        std::vector<ViewPart> parts;
+        std::vector<StorePart> parts;
     };
-    /// The rows of one part that may be wanted.
+    /// The candidate rows in one part of a row store.
     struct Candidates {
-        const ViewState& view;
-        ViewPart& part;
+        const StoreState& view;
+        StorePart& part;
         std::vector<std::int64_t> places = {};
     };
-    /// Adds to the places of one part, up to that many. Returns false if it cannot.
+    /// Adds up to `most` candidate positions for one part. Returns false on failure.
     using Find = std::function<bool(Candidates&, std::size_t most)>;
-    /// Adds the places of these keys in `base` or `hist`. Returns false if it cannot.
+    /// Adds the row positions of `keys` in a row store's on-disk table, `base` or `hist`. Returns
+    /// false on failure.
     using FindMerged = std::function<bool(Candidates&, std::span<const std::string_view> keys)>;
 
     [[nodiscard]] bool find_by_keys(std::vector<std::string_view> keys, const FindMerged& find,
                                     const Use& use);
-    /// Returns nothing if `find` fails for a part. The partitions share `most`.
+    /// Returns nothing if `find` fails for a part. The limit `most` applies to all partitions
+    /// together.
     [[nodiscard]] std::optional<std::vector<Candidates>> find_in_parts(std::size_t most,
                                                                        const Find& find);
     [[nodiscard]] bool find_merged(Candidates& found, duckdb::idx_t column,
                                    std::span<const std::uint64_t> hashes, std::size_t most,
                                    Making making);
-    /// Calls `use` for those that the statement sees and that have one of the `values`, which are
-    /// in order. Without a column, the values do not count.
+    /// Calls `use` for each visible candidate whose `column` has one of the sorted `values`.
+    /// Without a column, `values` is ignored.
     void read(std::vector<Candidates> all, std::optional<duckdb::idx_t> column,
               std::span<const std::string_view> values, const Use& use);
 
     duckdb::ClientContext& context_;
     const std::int32_t partition_count_;
-    const duckdb::idx_t key_text_column_;  ///< the place of `RowPart::kKey`
+    const duckdb::idx_t key_text_column_;  ///< the position of `RowPart::kKey`
     const std::vector<duckdb::idx_t> columns_;
-    std::optional<duckdb::idx_t> key_column_;  ///< the first of the PRIMARY KEY
+    std::optional<duckdb::idx_t> key_column_;  ///< the first PRIMARY KEY column
     std::vector<Partition> partitions_;
 };
 

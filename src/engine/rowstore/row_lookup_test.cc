@@ -1,4 +1,4 @@
-/// Rows that an index finds are those that a scan finds, whatever becomes of the view meanwhile.
+/// An index finds the same rows as a scan, however the row store changes meanwhile.
 #include <doctest/doctest.h>
 #include <unistd.h>
 
@@ -13,7 +13,7 @@ namespace {
 /// EXPLAIN shows this operator if an index has found the rows.
 constexpr std::string_view kByIndex = "COLUMN_DATA_SCAN";
 
-/// With `|| ''` behind the column, no index is used.
+/// Appending `|| ''` to the column prevents index use.
 void compare_with_scan(TestingSession& sql, const std::string& from, const std::string& column,
                        const std::string& value) {
     const std::string select = "SELECT subject, predicate, object, source, _offset FROM " + from;
@@ -88,21 +88,21 @@ TEST_CASE("a key that is no UTF-8 is not taken for the text that it is shown as"
 }
 
 TEST_CASE("rows are found by their keys after DuckDB has moved them in the file") {
-    const auto folder =
+    const auto dir =
         std::filesystem::temp_directory_path() / ("dlog-lookup-" + std::to_string(getpid()));
     const auto log = std::make_shared<TestingLog>();
     {
-        const auto engine = *open_engine({.tables_folder = folder, .table_tail_records = 1000});
+        const auto engine = *open_engine({.tables_dir = dir, .table_tail_records = 1000});
         TestingSession sql(log, *engine);
         TestingSession old(log, *engine);
-        // The index is made after a few lookups. `step` is that of the ids that are left.
+        // The index is built after a few lookups. `step` is the distance between the remaining ids.
         const auto check = [](TestingSession& session, int step) {
             for (int id = 0; id < 60'000; id += 2'999)
                 REQUIRE(session("SELECT n FROM t WHERE id = $1", {std::to_string(id)}) ==
                         (id % step == 0 ? std::to_string(id) + "\n" : ""));
         };
         REQUIRE(sql("CREATE TABLE t (id BIGINT PRIMARY KEY, n BIGINT, filler VARCHAR)") == "");
-        // Each merge writes enough for a checkpoint, which joins row groups that are half empty.
+        // Each merge writes enough for a checkpoint, which combines half-empty row groups.
         REQUIRE(sql("INSERT INTO t SELECT range, range, repeat(md5(range::VARCHAR), 20) "
                     "FROM range(60000)") == "");
         REQUIRE(old("BEGIN") == "");
@@ -120,7 +120,7 @@ TEST_CASE("rows are found by their keys after DuckDB has moved them in the file"
         check(sql, 1);
         check(old, 6);
     }
-    std::filesystem::remove_all(folder);
+    std::filesystem::remove_all(dir);
 }
 
 }  // namespace

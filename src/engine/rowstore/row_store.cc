@@ -7,36 +7,36 @@
 
 #include "base/assert.h"
 #include "duck/errors.h"
-#include "tables/keyed_rows.h"
-#include "tables/scan_plan.h"
-#include "rowstore/tail.h"
-#include "rowstore/tail_rows.h"
 #include "rowstore/store_indexes.h"
 #include "rowstore/store_merge.h"
 #include "rowstore/store_ranks.h"
+#include "rowstore/tail.h"
+#include "rowstore/tail_rows.h"
+#include "tables/keyed_rows.h"
+#include "tables/scan_plan.h"
 
 namespace dlog::duck {
 namespace {
 
 using duckdb::KeywordHelper;
 
-/// A merge reads all keys of `base`, so `tail` may grow to this part of it first.
+/// A merge scans all keys of `base`, so `tail` may first grow to 1/kBasePart of its rows.
 constexpr std::int64_t kBasePart = 20;
-/// If another thread merges in time, a statement does so only when `tail` is so much longer.
+/// If a background thread does the merges, a statement merges only when `tail` reaches this many
+/// times the normal threshold.
 constexpr std::int64_t kStatementPatience = 3;
-/// While a long stretch is read, only a full `tail` is merged.
+/// While replaying a long offset range, merge only when `tail` is full.
 constexpr std::int64_t kEndlessPatience = 1 << 20;
-/// `tail` takes so many bytes of records at a time: one compressed batch can hold gigabytes.
+/// Records are added to `tail` in slices of this size: one compressed batch can hold gigabytes.
 constexpr std::size_t kAddedBytes = std::size_t{256} << 10;
-/// If all tails together are too large, shorter ones than this are left alone all the same.
-constexpr std::size_t kMergedBytesLeast = std::size_t{64} << 10;
-/// Runs that wait for a thread which is reading the log, or for an earlier run.
-constexpr std::size_t kWaitingRunsMost = 256;
-constexpr std::size_t kWaitingBytesMost = std::size_t{16} << 10;  ///< of one run
-/// A copy is worth asking for if it saves so many times the records that a view's file may lack
-/// anyway.
+/// Tails smaller than this are not merged, even if all tails together exceed the memory limit.
+constexpr std::size_t kMergedBytesMin = std::size_t{64} << 10;
+/// The maximum number of local commits whose records may be queued for `tail`.
+constexpr std::size_t kWaitingRunsMax = 256;
+constexpr std::size_t kWaitingBytesMax = std::size_t{16} << 10;  ///< per run
+/// A copy is requested only if it saves replaying this many times `tail_max` records.
 constexpr std::int64_t kCopyFactor = 3;
-/// Statements may still want what is just too old for others.
+/// Extra history to keep, because a running statement may need a version that has just expired.
 constexpr std::int64_t kSpareMs = 600'000;
 
 std::string sql_quoted(const std::string& name) {
@@ -48,17 +48,17 @@ std::string column_definitions(const RowShape& shape) {
     std::string definitions;
     for (std::size_t i = 0; i < shape.fields.size(); ++i) {
         definitions += "c" + std::to_string(i) + " " + shape.types[i].ToString();
-        // The ids of elements are random, so packing saves little. To read one that is packed,
-        // DuckDB unpacks up to 2,048.
+        // Graph element ids are random, so compression saves little. To read one compressed value,
+        // DuckDB decompresses up to 2,048.
         const bool is_id = shape.is_graph && shape.types[i] == duckdb::LogicalType::BIGINT;
-        // To unpack one number of 128 bits takes DuckDB 200 microseconds. Each refresh of a
-        // materialized view, which has no key columns, reads rows one by one.
+        // DuckDB takes 200 microseconds to decompress one 128-bit number. A materialized view,
+        // which has no key columns, is read row by row at each refresh.
         const bool is_wide = shape.types[i].InternalType() == duckdb::PhysicalType::INT128;
         const bool is_refreshed = !has_key && !shape.types[i].IsNested();
         definitions +=
             is_id || is_wide || is_refreshed ? " USING COMPRESSION uncompressed, " : ", ";
     }
-    // No two keys are equal. Finding that out would cost an eighth of a merge.
+    // Keys are unique, and DuckDB's compression analysis of them would cost an eighth of a merge.
     const std::string packing = has_key ? "" : " USING COMPRESSION uncompressed";
     return definitions + "key VARCHAR USING COMPRESSION uncompressed, rest JSON" + packing +
            ", error VARCHAR, moment TIMESTAMPTZ" + packing + ", pos BIGINT" + packing +
@@ -71,64 +71,67 @@ std::int64_t first_at(contract::Log& log, const contract::TopicPtr& topic, std::
         .at(static_cast<std::size_t>(partition));
 }
 
-/// The first offset that AT may still ask for, and somewhat before it.
+/// Returns an offset slightly before the earliest one that time travel may still request.
 std::int64_t history_start(contract::Log& log, const contract::TopicPtr& topic,
                            std::int32_t partition) {
     return first_at(log, topic, partition, now_ms() - topic->history_ms - kSpareMs);
 }
 
-bool ranks_by_header(const TableView::Reader& reader) {
+bool ranks_by_header(const RowStore::Reader& reader) {
     return reader.topic->strategy.kind == CompactionStrategy::Kind::kHeader;
 }
 
-void stop_if_unwanted(const TableView::Reader& reader) {
+void stop_if_unwanted(const RowStore::Reader& reader) {
     if (reader.is_unwanted) throw duckdb::InterruptException();
 }
 
-void wait_for(std::unique_lock<std::timed_mutex>& lock, const TableView::Reader& reader) {
+void wait_for(std::unique_lock<std::timed_mutex>& lock, const RowStore::Reader& reader) {
     while (!lock.try_lock() && !lock.try_lock_for(std::chrono::milliseconds(20)))
         stop_if_unwanted(reader);
 }
 
-bool still_has(const TableView::Reader& reader, const ViewState& view) {
+bool still_has(const RowStore::Reader& reader, const StoreState& view) {
     return value_or_raise(
         reader.log.still_has(reader.topic, view.partition, {.end = view.end, .epoch = view.epoch}));
 }
 
 }  // namespace
 
-TableView::TableView(duckdb::DatabaseInstance& database, const KeyedTable& table,
-                     ViewOptions options)
+RowStore::RowStore(duckdb::DatabaseInstance& database, const KeyedTable& table,
+                   StoreOptions options)
     : database_(database),
       options_(std::move(options)),
       topic_id_(table.topic()->id),
-      database_name_(kViewPrefix + topic_id_ + "-" + options_.version + options_.number),
+      database_name_(kStorePrefix + topic_id_ + "-" + options_.version + options_.number),
       has_file_(!options_.file.empty()),
       state_{.database = database_name_,
              .partition = options_.partition,
              .column_count = table.sources().size(),
              .shape = std::make_shared<RowShape>(table, options_.partition)} {
     const CompactionStrategy& strategy = table.topic()->strategy;
-    if (strategy.is_ranked()) ranks_ = std::make_shared<ViewRanks>(strategy);
+    if (strategy.is_ranked()) ranks_ = std::make_shared<StoreRanks>(strategy);
 }
 
-TableView::~TableView() {
+RowStore::~RowStore() {
     count_tail_bytes(0);
-    give_back_file(options_.file);
+    release_file(options_.file);
 }
 
-bool TableView::read(const Reader& reader, const contract::OffsetRange& range, const Look& look) {
+bool RowStore::read(const Reader& reader, const contract::OffsetRange& range,
+                    const Snapshot& look) {
     return advance(reader, range, range.end, followed_end_ < 0 ? 1 : kStatementPatience, look);
 }
 
-bool TableView::is_far_behind(const contract::OffsetRange& range) const {
-    return range.end - std::max(range.first, looked_end_.load()) > options_.tail_most;
+bool RowStore::has_large_lag(const contract::OffsetRange& range) const {
+    return range.end - std::max(range.first, looked_end_.load()) > options_.tail_max;
 }
 
-bool TableView::follow(const Reader& reader, const contract::OffsetRange& range) {
+bool RowStore::follow(const Reader& reader, const contract::OffsetRange& range) {
     const bool has_grown = followed_end_.exchange(range.end) != range.end;
     contract::ReadMark mark;
-    const auto note = [&](const ViewState& view) { mark = {.end = view.end, .epoch = view.epoch}; };
+    const auto note = [&](const StoreState& view) {
+        mark = {.end = view.end, .epoch = view.epoch};
+    };
     while (advance(reader, range, 0, kEndlessPatience, note) && mark.end < range.end &&
            extend_unlocked(reader, range, mark)) {
     }
@@ -136,11 +139,11 @@ bool TableView::follow(const Reader& reader, const contract::OffsetRange& range)
     return has_grown;
 }
 
-bool TableView::advance(const Reader& reader, const contract::OffsetRange& range, std::int64_t until,
-                        std::int64_t patience, const Look& look) {
+bool RowStore::advance(const Reader& reader, const contract::OffsetRange& range, std::int64_t until,
+                       std::int64_t patience, const Snapshot& look) {
     Lock merging(merge_mutex_, std::defer_lock);
-    // The first fold holds this lock across all its merges. Otherwise another thread could discard
-    // the view between two of them, or mistake it for a stale view.
+    // The initial replay holds this lock across all its merges. Otherwise another thread could
+    // discard the row store between two of them, or mistake it for a stale one.
     if (!is_ready_) wait_for(merging, reader);
     const auto began_at = std::chrono::steady_clock::now();
     bool has_merged = false;
@@ -160,17 +163,18 @@ bool TableView::advance(const Reader& reader, const contract::OffsetRange& range
             if (state_.end == range.end) read_at_ = began_at;
             is_ready_ = true;
             looked_end_ = state_.end;
+            DLOG_ASSERT(state_.tail == tail_ && state_.tail_count <= tail_->size());
             look(state_);
             return true;
         }
         lock.unlock();
-        // The merge that it waits for may leave nothing to do.
+        // After waiting for another thread's merge, check again whether a merge is needed.
         has_merged = merging.owns_lock();
         has_merged ? merge(reader) : wait_for(merging, reader);
     }
 }
 
-bool TableView::prepare(const Reader& reader, const contract::OffsetRange& range) {
+bool RowStore::prepare(const Reader& reader, const contract::OffsetRange& range) {
     const bool has_lost = is_open_ && may_have_lost(range) && !still_has(reader, state_);
     if (!is_open_) open(reader, range);
     take_written();
@@ -179,12 +183,12 @@ bool TableView::prepare(const Reader& reader, const contract::OffsetRange& range
     return false;
 }
 
-bool TableView::may_have_lost(const contract::OffsetRange& range) const {
+bool RowStore::may_have_lost(const contract::OffsetRange& range) const {
     const bool is_told = range.epoch == contract::kNoEpoch || range.epoch == state_.epoch;
     return !is_told || range.end < state_.first;
 }
 
-bool TableView::may_miss_deletions(const Reader& reader, const contract::OffsetRange& range) const {
+bool RowStore::may_miss_deletions(const Reader& reader, const contract::OffsetRange& range) const {
     const contract::Topic& topic = *reader.topic;
     if (!topic.deletions_ms || state_.end == 0 || range.end <= state_.end || range.is_dense())
         return false;
@@ -201,17 +205,17 @@ bool TableView::may_miss_deletions(const Reader& reader, const contract::OffsetR
     return std::min(young, range.end) > state_.end;
 }
 
-void TableView::open(const Reader& reader, const contract::OffsetRange& range) {
+void RowStore::open(const Reader& reader, const contract::OffsetRange& range) {
     duckdb::Connection connection(database_);
-    if (!attach(connection, reader)) begin_anew(connection, reader);
+    if (!attach(connection, reader)) restart_empty(connection, reader);
     take_copy(connection, reader, range);
-    ViewState next = state_;
+    StoreState next = state_;
     auto tail = begin_tail(next, {});
     set_state(std::move(next), std::move(tail));
     is_open_ = true;
 }
 
-bool TableView::attach(duckdb::Connection& connection, const Reader& reader) {
+bool RowStore::attach(duckdb::Connection& connection, const Reader& reader) {
     bool is_readable = true;
     try {
         read_file(connection);
@@ -226,13 +230,13 @@ bool TableView::attach(duckdb::Connection& connection, const Reader& reader) {
     return false;
 }
 
-void TableView::begin_anew(duckdb::Connection& connection, const Reader& reader) {
+void RowStore::restart_empty(duckdb::Connection& connection, const Reader& reader) {
     if (attach(connection, reader)) return;
     has_file_ = false;
     read_file(connection);
 }
 
-void TableView::read_file(duckdb::Connection& connection) {
+void RowStore::read_file(duckdb::Connection& connection) {
     const std::string name = sql_quoted(state_.database);
     const std::string path = has_file_ ? options_.file : ":memory:";
     const std::string described = topic_id_ + "-" + options_.version;
@@ -252,7 +256,9 @@ void TableView::read_file(duckdb::Connection& connection) {
                                            ".main.base), version, epoch FROM " + name +
                                            ".main.merged, " + name + ".main.about");
     if (found->GetValue(3, 0).ToString() != described)
-        throw duckdb::IOException("the file is of another table");
+        throw duckdb::IOException("the row store file belongs to another table");
+    if (found->GetValue<std::int64_t>(1, 0) > found->GetValue<std::int64_t>(0, 0))
+        throw duckdb::IOException("the row store file has an invalid offset range");
     state_.merged = state_.end = found->GetValue<std::int64_t>(0, 0);
     state_.first = found->GetValue<std::int64_t>(1, 0);
     state_.base_count = found->GetValue<std::int64_t>(2, 0);
@@ -260,28 +266,28 @@ void TableView::read_file(duckdb::Connection& connection) {
     if (ranks_) ranks_->load(connection, state_);
 }
 
-void TableView::take_copy(duckdb::Connection& connection, const Reader& reader,
-                          const contract::OffsetRange& range) {
+void RowStore::take_copy(duckdb::Connection& connection, const Reader& reader,
+                         const contract::OffsetRange& range) {
     const std::int64_t least =
-        std::max(state_.merged, range.first) + kCopyFactor * options_.tail_most;
+        std::max(state_.merged, range.first) + kCopyFactor * options_.tail_max;
     if (!has_file_ || !options_.takes_copies || range.end < least) return;
     const auto copy = reader.log.find_copy(reader.topic, options_.version, least);
     if (!copy) return;
-    const SpareFile spare(options_.file);
+    const TempStoreFile spare(options_.file);
     if (!write_copy(reader.context, *copy, spare.path())) return;
     run(connection, "DETACH " + sql_quoted(state_.database));
     remove_file(options_.file);
     std::error_code failed;
     std::filesystem::rename(spare.path(), options_.file, failed);
-    if (!attach(connection, reader)) begin_anew(connection, reader);
+    if (!attach(connection, reader)) restart_empty(connection, reader);
 }
 
-std::unique_ptr<contract::TableCopy> TableView::copy(const std::atomic<bool>& is_unwanted) const {
-    return copy_view(database_, database_name_, options_.file, is_unwanted);
+std::unique_ptr<contract::TableCopy> RowStore::copy(const std::atomic<bool>& is_unwanted) const {
+    return copy_store(database_, database_name_, options_.file, is_unwanted);
 }
 
-void TableView::extend_tail(const Reader& reader, const contract::OffsetRange& range,
-                            std::int64_t until) {
+void RowStore::extend_tail(const Reader& reader, const contract::OffsetRange& range,
+                           std::int64_t until) {
     if (until <= state_.end || is_tail_full()) return;
     state_.epoch = range.epoch;
     const std::int64_t first = std::clamp(range.first, state_.end, until);
@@ -299,8 +305,8 @@ void TableView::extend_tail(const Reader& reader, const contract::OffsetRange& r
     take_written();
 }
 
-bool TableView::extend_unlocked(const Reader& reader, const contract::OffsetRange& range,
-                                contract::ReadMark mark) {
+bool RowStore::extend_unlocked(const Reader& reader, const contract::OffsetRange& range,
+                               contract::ReadMark mark) {
     const std::int64_t first = std::clamp(range.first, mark.end, range.end);
     const auto cursor = reader.log.read({.topic = reader.topic,
                                          .partition = options_.partition,
@@ -311,7 +317,7 @@ bool TableView::extend_unlocked(const Reader& reader, const contract::OffsetRang
         stop_if_unwanted(reader);
         Lock lock(mutex_, std::defer_lock);
         wait_for(lock, reader);
-        // A statement has gone on meanwhile, perhaps with another leader's records.
+        // A statement has advanced the row store meanwhile, possibly with another leader's records.
         if (is_broken_ || state_.end != mark.end || state_.epoch != mark.epoch || is_tail_full())
             return false;
         state_.epoch = range.epoch;
@@ -325,19 +331,19 @@ bool TableView::extend_unlocked(const Reader& reader, const contract::OffsetRang
     }
 }
 
-void TableView::add_to_tail(std::span<const contract::Record> records) {
+void RowStore::add_to_tail(std::span<const contract::Record> records) {
     while (!records.empty() && !is_tail_full()) {
         std::size_t count = 0;
         for (std::size_t bytes = 0; count < records.size() && bytes < kAddedBytes; ++count)
             bytes += records[count].key.size() + records[count].value.size() + sizeof(records[0]);
         if (!ranks_) {
-            // If this throws, the next call leaves out the records that `tail` has got.
+            // If this throws, the next call skips the records that `tail` already has.
             tail_->add(records.first(count));
         } else {
             try {
                 tail_->add(ranks_->take(records.first(count)));
             } catch (...) {
-                // The ranks may be ahead of `tail` now.
+                // `ranks_` may now reflect records that `tail` lacks.
                 is_broken_ = true;
                 throw;
             }
@@ -349,34 +355,36 @@ void TableView::add_to_tail(std::span<const contract::Record> records) {
     }
 }
 
-void TableView::add_written(WrittenRun run) {
+void RowStore::add_written(WrittenRun run) {
     if (run.records.empty() || run.records.size() != run.place.timestamps_ms.size()) return;
     std::size_t bytes = 0;
     for (const RowChange& change : run.records)
         bytes += sizeof(change) + change.key.size() + (change.value ? change.value->size() : 0);
-    // A run that would fill `tail` is read from the log in pieces, with merges in between.
-    if (bytes > options_.tails->bytes_most / 2) return;
+    // A commit whose records would fill `tail` is not queued. They are read from the log in pieces,
+    // with merges in between.
+    if (bytes > options_.tails->bytes_max / 2) return;
     const Lock lock(mutex_, std::try_to_lock);
     if (!is_ready()) return;
     if (lock) take_written();
     const bool is_next = lock && run.place.first == state_.end && !is_tail_full();
-    if (!is_next && bytes > kWaitingBytesMost) return;
+    if (!is_next && bytes > kWaitingBytesMax) return;
     {
         const std::lock_guard written_lock(written_mutex_);
-        if (!is_next && written_.size() >= kWaitingRunsMost) return;
+        if (!is_next && written_.size() >= kWaitingRunsMax) return;
         const std::int64_t first = run.place.first;
         written_.insert_or_assign(first, std::move(run));
     }
     if (lock) take_written();
 }
 
-void TableView::take_written() {
+void RowStore::take_written() {
     while (!is_tail_full()) {
         std::unique_lock lock(written_mutex_);
         if (written_.empty() || written_.begin()->first > state_.end) return;
         const WrittenRun run = std::move(written_.extract(written_.begin()).mapped());
         lock.unlock();
-        // Only within one leader's epoch is it certain that the run follows the view's records.
+        // The commit's records are known to continue the row store's only if they have the same
+        // leader epoch.
         if (run.place.first < state_.end || run.place.epoch != state_.epoch) continue;
         std::vector<contract::Record> records;
         for (const RowChange& change : run.records) {
@@ -389,32 +397,34 @@ void TableView::take_written() {
     }
 }
 
-void TableView::count_tail_bytes(std::size_t bytes) {
+void RowStore::count_tail_bytes(std::size_t bytes) {
+    DLOG_ASSERT(counted_bytes_ <= options_.tails->bytes, counted_bytes_);
     options_.tails->bytes += bytes - std::exchange(counted_bytes_, bytes);
 }
 
-bool TableView::is_memory_spent() const {
-    return options_.tails->bytes >= 2 * options_.tails->bytes_most;
+bool RowStore::is_memory_spent() const {
+    return options_.tails->bytes >= 2 * options_.tails->bytes_max;
 }
 
-bool TableView::is_tail_full() const {
-    if (counted_bytes_ >= kMergedBytesLeast && is_memory_spent()) return true;
-    return counted_bytes_ >= std::max(options_.tails->bytes_most / 2, merge_bytes_least_);
+bool RowStore::is_tail_full() const {
+    if (counted_bytes_ >= kMergedBytesMin && is_memory_spent()) return true;
+    return counted_bytes_ >= std::max(options_.tails->bytes_max / 2, merge_bytes_min_);
 }
 
-bool TableView::is_merge_due(std::int64_t patience) const {
+bool RowStore::is_merge_due(std::int64_t patience) const {
     if (is_tail_full()) return true;
-    if (counted_bytes_ < merge_bytes_least_) return false;
-    const bool lacks_memory = options_.tails->bytes > options_.tails->bytes_most;
-    if (lacks_memory && counted_bytes_ >= kMergedBytesLeast) return true;
+    if (counted_bytes_ < merge_bytes_min_) return false;
+    const bool lacks_memory = options_.tails->bytes > options_.tails->bytes_max;
+    if (lacks_memory && counted_bytes_ >= kMergedBytesMin) return true;
     return state_.tail_count / patience >=
-           std::max(options_.tail_most, state_.base_count / kBasePart);
+           std::max(options_.tail_max, state_.base_count / kBasePart);
 }
 
-void TableView::merge(const Reader& reader) {
+void RowStore::merge(const Reader& reader) {
     Lock lock(mutex_, std::defer_lock);
     wait_for(lock, reader);
-    const ViewState view = state_;
+    DLOG_ASSERT(is_open_, database_name_);
+    const StoreState view = state_;
     lock.unlock();
     try {
         merge_up_to(reader, view);
@@ -422,16 +432,16 @@ void TableView::merge(const Reader& reader) {
         lock.lock();
         check();
         if (is_broken_ || reader.is_unwanted || (is_tail_full() && is_memory_spent())) throw;
-        merge_bytes_least_ = 2 * counted_bytes_;
+        merge_bytes_min_ = 2 * counted_bytes_;
     }
 }
 
-void TableView::merge_up_to(const Reader& reader, const ViewState& view) {
+void RowStore::merge_up_to(const Reader& reader, const StoreState& view) {
     const std::int64_t first = std::max(
         view.first, std::min(history_start(reader.log, reader.topic, view.partition), view.end));
     duckdb::Connection connection(database_);
     run(connection, "BEGIN");
-    // First of all, since it tells DuckDB that the transaction writes to this file.
+    // This must come first: it tells DuckDB that the transaction writes to this file.
     run(connection, "UPDATE " + view.path_of("merged") + " SET pos = " + std::to_string(view.end) +
                         ", kept = " + std::to_string(first) +
                         ", epoch = " + std::to_string(view.epoch));
@@ -445,10 +455,11 @@ void TableView::merge_up_to(const Reader& reader, const ViewState& view) {
     if (ranks_) ranks_->write(connection, view, base_count);
 
     const Lock lock(mutex_);
+    DLOG_ASSERT(tail_ == view.tail && state_.merged == view.merged, state_.merged, view.merged);
     std::vector<contract::Record> since;
     for (const Tail::Version& version : tail_->between(view.tail_count, state_.tail_count))
         since.push_back(version.record);
-    ViewState next = state_;
+    StoreState next = state_;
     next.merged = view.end;
     next.first = first;
     next.base_count = base_count;
@@ -458,39 +469,40 @@ void TableView::merge_up_to(const Reader& reader, const ViewState& view) {
     set_state(std::move(next), std::move(tail));
 }
 
-std::shared_ptr<Tail> TableView::begin_tail(ViewState& next,
-                                            std::span<const contract::Record> records) const {
+std::shared_ptr<Tail> RowStore::begin_tail(StoreState& next,
+                                           std::span<const contract::Record> records) const {
     auto tail = std::make_shared<Tail>();
     tail->add(records);
+    DLOG_ASSERT(tail->size() == std::ssize(records), tail->size(), records.size());
     next.tail = tail;
     next.tail_count = tail->size();
     next.tail_rows = std::make_shared<TailRows>(database_, next.shape, tail);
-    next.indexes = std::make_shared<ViewIndexes>(database_);
+    next.indexes = std::make_shared<StoreIndexes>(database_);
     return tail;
 }
 
-void TableView::set_state(ViewState next, std::shared_ptr<Tail> tail) {
+void RowStore::set_state(StoreState next, std::shared_ptr<Tail> tail) {
     state_ = std::move(next);
     tail_ = std::move(tail);
     count_tail_bytes(tail_->bytes());
-    merge_bytes_least_ = 0;
+    merge_bytes_min_ = 0;
     saved_ = has_file_ && !is_broken_ ? state_.merged : 0;
 }
 
-void TableView::check() {
+void RowStore::check() {
     if (!is_open_ || is_broken_) return;
     duckdb::Connection connection(database_);
     if (connection.Query("SELECT count(*) FROM " + state_.path_of("merged"))->HasError())
         is_broken_ = true;
 }
 
-void TableView::distrust() {
+void RowStore::distrust() {
     is_broken_ = true;
     saved_ = 0;
     remove_file(options_.file);
 }
 
-void TableView::discard() {
+void RowStore::discard() {
     const std::lock_guard merging(merge_mutex_);
     const std::lock_guard lock(mutex_);
     duckdb::Connection connection(database_);

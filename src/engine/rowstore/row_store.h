@@ -1,5 +1,29 @@
-/// The rows of keyed tables, folded from their topics into DuckDB's own tables. They are a cache:
-/// what is lost or damaged is folded anew.
+/// The row store: the rows of one partition of a keyed table, replayed from its topic. It is a
+/// cache of the log, in three parts: the DuckDB tables `base` and `hist`, and the in-memory `tail`.
+///
+/// 1. Open. Attach the file, or another node's copy if that saves a long replay. A file that is
+///    corrupt, or reflects records that the log has lost, is deleted and rebuilt.
+/// 2. Replay. Append new records to `tail`, undecoded. They come from the log, or directly from a
+///    local commit that continues `tail` in the same leader epoch.
+/// 3. Merge, when `tail` has too many records or bytes. One DuckDB transaction moves the rows that
+///    `tail` supersedes from `base` to `hist`, appends each key's latest record to `base` and its
+///    earlier ones to `hist`, drops expired history, and stores the offset `merged`. Tombstones
+///    add no row. Records that arrived during the merge start the next `tail`.
+/// 4. Take a snapshot. Under `mutex_`, a transaction copies the `StoreState` and begins its DuckDB
+///    transaction. A merge commits under the same lock, so the tables always match the copy.
+/// 5. Read as of an offset N, since the row store may be ahead of the transaction. If N is at least
+///    `merged`, a key's row is its latest record before N in `tail`, or else its row in `base`.
+///    Otherwise it is the version in `base` or `hist` that was written, and not yet superseded,
+///    before N. A read before `first`, the start of the retained history, fails.
+///
+/// Invariants:
+/// - `base` has the rows as of `merged`, and `tail` has the records from `merged` to `end`.
+/// - A `Tail` is append-only, so the first `tail_count` records of a snapshot never change.
+/// - Only a merge changes `base` and `hist` or replaces `tail`. `merge_mutex_` excludes a second
+///   merge and `discard`, and is acquired before `mutex_`.
+/// - A merge loses no record: each one is either merged or carried over to the new `tail`.
+/// - `TailMemory::bytes` is the sum of the `counted_bytes_` of all row stores.
+/// - A row store that may differ from the log is marked as broken and replaced, never repaired.
 #pragma once
 
 #include <atomic>
@@ -15,22 +39,23 @@
 #include <string>
 #include <vector>
 
-#include "tables/write_set.h"
+#include "contract/log.h"
 #include "duck/duckdb.h"
-#include "tables/keyed_table.h"
 #include "rowstore/store_files.h"
 #include "rowstore/store_state.h"
-#include "contract/log.h"
+#include "tables/keyed_table.h"
+#include "tables/write_set.h"
 
 namespace dlog::duck {
 
-class ViewRanks;
+class StoreRanks;
 
-/// The memory of the tails of all views. One of them may take half of `bytes_most`.
+/// The memory used by the tails (unmerged records) of all row stores. One tail may take half of
+/// `bytes_max`.
 struct TailMemory {
-    explicit TailMemory(std::size_t most) : bytes_most(most) {}
+    explicit TailMemory(std::size_t most) : bytes_max(most) {}
 
-    const std::size_t bytes_most;
+    const std::size_t bytes_max;
     std::atomic<std::size_t> bytes = 0;
 };
 
@@ -40,150 +65,156 @@ struct WrittenRun {
     std::vector<RowChange> records;
 };
 
-/// Where a view keeps its rows, and how.
-struct ViewOptions {
+/// The storage options of a row store.
+struct StoreOptions {
     std::int32_t partition = 0;
-    /// Stands for the table's columns, the partition and the file's format.
+    /// Identifies the table's columns, the partition and the file format.
     std::string version;
-    /// Between the views that this process makes of the table.
+    /// Distinguishes the row stores that this process creates for the same table.
     std::string number;
-    /// Empty: in memory.
+    /// Empty for an in-memory row store.
     std::string file;
-    /// As `Options::table_tail_records`.
-    std::int64_t tail_most = 0;
+    /// This partition's share of `Options::table_tail_records`.
+    std::int64_t tail_max = 0;
     std::shared_ptr<TailMemory> tails;
-    /// Whether it may begin with another node's copy of the file.
+    /// Whether the row store may bootstrap from another node's copy of the file.
     bool takes_copies = true;
 };
 
-/// One partition of a keyed table: a file with `base`, the state at the last merge, and `hist`, the
-/// versions that ended; and `tail`, the records since then, in memory, so that reading a new record
-/// never waits for the disk. Statements go on during a merge. Any thread may call it.
-class TableView {
+/// One partition of a keyed table. Its file has `base`, the rows as of the last merge, and `hist`,
+/// the superseded row versions. `tail` has the later records in memory, so reading a new record
+/// never waits for the disk. Statements keep running during a merge. Thread-safe.
+class RowStore {
   public:
-    /// A statement, or the thread that keeps views up to date.
+    /// The caller: a statement, or the background thread that keeps row stores up to date.
     struct Reader {
         duckdb::ClientContext& context;
         contract::Log& log;
         contract::TopicPtr topic;
-        /// Long work throws soon after this is set.
+        /// The cancellation flag. Long operations throw soon after it is set.
         const std::atomic<bool>& is_unwanted;
     };
-    using Look = std::function<void(const ViewState&)>;
+    using Snapshot = std::function<void(const StoreState&)>;
 
-    TableView(duckdb::DatabaseInstance& database, const KeyedTable& table, ViewOptions options);
-    TableView(const TableView&) = delete;
-    TableView& operator=(const TableView&) = delete;
-    ~TableView();
+    RowStore(duckdb::DatabaseInstance& database, const KeyedTable& table, StoreOptions options);
+    RowStore(const RowStore&) = delete;
+    RowStore& operator=(const RowStore&) = delete;
+    ~RowStore();
 
-    /// Reads the log up to the range's end, then calls `look`. No other thread changes the view
-    /// meanwhile, so that transactions which DuckDB begins there see what the state says. Returns
-    /// false if the view's rows are not the topic's any more: a new one has to read it. Throws.
-    bool read(const Reader& reader, const contract::OffsetRange& range, const Look& look);
-    /// Like `read`, for no statement. No statement waits while it waits for the log: one that needs
-    /// the records reads them itself. Returns whether the log has grown since the last call.
+    /// Replays the log up to the range's end, then calls `look` with the lock held, so that a
+    /// DuckDB transaction begun there matches the state. Returns false if the row store no longer
+    /// matches the topic and must be replaced. May throw.
+    bool read(const Reader& reader, const contract::OffsetRange& range, const Snapshot& look);
+    /// Like `read`, for background replay. It holds no lock while it waits for records, so a
+    /// statement that needs them reads them itself. Returns whether the log has grown since the
+    /// last call.
     bool follow(const Reader& reader, const contract::OffsetRange& range);
-    /// Takes the records of a commit, so that nobody reads them back. It waits for no fold.
+    /// Adds the records of a commit, so that they need not be read back from the log. Never waits
+    /// for a replay.
     void add_written(WrittenRun run);
 
-    /// A statement has read it to its end, and it is not broken.
+    /// Whether the initial replay is complete and the row store is not broken.
     bool is_ready() const { return is_ready_ && !is_broken_; }
-    /// Whether reading up to the range's end is worth a thread of its own.
-    bool is_far_behind(const contract::OffsetRange& range) const;
-    /// The file has the records before this offset; 0 if it has none.
+    /// Whether the lag behind the range's end justifies a separate replay thread.
+    bool has_large_lag(const contract::OffsetRange& range) const;
+    /// The file reflects the records before this offset; 0 if there is no file.
     std::int64_t saved() const { return saved_; }
-    /// A copy of the file as it is now, or somewhat later. Throws.
+    /// Returns a copy of the file's current or a slightly later state. May throw.
     std::unique_ptr<contract::TableCopy> copy(const std::atomic<bool>& is_unwanted) const;
 
-    /// After an error from which only a new view helps.
+    /// True after an unrecoverable error. The row store must then be replaced.
     bool is_broken() const { return is_broken_; }
-    /// A statement that read the view failed to.
+    /// Marks the row store as broken and deletes its file, for example after a read error.
     void distrust();
-    /// Lets go of the database and deletes the file. Transactions that read it may go on.
+    /// Detaches the database and deletes the file. Transactions that are reading it can continue.
     void discard();
 
   private:
     using Lock = std::unique_lock<std::timed_mutex>;
 
-    /// Like `read`, up to the offset `until`. It merges if `tail` has `patience` times the records
-    /// at which a merge is due.
+    /// Like `read`, but only up to the offset `until`. Merges `tail` into the file once it has
+    /// `patience` times the normal merge threshold of records.
     bool advance(const Reader& reader, const contract::OffsetRange& range, std::int64_t until,
-                 std::int64_t patience, const Look& look);
-    /// Opens the view if need be. Returns false if its rows are not the topic's any more.
+                 std::int64_t patience, const Snapshot& look);
+    /// Opens the row store if necessary. Returns false if it no longer matches the topic.
     bool prepare(const Reader& reader, const contract::OffsetRange& range);
     void open(const Reader& reader, const contract::OffsetRange& range);
-    /// Whether the log may have lost records that the view has: another leader has written since,
-    /// or the view is too far for the statement. A statement may be older than the view, and so
-    /// name an earlier end.
+    /// Whether the log may have lost records that the row store has: the leader epoch differs, or
+    /// the range ends before the retained history. A range that merely ends before the row store
+    /// does is normal for an older snapshot.
     bool may_have_lost(const contract::OffsetRange& range) const;
-    /// Whether compaction may have removed a deletion that the view has not read: then it has a row
-    /// that no record has. The log is asked only if the view was not used for that long.
+    /// Whether compaction may have removed a tombstone that was not replayed, which would leave a
+    /// deleted row visible. Queries the log only if the row store was idle for the tombstone
+    /// retention time.
     bool may_miss_deletions(const Reader& reader, const contract::OffsetRange& range) const;
-    /// Opens the file, or makes it if it is not there. Returns false if it was damaged, or has
-    /// records that the log has lost: it is gone then.
+    /// Opens or creates the file. If it is corrupt or has records that the log has lost, deletes it
+    /// and returns false.
     bool attach(duckdb::Connection& connection, const Reader& reader);
-    /// Makes a file, or does without one if the disk has no room for it.
-    void begin_anew(duckdb::Connection& connection, const Reader& reader);
+    /// Creates a new file, or falls back to memory if that fails, as on a full disk.
+    void restart_empty(duckdb::Connection& connection, const Reader& reader);
     void read_file(duckdb::Connection& connection);
-    /// If there is much to read, puts another node's file in place of this one.
+    /// If the lag is large, replaces the file by a copy from another node.
     void take_copy(duckdb::Connection& connection, const Reader& reader,
                    const contract::OffsetRange& range);
 
-    /// Adds the records before the offset `until` to `tail`, or as many as it has room for.
+    /// Appends the records before the offset `until` to `tail`, stopping early if it is full.
     void extend_tail(const Reader& reader, const contract::OffsetRange& range, std::int64_t until);
-    /// Like `extend_tail`, but holds `mutex_` only while it adds. `mark` is where the view was when
-    /// it was compared with the range. Returns true if it has filled `tail`.
+    /// Like `extend_tail`, but holds `mutex_` only while it appends. `mark` is the row store's
+    /// position when it was validated against the range. Returns true if it filled `tail`.
     bool extend_unlocked(const Reader& reader, const contract::OffsetRange& range,
                          contract::ReadMark mark);
     /// Adds records until `tail` is full.
     void add_to_tail(std::span<const contract::Record> records);
-    /// Adds the runs that continue `tail`.
+    /// Appends the records queued by local commits, if they start exactly at the end offset of
+    /// `tail`.
     void take_written();
     void count_tail_bytes(std::size_t bytes);
-    /// All tails together have twice their memory, since merges fail.
+    /// Whether all tails together use twice their memory limit, which happens when merges fail.
     bool is_memory_spent() const;
     bool is_tail_full() const;
     bool is_merge_due(std::int64_t patience) const;
-    /// Needs `merge_mutex_`, and not `mutex_`. If it fails and `tail` may still grow, as when the
-    /// disk is full, it throws nothing: no statement needs the file.
+    /// Requires `merge_mutex_`, and must be called without `mutex_`. A failure such as a full disk
+    /// is swallowed while `tail` can still grow, because statements do not need the file.
     void merge(const Reader& reader);
-    void merge_up_to(const Reader& reader, const ViewState& view);
-    /// Gives `next`, whose `base` is new, its indexes and a tail with these records.
-    std::shared_ptr<Tail> begin_tail(ViewState& next,
+    void merge_up_to(const Reader& reader, const StoreState& view);
+    /// Gives `next`, the state after `base` was rewritten, an empty index cache and a new tail with
+    /// these records.
+    std::shared_ptr<Tail> begin_tail(StoreState& next,
                                      std::span<const contract::Record> records) const;
-    void set_state(ViewState next, std::shared_ptr<Tail> tail);
-    /// After an error: whether the file can still be read.
+    void set_state(StoreState next, std::shared_ptr<Tail> tail);
+    /// Marks the row store as broken if its file can no longer be read. Called after an error.
     void check();
 
     duckdb::DatabaseInstance& database_;
-    const ViewOptions options_;
+    const StoreOptions options_;
     const std::string topic_id_;
     const std::string database_name_;
-    /// Held from a merge's beginning to its end, and taken before `mutex_`.
+    /// Held for the whole of a merge, and acquired before `mutex_`.
     std::timed_mutex merge_mutex_;
 
-    /// For the members from here to the next mutex.
+    /// Guards the members from here to the next mutex.
     std::timed_mutex mutex_;
     bool has_file_;
     bool is_open_ = false;
-    ViewState state_;
+    StoreState state_;
     std::shared_ptr<Tail> tail_;
-    /// Keeps losing records out of `tail`. Null if the last record of a key wins.
-    std::shared_ptr<ViewRanks> ranks_;
-    std::size_t counted_bytes_ = 0;  ///< its part of `TailMemory::bytes`
-    /// After a merge has failed, the next one waits until `tail` has so many bytes.
-    std::size_t merge_bytes_least_ = 0;
-    /// When it last had all records of its topic; nothing if that was in an earlier process.
+    /// Filters out records that lose to their key's current row under the topic's compaction
+    /// strategy. Null if the last record of a key wins.
+    std::shared_ptr<StoreRanks> ranks_;
+    std::size_t counted_bytes_ = 0;  ///< this tail's share of `TailMemory::bytes`
+    /// After a failed merge, the next attempt waits until `tail` has this many bytes.
+    std::size_t merge_bytes_min_ = 0;
+    /// When the row store was last caught up with its topic. Unset if not yet in this process.
     std::optional<std::chrono::steady_clock::time_point> read_at_;
 
-    /// Commits end in any order: a run waits here for those before it.
+    /// Commits complete in any order, so a run of records is queued until the earlier runs arrive.
     std::mutex written_mutex_;
-    std::map<std::int64_t, WrittenRun> written_;  ///< by their first offsets
+    std::map<std::int64_t, WrittenRun> written_;  ///< keyed by first offset
 
     std::atomic<std::int64_t> saved_ = 0;
-    /// The state's end when somebody last looked at it.
+    /// `state_.end` at the last read, readable without the lock.
     std::atomic<std::int64_t> looked_end_ = 0;
-    /// The log's end at the last `follow`; negative before the first.
+    /// The log end offset at the last `follow`; negative before the first.
     std::atomic<std::int64_t> followed_end_ = -1;
     std::atomic<bool> is_ready_ = false;
     std::atomic<bool> is_broken_ = false;

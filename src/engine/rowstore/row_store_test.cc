@@ -1,4 +1,4 @@
-/// The files that keep the rows of keyed tables between two runs of a process.
+/// The files that persist the rows of keyed tables across restarts.
 #include <doctest/doctest.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -16,7 +16,7 @@
 namespace dlog::contract {
 namespace {
 
-/// Gone with the object.
+/// A temporary directory, which the destructor removes.
 class TablesDirectory {
   public:
     explicit TablesDirectory(const std::string& name = "own")
@@ -40,15 +40,15 @@ class TablesDirectory {
     std::filesystem::path path_;
 };
 
-/// Asks a new engine, as a new process does.
-std::string query_new_engine(const std::shared_ptr<TestingLog>& log, const TablesDirectory& folder,
+/// Queries a new engine, as after a restart.
+std::string query_new_engine(const std::shared_ptr<TestingLog>& log, const TablesDirectory& dir,
                              std::string_view text) {
-    const auto engine = *open_engine({.tables_folder = folder.path(), .table_tail_records = 10});
+    const auto engine = *open_engine({.tables_dir = dir.path(), .table_tail_records = 10});
     TestingSession sql(log, *engine);
     return sql(text);
 }
 
-/// Bytes that come as a copy of a table's file, in pieces.
+/// Streams bytes in pieces, as a copy of a table's file.
 class Bytes : public TableCopy {
   public:
     explicit Bytes(std::string bytes, bool has_end = true)
@@ -71,7 +71,7 @@ class Bytes : public TableCopy {
     bool is_waiting_ = true;
 };
 
-/// Knows of another engine, which may have the table that is asked for.
+/// A log that can fetch a table's file from another engine.
 class SharedLog : public TestingLog {
   public:
     using Answer = std::function<std::unique_ptr<TableCopy>(const Topic&, const std::string&)>;
@@ -86,13 +86,13 @@ class SharedLog : public TestingLog {
     Answer answer_;
 };
 
-/// An engine that stays, with a folder of its own.
+/// A long-lived engine with its own directory.
 struct OtherEngine {
     explicit OtherEngine(const std::shared_ptr<SharedLog>& log) : sql(log, *engine) {}
     std::unique_ptr<TableCopy> copy(const Topic& topic, const std::string& version) {
         return engine->copy_table(topic.id, version, is_unwanted);
     }
-    /// The file in one piece.
+    /// Returns the whole file.
     std::string bytes(const Topic& topic, const std::string& version) {
         std::string all;
         const auto pieces = copy(topic, version);
@@ -101,14 +101,14 @@ struct OtherEngine {
         return all;
     }
 
-    const TablesDirectory folder{"other"};
+    const TablesDirectory dir{"other"};
     const std::unique_ptr<Engine> engine =
-        *open_engine({.tables_folder = folder.path(), .table_tail_records = 10});
+        *open_engine({.tables_dir = dir.path(), .table_tail_records = 10});
     TestingSession sql;
     std::atomic<bool> is_unwanted = false;
 };
 
-/// No file of this process can grow beyond so many bytes meanwhile, as if the disk were full.
+/// Simulates a full disk by limiting the size of this process's files while it exists.
 class FullDisk {
   public:
     explicit FullDisk(rlim_t bytes) {
@@ -129,17 +129,17 @@ class FullDisk {
     void (*const handler_)(int) = std::signal(SIGXFSZ, SIG_IGN);
 };
 
-/// Damages one block of the table's file after another, and calls `ask_again` each time. Returns
-/// how often that read the topic anew.
-std::size_t damage_blocks(TestingLog& log, const TablesDirectory& folder,
-                          const std::function<void()>& ask_again) {
+/// Corrupts each block of the table's file in turn, and calls `ask_again` each time. Returns how
+/// often the topic was replayed from the start.
+std::size_t corruption_blocks(TestingLog& log, const TablesDirectory& dir,
+                              const std::function<void()>& ask_again) {
     constexpr std::uintmax_t kHeaders = 3 * 4096;
     constexpr std::uintmax_t kBlock = 256 * 1024;
-    const auto blocks = (std::filesystem::file_size(folder.files().at(0)) - kHeaders) / kBlock;
+    const auto blocks = (std::filesystem::file_size(dir.files().at(0)) - kHeaders) / kBlock;
     REQUIRE(blocks > 4);
     std::size_t read_anew = 0;
     for (std::uintmax_t block = 0; block < blocks; ++block) {
-        std::fstream file(folder.files().at(0), std::ios::in | std::ios::out | std::ios::binary);
+        std::fstream file(dir.files().at(0), std::ios::in | std::ios::out | std::ios::binary);
         file.seekp(static_cast<std::streamoff>(kHeaders + block * kBlock + 1000));
         file << std::string(1000, 'x');
         file.close();
@@ -152,85 +152,80 @@ std::size_t damage_blocks(TestingLog& log, const TablesDirectory& folder,
 
 TEST_CASE("the next process reads only what is new, unless the file is damaged") {
     const auto log = std::make_shared<TestingLog>();
-    const TablesDirectory folder;
-    REQUIRE(query_new_engine(log, folder, "CREATE TABLE t (id BIGINT PRIMARY KEY, n BIGINT)") ==
-            "");
-    REQUIRE(query_new_engine(log, folder, "INSERT INTO t SELECT range, range FROM range(5000)") ==
-            "");
+    const TablesDirectory dir;
+    REQUIRE(query_new_engine(log, dir, "CREATE TABLE t (id BIGINT PRIMARY KEY, n BIGINT)") == "");
+    REQUIRE(query_new_engine(log, dir, "INSERT INTO t SELECT range, range FROM range(5000)") == "");
     const std::string sum = "SELECT count(*), sum(n) FROM t";
-    CHECK(query_new_engine(log, folder, sum) == "5000|12497500\n");
-    REQUIRE(folder.files().size() == 1);
+    CHECK(query_new_engine(log, dir, sum) == "5000|12497500\n");
+    REQUIRE(dir.files().size() == 1);
 
     const auto records_for = [&](std::string_view text, const std::string& answer) {
         const auto before = log->records_read();
-        CHECK(query_new_engine(log, folder, text) == answer);
+        CHECK(query_new_engine(log, dir, text) == answer);
         return log->records_read() - before;
     };
     CHECK(records_for(sum, "5000|12497500\n") == 0);
     log->append("t", 0, {{.key = "7"}});
     CHECK(records_for(sum, "4999|12497493\n") == 1);
 
-    std::fstream file(folder.files().at(0), std::ios::in | std::ios::out | std::ios::binary);
+    std::fstream file(dir.files().at(0), std::ios::in | std::ios::out | std::ios::binary);
     file << std::string(20'000, 'x');
     file.close();
     CHECK(records_for(sum, "4999|12497493\n") == 5001);
 
-    CHECK(query_new_engine(log, folder, "ALTER TABLE t ADD COLUMN name VARCHAR") == "");
-    CHECK(query_new_engine(log, folder, "SELECT * FROM t WHERE id = 8") == "8|8|NULL\n");
-    CHECK(query_new_engine(log, folder, "DROP TABLE t") == "");
+    CHECK(query_new_engine(log, dir, "ALTER TABLE t ADD COLUMN name VARCHAR") == "");
+    CHECK(query_new_engine(log, dir, "SELECT * FROM t WHERE id = 8") == "8|8|NULL\n");
+    CHECK(query_new_engine(log, dir, "DROP TABLE t") == "");
 }
 
 TEST_CASE("facts go to the file as other rows do, and keep their past") {
     const auto log = std::make_shared<TestingLog>();
-    const TablesDirectory folder;
-    REQUIRE(query_new_engine(log, folder, "CREATE FACTS kb") == "");
+    const TablesDirectory dir;
+    REQUIRE(query_new_engine(log, dir, "CREATE FACTS kb") == "");
     REQUIRE(query_new_engine(
-                log, folder,
+                log, dir,
                 "INSERT INTO kb (subject, predicate, object, graph) SELECT '<s' || range || '>', "
                 "'<p' || range % 3 || '>', '\"' || range || '\"', '' FROM range(300)") == "");
-    REQUIRE(query_new_engine(log, folder, "DELETE FROM kb WHERE subject = '<s4>'") == "");
+    REQUIRE(query_new_engine(log, dir, "DELETE FROM kb WHERE subject = '<s4>'") == "");
     const auto before = log->records_read();
-    CHECK(query_new_engine(log, folder, "SELECT count(*) FROM kb WHERE predicate = '<p1>'") ==
-          "99\n");
-    CHECK(query_new_engine(log, folder, "SELECT object FROM kb WHERE subject = '<s7>'") ==
-          "\"7\"\n");
-    CHECK(query_new_engine(log, folder, "SELECT count(*) FROM kb AT (VERSION => 300)") == "300\n");
+    CHECK(query_new_engine(log, dir, "SELECT count(*) FROM kb WHERE predicate = '<p1>'") == "99\n");
+    CHECK(query_new_engine(log, dir, "SELECT object FROM kb WHERE subject = '<s7>'") == "\"7\"\n");
+    CHECK(query_new_engine(log, dir, "SELECT count(*) FROM kb AT (VERSION => 300)") == "300\n");
     // The file has all but the last record, which is read each time.
     CHECK(log->records_read() - before == 3);
 }
 
 TEST_CASE("a damaged block anywhere in the file is answered with the log's rows") {
     const auto log = std::make_shared<TestingLog>();
-    const TablesDirectory folder;
-    REQUIRE(query_new_engine(log, folder, "CREATE TABLE t (id BIGINT PRIMARY KEY, name VARCHAR)") ==
+    const TablesDirectory dir;
+    REQUIRE(query_new_engine(log, dir, "CREATE TABLE t (id BIGINT PRIMARY KEY, name VARCHAR)") ==
             "");
-    REQUIRE(query_new_engine(log, folder,
-                             "INSERT INTO t SELECT range, md5(range::TEXT) FROM range(40000)") ==
-            "");
+    REQUIRE(query_new_engine(
+                log, dir, "INSERT INTO t SELECT range, md5(range::TEXT) FROM range(40000)") == "");
     const std::string all = "SELECT count(*), sum(id), sum(length(name)) FROM t";
     const std::string answer = "40000|799980000|1280000\n";
-    REQUIRE(query_new_engine(log, folder, all) == answer);
+    REQUIRE(query_new_engine(log, dir, all) == answer);
     const auto read_anew =
-        damage_blocks(*log, folder, [&] { CHECK(query_new_engine(log, folder, all) == answer); });
+        corruption_blocks(*log, dir, [&] { CHECK(query_new_engine(log, dir, all) == answer); });
     CHECK(read_anew > 1);
 }
 
 TEST_CASE("a SPARQL update of several operations runs again if it meets a damaged block") {
     const auto log = std::make_shared<TestingLog>();
-    const TablesDirectory folder;
-    REQUIRE(query_new_engine(log, folder, "CREATE FACTS kb") == "");
+    const TablesDirectory dir;
+    REQUIRE(query_new_engine(log, dir, "CREATE FACTS kb") == "");
     REQUIRE(query_new_engine(
-                log, folder,
+                log, dir,
                 "INSERT INTO kb (subject, predicate, object, graph) SELECT '<s' || range || '>', "
                 "'<p>', '\"' || md5(range::TEXT) || '\"', '' FROM range(40000)") == "");
-    REQUIRE(query_new_engine(log, folder, "SELECT count(*) FROM kb") == "40000\n");
-    // The first operation reads all texts, and finds none that is so short.
+    REQUIRE(query_new_engine(log, dir, "SELECT count(*) FROM kb") == "40000\n");
+    // The first operator reads all strings, and finds none that is this short.
     const std::string update =
         "CALL sparql('kb', 'DELETE { ?s <p> ?o } WHERE { ?s <p> ?o FILTER(5 > STRLEN(?o)) } ; "
         "INSERT DATA { <a> <n> 1 }')";
-    const auto read_anew = damage_blocks(*log, folder, [&] {
-        CHECK(query_new_engine(log, folder, update) == "");
-        CHECK(query_new_engine(log, folder, "SELECT count(*) FROM kb") == "40001\n");
+    const auto read_anew = corruption_blocks(*log, dir, [&] {
+        CHECK(query_new_engine(log, dir, update) == "");
+        CHECK(query_new_engine(log, dir, "SELECT count(*) FROM kb") == "40001\n");
     });
     CHECK(read_anew > 1);
 }
@@ -251,22 +246,22 @@ TEST_CASE("a fresh engine begins with a copy of another's file") {
     });
     const auto before = log->records_read();
     {
-        const TablesDirectory folder;
-        CHECK(query_new_engine(log, folder, sum) == "4999|12497493\n");
+        const TablesDirectory dir;
+        CHECK(query_new_engine(log, dir, sum) == "4999|12497493\n");
         CHECK(log->records_read() - before == 1);
         log->set_answer({});
-        CHECK(query_new_engine(log, folder, sum) == "4999|12497493\n");
+        CHECK(query_new_engine(log, dir, sum) == "4999|12497493\n");
         CHECK(log->records_read() - before == 2);
-        CHECK(folder.files().size() == 1);
+        CHECK(dir.files().size() == 1);
     }
-    CHECK(other.folder.files().size() == 1);
+    CHECK(other.dir.files().size() == 1);
 
-    // The other engine has not asked for the table since it got another column.
+    // The other engine has not read the table since the column was added.
     log->set_answer(
         [&](const Topic& topic, const std::string& version) { return other.copy(topic, version); });
     log->set_fields(*log->find("t"), {{"id", "BIGINT", true}, {"n", "VARCHAR"}}).value();
-    const TablesDirectory folder;
-    CHECK(query_new_engine(log, folder, "SELECT max(n) FROM t") == "999\n");
+    const TablesDirectory dir;
+    CHECK(query_new_engine(log, dir, "SELECT max(n) FROM t") == "999\n");
     CHECK(log->records_read() - before == 2 + 5001);
 }
 
@@ -283,10 +278,10 @@ TEST_CASE("whatever is wrong with a copy, the rows are those of the topic") {
     const std::string answer = other.sql(all);
     const auto read_for = [&](const SharedLog::Answer& copy) {
         log->set_answer(copy);
-        const TablesDirectory folder;
+        const TablesDirectory dir;
         const auto before = log->records_read();
-        CHECK(query_new_engine(log, folder, all) == answer);
-        CHECK(folder.files().size() == 1);
+        CHECK(query_new_engine(log, dir, all) == answer);
+        CHECK(dir.files().size() == 1);
         return log->records_read() - before;
     };
     const auto changed = [&](const std::function<void(std::string&)>& change) {
@@ -301,7 +296,7 @@ TEST_CASE("whatever is wrong with a copy, the rows are those of the topic") {
     CHECK(read_for(changed([](std::string& bytes) { bytes.resize(bytes.size() / 2); })) == 20000);
     CHECK(read_for(changed([](std::string& bytes) { bytes.replace(0, 20'000, 20'000, 'x'); })) ==
           20000);
-    // Every block is damaged, and the headers are not.
+    // Every block is corrupt, but the headers are intact.
     CHECK(read_for(changed([](std::string& bytes) {
               for (std::size_t at = 3 * 4096 + 1000; at + 100 < bytes.size(); at += 256 << 10)
                   bytes.replace(at, 100, 100, 'x');
@@ -313,7 +308,7 @@ TEST_CASE("whatever is wrong with a copy, the rows are those of the topic") {
               return other.copy(**log->find("u"), version);
           }) == 20000);
 
-    // An old one is of use; one of a log that has lost records since is not.
+    // An old copy is usable, unless the log has since lost records that it contains.
     std::string old;
     read_for([&](const Topic& topic, const std::string& version) {
         old = other.bytes(topic, version);
@@ -328,8 +323,8 @@ TEST_CASE("whatever is wrong with a copy, the rows are those of the topic") {
     shorter->add_topic(**log->find("t"));
     for (int i = 0; i < 50; ++i) shorter->append("t", 0, {{.key = "1", .value = R"({"n":"a"})"}});
     shorter->set_answer(give_old);
-    const TablesDirectory folder;
-    CHECK(query_new_engine(shorter, folder, all) == "1|a|a\n");
+    const TablesDirectory dir;
+    CHECK(query_new_engine(shorter, dir, all) == "1|a|a\n");
 }
 
 TEST_CASE("a copy is of one moment, whatever is written meanwhile") {
@@ -348,9 +343,8 @@ TEST_CASE("a copy is of one moment, whatever is written meanwhile") {
         while (!is_done) CHECK(other.sql("UPDATE t SET n = n + 1") == "");
     });
     for (int i = 0; i < 8; ++i) {
-        const TablesDirectory folder;
-        CHECK(query_new_engine(log, folder, "SELECT count(*), max(n) - min(n) FROM t") ==
-              "1000|0\n");
+        const TablesDirectory dir;
+        CHECK(query_new_engine(log, dir, "SELECT count(*), max(n) - min(n) FROM t") == "1000|0\n");
     }
     is_done = true;
     writer.join();
@@ -362,7 +356,7 @@ TEST_CASE("a log that has lost its end and grown again is read anew") {
     OtherEngine other(log);
     REQUIRE(other.sql("CREATE TABLE t (id BIGINT PRIMARY KEY, n BIGINT)") == "");
     REQUIRE(other.sql("INSERT INTO t SELECT range, 1 FROM range(100)") == "");
-    const TablesDirectory folder;
+    const TablesDirectory dir;
     const std::string all = "SELECT count(*), sum(n) FROM t";
     const auto replace_end = [&](std::int64_t left, int value) {
         log->lose_end("t", 0, left);
@@ -373,21 +367,22 @@ TEST_CASE("a log that has lost its end and grown again is read anew") {
         }
         log->append("t", 0, std::move(records));
     };
-    CHECK(query_new_engine(log, folder, all) == "100|100\n");
+    CHECK(query_new_engine(log, dir, all) == "100|100\n");
     CHECK(other.sql(all) == "100|100\n");
 
-    // Neither the file, nor rows in memory, nor another node's copy may go on with the new records.
+    // Neither the file, nor the tail, nor another node's copy may be continued with the new
+    // records.
     replace_end(20, 2);
-    CHECK(query_new_engine(log, folder, all) == "50|100\n");
+    CHECK(query_new_engine(log, dir, all) == "50|100\n");
     log->set_answer(
         [&](const Topic& topic, const std::string& version) { return other.copy(topic, version); });
     const TablesDirectory fresh;
     CHECK(query_new_engine(log, fresh, all) == "50|100\n");
     CHECK(other.sql(all) == "50|100\n");
 
-    // An end that is only lost takes its rows along.
+    // Truncating the log also removes the rows of the lost records.
     log->lose_end("t", 0, 20);
-    CHECK(query_new_engine(log, folder, all) == "20|20\n");
+    CHECK(query_new_engine(log, dir, all) == "20|20\n");
     CHECK(other.sql(all) == "20|20\n");
     CHECK(other.sql("INSERT INTO t VALUES (1000, 5)") == "");
     CHECK(other.sql(all) == "21|25\n");
@@ -404,15 +399,15 @@ TEST_CASE("a disk that is full costs the file, not the answer") {
         [&](const Topic& topic, const std::string& version) { return other.copy(topic, version); });
     for (const rlim_t bytes : {0, 5'000, 300'000, 600'000}) {
         CAPTURE(bytes);
-        const TablesDirectory folder;
+        const TablesDirectory dir;
         const auto before = log->records_read();
         {
             const FullDisk full(bytes);
-            CHECK(query_new_engine(log, folder, all) == answer);
+            CHECK(query_new_engine(log, dir, all) == answer);
             CHECK(log->records_read() - before == 20000);
         }
-        // There is room again, and whatever was left is of no harm.
-        CHECK(query_new_engine(log, folder, all) == answer);
+        // The disk has space again, and any leftover files are harmless.
+        CHECK(query_new_engine(log, dir, all) == answer);
     }
 }
 

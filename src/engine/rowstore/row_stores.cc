@@ -8,23 +8,24 @@
 
 #include <duckdb/common/types/hash.hpp>
 
+#include "base/sqlstate.h"
 #include "duck/errors.h"
-#include "types/json_fields.h"
 #include "rowstore/store_files.h"
+#include "types/json_fields.h"
 
 namespace dlog::duck {
 namespace {
 
-/// Changes with the tables of a view: older files are folded anew.
-constexpr const char* kViewFormat = "4";
-/// All tails together should take no more than this part of the engine's memory.
+/// Change this when the tables of a row store change. Older files are then rebuilt from the log.
+constexpr const char* kStoreFormat = "4";
+/// All tails together should use at most 1/kTailsPart of the engine's memory.
 constexpr std::size_t kTailsPart = 8;
-/// A table's partitions share the records that may wait in `tail`, as if they were at most so many.
-/// Smaller shares would mean many small merges.
-constexpr std::int32_t kTailSharesMost = 8;
+/// The tail record limit is divided among a table's partitions, but into at most this many shares.
+/// Smaller shares would cause many small merges.
+constexpr std::int32_t kTailSharesMax = 8;
 
 std::string version_of(const contract::Topic& topic) {
-    std::string described = kViewFormat;
+    std::string described = kStoreFormat;
     if (topic.is_document()) described += "\tdocument";
     described += topic.secrecy + '\t' + std::to_string(topic.partition_count);
     for (const auto& field : topic.fields)
@@ -37,17 +38,17 @@ std::string version_of(const contract::Topic& topic) {
     return version.data();
 }
 
-/// As `ViewOptions::version`.
+/// Returns the value of `StoreOptions::version`.
 std::string partition_version(const std::string& version, std::size_t partition) {
     return version + 'p' + std::to_string(partition);
 }
 
-void discard_all(std::span<const std::shared_ptr<TableView>> views) {
+void discard_all(std::span<const std::shared_ptr<RowStore>> views) {
     for (const auto& view : views)
         if (view) view->discard();
 }
 
-bool is_ready(const std::shared_ptr<TableView>& view) {
+bool is_ready(const std::shared_ptr<RowStore>& view) {
     return view && view->is_ready();
 }
 
@@ -57,24 +58,24 @@ bool have_same_rows(const contract::Topic& one, const contract::Topic& other) {
     return &one == &other || (one.id == other.id && version_of(one) == version_of(other));
 }
 
-TableViews::TableViews(const contract::Options& options)
-    : folder_(options.tables_folder),
-      tail_most_(options.table_tail_records),
+RowStores::RowStores(const contract::Options& options)
+    : dir_(options.tables_dir),
+      tail_max_(options.table_tail_records),
       tails_(std::make_shared<TailMemory>(options.memory_bytes / kTailsPart)) {
-    if (!folder_.empty()) clean_folder(folder_);
+    if (!dir_.empty()) clean_dir(dir_);
 }
 
-ViewOptions TableViews::options_for(const contract::Topic& topic, std::int32_t partition) {
-    const std::int32_t shares = std::min(topic.partition_count, kTailSharesMost);
+StoreOptions RowStores::options_for(const contract::Topic& topic, std::int32_t partition) {
+    const std::int32_t shares = std::min(topic.partition_count, kTailSharesMax);
     return {.partition = partition,
             .version = partition_version(version_of(topic), static_cast<std::size_t>(partition)),
-            .number = kSpareMark + std::to_string(++made_),
-            .tail_most = (tail_most_ + shares - 1) / shares,
+            .number = kTempMark + std::to_string(++made_),
+            .tail_max = (tail_max_ + shares - 1) / shares,
             .tails = tails_};
 }
 
-std::shared_ptr<TableView> TableViews::of(duckdb::ClientContext& context, const KeyedTable& table,
-                                          std::int32_t partition) {
+std::shared_ptr<RowStore> RowStores::of(duckdb::ClientContext& context, const KeyedTable& table,
+                                        std::int32_t partition) {
     const contract::TopicPtr& topic = table.topic();
     std::unique_lock lock(mutex_);
     Entry& entry = views_[topic->id];
@@ -87,39 +88,39 @@ std::shared_ptr<TableView> TableViews::of(duckdb::ClientContext& context, const 
         }
         entry.topic = topic;
     }
-    std::shared_ptr<TableView>& known = entry.views.at(static_cast<std::size_t>(partition));
+    std::shared_ptr<RowStore>& known = entry.views.at(static_cast<std::size_t>(partition));
     if (known && !known->is_broken()) return known;
-    ViewOptions options = options_for(*topic, partition);
-    // A damaged file may have been a copy.
+    StoreOptions options = options_for(*topic, partition);
+    // The broken row store may have come from a corrupt copy, so replay the log instead.
     options.takes_copies = !known;
-    if (!folder_.empty() && topic->secrecy.empty())
-        options.file = folder_ + "/" + topic->id + "-" + options.version + ".duckdb";
-    // Another DuckDB of this process may still have it.
+    if (!dir_.empty() && topic->secrecy.empty())
+        options.file = dir_ + "/" + topic->id + "-" + options.version + ".duckdb";
+    // Another DuckDB instance in this process may still have the file open.
     while (!options.file.empty() && !take_file(options.file))
         options.file.insert(options.file.rfind('.'), options.number);
-    const auto view = std::make_shared<TableView>(*context.db, table, std::move(options));
+    const auto view = std::make_shared<RowStore>(*context.db, table, std::move(options));
     old.push_back(std::exchange(known, view));
     lock.unlock();
-    // They may be folding for another statement.
+    // Discard outside the lock, because the old row stores may be replaying for another statement.
     discard_all(old);
     return view;
 }
 
-std::shared_ptr<TableView> TableViews::make_unshared(duckdb::ClientContext& context,
-                                                     const KeyedTable& table,
-                                                     std::int32_t partition) {
+std::shared_ptr<RowStore> RowStores::make_unshared(duckdb::ClientContext& context,
+                                                   const KeyedTable& table,
+                                                   std::int32_t partition) {
     const std::lock_guard lock(mutex_);
-    return std::make_shared<TableView>(*context.db, table, options_for(*table.topic(), partition));
+    return std::make_shared<RowStore>(*context.db, table, options_for(*table.topic(), partition));
 }
 
-void TableViews::forget(const contract::Topic& topic) {
+void RowStores::forget(const contract::Topic& topic) {
     std::unique_lock lock(mutex_);
     const auto found = views_.extract(topic.id);
     lock.unlock();
     if (!found.empty()) discard_all(found.mapped().views);
 }
 
-std::shared_ptr<TableView> TableViews::find(std::string_view topic_id, std::string_view version) {
+std::shared_ptr<RowStore> RowStores::find(std::string_view topic_id, std::string_view version) {
     const std::lock_guard lock(mutex_);
     const auto found = views_.find(topic_id);
     if (found == views_.end()) return nullptr;
@@ -129,7 +130,7 @@ std::shared_ptr<TableView> TableViews::find(std::string_view topic_id, std::stri
     return nullptr;
 }
 
-std::shared_ptr<TableView> TableViews::find(const contract::Topic& topic, std::int32_t partition) {
+std::shared_ptr<RowStore> RowStores::find(const contract::Topic& topic, std::int32_t partition) {
     const std::string version = version_of(topic);
     const std::lock_guard lock(mutex_);
     const auto found = views_.find(topic.id);
@@ -137,7 +138,7 @@ std::shared_ptr<TableView> TableViews::find(const contract::Topic& topic, std::i
     return found->second.views.at(static_cast<std::size_t>(partition));
 }
 
-TableViews::Views TableViews::find_ready(const contract::Topic& topic) {
+RowStores::Views RowStores::find_ready(const contract::Topic& topic) {
     const std::string version = version_of(topic);
     const std::lock_guard lock(mutex_);
     const auto found = views_.find(topic.id);
@@ -147,11 +148,11 @@ TableViews::Views TableViews::find_ready(const contract::Topic& topic) {
     return views;
 }
 
-std::vector<contract::TopicPtr> TableViews::open_tables() {
+std::vector<contract::TopicPtr> RowStores::open_tables() {
     std::vector<contract::TopicPtr> topics;
     const std::lock_guard lock(mutex_);
     for (const auto& [id, entry] : views_) {
-        // Encrypted values are read only for statements that want them.
+        // Encrypted values are read only on behalf of a statement, never in the background.
         if (entry.topic && entry.topic->secrecy.empty() &&
             std::ranges::any_of(entry.views, is_ready))
             topics.push_back(entry.topic);
@@ -159,28 +160,29 @@ std::vector<contract::TopicPtr> TableViews::open_tables() {
     return topics;
 }
 
-bool TableViews::fold(const TableView::Reader& reader) {
+bool RowStores::fold(const RowStore::Reader& reader) {
     const contract::Topic& known = *reader.topic;
     const Views views = find_ready(known);
     if (std::ranges::none_of(views, is_ready)) return false;
     const contract::TopicPtr topic = value_or_raise(reader.log.find(known.name));
     if (!topic || !have_same_rows(*topic, known)) {
-        // It was dropped, or has other columns: no new statement will read these views.
+        // The topic was dropped or its columns changed, so no new statement will read these row
+        // stores.
         discard_all(views);
         return false;
     }
     auto answer = reader.log.ranges({&topic, 1});
-    if (!answer && answer.error().sqlstate == "42501") {
-        // The user may no longer read the topic, so background folding stops asking for it.
+    if (!answer && answer.error().sqlstate == sqlstate::kInsufficientPrivilege) {
+        // The user may no longer read the topic, so background replay skips it from now on.
         const std::lock_guard lock(mutex_);
         if (const auto found = views_.find(known.id); found != views_.end())
             found->second.topic = nullptr;
     }
     const std::vector<contract::OffsetRange> ranges = value_or_raise(std::move(answer)).at(0);
-    const TableView::Reader follower{.context = reader.context,
-                                     .log = reader.log,
-                                     .topic = topic,
-                                     .is_unwanted = reader.is_unwanted};
+    const RowStore::Reader follower{.context = reader.context,
+                                    .log = reader.log,
+                                    .topic = topic,
+                                    .is_unwanted = reader.is_unwanted};
     bool has_grown = false;
     for (std::size_t i = 0; i < views.size(); ++i)
         if (views[i] && views[i]->follow(follower, ranges.at(i))) has_grown = true;

@@ -1,7 +1,6 @@
-/// The views of all keyed tables that statements have asked for: one for each partition.
+/// The registry of row stores: one for each partition of a keyed table that a statement has read.
 #pragma once
 
-#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -12,61 +11,60 @@
 #include <string_view>
 #include <vector>
 
-#include "duck/duckdb.h"
-#include "tables/keyed_table.h"
-#include "rowstore/row_store.h"
 #include "contract/engine.h"
+#include "duck/duckdb.h"
+#include "rowstore/row_store.h"
+#include "tables/keyed_table.h"
 
 namespace dlog::duck {
 
-/// Whether records make the same rows in both, so that one view serves them.
+/// Whether both topic definitions decode records into the same rows, and so can share a row store.
 [[nodiscard]] bool have_same_rows(const contract::Topic& one, const contract::Topic& other);
 
-/// All views of one DuckDB. Any thread may call it.
-class TableViews {
+/// All row stores of one DuckDB instance. Thread-safe.
+class RowStores {
   public:
-    explicit TableViews(const contract::Options& options);
+    explicit RowStores(const contract::Options& options);
 
-    std::shared_ptr<TableView> of(duckdb::ClientContext& context, const KeyedTable& table,
-                                  std::int32_t partition);
-    /// A view in memory that nobody else gets. The caller discards it.
-    std::shared_ptr<TableView> make_unshared(duckdb::ClientContext& context,
-                                             const KeyedTable& table, std::int32_t partition);
+    std::shared_ptr<RowStore> of(duckdb::ClientContext& context, const KeyedTable& table,
+                                 std::int32_t partition);
+    /// Creates a private in-memory row store. The caller must discard it.
+    std::shared_ptr<RowStore> make_unshared(duckdb::ClientContext& context, const KeyedTable& table,
+                                            std::int32_t partition);
     void forget(const contract::Topic& topic);
-    /// Null if nobody has asked for the partition since the process began, or it has other columns.
-    /// `version` is as in `ViewOptions`.
-    std::shared_ptr<TableView> find(std::string_view topic_id, std::string_view version);
-    std::shared_ptr<TableView> find(const contract::Topic& topic, std::int32_t partition);
+    /// Returns null if this process has not read the partition, or if its columns differ. For
+    /// `version`, see `StoreOptions`.
+    std::shared_ptr<RowStore> find(std::string_view topic_id, std::string_view version);
+    std::shared_ptr<RowStore> find(const contract::Topic& topic, std::int32_t partition);
 
-    /// As `Engine::open_tables`.
+    /// Implements `Engine::open_tables`.
     [[nodiscard]] std::vector<contract::TopicPtr> open_tables();
-    /// As `Engine::fold_table`, but it throws.
-    bool fold(const TableView::Reader& reader);
-    /// The memory of the records in all tails.
+    /// Implements `Engine::refresh_table`, but throws on errors.
+    bool fold(const RowStore::Reader& reader);
+    /// The memory used by the records in all tails.
     [[nodiscard]] std::size_t tail_bytes() const { return tails_->bytes; }
 
   private:
-    using Views = std::vector<std::shared_ptr<TableView>>;
+    using Views = std::vector<std::shared_ptr<RowStore>>;
     struct Entry {
-        /// The version of the columns: a view serves no others.
+        /// The version of the table's columns. Its row stores serve only this version.
         std::string version;
         /// By partition. Null until a statement reads it.
         Views views;
-        /// As the last statement knew it. Null while the log refuses to have it read for no
-        /// statement.
+        /// The topic as the last statement saw it. Null while the log denies background reads.
         contract::TopicPtr topic;
     };
 
-    /// Needs the mutex. The options name no file.
-    [[nodiscard]] ViewOptions options_for(const contract::Topic& topic, std::int32_t partition);
-    /// Returns the views that a statement has read to their end, by partition.
+    /// Requires the mutex. Leaves `file` empty.
+    [[nodiscard]] StoreOptions options_for(const contract::Topic& topic, std::int32_t partition);
+    /// Returns the row stores by partition, with null for those that are not ready.
     [[nodiscard]] Views find_ready(const contract::Topic& topic);
 
-    const std::string folder_;
-    const std::int64_t tail_most_;
+    const std::string dir_;
+    const std::int64_t tail_max_;
     const std::shared_ptr<TailMemory> tails_;
     std::mutex mutex_;
-    std::map<std::string, Entry, std::less<>> views_;  ///< by the topic's id
+    std::map<std::string, Entry, std::less<>> views_;  ///< keyed by topic id
     std::uint64_t made_ = 0;
 };
 

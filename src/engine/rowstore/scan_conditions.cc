@@ -29,7 +29,7 @@ using duckdb::LogicalOperator;
 using duckdb::LogicalType;
 using duckdb::Value;
 
-/// Whether the cast keeps different numbers different, and in their order.
+/// Whether the cast is lossless and order-preserving.
 bool keeps_numbers(const LogicalType& from, const LogicalType& to) {
     const auto scale_of = [](const LogicalType& type) -> int {
         if (type.id() == duckdb::LogicalTypeId::DECIMAL) return duckdb::DecimalType::GetScale(type);
@@ -39,14 +39,14 @@ bool keeps_numbers(const LogicalType& from, const LogicalType& to) {
     return scale_of(from) >= 0 && scale_of(to) >= scale_of(from);
 }
 
-/// Returns what is cast, or the expression if it is no cast. TRY_CAST counts as none.
+/// Returns the operand of a CAST. Any other expression, including TRY_CAST, is returned unchanged.
 const Expression& without_cast(const Expression& expression) {
     if (expression.GetExpressionClass() != ExpressionClass::BOUND_CAST) return expression;
     const auto& cast = expression.Cast<duckdb::BoundCastExpression>();
     return cast.try_cast ? expression : *cast.child;
 }
 
-/// Returns null if the expression is no call of this function.
+/// Returns null unless the expression is a call of the function `name`.
 const duckdb::BoundFunctionExpression* as_bound_call(const Expression& expression,
                                                      const char* name) {
     if (expression.GetExpressionClass() != ExpressionClass::BOUND_FUNCTION) return nullptr;
@@ -54,8 +54,9 @@ const duckdb::BoundFunctionExpression* as_bound_call(const Expression& expressio
     return call.function.name == name ? &call : nullptr;
 }
 
-/// Whether a struct or a list that is no constant is cast. DuckDB's optimizer may round the other
-/// side of a comparison instead, and then the plan's filter passes other rows than a copy of it.
+/// Whether the expression casts a non-constant struct or list. DuckDB's optimizer may round the
+/// other side of the comparison instead, so the plan's filter and a copy of it could accept
+/// different rows.
 bool casts_nested_value(const Expression& expression) {
     bool is_found = expression.GetExpressionClass() == ExpressionClass::BOUND_CAST &&
                     expression.return_type.IsNested() && !expression.IsFoldable();
@@ -65,7 +66,7 @@ bool casts_nested_value(const Expression& expression) {
     return is_found;
 }
 
-/// Whether a row of `child` matters above `join` only by the rows that have its values.
+/// Whether a filter on `child`'s columns above `join` can be pushed down to `child`.
 bool passes_rows_on(const LogicalOperator& join, const LogicalOperator& child) {
     if (join.type == Operator::LOGICAL_CROSS_PRODUCT) return true;
     const bool is_dependent = join.type == Operator::LOGICAL_DEPENDENT_JOIN;
@@ -115,7 +116,7 @@ std::optional<FieldInequality> as_field_inequality(const Expression& condition) 
     return field;
 }
 
-/// Goes up from the scan, and follows its columns through the operators.
+/// Walks up the plan from the scan, and tracks the scan's columns through the operators.
 class ConditionReader {
   public:
     ConditionReader(duckdb::ClientContext& context, const duckdb::LogicalGet& scan,
@@ -128,7 +129,7 @@ class ConditionReader {
                                       ids[i].GetPrimaryIndex());
     }
 
-    /// Returns false if the operators above this one say nothing about the scan's rows.
+    /// Returns false if the operators above this one cannot restrict the scan's rows.
     bool read(const LogicalOperator& plan, const LogicalOperator& child) {
         switch (plan.type) {
             case Operator::LOGICAL_PROJECTION:
@@ -170,7 +171,7 @@ class ConditionReader {
         return table_.GetColumn(duckdb::LogicalIndex(column)).Type();
     }
 
-    /// Whether the column's values compare as they do when they are cast to the type.
+    /// Whether casting the column's values to `type` preserves how they compare.
     bool compares_as(idx_t column, const LogicalType& type) const {
         return is_sortable(type_of(column)) &&
                (type == type_of(column) || keeps_numbers(type_of(column), type));
@@ -192,7 +193,7 @@ class ConditionReader {
         return value;
     }
 
-    /// The nearest value that the column can have. Returns nothing if it is out of range.
+    /// Rounds the value to the column's type. Returns nothing if it is out of range.
     std::optional<Value> nearest(idx_t column, const Value& value) const {
         Value cast;
         std::string reason;
@@ -249,7 +250,7 @@ class ConditionReader {
         ScanConditions::Choice choice{.column = *column};
         for (const Expression* const expression : expressions) {
             auto value = value_of(*expression);
-            if (value && value->IsNull()) continue;  // It is equal to nothing.
+            if (value && value->IsNull()) continue;  // NULL equals nothing.
             if (value) value = nearest(*column, *value);
             if (!value) return {};
             choice.values.push_back(*std::move(value));
@@ -257,7 +258,7 @@ class ConditionReader {
         return choice;
     }
 
-    /// `is_flipped` says that the columns are on the right and the values on the left.
+    /// `is_flipped` means that the columns are on the right and the values on the left.
     void read_bound(const FieldInequality& first, bool is_flipped) {
         ScanConditions::Bound bound{.is_lower = first.is_greater() != is_flipped};
         for (std::optional field = first; field && field->is_greater() == first.is_greater();
@@ -274,8 +275,8 @@ class ConditionReader {
         if (!bound.columns.empty()) found_.bounds.push_back(std::move(bound));
     }
 
-    /// Adds a column to the bound. Returns false if no other can follow: then the bound lets
-    /// somewhat more rows pass than the condition does.
+    /// Adds a column to the bound. Returns false if no further column can follow; the bound then
+    /// accepts slightly more rows than the condition does.
     bool extend(ScanConditions::Bound& bound, std::optional<idx_t> column,
                 const Value& value) const {
         const bool is_usable = column && !value.IsNull() && compares_as(*column, value.type());
@@ -311,14 +312,15 @@ class ConditionReader {
         found_.never_null.push_back(*column);
         found_.bounds.push_back(
             {.columns = {*column}, .values = {text}, .is_lower = true, .is_inclusive = true});
-        // Only a character of ASCII is sure to have a next one in UTF-8.
+        // Only an ASCII character can be incremented bytewise and remain valid UTF-8.
         while (!text.empty() && static_cast<unsigned char>(text.back()) >= 0x7F) text.pop_back();
         if (text.empty()) return;
         ++text.back();
         found_.bounds.push_back({.columns = {*column}, .values = {text}});
     }
 
-    /// `a = ANY (list)` is a join that marks rows, and a filter above it that asks for the mark.
+    /// DuckDB plans `a = ANY (list)` as a MARK join, which adds a boolean match column, and a
+    /// filter on that column.
     void read_any(const duckdb::LogicalComparisonJoin& join) {
         if (join.join_type != JoinType::MARK || join.conditions.size() != 1) return;
         const duckdb::JoinCondition& equal = join.conditions[0];
@@ -380,28 +382,17 @@ class ConditionReader {
     duckdb::ClientContext& context_;
     const KeyedTable& table_;
     const std::vector<idx_t>& places_;
-    /// The bindings by which the next operator names columns of the table.
+    /// The bindings by which the next operator refers to the table's columns.
     std::vector<std::pair<duckdb::ColumnBinding, idx_t>> columns_;
-    /// The choices of ANY, by the table index of their marks.
+    /// The value list of each ANY condition, keyed by the table index of its MARK join's boolean
+    /// column.
     std::vector<std::pair<idx_t, ScanConditions::Choice>> marks_;
-    /// Whether the rows that pass `found_.filters` are exactly those that come this far.
+    /// Whether exactly the rows that pass `found_.filters` reach the current operator.
     bool can_count_rows_ = true;
     ScanConditions found_;
 };
 
 }  // namespace
-
-BoundPtr* unnested_list(const LogicalOperator& plan) {
-    if (plan.type != Operator::LOGICAL_PROJECTION || plan.expressions.size() != 1 ||
-        plan.expressions[0]->GetExpressionClass() != ExpressionClass::BOUND_COLUMN_REF)
-        return nullptr;
-    const LogicalOperator& unnest = *plan.children.at(0);
-    if (unnest.type != Operator::LOGICAL_UNNEST || unnest.expressions.size() != 1 ||
-        unnest.children.at(0)->type != Operator::LOGICAL_DUMMY_SCAN ||
-        plan.expressions[0]->Cast<BoundColumnRefExpression>().depth > 0)
-        return nullptr;
-    return &unnest.expressions[0]->Cast<duckdb::BoundUnnestExpression>().child;
-}
 
 ScanConditions find_conditions(duckdb::ClientContext& context, const duckdb::LogicalGet& scan,
                                std::span<LogicalOperator* const> above,

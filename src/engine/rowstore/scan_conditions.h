@@ -12,15 +12,16 @@
 
 namespace dlog::duck {
 
-/// The plan needs no row that fails one of the choices or bounds. It may need fewer: its own
-/// filters stay where they are. Columns are the table's own, and each value has its column's type.
+/// The conditions that every row needed by the plan satisfies. The plan keeps its own filters,
+/// which may reject more rows. Columns are the table's own, and each value has its column's type.
 struct ScanConditions {
     /// `=`, IN or IS NULL: the column has one of the values.
     struct Choice {
         duckdb::idx_t column = 0;
         std::vector<duckdb::Value> values = {};
     };
-    /// `a > 1`, or `(a, b) <= (1, 2)`. No value is NULL, which counts as the greatest in a column.
+    /// `a > 1`, or `(a, b) <= (1, 2)`. No value is NULL. A NULL in a column sorts as the greatest
+    /// value.
     struct Bound {
         std::vector<duckdb::idx_t> columns = {};
         std::vector<duckdb::Value> values = {};
@@ -28,7 +29,7 @@ struct ScanConditions {
         bool is_inclusive = false;
     };
     struct Order {
-        std::optional<duckdb::idx_t> column;  ///< nothing for any other expression
+        std::optional<duckdb::idx_t> column;  ///< unset if the sort key is not a plain column
         bool is_descending = false;
         bool has_nulls_first = false;
     };
@@ -37,22 +38,19 @@ struct ScanConditions {
     std::vector<Bound> bounds;
     std::vector<duckdb::idx_t> never_null;
 
-    /// LIMIT plus OFFSET: of the rows that pass all `filters`, the plan needs only so many, the
-    /// first by `orders`. Without it, those two mean nothing.
+    /// LIMIT plus OFFSET: the plan needs only this many of the rows that pass all `filters`, taken
+    /// in the order of `orders`. If it is unset, `filters` and `orders` are meaningless.
     std::optional<std::size_t> limit;
     std::vector<Order> orders;
-    /// They can be run on chunks that begin with the scan's `places`.
+    /// The filters, rewritten to run on chunks that begin with the scan's `places`.
     std::vector<duckdb::unique_ptr<duckdb::Expression>> filters;
 };
 
-/// `above` has the operators from the plan's root to the scan's parent. `places` has all own
-/// columns that the scan gives, among other places in `KeyedRows::types`.
+/// `above` lists the operators from the plan's root to the scan's parent. `places` are positions in
+/// `KeyedRows::types`, and must include all table columns that the scan outputs.
 [[nodiscard]] ScanConditions find_conditions(duckdb::ClientContext& context,
                                              const duckdb::LogicalGet& scan,
                                              std::span<duckdb::LogicalOperator* const> above,
                                              const std::vector<duckdb::idx_t>& places);
-
-/// Returns the list if the plan is `SELECT unnest(list)`, which DuckDB makes of `ANY (list)`.
-duckdb::unique_ptr<duckdb::Expression>* unnested_list(const duckdb::LogicalOperator& plan);
 
 }  // namespace dlog::duck

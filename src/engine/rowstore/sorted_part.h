@@ -1,4 +1,4 @@
-/// A view keeps its rows in several parts. Each has its own order by the columns of an index.
+/// An ordered index over one part of a row store (`base`, `hist` or `tail`).
 #pragma once
 
 #include <cstddef>
@@ -18,25 +18,25 @@
 
 namespace dlog::duck {
 
-/// All rows of `base` or of `hist`, or some records of `tail`, with those that a statement does not
-/// see. For one thread, within the transaction that sees the view so. Its functions throw.
+/// All rows of `base` or `hist`, or a range of `tail`, including rows that the statement cannot
+/// see. Use it on one thread, within the transaction that owns the snapshot. Its functions may
+/// throw.
 class SortedPart {
   public:
-    /// Returns the parts that may have rows as of the offset `end`, and makes their indexes if they
-    /// are not there. Returns nothing if the statement has to do without. `view` and `plan` outlive
-    /// them.
+    /// Returns the parts that may have rows as of the offset `end`, and builds missing indexes.
+    /// Returns nothing if an index is unavailable. `view` and `plan` must outlive the parts.
     static std::optional<std::vector<SortedPart>> open(duckdb::ClientContext& context,
-                                                       const ViewState& view, std::int64_t end,
+                                                       const StoreState& view, std::int64_t end,
                                                        const IndexPlan& plan);
 
-    [[nodiscard]] ViewPart& rows() { return rows_; }
-    /// In the order of their keys.
+    [[nodiscard]] StorePart& rows() { return rows_; }
+    /// The row positions in key order.
     [[nodiscard]] std::span<const std::uint32_t> places() const { return order_->index.places(); }
     /// Returns how many rows have a key below `bound`.
     [[nodiscard]] std::size_t rank_of(const std::string& bound);
-    /// Returns the key that the first columns of the index make of a row.
+    /// Returns a row's key over the first `column_count` index columns.
     [[nodiscard]] std::string key_at(std::uint32_t place, std::size_t column_count);
-    /// `number` counts the columns of the index.
+    /// `number` is a position among the index's columns.
     [[nodiscard]] bool has_nulls(std::size_t number) const { return order_->has_nulls[number]; }
 
   private:
@@ -46,21 +46,23 @@ class SortedPart {
         [[nodiscard]] std::size_t bytes() const { return index.bytes(); }
     };
 
-    SortedPart(duckdb::ClientContext& context, const ViewState& view, const TableIndex& index,
-               ViewPart rows);
+    SortedPart(duckdb::ClientContext& context, const StoreState& view, const TableIndex& index,
+               StorePart rows);
 
     [[nodiscard]] std::vector<duckdb::idx_t> key_columns(std::size_t count) const;
-    /// Takes the order from the view's cache, or makes it. Returns false if there is none.
+    /// Gets the index from the row store's cache, or builds it. Returns false if it is unavailable.
     [[nodiscard]] bool find_order(std::int64_t end, bool is_urgent);
-    /// Of the places from `first` on and before `end`. Null if it does not fit into the memory.
+    /// Builds the index of the positions [`first`, `end`). Returns null if it does not fit in
+    /// memory.
     [[nodiscard]] std::shared_ptr<const Order> make_order(std::int64_t first, std::int64_t end);
-    /// Like `ViewTable::scan`, for the columns of the index. `first` begins a piece of `tail`.
-    void scan_tail(std::int64_t first, std::int64_t end, const ViewTable::Use& use);
+    /// Like `StoreTable::scan`, for the index columns. `first` must be the start of a piece of
+    /// `tail`.
+    void scan_tail(std::int64_t first, std::int64_t end, const StoreTable::Use& use);
 
     duckdb::ClientContext& context_;
-    const ViewState& view_;
+    const StoreState& view_;
     const std::vector<SortColumn>& columns_;
-    ViewPart rows_;
+    StorePart rows_;
     std::shared_ptr<const Order> order_;
 };
 

@@ -10,22 +10,21 @@
 #include <set>
 #include <string_view>
 #include <system_error>
-#include <utility>
 #include <vector>
 
 #include "base/assert.h"
-#include "duck/errors.h"
-#include "session/running_query.h"
+#include "base/sqlstate.h"
+#include "duck/result_reader.h"
 
 namespace dlog::duck {
 namespace {
 
 using duckdb::KeywordHelper;
 
-/// The topics of files that nobody has asked for so long may be gone.
-constexpr std::chrono::hours kUnusedMost(30 * 24);
+/// Files unmodified for this long are removed, because their topics may have been deleted.
+constexpr std::chrono::hours kUnusedMax(30 * 24);
 constexpr std::size_t kViewCopyPieceBytes = std::size_t{4} << 20;
-/// The tables of a view's file.
+/// The tables in a row store's file.
 constexpr std::array kTables{"base", "hist", "merged", "about"};
 
 struct OpenFiles {
@@ -38,7 +37,7 @@ OpenFiles& open_files() {
     return files;
 }
 
-/// Like `run`, for what takes long.
+/// Like `run`, but cancellable, for long statements.
 void run_while_wanted(duckdb::Connection& connection, const std::string& sql,
                       const std::atomic<bool>& is_unwanted) {
     const auto pending = connection.PendingQuery(sql);
@@ -51,19 +50,17 @@ void run_while_wanted(duckdb::Connection& connection, const std::string& sql,
     if (result->HasError()) result->GetErrorObject().Throw();
 }
 
-/// Reads a file whose name may be gone.
+/// Streams an open file, which may already be unlinked.
 class ViewFileCopy : public contract::TableCopy {
   public:
     explicit ViewFileCopy(const std::string& file)
         : file_(file, std::ios::binary), piece_(kViewCopyPieceBytes) {
-        if (!file_) throw duckdb::IOException("the copy of a table cannot be read");
+        if (!file_) throw duckdb::IOException("cannot open the copy of a row store");
     }
 
     contract::Result<std::optional<std::string_view>> next() override {
         file_.read(piece_.data(), static_cast<std::streamsize>(piece_.size()));
-        if (file_.bad())
-            return std::unexpected(
-                contract::Error{.sqlstate = "58030", .message = "a copy cannot be read"});
+        if (file_.bad()) return contract::fail(sqlstate::kIoError, "cannot read a row store copy");
         const auto size = static_cast<std::size_t>(file_.gcount());
         if (size == 0) return std::nullopt;
         return std::string_view(piece_.data(), size);
@@ -81,10 +78,10 @@ bool take_file(const std::string& file) {
     return open_files().files.insert(file).second;
 }
 
-void give_back_file(const std::string& file) {
+void release_file(const std::string& file) {
     const std::lock_guard lock(open_files().mutex);
     const bool was_taken = open_files().files.erase(file) > 0;
-    // Views in memory have no file.
+    // In-memory row stores have no file.
     DLOG_ASSERT(was_taken || file.empty(), file);
 }
 
@@ -95,16 +92,16 @@ void remove_file(const std::string& file) {
     std::filesystem::remove(file + ".wal", ignored);
 }
 
-void clean_folder(const std::string& folder) {
+void clean_dir(const std::string& dir) {
     std::error_code ignored;
-    std::filesystem::create_directories(folder, ignored);
+    std::filesystem::create_directories(dir, ignored);
     const auto now = std::filesystem::file_time_type::clock::now();
-    for (const auto& file : std::filesystem::directory_iterator(folder, ignored)) {
-        const bool is_spare = file.path().filename().string().find(kSpareMark) != std::string::npos;
-        const bool is_old = now - file.last_write_time(ignored) > kUnusedMost;
+    for (const auto& file : std::filesystem::directory_iterator(dir, ignored)) {
+        const bool is_spare = file.path().filename().string().find(kTempMark) != std::string::npos;
+        const bool is_old = now - file.last_write_time(ignored) > kUnusedMax;
         if ((is_spare || is_old) && take_file(file.path())) {
             std::filesystem::remove(file.path(), ignored);
-            give_back_file(file.path());
+            release_file(file.path());
         }
     }
 }
@@ -116,35 +113,35 @@ duckdb::unique_ptr<duckdb::MaterializedQueryResult> run(duckdb::Connection& conn
     return result;
 }
 
-SpareFile::SpareFile(const std::string& view_file) {
+TempStoreFile::TempStoreFile(const std::string& view_file) {
     static std::atomic<std::uint64_t> made = 0;
     DLOG_ASSERT(view_file.contains('.'), view_file);
     do {
         path_ = view_file;
-        path_.insert(path_.rfind('.'), kSpareMark + ("copy" + std::to_string(++made)));
+        path_.insert(path_.rfind('.'), kTempMark + ("copy" + std::to_string(++made)));
     } while (!take_file(path_));
 }
 
-SpareFile::~SpareFile() {
+TempStoreFile::~TempStoreFile() {
     remove_file(path_);
-    give_back_file(path_);
+    release_file(path_);
 }
 
-std::unique_ptr<contract::TableCopy> copy_view(duckdb::DatabaseInstance& instance,
-                                             const std::string& database,
-                                             const std::string& view_file,
-                                             const std::atomic<bool>& is_unwanted) {
-    const SpareFile spare(view_file);
+std::unique_ptr<contract::TableCopy> copy_store(duckdb::DatabaseInstance& instance,
+                                                const std::string& database,
+                                                const std::string& view_file,
+                                                const std::atomic<bool>& is_unwanted) {
+    const TempStoreFile spare(view_file);
     const auto name = [](const std::string& text) { return KeywordHelper::WriteQuoted(text, '"'); };
     const std::string from = name(database);
     const std::string to =
-        name(kViewPrefix + std::filesystem::path(spare.path()).filename().string());
+        name(kStorePrefix + std::filesystem::path(spare.path()).filename().string());
     duckdb::Connection connection(instance);
     run(connection,
         "ATTACH " + KeywordHelper::WriteQuoted(spare.path(), '\'') + " AS " + to + kAttached);
     try {
         std::vector<const char*> tables(kTables.begin(), kTables.end());
-        // Only a table with a ranked compaction strategy has this one.
+        // The `ranks` table exists only if the topic's compaction strategy ranks records.
         if (connection.TableInfo(database, "main", "ranks")) tables.push_back("ranks");
         run(connection, "BEGIN");
         for (const char* const table : tables)
@@ -158,14 +155,15 @@ std::unique_ptr<contract::TableCopy> copy_view(duckdb::DatabaseInstance& instanc
         (void)connection.Query("DETACH DATABASE IF EXISTS " + to);
         throw;
     }
-    // DuckDB puts everything into the one file when it closes it, but says nothing if it cannot.
+    // DETACH checkpoints the write-ahead log into the file, but does not report a failure.
     run(connection, "DETACH " + to);
     if (std::filesystem::exists(spare.path() + ".wal"))
-        throw duckdb::IOException("the copy of a table could not be finished");
+        throw duckdb::IOException("cannot checkpoint the copy of a row store");
     return std::make_unique<ViewFileCopy>(spare.path());
 }
 
-bool write_copy(duckdb::ClientContext& context, contract::TableCopy& copy, const std::string& file) {
+bool write_copy(duckdb::ClientContext& context, contract::TableCopy& copy,
+                const std::string& file) {
     std::ofstream out(file, std::ios::binary | std::ios::trunc);
     while (out) {
         if (context.IsInterrupted()) throw duckdb::InterruptException();

@@ -1,56 +1,56 @@
-/// The files in which views keep their rows between two runs of a process, and copies of them for
-/// other nodes.
+/// The files that persist row stores across restarts, and the copies of them sent to other nodes.
 #pragma once
 
 #include <atomic>
 #include <memory>
 #include <string>
 
-#include "duck/duckdb.h"
 #include "contract/table_copy.h"
+#include "duck/duckdb.h"
 
 namespace dlog::duck {
 
-/// The names of all databases of views begin so. Statements may not name them.
-constexpr const char* kViewPrefix = "dlog_view_";
-/// The options of ATTACH for views. To find a row by its key, a whole row group is read: 122,880
-/// rows, unless DuckDB is told otherwise.
+/// The name prefix of all row store databases. Statements may not refer to them.
+constexpr const char* kStorePrefix = "dlog_view_";
+/// The ATTACH options for row stores. Finding a row by key reads a whole row group, which has
+/// 122,880 rows by default.
 constexpr const char* kAttached = " (HIDDEN true, ROW_GROUP_SIZE 16384)";
-/// In the name of a file that the next process removes: one that stands in for another, which this
-/// process had open, or a copy on its way.
-constexpr char kSpareMark = '~';
+/// Marks the name of a temporary file, which the next process removes: a substitute for a file that
+/// was still open, or a copy in transit.
+constexpr char kTempMark = '~';
 
-/// Two DuckDBs of a process must not open one file. Returns false if someone has taken it.
+/// Reserves a file, because two DuckDB instances in a process must not open the same one. Returns
+/// false if it is already reserved.
 bool take_file(const std::string& file);
-void give_back_file(const std::string& file);
-/// Also what DuckDB has written beside it.
+void release_file(const std::string& file);
+/// Removes the file and its DuckDB write-ahead log.
 void remove_file(const std::string& file);
-/// Removes what nobody needs any more from the folder of views, which it makes.
-void clean_folder(const std::string& folder);
+/// Creates the row store directory, and removes temporary and long-unused files from it.
+void clean_dir(const std::string& dir);
 
-/// Runs one statement; throws its error.
+/// Runs one statement, and throws if it fails.
 duckdb::unique_ptr<duckdb::MaterializedQueryResult> run(duckdb::Connection& connection,
                                                         const std::string& sql);
 
-/// A name for a file beside that of a view. The file is gone with the object.
-class SpareFile {
+/// Reserves a temporary file name next to a row store's file. The destructor deletes the file.
+class TempStoreFile {
   public:
-    explicit SpareFile(const std::string& view_file);
-    SpareFile(const SpareFile&) = delete;
-    SpareFile& operator=(const SpareFile&) = delete;
-    ~SpareFile();
+    explicit TempStoreFile(const std::string& view_file);
+    TempStoreFile(const TempStoreFile&) = delete;
+    TempStoreFile& operator=(const TempStoreFile&) = delete;
+    ~TempStoreFile();
     const std::string& path() const { return path_; }
 
   private:
     std::string path_;
 };
 
-/// Copies a view's tables as one transaction sees them, so that nobody waits for it. Throws, also
-/// soon after `is_unwanted` has become true.
-std::unique_ptr<contract::TableCopy> copy_view(duckdb::DatabaseInstance& instance,
-                                             const std::string& database,
-                                             const std::string& view_file,
-                                             const std::atomic<bool>& is_unwanted);
+/// Copies a row store's tables from one DuckDB snapshot, without blocking other threads. Throws on
+/// errors, and soon after `is_unwanted` becomes true.
+std::unique_ptr<contract::TableCopy> copy_store(duckdb::DatabaseInstance& instance,
+                                                const std::string& database,
+                                                const std::string& view_file,
+                                                const std::atomic<bool>& is_unwanted);
 
 /// Returns false if the copy ends early or the file cannot be written. Throws if the statement is
 /// interrupted.

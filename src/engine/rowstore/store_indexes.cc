@@ -2,46 +2,31 @@
 
 #include <atomic>
 #include <new>
-#include <utility>
 #include <vector>
 
 #include <duckdb/storage/buffer_manager.hpp>
-#include <duckdb/storage/object_cache.hpp>
 
 namespace dlog::duck {
 namespace {
 
-using duckdb::FlatVector;
 using duckdb::idx_t;
 
-/// An index of so many rows is made in the time that a plan takes to find one.
+/// This many rows can be indexed in the time that a plan takes to find one row.
 constexpr std::size_t kRowsOfPlan = 20'000;
-/// If an index did not fit, so many statements do without it before one tries again.
+/// If an index did not fit in memory, this many statements run without it before the next attempt.
 constexpr std::size_t kMissesAfterFailure = 100;
 
-class CachedIndex : public duckdb::ObjectCacheEntry {
-  public:
-    CachedIndex(std::shared_ptr<const void> made, std::size_t size, std::int64_t made_for)
-        : index(std::move(made)), bytes(size), version(made_for) {}
-    std::string GetObjectType() override { return "dlog_row_index"; }
-    duckdb::optional_idx GetEstimatedCacheMemory() const override { return bytes; }
-
-    const std::shared_ptr<const void> index;
-    const std::size_t bytes;
-    const std::int64_t version;
-};
-
-/// Null if the process has no memory for it now.
+/// Builds a hash index. Returns null if an allocation fails.
 template <class ValueAt>
-std::shared_ptr<const RowIndex> make_index(ViewTable& table, const std::vector<idx_t>& columns,
+std::shared_ptr<const RowIndex> make_index(StoreTable& table, const std::vector<idx_t>& columns,
                                            const ValueAt& value_at) {
     try {
         std::vector<RowIndex::Entry> entries;
-        entries.reserve(table.place_count());
+        entries.reserve(table.row_id_limit());
         table.scan(columns, [&](duckdb::DataChunk& rows) {
             std::vector<const duckdb::Vector*> cells;
             for (const duckdb::Vector& each : rows.data) cells.push_back(&each);
-            const auto* const places = FlatVector::GetData<std::int64_t>(rows.data.back());
+            const auto* const places = duckdb::FlatVector::GetData<std::int64_t>(rows.data.back());
             for (idx_t row = 0; row < rows.size(); ++row) {
                 const std::string_view value = value_at(cells, row);
                 if (value.data() == nullptr) continue;
@@ -55,14 +40,14 @@ std::shared_ptr<const RowIndex> make_index(ViewTable& table, const std::vector<i
     }
 }
 
-std::shared_ptr<const RowIndex> make_index(ViewTable& table, idx_t column) {
+std::shared_ptr<const RowIndex> make_index(StoreTable& table, idx_t column) {
     return make_index(table, {column},
                       [](const auto& cells, idx_t row) { return bytes_at(*cells[0], row); });
 }
 
 bool fits(duckdb::ClientContext& context, std::size_t row_count) {
     const idx_t memory_bytes = duckdb::BufferManager::GetBufferManager(context).GetMaxMemory();
-    return row_count <= UINT32_MAX && row_count * RowIndex::kMakingBytes <= memory_bytes / 2;
+    return row_count <= UINT32_MAX && row_count * RowIndex::kBuildBytes <= memory_bytes / 2;
 }
 
 std::uint64_t next_indexes_number() {
@@ -72,18 +57,18 @@ std::uint64_t next_indexes_number() {
 
 }  // namespace
 
-ViewIndexes::ViewIndexes(duckdb::DatabaseInstance& database)
+StoreIndexes::StoreIndexes(duckdb::DatabaseInstance& database)
     : database_(database.shared_from_this()), number_(next_indexes_number()) {}
 
-ViewIndexes::~ViewIndexes() {
+StoreIndexes::~StoreIndexes() {
     const auto database = database_.lock();
     if (!database) return;
     for (const auto& [name, wanted] : wanted_) database->GetObjectCache().Delete(wanted.name);
 }
 
-std::shared_ptr<const RowIndex> ViewIndexes::of(duckdb::ClientContext& context, ViewTable& table,
-                                                idx_t column, Making making) {
-    const std::size_t row_count = table.place_count();
+std::shared_ptr<const RowIndex> StoreIndexes::of(duckdb::ClientContext& context, StoreTable& table,
+                                                 idx_t column, Making making) {
+    const std::size_t row_count = table.row_id_limit();
     const Wish wish{.name = table.name() + std::to_string(column),
                     .misses = making == Making::kAtOnce ? 0 : row_count / kRowsOfPlan};
     return find_or_make<RowIndex>(context, wish, [&] {
@@ -91,15 +76,15 @@ std::shared_ptr<const RowIndex> ViewIndexes::of(duckdb::ClientContext& context, 
     });
 }
 
-std::shared_ptr<const void> ViewIndexes::find(duckdb::ClientContext& context, const Wish& wish,
-                                              const std::function<Made()>& make) {
+std::shared_ptr<const void> StoreIndexes::find(duckdb::ClientContext& context, const Wish& wish,
+                                               const std::function<Made()>& make) {
     auto& cache = duckdb::ObjectCache::GetObjectCache(context);
     std::unique_lock lock(wanted_mutex_);
     Wanted& wanted = wanted_[wish.name];
     if (wanted.name.empty()) wanted.name = "index " + std::to_string(number_) + ' ' + wish.name;
     if (const auto entry = cache.GetObject(wanted.name)) {
-        const auto& known = static_cast<const CachedIndex&>(*entry);
-        if (known.version >= wish.version) return known.index;
+        const auto& known = static_cast<const StoreCacheEntry&>(*entry);
+        if (known.version >= wish.version) return known.object;
     }
     const bool pays = ++wanted.missed > (wanted.was_too_large ? kMissesAfterFailure : wish.misses);
     if (wanted.is_being_made || !pays) return nullptr;
@@ -114,8 +99,8 @@ std::shared_ptr<const void> ViewIndexes::find(duckdb::ClientContext& context, co
     try {
         made = make();
         if (made.index)
-            cache.Put(wanted.name,
-                      duckdb::make_shared_ptr<CachedIndex>(made.index, made.bytes, wish.version));
+            cache.Put(wanted.name, duckdb::make_shared_ptr<StoreCacheEntry>(made.index, made.bytes,
+                                                                            wish.version));
     } catch (...) {
         end();
         throw;
@@ -125,12 +110,12 @@ std::shared_ptr<const void> ViewIndexes::find(duckdb::ClientContext& context, co
     return made.index;
 }
 
-std::shared_ptr<const RowIndex> ViewIndexes::of_computed(duckdb::ClientContext& context,
-                                                         ViewTable& table,
-                                                         const ComputedValue& value) {
+std::shared_ptr<const RowIndex> StoreIndexes::of_computed(duckdb::ClientContext& context,
+                                                          StoreTable& table,
+                                                          const ComputedValue& value) {
     return find_or_make<RowIndex>(context, {.name = table.name() + " computed " + value.name}, [&] {
-        return fits(context, table.place_count()) ? make_index(table, value.columns, value.at)
-                                                  : nullptr;
+        return fits(context, table.row_id_limit()) ? make_index(table, value.columns, value.at)
+                                                   : nullptr;
     });
 }
 

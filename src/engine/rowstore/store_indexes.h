@@ -1,4 +1,4 @@
-/// The indexes of a view's tables, from one merge to the next.
+/// Caches the in-memory indexes of a row store between two merges.
 #pragma once
 
 #include <cstddef>
@@ -9,52 +9,52 @@
 #include <mutex>
 #include <string>
 
-#include "rowstore/computed_value.h"
 #include "duck/duckdb.h"
+#include "rowstore/computed_value.h"
 #include "rowstore/row_index.h"
 #include "rowstore/store_table.h"
 
 namespace dlog::duck {
 
-/// Whether a statement makes an index that is not there.
+/// The policy for building a missing index.
 enum class Making : std::uint8_t {
-    kAtOnce,  ///< It would read the whole column anyway.
-    /// A plan finds its row quickly. The index is made once it would have saved as much time as it
-    /// takes to make, so a large table answers at once after a start.
-    kWhenItPays,
+    kAtOnce,  ///< The statement would scan the whole column anyway.
+    /// A plan can find the row quickly. The index is built once the time it would have saved equals
+    /// its build time, so a large table responds immediately after a restart.
+    kAmortized,
 };
 
-/// Only a merge writes `base` and `hist`, and then the view has other indexes. So all transactions
-/// that have these see the same rows at the same places, and any of them can make an index.
-/// No index is on disk. Any thread may call it.
-class ViewIndexes {
+/// Only a merge writes `base` and `hist`, and it replaces this object. So all transactions that
+/// share it see the same rows at the same positions, and any of them can build an index. Indexes
+/// are never stored on disk. Thread-safe.
+class StoreIndexes {
   public:
-    explicit ViewIndexes(duckdb::DatabaseInstance& database);
-    ViewIndexes(const ViewIndexes&) = delete;
-    ViewIndexes& operator=(const ViewIndexes&) = delete;
-    ~ViewIndexes();
+    explicit StoreIndexes(duckdb::DatabaseInstance& database);
+    StoreIndexes(const StoreIndexes&) = delete;
+    StoreIndexes& operator=(const StoreIndexes&) = delete;
+    ~StoreIndexes();
 
-    /// Like `of` below, for a computed value. It is made at once.
+    /// Like `of` below, for a computed value. A missing index is built immediately.
     [[nodiscard]] std::shared_ptr<const RowIndex> of_computed(duckdb::ClientContext& context,
-                                                              ViewTable& table,
+                                                              StoreTable& table,
                                                               const ComputedValue& value);
-    /// The index of a column of `base` or `hist`. It counts against DuckDB's memory, which drops it
-    /// when others need the room. Null if the statement has to do without: another one is making
-    /// it, or it does not pay, or it would not fit.
+    /// Returns the index of a column of `base` or `hist`. It counts against DuckDB's memory limit,
+    /// and can be evicted. Returns null if another statement is building it, if it is not worth
+    /// building yet, or if it does not fit in memory.
     [[nodiscard]] std::shared_ptr<const RowIndex> of(duckdb::ClientContext& context,
-                                                     ViewTable& table, duckdb::idx_t column,
+                                                     StoreTable& table, duckdb::idx_t column,
                                                      Making making);
 
     struct Wish {
-        /// Differs from those of the view's other indexes.
+        /// Unique among the row store's indexes.
         std::string name;
-        /// So many statements do without the index before one makes it.
+        /// The number of statements that run without the index before one builds it.
         std::size_t misses = 0;
-        /// An index that was made for a lower version is made anew.
+        /// A cached index with a lower version than this is rebuilt.
         std::int64_t version = 0;
     };
-    /// Like `of`, for any class of index that has `bytes()`. `make` returns null if it does not
-    /// fit.
+    /// Like `of`, for any index class that has `bytes()`. `make` returns null if memory is
+    /// insufficient.
     template <class Index>
     [[nodiscard]] std::shared_ptr<const Index> find_or_make(
         duckdb::ClientContext& context, const Wish& wish,
@@ -71,7 +71,7 @@ class ViewIndexes {
         std::size_t bytes = 0;
     };
     struct Wanted {
-        std::string name;  ///< in DuckDB's cache
+        std::string name;  ///< the key in DuckDB's object cache
         std::size_t missed = 0;
         bool is_being_made = false;
         bool was_too_large = false;

@@ -8,22 +8,22 @@
 #include <vector>
 
 #include "base/assert.h"
-#include "tables/keyed_rows.h"
 #include "rowstore/row_index.h"
-#include "rowstore/tail_rows.h"
 #include "rowstore/store_table.h"
+#include "rowstore/tail_rows.h"
+#include "tables/keyed_rows.h"
 
 namespace dlog::duck {
 namespace {
 
 using duckdb::DataChunk;
-using duckdb::FlatVector;
 using duckdb::idx_t;
 
 /// Large records are decoded a few at a time.
-constexpr std::size_t kChunkBytesMost = std::size_t{1} << 20;
+constexpr std::size_t kChunkBytesMax = std::size_t{1} << 20;
 
-/// The second part of a fact's key. It only orders rows, so a wrong guess does no harm.
+/// Returns the second element of an RDF triple's key. It only orders rows, so a wrong guess is
+/// harmless.
 std::string_view predicate_in(std::string_view key) {
     constexpr std::string_view kBetween = "\",\"";
     const std::size_t before = key.find(kBetween);
@@ -32,8 +32,8 @@ std::string_view predicate_in(std::string_view key) {
     return key.substr(0, key.find(kBetween));
 }
 
-/// Appends rows that have all columns of `base` first, and perhaps more.
-void append(ViewTable::Appender& to, DataChunk& rows, idx_t column_count,
+/// Appends the first `column_count` columns of `rows`, followed by `ended` if it is given.
+void append(StoreTable::Appender& to, DataChunk& rows, idx_t column_count,
             std::span<std::int64_t> ended = {}) {
     DataChunk wanted;
     for (idx_t i = 0; i < column_count; ++i) wanted.data.emplace_back(rows.data[i]);
@@ -47,7 +47,7 @@ void append(ViewTable::Appender& to, DataChunk& rows, idx_t column_count,
 
 class Merge {
   public:
-    Merge(duckdb::ClientContext& context, const ViewState& view, std::int64_t first,
+    Merge(duckdb::ClientContext& context, const StoreState& view, std::int64_t first,
           const std::function<void()>& check)
         : context_(context),
           view_(view),
@@ -61,15 +61,16 @@ class Merge {
         const std::int64_t removed = view_.base_count > 0 ? remove_replaced() : 0;
         sort_records();
         write_past();
-        ViewTable::Appender to(base_);
+        StoreTable::Appender to(base_);
         decode(rows_, [&](DataChunk& rows) { append(to, rows, column_count_); });
         to.finish();
         return view_.base_count - removed + std::ssize(rows_);
     }
 
   private:
-    /// Some rows of `hist`.
-    struct Past {
+    /// Row versions to append to `hist`: their source positions, and the offsets that superseded
+    /// them.
+    struct OldVersions {
         std::vector<std::int64_t> places;
         std::vector<std::int64_t> ended;
     };
@@ -77,7 +78,7 @@ class Merge {
     /// Moves the rows of `base` whose keys have newer records to `hist`. Returns their number.
     std::int64_t remove_replaced() {
         std::vector<std::int64_t> replaced;
-        Past past;
+        OldVersions past;
         std::vector<std::string_view> keys;
         base_.scan(view_.place_of(RowPart::kKey), [&](DataChunk& rows) {
             check_();
@@ -87,7 +88,7 @@ class Merge {
             const std::vector<std::int64_t> ended = view_.tail->first_offsets(keys);
             for (idx_t row = 0; row < rows.size(); ++row) {
                 if (ended[row] >= view_.end) continue;
-                replaced.push_back(FlatVector::GetData<std::int64_t>(rows.data[1])[row]);
+                replaced.push_back(duckdb::FlatVector::GetData<std::int64_t>(rows.data[1])[row]);
                 if (ended[row] < first_) continue;
                 past.places.push_back(replaced.back());
                 past.ended.push_back(ended[row]);
@@ -96,12 +97,12 @@ class Merge {
         std::vector<idx_t> columns(column_count_);
         std::iota(columns.begin(), columns.end(), 0);
         write_history(past,
-                      [&](const ViewTable::Use& use) { base_.fetch(past.places, columns, use); });
+                      [&](const StoreTable::Use& use) { base_.fetch(past.places, columns, use); });
         base_.remove(replaced);
         return std::ssize(replaced);
     }
 
-    /// Decides which records of `tail` are rows, and which were.
+    /// Splits the records of `tail` into current rows and superseded versions.
     void sort_records() {
         const bool is_facts = view_.shape->is_facts;
         std::vector<std::pair<std::uint64_t, std::int64_t>> by_predicate;
@@ -120,21 +121,21 @@ class Merge {
                 }
             }
         }
-        // Questions about facts name the predicate more often than anything else. If its rows lie
-        // together, a scan passes over the other columns of all others.
+        // Queries on RDF triples most often filter by predicate. Clustering the rows by predicate
+        // lets a scan skip the other columns of non-matching rows.
         std::ranges::sort(by_predicate);
         for (const auto& [hash, place] : by_predicate) rows_.push_back(place);
     }
 
     void write_past() {
-        write_history(past_, [&](const ViewTable::Use& use) { decode(past_.places, use); });
+        write_history(past_, [&](const StoreTable::Use& use) { decode(past_.places, use); });
     }
 
-    /// `read` gives the rows at the places, in their order.
-    void write_history(Past& past, const std::function<void(const ViewTable::Use&)>& read) {
+    /// `read` must produce the rows at `past.places`, in that order.
+    void write_history(OldVersions& past, const std::function<void(const StoreTable::Use&)>& read) {
         if (past.places.empty()) return;
         std::span<std::int64_t> ended(past.ended);
-        ViewTable::Appender to(history_);
+        StoreTable::Appender to(history_);
         read([&](DataChunk& rows) {
             check_();
             DLOG_ASSERT(rows.size() <= ended.size(), rows.size(), ended.size());
@@ -145,14 +146,14 @@ class Merge {
         to.finish();
     }
 
-    void decode(std::span<const std::int64_t> places, const ViewTable::Use& use) {
+    void decode(std::span<const std::int64_t> places, const StoreTable::Use& use) {
         KeyedRows rows(context_, *view_.shape);
         std::size_t bytes = 0;
         for (const std::int64_t& place : places) {
             const contract::Record record = view_.tail->at(place).record;
             rows.add(record);
             bytes += record.value.size();
-            if (!rows.is_full() && bytes < kChunkBytesMost && &place != &places.back()) continue;
+            if (!rows.is_full() && bytes < kChunkBytesMax && &place != &places.back()) continue;
             bytes = 0;
             check_();
             use(rows.chunk());
@@ -161,20 +162,20 @@ class Merge {
     }
 
     duckdb::ClientContext& context_;
-    const ViewState& view_;
+    const StoreState& view_;
     const std::int64_t first_;
     const std::function<void()>& check_;
     const idx_t column_count_;  ///< of `base`
-    ViewTable base_;
-    ViewTable history_;
-    // Places in `tail`.
+    StoreTable base_;
+    StoreTable history_;
+    // Positions in `tail` of the current rows, and of the superseded versions.
     std::vector<std::int64_t> rows_;
-    Past past_;
+    OldVersions past_;
 };
 
 }  // namespace
 
-std::int64_t write_merge(duckdb::ClientContext& context, const ViewState& view, std::int64_t first,
+std::int64_t write_merge(duckdb::ClientContext& context, const StoreState& view, std::int64_t first,
                          const std::function<void()>& check) {
     DLOG_ASSERT(first <= view.end, first, view.end);
     return Merge(context, view, first, check).run();

@@ -1,4 +1,4 @@
-/// Puts the records of a view's `tail` into its file.
+/// Merges the records of a row store's `tail` into its file.
 #pragma once
 
 #include <cstdint>
@@ -9,11 +9,11 @@
 
 namespace dlog::duck {
 
-/// Changes `base` and `hist` within the context's transaction, which sees them as `view` says. Each
-/// record is decoded once and goes straight to its table, without SQL. Versions that ended before
-/// the offset `first` are not kept. It calls `check` often, which may throw. Returns the number of
-/// rows that `base` has then.
-[[nodiscard]] std::int64_t write_merge(duckdb::ClientContext& context, const ViewState& view,
+/// Updates `base` and `hist` in the context's transaction, whose snapshot must match `view`. Each
+/// record is decoded once and appended directly, without SQL. Versions superseded before the offset
+/// `first` are dropped. Calls `check` often, which may throw to cancel. Returns the new row count
+/// of `base`.
+[[nodiscard]] std::int64_t write_merge(duckdb::ClientContext& context, const StoreState& view,
                                        std::int64_t first, const std::function<void()>& check);
 
 }  // namespace dlog::duck

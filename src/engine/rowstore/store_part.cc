@@ -4,9 +4,9 @@
 
 #include "base/assert.h"
 #include "base/sorted.h"
-#include "tables/keyed_rows.h"
 #include "rowstore/tail.h"
 #include "rowstore/tail_rows.h"
+#include "tables/keyed_rows.h"
 
 namespace dlog::duck {
 
@@ -19,31 +19,31 @@ std::size_t add_column(std::vector<idx_t>& columns, idx_t column) {
     return place;
 }
 
-std::vector<ViewPart> ViewPart::all(duckdb::ClientContext& context, const ViewState& view,
-                                    std::int64_t end) {
+std::vector<StorePart> StorePart::all(duckdb::ClientContext& context, const StoreState& view,
+                                      std::int64_t end) {
     DLOG_ASSERT(end >= view.first, end, view.first);
-    std::vector<ViewPart> parts;
+    std::vector<StorePart> parts;
     if (view.base_count > 0) parts.push_back({context, view, end, Kind::kBase});
     if (end < view.merged) parts.push_back({context, view, end, Kind::kHistory});
     if (view.has_tail_before(end)) parts.push_back({context, view, end, Kind::kTail});
     return parts;
 }
 
-ViewTable& ViewPart::table() {
+StoreTable& StorePart::table() {
     DLOG_ASSERT(!is_tail());
     if (!table_) table_.emplace(context_, view_.database, kind_ == Kind::kBase ? "base" : "hist");
     return *table_;
 }
 
-void ViewPart::fetch(std::span<std::int64_t> places, const std::vector<idx_t>& columns,
-                     const ViewTable::Use& use) {
+void StorePart::fetch(std::span<std::int64_t> places, const std::vector<idx_t>& columns,
+                      const StoreTable::Use& use) {
     if (is_tail()) return view_.tail_rows->fetch(context_, places, columns, use);
     table().fetch(places, columns, use);
 }
 
-void ViewPart::read(std::vector<std::int64_t> places, std::vector<idx_t> columns,
-                    const UseSeen& use) {
-    sort_without_repeats(places);
+void StorePart::read(std::vector<std::int64_t> places, std::vector<idx_t> columns,
+                     const UseSeen& use) {
+    sort_unique(places);
     if (is_tail()) {
         std::erase_if(places, [&](std::int64_t place) {
             const Tail::Version version = view_.tail->at(place);
@@ -58,7 +58,7 @@ void ViewPart::read(std::vector<std::int64_t> places, std::vector<idx_t> columns
     };
     const std::size_t key = add_if(may_be_replaced, RowPart::kKey);
     const std::size_t offset = add_if(is_past, RowPart::kOffset);
-    // `hist` has the offset at which a row ended where `tail` has `gone`.
+    // The `ended` column of `hist` has the same position as the `gone` column of `tail`.
     const std::size_t ended = add_if(kind_ == Kind::kHistory, RowPart::kGone);
     const auto is_seen = [&](duckdb::DataChunk& rows, idx_t row) {
         const auto number = [&](std::size_t at) {

@@ -5,25 +5,24 @@
 
 #include "base/bytes.h"
 #include "base/siphash.h"
-#include "tables/keyed_rows.h"
 #include "duck/result_reader.h"
 #include "rowstore/row_index.h"
 #include "rowstore/store_files.h"
 #include "rowstore/store_table.h"
+#include "tables/keyed_rows.h"
 
 namespace dlog::duck {
 
 using duckdb::FlatVector;
-using duckdb::idx_t;
 
-ViewRanks::Key ViewRanks::key_of(std::string_view text) {
-    // The process's secret is in these hashes, so nobody can choose keys that collide.
+StoreRanks::Key StoreRanks::key_of(std::string_view text) {
+    // These hashes depend on the per-process secret, so an attacker cannot choose colliding keys.
     static const Key secret{hash_of("low half"), hash_of("high half")};
     const auto [low, high] = SipHash<2, 4>::wide(as_bytes(text), secret.first, secret.second);
     return {low, high};
 }
 
-Rank ViewRanks::rank_of(const contract::Record& record) const {
+Rank StoreRanks::rank_of(const contract::Record& record) const {
     RankInput input{.offset = record.offset, .timestamp_ms = record.timestamp_ms};
     if (record.value.data() != nullptr) input.value = record.value;
     for (const contract::Header& header : record.headers)
@@ -31,7 +30,7 @@ Rank ViewRanks::rank_of(const contract::Record& record) const {
     return dlog::rank_of(strategy_, input);
 }
 
-void ViewRanks::load(duckdb::Connection& connection, const ViewState& view) {
+void StoreRanks::load(duckdb::Connection& connection, const StoreState& view) {
     const std::lock_guard lock(mutex_);
     ranks_.clear();
     unmerged_.clear();
@@ -40,18 +39,18 @@ void ViewRanks::load(duckdb::Connection& connection, const ViewState& view) {
     ResultReader rows(connection.SendQuery("SELECT key, score FROM " + view.path_of("base") +
                                            " JOIN " + view.path_of("ranks") + " USING (pos)"));
     while (const auto chunk = rows.next()) {
-        for (idx_t row = 0; row < chunk->size(); ++row)
+        for (duckdb::idx_t row = 0; row < chunk->size(); ++row)
             ranks_[key_of(bytes_at(chunk->data[0], row))] =
                 FlatVector::GetData<Rank>(chunk->data[1])[row];
     }
 }
 
-std::vector<contract::Record> ViewRanks::take(std::span<const contract::Record> records) {
+std::vector<contract::Record> StoreRanks::take(std::span<const contract::Record> records) {
     std::vector<contract::Record> winners;
     const std::lock_guard lock(mutex_);
     for (const contract::Record& record : records) {
         if (record.key.data() == nullptr) continue;
-        const auto stand_in = stand_in_for(record.key);
+        const auto stand_in = escaped_key(record.key);
         const Key key = key_of(stand_in ? *stand_in : record.key);
         const Rank rank = rank_of(record);
         const auto held = ranks_.find(key);
@@ -68,13 +67,14 @@ std::vector<contract::Record> ViewRanks::take(std::span<const contract::Record> 
     return winners;
 }
 
-void ViewRanks::write(duckdb::Connection& connection, const ViewState& view,
-                      std::int64_t base_count) const {
+void StoreRanks::write(duckdb::Connection& connection, const StoreState& view,
+                       std::int64_t base_count) const {
     std::unique_lock lock(mutex_);
     const std::vector<Unmerged> merged(
         unmerged_.begin(), std::ranges::lower_bound(unmerged_, view.end, {}, &Unmerged::offset));
     lock.unlock();
-    // The ranks of replaced rows do no harm, so they go only when they are many.
+    // Stale entries for replaced rows are harmless, so delete them only when they outnumber the
+    // current rows.
     const std::string path = view.path_of("ranks");
     const auto stored = run(connection, "SELECT count(*) FROM " + path);
     if (stored->GetValue<std::int64_t>(0, 0) > 2 * base_count)
@@ -82,8 +82,8 @@ void ViewRanks::write(duckdb::Connection& connection, const ViewState& view,
                             view.path_of("base") + ")");
     if (merged.empty()) return;
     connection.context->RunFunctionInTransaction([&] {
-        ViewTable table(*connection.context, view.database, "ranks");
-        ViewTable::Appender to(table);
+        StoreTable table(*connection.context, view.database, "ranks");
+        StoreTable::Appender to(table);
         duckdb::DataChunk rows;
         rows.Initialize(*connection.context,
                         {duckdb::LogicalType::BIGINT, duckdb::LogicalType::UBIGINT});
@@ -99,7 +99,7 @@ void ViewRanks::write(duckdb::Connection& connection, const ViewState& view,
     });
 }
 
-void ViewRanks::note_merged(std::int64_t end) {
+void StoreRanks::note_merged(std::int64_t end) {
     const std::lock_guard lock(mutex_);
     std::erase_if(unmerged_, [&](const Unmerged& one) { return one.offset < end; });
 }

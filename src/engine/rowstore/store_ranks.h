@@ -1,4 +1,5 @@
-/// Chooses the records that a keyed table's view takes under a ranked compaction strategy.
+/// Selects each key's winning record for a row store whose topic's compaction strategy ranks
+/// records, for example by timestamp.
 #pragma once
 
 #include <cstddef>
@@ -11,28 +12,29 @@
 #include <vector>
 
 #include "base/rank.h"
+#include "contract/log.h"
 #include "duck/duckdb.h"
 #include "rowstore/store_state.h"
-#include "contract/log.h"
 
 namespace dlog::duck {
 
-/// Losing records never reach `tail`, so the rest of the view takes a key's last record for its
-/// row. It has the rank of each row in memory, in about 60 bytes. The table `ranks` of the view's
-/// file has those of `base`, by their offsets. Any thread may call it.
-class ViewRanks {
+/// Losing records never reach `tail`, so the rest of the row store can treat a key's last record as
+/// its row. Each row's rank is kept in memory, in about 60 bytes. The table `ranks` in the row
+/// store's file has the ranks of `base`, by offset. Thread-safe.
+class StoreRanks {
   public:
-    explicit ViewRanks(CompactionStrategy strategy) : strategy_(std::move(strategy)) {}
+    explicit StoreRanks(CompactionStrategy strategy) : strategy_(std::move(strategy)) {}
 
-    /// Starts again from the view's file, whose `tail` is empty. Throws.
-    void load(duckdb::Connection& connection, const ViewState& view);
-    /// Takes the log's next records, each once. Returns those that delete or replace a row.
+    /// Reloads the ranks from the row store's file. `tail` must be empty. May throw.
+    void load(duckdb::Connection& connection, const StoreState& view);
+    /// Consumes the log's next records, each exactly once. Returns those that insert, replace or
+    /// delete a row.
     [[nodiscard]] std::vector<contract::Record> take(std::span<const contract::Record> records);
-    /// Writes the ranks of `view`'s `tail` in a merge's transaction, after `base` has got its
-    /// `base_count` rows. Throws.
-    void write(duckdb::Connection& connection, const ViewState& view,
+    /// Writes the ranks of `view`'s `tail` in a merge's transaction, once `base` has its
+    /// `base_count` rows. May throw.
+    void write(duckdb::Connection& connection, const StoreState& view,
                std::int64_t base_count) const;
-    /// The merge of the records before `end` is committed.
+    /// Call this when the merge of the records before `end` has committed.
     void note_merged(std::int64_t end);
 
   private:
@@ -51,7 +53,7 @@ class ViewRanks {
 
     const CompactionStrategy strategy_;
     mutable std::mutex mutex_;
-    /// Rows of the lowest rank are left out, here and in the file.
+    /// Rows of the lowest rank are omitted, both here and in the file.
     std::unordered_map<Key, Rank, KeyHasher> ranks_;
     std::vector<Unmerged> unmerged_;
 };

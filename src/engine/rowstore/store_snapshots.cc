@@ -11,27 +11,30 @@
 
 #include <duckdb/parallel/task_scheduler.hpp>
 
+#include "base/sqlstate.h"
 #include "duck/errors.h"
-#include "tables/time_travel.h"
+#include "rowstore/row_store.h"
+#include "rowstore/store_transaction.h"
 #include "tables/read_validation.h"
 #include "tables/scan_plan.h"
-#include "rowstore/row_store.h"
-#include "tables/transaction.h"
+#include "tables/time_travel.h"
 
 namespace dlog::duck {
 namespace {
 
 using duckdb::ClientContext;
 
-/// The session keeps it until the statement has ended: an error may tell that it is damaged.
-std::shared_ptr<TableView> view_of(ClientContext& context, const KeyedTable& table,
-                                   std::int32_t partition) {
-    auto view = LogTransaction::of(context, table.catalog).rows_of(context, table, partition);
-    return SessionState::of(context)->read_views.emplace_back(std::move(view));
+/// The session holds the row store until the statement ends, because an error may reveal
+/// corruption.
+std::shared_ptr<RowStore> view_of(ClientContext& context, const KeyedTable& table,
+                                  std::int32_t partition) {
+    auto view = StoreTransaction::of(context, table.catalog).rows_of(context, table, partition);
+    return SessionState::of(context)->read_stores.emplace_back(std::move(view));
 }
 
-/// Calls `work` with each number below `count`, on so many threads. Throws the first error once
-/// all have ended. DuckDB's own threads will not do: a merge waits for tasks that need them.
+/// Calls `work` for each number below `count`, on `thread_count` threads. Rethrows the first error
+/// after all have finished. DuckDB's own threads cannot be used, because a merge waits for tasks
+/// that need them.
 void run_in_parallel(std::size_t count, std::size_t thread_count,
                      const std::function<void(std::size_t)>& work) {
     std::atomic<std::size_t> next = 0;
@@ -55,81 +58,81 @@ void run_in_parallel(std::size_t count, std::size_t thread_count,
     if (failure) std::rethrow_exception(failure);
 }
 
-/// Only saves time: `see` reads whatever is left.
+/// Replays lagging partitions in parallel. This is only an optimization: `see` replays the rest.
 void catch_up_partitions(ClientContext& context, const KeyedTable& table,
                          std::span<const std::int32_t> partitions) {
-    auto& transaction = LogTransaction::of(context, table.catalog);
-    std::vector<std::pair<std::shared_ptr<TableView>, contract::OffsetRange>> behind;
+    auto& transaction = StoreTransaction::of(context, table.catalog);
+    std::vector<std::pair<std::shared_ptr<RowStore>, contract::OffsetRange>> behind;
     for (const std::int32_t partition : partitions) {
         if (transaction.seen(*table.topic(), partition) != nullptr) continue;
         const contract::OffsetRange range = transaction.range_of(table.topic(), partition);
         auto view = view_of(context, table, partition);
-        if (view->is_far_behind(range)) behind.emplace_back(std::move(view), range);
+        if (view->has_large_lag(range)) behind.emplace_back(std::move(view), range);
     }
     if (behind.size() < 2) return;
     const auto thread_count = duckdb::TaskScheduler::GetScheduler(context).NumberOfThreads();
     run_in_parallel(behind.size(), static_cast<std::size_t>(thread_count), [&](std::size_t i) {
         const duckdb::Connection own(*context.db);
-        const TableView::Reader reader{.context = *own.context,
-                                       .log = transaction.log(),
-                                       .topic = table.topic(),
-                                       .is_unwanted = context.interrupted};
-        behind[i].first->read(reader, behind[i].second, [](const ViewState&) {});
+        const RowStore::Reader reader{.context = *own.context,
+                                      .log = transaction.log(),
+                                      .topic = table.topic(),
+                                      .is_unwanted = context.interrupted};
+        behind[i].first->read(reader, behind[i].second, [](const StoreState&) {});
     });
 }
 
-/// Returns the state that the transaction sees the partition in.
-const ViewState& see(ClientContext& context, const KeyedTable& table, std::int32_t partition) {
-    auto& transaction = LogTransaction::of(context, table.catalog);
-    if (const ViewState* const state = transaction.seen(*table.topic(), partition)) {
+/// Returns the transaction's snapshot of the partition, and takes it on first use.
+const StoreState& see(ClientContext& context, const KeyedTable& table, std::int32_t partition) {
+    auto& transaction = StoreTransaction::of(context, table.catalog);
+    if (const StoreState* const state = transaction.seen(*table.topic(), partition)) {
         view_of(context, table, partition);
         return *state;
     }
     const contract::OffsetRange range = transaction.range_of(table.topic(), partition);
-    const TableView::Reader reader{.context = context,
-                                   .log = transaction.log(),
-                                   .topic = table.topic(),
-                                   .is_unwanted = context.interrupted};
-    const auto remember = [&](const ViewState& state) {
+    const RowStore::Reader reader{.context = context,
+                                  .log = transaction.log(),
+                                  .topic = table.topic(),
+                                  .is_unwanted = context.interrupted};
+    const auto remember = [&](const StoreState& state) {
         duckdb::Transaction::Get(context, duckdb::Catalog::GetCatalog(context, state.database));
         transaction.remember(table.topic(), state);
     };
-    // A view that has other records than the log is broken, and so another one comes next.
+    // A row store that diverges from the log is marked as broken, so the retry gets a new one.
     while (!view_of(context, table, partition)->read(reader, range, remember)) {
     }
     return *transaction.seen(*table.topic(), partition);
 }
 
-/// The node refuses more, but a topic may be older than that rule, or a mirror's copy.
+/// The node rejects more partitions, but a topic may predate that rule, or be a mirror topic.
 void check_partition_count(const KeyedTable& table) {
-    constexpr std::int32_t kMost = 1 << (63 - kOffsetBits);
-    if (table.topic()->partition_count <= kMost) return;
-    raise({.sqlstate = "54000",
-           .message = '"' + table.name + "\" has a PRIMARY KEY and more than " +
-                      std::to_string(kMost) + " partitions",
-           .hint = "Copy it to fewer with dlog topic repartition."});
+    constexpr std::int32_t kMax = 1 << (63 - kOffsetBits);
+    if (table.topic()->partition_count <= kMax) return;
+    raise(sqlstate::kProgramLimitExceeded,
+          '"' + table.name + "\" has a PRIMARY KEY and more than " + std::to_string(kMax) +
+              " partitions",
+          "Copy it to a topic with fewer partitions using dlog topic repartition.");
 }
 
 void check_version(const KeyedTable& table, const PointInTime& at) {
     const std::int32_t count = table.topic()->partition_count;
     if (!at.is_offset || count == 1 || !at.offsets.empty()) return;
-    raise({.sqlstate = "0A000",
-           .message = '"' + table.name + "\" has " + std::to_string(count) +
-                      " partitions, and each counts its own versions",
-           .hint = "Name a time: AT (TIMESTAMP => ...). Or list an offset for each partition: AT "
-                   "(VERSION => [...])."});
+    raise(
+        sqlstate::kFeatureNotSupported,
+        '"' + table.name + "\" has " + std::to_string(count) +
+            " partitions, and versions are counted per partition",
+        "Use AT (TIMESTAMP => ...), or list an offset for each partition: AT (VERSION => [...]).");
 }
 
-/// Moves the ends of the views back to that point.
+/// Moves each snapshot's end offset back to the time travel point `at`.
 void turn_back(ClientContext& context, const KeyedTable& table, const PointInTime& at,
-               std::span<ViewAt> views) {
-    auto& transaction = LogTransaction::of(context, table.catalog);
+               std::span<StoreAt> views) {
+    auto& transaction = StoreTransaction::of(context, table.catalog);
     const contract::TopicPtr& topic = table.topic();
     std::vector<std::int64_t> ends;
     if (!at.is_offset) ends = transaction.first_at(topic, milliseconds_before(at.value) + 1);
-    // Compaction may have taken records that were older than this when newer ones came.
+    // Compaction may have removed superseded records that are older than this.
     const std::int64_t earliest = now_ms() - topic->history_ms;
-    // A later time has no earlier offset, so the log need not be asked again.
+    // A later timestamp cannot map to an earlier offset, so it needs no second request to the log.
     std::vector<std::int64_t> kept_from;
     if (at.is_offset || milliseconds_before(at.value) < earliest)
         kept_from = value_or_raise(transaction.log().first_at(topic, earliest));
@@ -138,18 +141,18 @@ void turn_back(ClientContext& context, const KeyedTable& table, const PointInTim
         const std::int64_t wanted =
             at.is_offset ? at.offset_in(*topic, view->partition) : ends.at(i);
         if (!kept_from.empty() && wanted < std::min(end, kept_from.at(i)))
-            refuse_too_early(
+            reject_too_early(
                 table.name, earliest,
-                "The topic's setting min.compaction.lag.ms says how long they are kept.");
+                "The topic setting min.compaction.lag.ms controls how long history is kept.");
         end = std::min(end, wanted);
     }
 }
 
 }  // namespace
 
-std::vector<ViewAt> see_views(ClientContext& context, KeyedTable& table,
-                              const std::optional<PointInTime>& at,
-                              std::span<const std::int32_t> partitions) {
+std::vector<StoreAt> snapshot_stores(ClientContext& context, KeyedTable& table,
+                                     const std::optional<PointInTime>& at,
+                                     std::span<const std::int32_t> partitions) {
     check_partition_count(table);
     if (at) check_version(table, *at);
     std::vector<std::int32_t> all;
@@ -159,16 +162,16 @@ std::vector<ViewAt> see_views(ClientContext& context, KeyedTable& table,
         partitions = all;
     }
     if (partitions.size() > 1) catch_up_partitions(context, table, partitions);
-    auto& transaction = LogTransaction::of(context, table.catalog);
-    std::vector<ViewAt> views;
+    auto& transaction = StoreTransaction::of(context, table.catalog);
+    std::vector<StoreAt> views;
     for (const std::int32_t partition : partitions)
         views.push_back(
             {&see(context, table, partition), transaction.range_of(table.topic(), partition).end});
     if (at) turn_back(context, table, *at, views);
-    if (std::ranges::any_of(views, [](const ViewAt& one) { return one.end < one.view->first; }))
-        raise({.sqlstate = "40001",
-               .message = "could not serialize access: the rows of \"" + table.name +
-                          "\" have changed since, and their history is gone"});
+    if (std::ranges::any_of(views, [](const StoreAt& one) { return one.end < one.view->first; }))
+        raise(sqlstate::kSerializationFailure, "could not serialize access: the rows of \"" +
+                                                   table.name +
+                                                   "\" have changed, and the snapshot is too old");
     return views;
 }
 

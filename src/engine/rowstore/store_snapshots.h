@@ -1,4 +1,4 @@
-/// The views of a keyed table's partitions as a statement sees them.
+/// Takes a statement's snapshots of a keyed table's row stores.
 #pragma once
 
 #include <cstdint>
@@ -7,16 +7,17 @@
 #include <vector>
 
 #include "duck/duckdb.h"
-#include "tables/keyed_table.h"
 #include "rowstore/store_state.h"
+#include "tables/keyed_table.h"
 
 namespace dlog::duck {
 
-/// Brings the views of the `partitions`, or of all if these are empty, up to the transaction's
-/// snapshot. Those that are far behind read their records at the same time. Returns them in that
-/// order, with the offsets as of which the statement reads them: now, or `at`. Throws.
-[[nodiscard]] std::vector<ViewAt> see_views(duckdb::ClientContext& context, KeyedTable& table,
-                                            const std::optional<PointInTime>& at,
-                                            std::span<const std::int32_t> partitions = {});
+/// Advances the row stores of `partitions` (all, if empty) to the transaction's snapshot. Those
+/// with a large lag replay in parallel. Returns them in partition list order, each with the offset
+/// to read as of: the snapshot's, or that of `at`. May throw.
+[[nodiscard]] std::vector<StoreAt> snapshot_stores(duckdb::ClientContext& context,
+                                                   KeyedTable& table,
+                                                   const std::optional<PointInTime>& at,
+                                                   std::span<const std::int32_t> partitions = {});
 
 }  // namespace dlog::duck

@@ -10,15 +10,15 @@
 namespace dlog::duck {
 namespace {
 
-/// One scan reads all these tails: each branch of a UNION costs DuckDB memory of its own.
-std::string tails_of(std::span<const ViewAt> views) {
-    const auto pair = [](const ViewAt& one) {
+/// One scan reads all the tails, because each UNION branch costs DuckDB extra memory.
+std::string tails_of(std::span<const StoreAt> views) {
+    const auto pair = [](const StoreAt& one) {
         return std::to_string(one.view->partition) + ", " + std::to_string(one.end);
     };
     return std::string(kTailFunction) + '(' + joined(views, ", ", pair) + ')';
 }
 
-/// DuckDB's parser counts each level of a UNION as depth, so the tree is balanced.
+/// Balances the tree, because each UNION level counts against DuckDB's parser depth limit.
 std::string balanced_union(std::span<const std::string> selects) {
     DLOG_ASSERT(!selects.empty());
     if (selects.size() == 1) return selects.front();
@@ -29,11 +29,11 @@ std::string balanced_union(std::span<const std::string> selects) {
 
 }  // namespace
 
-std::string ViewState::path_of(const char* table) const {
+std::string StoreState::path_of(const char* table) const {
     return duckdb::KeywordHelper::WriteQuoted(database, '"') + ".main." + table;
 }
 
-std::int64_t size_of(std::span<const ViewAt> views) {
+std::int64_t size_of(std::span<const StoreAt> views) {
     std::int64_t count = 0;
     for (const auto& [view, end] : views) count += view->base_count + view->tail_count;
     return count;
@@ -45,13 +45,13 @@ std::string column_list(std::size_t own_count) {
     return list + "key, rest, error, moment, pos, part";
 }
 
-std::string rows_before(std::span<const ViewAt> views, bool is_one_key) {
+std::string rows_before(std::span<const StoreAt> views, bool is_one_key) {
     DLOG_ASSERT(!views.empty());
-    const ViewState& first = *views.front().view;
+    const StoreState& first = *views.front().view;
     const std::string select = "SELECT " + column_list(first.column_count);
     std::vector<std::string> all;
-    std::vector<ViewAt> with_tail;
-    std::vector<std::string> outdated;  // the bases in which a tail may replace rows
+    std::vector<StoreAt> with_tail;
+    std::vector<std::string> outdated;  // `base` scans whose rows a tail may supersede
     for (const auto& [view, end] : views) {
         const std::string base = select + " FROM " + view->path_of("base");
         if (end < view->merged) {
@@ -71,7 +71,8 @@ std::string rows_before(std::span<const ViewAt> views, bool is_one_key) {
         return select + " FROM (" + select + ", gone FROM " + tails + " UNION ALL " + select +
                ", false FROM " + first.path_of("base") +
                " ORDER BY pos DESC LIMIT 1) WHERE NOT gone";
-    // A stray may have the key of a row in another partition.
+    // A record that a producer wrote to the wrong partition can have the same key as a row in
+    // another partition.
     if (!outdated.empty())
         all.push_back("SELECT * FROM (" + balanced_union(outdated) + ") ANTI JOIN " + tails +
                       (with_tail.size() == 1 ? " USING (key)" : " USING (key, part)"));

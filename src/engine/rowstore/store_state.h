@@ -1,4 +1,4 @@
-/// The view of one partition of a keyed table as one transaction sees it, and the SQL of its rows.
+/// A transaction's snapshot of one row store, and the SQL that reads its rows.
 #pragma once
 
 #include <cstddef>
@@ -15,58 +15,58 @@ enum class RowPart : std::uint8_t;
 struct RowShape;
 class Tail;
 class TailRows;
-class ViewIndexes;
+class StoreIndexes;
 
-/// The state of a view when a transaction first looked at it. DuckDB shows the transaction its
-/// tables as they were then.
-struct ViewState {
+/// The state of a row store when a transaction first accessed it. DuckDB's MVCC shows the
+/// transaction `base` and `hist` as they were at that moment.
+struct StoreState {
     std::string database;
     std::int32_t partition = 0;
     std::size_t column_count = 0;
     std::shared_ptr<const RowShape> shape = nullptr;
-    /// The offsets before it have been read.
+    /// The records before this offset have been replayed.
     std::int64_t end = 0;
-    /// As in `contract::ReadMark`.
+    /// The leader epoch of `end`; see `contract::ReadMark`.
     std::int32_t epoch = contract::kNoEpoch;
     /// `base` holds the rows as of this offset; `tail` the records from there to `end`.
     std::int64_t merged = 0;
     std::int64_t base_count = 0;
     std::int64_t tail_count = 0;
-    /// `hist` has forgotten what ended before this offset.
+    /// The start of the retained history: `hist` lacks versions superseded before this offset.
     std::int64_t first = 0;
 
-    // Each merge replaces these, since it moves rows.
-    std::shared_ptr<ViewIndexes> indexes = nullptr;
-    /// It may have grown beyond `tail_count` since.
+    // Each merge replaces the indexes, because it moves rows.
+    std::shared_ptr<StoreIndexes> indexes = nullptr;
+    /// The tail may have grown beyond `tail_count` since this snapshot.
     std::shared_ptr<const Tail> tail = nullptr;
     std::shared_ptr<TailRows> tail_rows = nullptr;
 
-    /// Whether records of `tail` count for a statement that reads as of this offset.
+    /// Whether `tail` can affect a read as of this offset.
     [[nodiscard]] bool has_tail_before(std::int64_t offset) const {
         return tail_count > 0 && offset > merged;
     }
-    /// Returns the number of the column that has this part of a row.
+    /// Returns the position of this system column in a row.
     [[nodiscard]] std::size_t place_of(RowPart part) const {
         return column_count + static_cast<std::size_t>(part);
     }
-    /// SQL's name for a table of the view's file.
+    /// Returns the qualified SQL name of a table in the row store's file.
     [[nodiscard]] std::string path_of(const char* table) const;
 };
 
-/// The rows that a statement sees in one partition: those that the records before `end` make.
-struct ViewAt {
-    /// It lives as long as the transaction, and still has the history of `end`.
-    const ViewState* view = nullptr;
+/// The rows that a statement sees in one partition: the result of the records before `end`.
+struct StoreAt {
+    /// Valid for the lifetime of the transaction. It still has the history for `end`.
+    const StoreState* view = nullptr;
     std::int64_t end = 0;
 };
 
-/// Returns the number of rows that the views hold, or somewhat more.
-[[nodiscard]] std::int64_t size_of(std::span<const ViewAt> views);
+/// Returns an upper bound on the number of current rows in these row stores.
+[[nodiscard]] std::int64_t size_of(std::span<const StoreAt> views);
 
-/// The names of the columns of `rows_before`: those of the table are c0, c1 and so on.
+/// Returns the column list of `rows_before`. The table's own columns are named c0, c1 and so on.
 std::string column_list(std::size_t own_count);
-/// SQL for the rows of all these views: the columns of `KeyedRows` without `gone`. With
-/// `is_one_key`, the statement wants one key's row and filters the other records out.
-std::string rows_before(std::span<const ViewAt> views, bool is_one_key);
+/// Returns SQL for the rows of these snapshots, with the columns of `KeyedRows` except `gone`. With
+/// `is_one_key`, the caller must filter out the records of all keys but one.
+std::string rows_before(std::span<const StoreAt> views, bool is_one_key);
 
 }  // namespace dlog::duck

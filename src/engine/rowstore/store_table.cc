@@ -50,17 +50,18 @@ std::string_view bytes_at(const duckdb::Vector& vector, idx_t row) {
     return {text.GetData(), text.GetSize()};
 }
 
-ViewTable::ViewTable(duckdb::ClientContext& context, const std::string& database, const char* name)
+StoreTable::StoreTable(duckdb::ClientContext& context, const std::string& database,
+                       const char* name)
     : context_(context),
       table_(duckdb::Catalog::GetCatalog(context, database)
                  .GetEntry<duckdb::TableCatalogEntry>(context, DEFAULT_SCHEMA, name)) {}
 
-std::size_t ViewTable::place_count() const {
+std::size_t StoreTable::row_id_limit() const {
     return table_.GetStorage().GetTotalRows();
 }
 
-void ViewTable::fetch(std::span<std::int64_t> places, const std::vector<idx_t>& columns,
-                      const Use& use) {
+void StoreTable::fetch(std::span<std::int64_t> places, const std::vector<idx_t>& columns,
+                       const Use& use) {
     const auto [types, ids] = describe_stored_columns(table_, columns);
     auto& transaction = duckdb::DuckTransaction::Get(context_, table_.ParentCatalog());
     while (!places.empty()) {
@@ -69,7 +70,7 @@ void ViewTable::fetch(std::span<std::int64_t> places, const std::vector<idx_t>& 
         duckdb::DataChunk rows;
         rows.Initialize(duckdb::Allocator::DefaultAllocator(), types, count);
         const duckdb::Vector wanted(LogicalType::ROW_TYPE, duckdb::data_ptr_cast(places.data()));
-        // It holds the blocks in which the rows' texts lie.
+        // Pins the blocks that hold the rows' strings.
         duckdb::ColumnFetchState blocks;
         table_.GetStorage().Fetch(transaction, rows, ids, wanted, count, blocks);
         use(rows);
@@ -77,7 +78,7 @@ void ViewTable::fetch(std::span<std::int64_t> places, const std::vector<idx_t>& 
     }
 }
 
-void ViewTable::scan(const std::vector<idx_t>& columns, const Use& use) {
+void StoreTable::scan(const std::vector<idx_t>& columns, const Use& use) {
     auto& transaction = duckdb::DuckTransaction::Get(context_, table_.ParentCatalog());
     auto [types, ids] = describe_stored_columns(table_, columns);
     types.push_back(LogicalType::ROW_TYPE);
@@ -96,7 +97,7 @@ void ViewTable::scan(const std::vector<idx_t>& columns, const Use& use) {
     }
 }
 
-void ViewTable::remove(std::span<std::int64_t> places) {
+void StoreTable::remove(std::span<std::int64_t> places) {
     if (places.empty()) return;
     const duckdb::vector<duckdb::unique_ptr<duckdb::BoundConstraint>> no_constraints;
     const auto state = table_.GetStorage().InitializeDelete(table_, context_, no_constraints);
@@ -108,20 +109,20 @@ void ViewTable::remove(std::span<std::int64_t> places) {
     }
 }
 
-ViewTable::Appender::Appender(ViewTable& table)
+StoreTable::Appender::Appender(StoreTable& table)
     : table_(table), state_(std::make_unique<duckdb::LocalAppendState>()) {
     table.table_.GetStorage().InitializeLocalAppend(*state_, table.table_, table.context_,
                                                     no_constraints_);
 }
 
-ViewTable::Appender::~Appender() = default;
+StoreTable::Appender::~Appender() = default;
 
-void ViewTable::Appender::append(duckdb::DataChunk& rows) {
-    // "Unsafe" means that no constraints are checked. A view's tables have none.
+void StoreTable::Appender::append(duckdb::DataChunk& rows) {
+    // The `unsafe` argument skips constraint checks. Row store tables have no constraints.
     table_.table_.GetStorage().LocalAppend(*state_, table_.context_, rows, true);
 }
 
-void ViewTable::Appender::finish() {
+void StoreTable::Appender::finish() {
     table_.table_.GetStorage().FinalizeLocalAppend(*state_);
 }
 

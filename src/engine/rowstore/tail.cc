@@ -5,16 +5,16 @@
 #include <string>
 
 #include "base/assert.h"
-#include "tables/keyed_rows.h"
 #include "rowstore/row_index.h"
+#include "tables/keyed_rows.h"
 
 namespace dlog::duck {
 namespace {
 
-/// Blocks grow with the tail, so that a thousand small tables take little.
-constexpr std::size_t kBlockBytesLeast = std::size_t{4} << 10;
-constexpr std::size_t kBlockBytesMost = std::size_t{512} << 10;
-/// A record's part of `HashChains`, on average.
+/// Blocks grow with the tail, so that a thousand small tables use little memory.
+constexpr std::size_t kBlockBytesMin = std::size_t{4} << 10;
+constexpr std::size_t kBlockBytesMax = std::size_t{512} << 10;
+/// The average memory per record in `HashChains`.
 constexpr std::size_t kChainBytes = 32;
 
 }  // namespace
@@ -32,9 +32,9 @@ void Tail::add(std::span<const contract::Record> records) {
 }
 
 char* Tail::allocate(std::size_t size) {
-    // Even an empty key lies in a block: one without data would be no key.
+    // Even an empty key must point into a block, because a null pointer means no key.
     if (size < free_.size()) return std::exchange(free_, free_.subspan(size)).data();
-    const std::size_t usual = std::clamp(bytes_ / 4, kBlockBytesLeast, kBlockBytesMost);
+    const std::size_t usual = std::clamp(bytes_ / 4, kBlockBytesMin, kBlockBytesMax);
     const bool is_large = size > usual / 8;
     blocks_.push_back(std::make_unique_for_overwrite<char[]>(is_large ? size : usual));
     if (!is_large) free_ = {blocks_.back().get() + size, usual - size};
@@ -42,7 +42,7 @@ char* Tail::allocate(std::size_t size) {
 }
 
 void Tail::add_one(const contract::Record& record) {
-    const std::string text = stand_in_for(record.key).value_or("");
+    const std::string text = escaped_key(record.key).value_or("");
     const std::size_t size = record.value.size() + record.key.size() + text.size();
     DLOG_ASSERT(size <= UINT32_MAX, size);
     char* const bytes = allocate(size);

@@ -1,5 +1,5 @@
-/// The records of a keyed table since its view's last merge, as they came, and a map from their
-/// keys to them.
+/// The tail of a row store: the records since its last merge to disk, undecoded, with an index by
+/// key.
 #pragma once
 
 #include <atomic>
@@ -13,14 +13,14 @@
 #include <string_view>
 #include <vector>
 
-#include "rowstore/hash_chains.h"
 #include "contract/log.h"
+#include "rowstore/hash_chains.h"
 
 namespace dlog::duck {
 
-/// It only grows: a merge begins a new one. So a transaction that reads it as of an offset needs no
-/// snapshot. A record's place is the number of records before it. Keys are compared as the column
-/// `key` has them. One thread at a time adds, while any number read.
+/// A tail is append-only, and a merge starts a new one, so reading it as of an offset needs no
+/// snapshot. A record's position is the number of records before it. Keys are compared in the text
+/// form of the `key` column. It allows one writer and any number of concurrent readers.
 class Tail {
   public:
     /// For `Version::ended`: the key has no later record so far.
@@ -28,7 +28,7 @@ class Tail {
 
     struct Version {
         std::int64_t place = 0;
-        /// Has no headers. Its bytes live as long as the tail.
+        /// The record without headers. Its bytes are valid for the lifetime of the tail.
         contract::Record record;
         /// The offset of the key's next record.
         std::int64_t ended = kNever;
@@ -39,16 +39,16 @@ class Tail {
         }
     };
 
-    /// Copies the records, which are in the order of their offsets. Leaves out those without a key,
-    /// and those that are not newer than its last. If it throws, it has added some of them.
+    /// Copies the records, which must be in offset order. Skips records without a key, and records
+    /// at or before the tail's last offset. If it throws, some records may have been added.
     void add(std::span<const contract::Record> records);
 
     [[nodiscard]] std::int64_t size() const { return size_; }
-    /// About the memory that it takes.
+    /// The approximate memory usage.
     [[nodiscard]] std::size_t bytes() const { return bytes_; }
 
     [[nodiscard]] Version at(std::int64_t place) const;
-    /// The records from the place `first` on and before `end`.
+    /// Returns the records at the positions [`first`, `end`).
     [[nodiscard]] std::vector<Version> between(std::int64_t first, std::int64_t end) const;
     /// The key's newest record before the offset `end`.
     [[nodiscard]] std::optional<Version> newest(std::string_view key, std::int64_t end) const;
@@ -61,11 +61,11 @@ class Tail {
         std::int64_t offset = 0;
         std::int64_t timestamp_ms = 0;
         std::int64_t ended = kNever;
-        /// The value, the key, and the key's text if that differs from it.
+        /// The value, the key, and the key's escaped text form if that differs from the key.
         const char* bytes = nullptr;
         std::uint32_t value_size = 0;
         std::uint32_t key_size = 0;
-        std::uint32_t text_size = 0;  ///< 0 if the key is its own text
+        std::uint32_t text_size = 0;  ///< 0 if the key needs no escaping
         bool has_value = false;
 
         [[nodiscard]] std::string_view key() const { return {bytes + value_size, key_size}; }
@@ -75,14 +75,14 @@ class Tail {
     void add_one(const contract::Record& record);
     [[nodiscard]] char* allocate(std::size_t size);
     [[nodiscard]] Version version_at(std::int64_t place) const;
-    /// The first record with this key in the chain that begins at `place`.
+    /// Returns the first record with this key in the chain that starts at `place`.
     [[nodiscard]] std::int32_t find(std::string_view key, std::int32_t place) const;
 
     mutable std::shared_mutex mutex_;
     std::deque<Entry> entries_;
     HashChains keys_;
     std::vector<std::unique_ptr<char[]>> blocks_;
-    std::span<char> free_;  ///< the rest of a block
+    std::span<char> free_;  ///< the unused rest of the current block
     std::atomic<std::int64_t> size_ = 0;
     std::atomic<std::size_t> bytes_ = 0;
 };

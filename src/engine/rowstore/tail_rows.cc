@@ -5,8 +5,6 @@
 #include <optional>
 #include <utility>
 
-#include <duckdb/storage/object_cache.hpp>
-
 #include "base/assert.h"
 #include "rowstore/row_index.h"
 
@@ -16,19 +14,8 @@ namespace {
 using duckdb::DataChunk;
 using duckdb::idx_t;
 
-/// Statements choose the computed values, and DuckDB cannot drop their chains.
-constexpr std::size_t kComputedMost = 16;
-
-class CachedPiece : public duckdb::ObjectCacheEntry {
-  public:
-    explicit CachedPiece(std::shared_ptr<const DataChunk> made) : rows(std::move(made)) {}
-    std::string GetObjectType() override { return "dlog_tail_piece"; }
-    duckdb::optional_idx GetEstimatedCacheMemory() const override {
-        return rows->GetAllocationSize();
-    }
-
-    const std::shared_ptr<const DataChunk> rows;
-};
+/// Limits the computed-value indexes, because statements define them and DuckDB cannot evict them.
+constexpr std::size_t kComputedMax = 16;
 
 std::uint64_t next_tail_number() {
     static std::atomic<std::uint64_t> last = 0;
@@ -74,9 +61,9 @@ std::string TailRows::name_of(std::int64_t first) const {
 }
 
 void TailRows::decode(duckdb::ClientContext& context, std::span<const Tail::Version> versions,
-                      const ViewTable::Use& use) const {
+                      const StoreTable::Use& use) const {
     if (context.IsInterrupted()) throw duckdb::InterruptException();
-    // A row is the same for all sessions, whatever their time zones are.
+    // Decode in UTC, so that a row is the same in all sessions regardless of their time zones.
     std::optional<duckdb::Connection> in_utc;
     if (shape_->depends_on_zone) in_utc.emplace(*context.db);
     KeyedRows rows(in_utc ? *in_utc->context : context, *shape_, versions.size());
@@ -85,7 +72,7 @@ void TailRows::decode(duckdb::ClientContext& context, std::span<const Tail::Vers
 }
 
 void TailRows::fetch(duckdb::ClientContext& context, std::span<const std::int64_t> places,
-                     const std::vector<idx_t>& columns, const ViewTable::Use& use) const {
+                     const std::vector<idx_t>& columns, const StoreTable::Use& use) const {
     while (!places.empty()) {
         const std::size_t count = std::min<std::size_t>(places.size(), kPieceRecords);
         std::vector<Tail::Version> versions;
@@ -107,16 +94,18 @@ std::shared_ptr<const DataChunk> TailRows::piece(duckdb::ClientContext& context,
     auto& cache = duckdb::ObjectCache::GetObjectCache(context);
     std::shared_ptr<const DataChunk> known;
     if (const auto entry = cache.GetObject(name_of(first)))
-        known = static_cast<const CachedPiece&>(*entry).rows;
+        known = std::static_pointer_cast<const DataChunk>(
+            static_cast<const StoreCacheEntry&>(*entry).object);
     const std::int64_t known_end = first + (known ? static_cast<std::int64_t>(known->size()) : 0);
     if (known_end >= end) return known;
-    // Others may be reading the last piece, so it grows as a copy.
+    // Other threads may be reading the last piece, so extend a copy of it.
     const auto all = std::make_shared<DataChunk>();
     all->Initialize(duckdb::Allocator::DefaultAllocator(), shape_->types,
                     static_cast<idx_t>(end - first));
     if (known) all->Append(*known);
     decode(context, tail_->between(known_end, end), [&](DataChunk& rows) { all->Append(rows); });
-    cache.Put(name_of(first), duckdb::make_shared_ptr<CachedPiece>(all));
+    cache.Put(name_of(first),
+              duckdb::make_shared_ptr<StoreCacheEntry>(all, all->GetAllocationSize()));
     return all;
 }
 
@@ -124,7 +113,8 @@ void TailRows::read_from(duckdb::ClientContext& context, std::int64_t first, std
                          const std::function<void(const DataChunk&)>& add) {
     while (first < count) {
         const std::int64_t end = std::min(count, first - first % kPieceRecords + kPieceRecords);
-        // After a single change, one record is decoded and no piece is copied.
+        // Decode a partial piece directly, so that a single change decodes one record and copies no
+        // piece.
         if (end - first == kPieceRecords)
             add(*piece(context, first, count));
         else
@@ -149,7 +139,7 @@ bool TailRows::find(duckdb::ClientContext& context, std::int64_t count, const Co
                     std::span<const std::uint64_t> hashes, std::size_t most,
                     std::vector<std::int64_t>& places) {
     const std::lock_guard lock(values_mutex_);
-    if (computed_.size() == kComputedMost && !computed_.contains(value.name)) computed_.clear();
+    if (computed_.size() == kComputedMax && !computed_.contains(value.name)) computed_.clear();
     HashChains& chains = computed_[value.name];
     read_from(context, chains.size(), count, [&](const DataChunk& rows) {
         std::vector<const duckdb::Vector*> cells;

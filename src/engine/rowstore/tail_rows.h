@@ -1,4 +1,4 @@
-/// The records of a `Tail` as rows. They are decoded only when a statement wants them.
+/// Decodes a row store's unmerged records (its `Tail`) into rows on demand.
 #pragma once
 
 #include <cstddef>
@@ -11,20 +11,20 @@
 #include <string>
 #include <vector>
 
-#include "rowstore/computed_value.h"
 #include "duck/duckdb.h"
+#include "rowstore/computed_value.h"
 #include "rowstore/hash_chains.h"
-#include "tables/keyed_rows.h"
-#include "rowstore/tail.h"
 #include "rowstore/store_table.h"
+#include "rowstore/tail.h"
+#include "tables/keyed_rows.h"
 
 namespace dlog::duck {
 
-/// Rows have the columns of `KeyedRows::types`. `count` is always the number of records that the
-/// caller's transaction has seen. Any thread may call it; its functions throw.
+/// Rows have the columns of `KeyedRows::types`. `count` is always the number of tail records in the
+/// caller's snapshot. Thread-safe; its functions may throw.
 class TailRows {
   public:
-    /// Scans read so many records at a time.
+    /// The number of records in a piece, the unit in which scans decode and cache rows.
     static constexpr std::int64_t kPieceRecords = STANDARD_VECTOR_SIZE;
 
     TailRows(duckdb::DatabaseInstance& database, std::shared_ptr<const RowShape> shape,
@@ -33,12 +33,12 @@ class TailRows {
     TailRows& operator=(const TailRows&) = delete;
     ~TailRows();
 
-    /// Like `ViewTable::fetch`. It decodes these records alone, and keeps nothing.
+    /// Like `StoreTable::fetch`. Decodes only these records, and caches nothing.
     void fetch(duckdb::ClientContext& context, std::span<const std::int64_t> places,
-               const std::vector<duckdb::idx_t>& columns, const ViewTable::Use& use) const;
+               const std::vector<duckdb::idx_t>& columns, const StoreTable::Use& use) const;
 
-    /// The rows from the place `first` on, which begins a piece. It may have more than `count`
-    /// asks for. All scans share it, until DuckDB needs the memory.
+    /// Returns the piece that starts at the position `first`. It may extend beyond `count`. All
+    /// scans share it until DuckDB evicts it.
     [[nodiscard]] std::shared_ptr<const duckdb::DataChunk> piece(duckdb::ClientContext& context,
                                                                  std::int64_t first,
                                                                  std::int64_t count);
@@ -52,13 +52,13 @@ class TailRows {
                             std::size_t most, std::vector<std::int64_t>& places);
 
   private:
-    /// Calls `add` with the rows from the place `first` on, in their order.
+    /// Calls `add` with the rows from the position `first` on, in order.
     void read_from(duckdb::ClientContext& context, std::int64_t first, std::int64_t count,
                    const std::function<void(const duckdb::DataChunk& rows)>& add);
     [[nodiscard]] std::string name_of(std::int64_t first) const;
-    /// Calls `use` once, with all columns. `versions` are no more than a piece.
+    /// Calls `use` once, with all columns. `versions` must fit in one piece.
     void decode(duckdb::ClientContext& context, std::span<const Tail::Version> versions,
-                const ViewTable::Use& use) const;
+                const StoreTable::Use& use) const;
 
     const duckdb::weak_ptr<duckdb::DatabaseInstance> database_;
     const std::shared_ptr<const RowShape> shape_;

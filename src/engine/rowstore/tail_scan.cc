@@ -8,10 +8,10 @@
 #include <duckdb/common/serializer/serializer.hpp>
 
 #include "base/assert.h"
+#include "rowstore/store_transaction.h"
+#include "rowstore/tail_rows.h"
 #include "tables/keyed_rows.h"
 #include "tables/plan_copies.h"
-#include "rowstore/tail_rows.h"
-#include "tables/transaction.h"
 
 namespace dlog::duck {
 namespace {
@@ -19,18 +19,18 @@ namespace {
 using duckdb::ClientContext;
 using duckdb::idx_t;
 
-/// In the bytes of a plan, behind the fields that name the table.
+/// The field id in a serialized plan, after the fields that identify the table.
 constexpr duckdb::field_id_t kArgumentsField = 110;
 
-/// The partition and the end of each tail, one after the other.
+/// A flat list of (partition, end offset) pairs.
 using TailEnds = duckdb::vector<std::int64_t>;
 
 struct TailData : duckdb::TableFunctionData {
     TailData(ClientContext& context, KeyedTable& of, TailEnds given)
         : table(of), arguments(std::move(given)) {
-        const auto& transaction = LogTransaction::of(context, of.ParentCatalog());
+        const auto& transaction = StoreTransaction::of(context, of.ParentCatalog());
         for (std::size_t i = 0; i + 1 < arguments.size(); i += 2) {
-            const ViewState* const seen =
+            const StoreState* const seen =
                 transaction.seen(*of.topic(), static_cast<std::int32_t>(arguments[i]));
             DLOG_ASSERT(seen != nullptr);
             tails.emplace_back(*seen, arguments[i + 1]);
@@ -39,8 +39,8 @@ struct TailData : duckdb::TableFunctionData {
 
     KeyedTable& table;
     TailEnds arguments;
-    /// Each with its end.
-    std::vector<std::pair<ViewState, std::int64_t>> tails;
+    /// Each snapshot, with the offset to read as of.
+    std::vector<std::pair<StoreState, std::int64_t>> tails;
 
     duckdb::unique_ptr<duckdb::FunctionData> Copy() const override {
         return duckdb::make_uniq<TailData>(*this);
@@ -54,7 +54,7 @@ struct TailData : duckdb::TableFunctionData {
 struct TailState : duckdb::GlobalTableFunctionState {
     duckdb::vector<duckdb::column_t> columns;
     std::size_t tail = 0;
-    std::int64_t next = 0;  ///< a place in that tail
+    std::int64_t next = 0;  ///< a position in that tail
 };
 
 duckdb::unique_ptr<duckdb::FunctionData> bind_tail(ClientContext& context,
@@ -82,7 +82,7 @@ void scan_tail(ClientContext& context, duckdb::TableFunctionInput& input, duckdb
     auto& state = input.global_state->Cast<TailState>();
 
     duckdb::SelectionVector newest(STANDARD_VECTOR_SIZE);
-    // An empty chunk would end the scan.
+    // DuckDB treats an empty chunk as the end of the scan.
     while (out.size() == 0 && state.tail < data.tails.size()) {
         const auto& [view, end] = data.tails[state.tail];
         const std::int64_t count = view.tail_count;

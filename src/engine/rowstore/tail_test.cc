@@ -1,4 +1,4 @@
-/// The records since a view's last merge, and how they get there.
+/// The records since a row store's last merge, and how they reach the tail.
 #include <doctest/doctest.h>
 
 #include <atomic>
@@ -10,8 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "rowstore/hash_chains.h"
 #include "instance/testing_session.h"
+#include "rowstore/hash_chains.h"
 
 namespace dlog::contract {
 namespace {
@@ -19,7 +19,7 @@ namespace {
 constexpr const char* kCreate = "CREATE TABLE t (id BIGINT PRIMARY KEY, n BIGINT)";
 constexpr const char* kSum = "SELECT count(*), sum(n) FROM t";
 
-/// Writes as a Kafka client does, of which the engine hears nothing.
+/// Writes like a Kafka producer, without notifying the engine.
 void produce(TestingLog& log, int first, int end, int n, const std::string& topic = "t") {
     std::vector<NewRecord> records;
     for (int id = first; id < end; ++id)
@@ -33,13 +33,13 @@ bool fold_all(Engine& engine, Log& log) {
     const std::atomic<bool> is_unwanted = false;
     bool has_grown = false;
     for (const TopicPtr& topic : engine.open_tables())
-        has_grown |= engine.fold_table(log, topic, is_unwanted).value();
+        has_grown |= engine.refresh_table(log, topic, is_unwanted).value();
     return has_grown;
 }
 
 TEST_CASE("hash chains name the records of a hash, the newest first") {
     duck::HashChains chains;
-    // All of these begin at the same slot.
+    // All of these hashes map to the same slot.
     for (std::uint64_t i = 0; i < 3000; ++i)
         i % 7 == 0 ? chains.skip() : chains.add(i % 1000 << 20);
     for (std::int32_t hash = 0; hash < 1001; ++hash) {
@@ -88,7 +88,7 @@ TEST_CASE("a commit's records do not hide those that others wrote before them") 
     };
     update_after([&] { produce(*log, 10, 12, 1); });
     CHECK(sql(kSum) == "12|112\n");
-    // The log has as many records as the view, but the last one is another.
+    // The log has as many records as the row store, but the last one differs.
     produce(*log, 12, 13, 1);
     update_after([&] {
         log->lose_end("t", 0, 13);
@@ -177,7 +177,7 @@ TEST_CASE("a key or value that is too long spoils its own row only") {
 }
 
 TEST_CASE("no statement waits while the log holds up the thread that folds") {
-    /// Its next cursor calls `while_waiting` before it answers.
+    /// The next cursor calls `while_waiting` before it returns records.
     struct SlowLog : TestingLog {
         struct SlowCursor : Cursor {
             Result<RecordsPtr> next() override {

@@ -8,12 +8,14 @@
 #include <duckdb/parser/parsed_data/create_table_function_info.hpp>
 
 #include "base/ascii.h"
+#include "base/sqlstate.h"
 #include "duck/errors.h"
-#include "session/session.h"
-#include "types/time_zones.h"
 #include "duck/vectors.h"
 #include "pgtypes/setting_facts.h"
 #include "pgtypes/types.h"
+#include "session/session.h"
+#include "types/session_client.h"
+#include "types/time_zones.h"
 
 namespace dlog::duck {
 namespace {
@@ -27,7 +29,7 @@ using duckdb::Value;
 std::optional<std::string> setting_of(ClientContext& context, std::string_view name) {
     if (auto* const client = client_of(context)) return client->setting(name);
     if (equal_ignoring_case(name, "TimeZone")) return zone_of(context)->name();
-    const pgtypes::SettingFacts* const facts = pgtypes::find_setting(name);
+    const pgtypes::SettingInfo* const facts = pgtypes::find_setting(name);
     return facts == nullptr ? std::nullopt : std::optional(std::string(facts->value));
 }
 
@@ -41,19 +43,19 @@ void current_setting(duckdb::DataChunk& input, duckdb::ExpressionState& state,
         if (value) set_text(result, row, *value);
         const Value is_optional = input.ColumnCount() > 1 ? input.GetValue(1, row) : Value(false);
         if (value || is_optional.IsNull() || is_optional.GetValue<bool>()) return value.has_value();
-        raise({.sqlstate = "42704",
-               .message = "unrecognized configuration parameter \"" + std::string(*name) + '"'});
+        raise(sqlstate::kUndefinedObject,
+              "unrecognized configuration parameter \"" + std::string(*name) + '"');
     });
 }
 
 void set_config(duckdb::DataChunk& input, duckdb::ExpressionState& state, duckdb::Vector& result) {
     auto* const client = client_of(state.GetContext());
-    if (client == nullptr) refuse("only a client of PostgreSQL's protocol has settings to change");
+    if (client == nullptr) reject("set_config() requires a PostgreSQL protocol connection");
     const Texts names(input.data[0], input.size());
     const Texts values(input.data[1], input.size());
     const auto set = [&](std::size_t row) {
         const auto name = names.at(row);
-        if (!name) raise({.sqlstate = "22004", .message = "SET requires parameter name"});
+        if (!name) raise(sqlstate::kNullValueNotAllowed, "SET requires parameter name");
         const Value scope = input.GetValue(2, row);
         const bool is_local = !scope.IsNull() && scope.GetValue<bool>();
         if (const auto value = values.at(row)) {
@@ -75,7 +77,7 @@ void backend_pid(duckdb::DataChunk& /*input*/, duckdb::ExpressionState& state,
 
 // ---- Tables
 
-/// The rows are taken when the statement is bound, which it is each time that it runs.
+/// The rows are collected at bind time. The statement is rebound for every execution.
 struct ListedRows : duckdb::TableFunctionData {
     std::vector<std::vector<Value>> rows;
     bool SupportStatementCache() const override { return false; }
@@ -87,7 +89,7 @@ struct Position : duckdb::GlobalTableFunctionState {
 
 using Row = std::vector<std::pair<const char*, Value>>;
 
-/// The row of an empty item says which columns there are.
+/// Derives the column names and types from the row of a default-constructed item.
 template <class Item>
 duckdb::unique_ptr<duckdb::FunctionData> list(const std::vector<Item>& items,
                                               Row (*row_of)(const Item&),
@@ -116,7 +118,7 @@ void read_listed(ClientContext& /*context*/, duckdb::TableFunctionInput& input,
     output.SetCardinality(count);
 }
 
-/// A client may have sent bytes that are no UTF-8.
+/// A client may have sent bytes that are not valid UTF-8.
 Value client_text_value(const std::string& text) {
     return Value::StringIsValid(text) ? Value(text) : Value(Value::BLOB_RAW(text).ToString());
 }
@@ -147,7 +149,7 @@ Row setting_row(const contract::Setting& setting) {
             {"pending_restart", Value::BOOLEAN(false)}};
 }
 
-/// The name that the type has in SQL's standard, as a `regtype` shows it.
+/// Returns the type's name in the SQL standard, as `regtype` displays it.
 std::string standard_name(std::int32_t oid) {
     constexpr std::pair<std::string_view, std::string_view> kNames[] = {
         {"bool", "boolean"},
@@ -194,7 +196,7 @@ duckdb::unique_ptr<duckdb::FunctionData> bind_settings(ClientContext& context,
     if (auto* const client = client_of(context))
         return list(client->settings(), setting_row, types, names);
     std::vector<contract::Setting> defaults;
-    for (const pgtypes::SettingFacts& setting : pgtypes::all_settings())
+    for (const pgtypes::SettingInfo& setting : pgtypes::all_settings())
         if (!setting.category.empty()) defaults.push_back(setting.row());
     return list(defaults, setting_row, types, names);
 }
@@ -236,20 +238,6 @@ void add_client_function(ClientContext& context, duckdb::ScalarFunctionSet funct
 void DuckSession::set_client(contract::Client* client) {
     state().client = client;
     if (client != nullptr) client->set_time_zones(session_zones(context()));
-}
-
-contract::Client* client_of(ClientContext& context) {
-    const auto session = SessionState::of(context);
-    return session ? session->client : nullptr;
-}
-
-pgtypes::Style style_of(ClientContext& context) {
-    pgtypes::Style style;
-    if (auto* const client = client_of(context)) {
-        style.set_date_style(client->setting("datestyle").value_or(""));
-        style.set_interval_style(client->setting("intervalstyle").value_or(""));
-    }
-    return style;
 }
 
 void add_client_functions(duckdb::DatabaseInstance& database) {

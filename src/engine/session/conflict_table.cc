@@ -7,15 +7,15 @@
 #include <utility>
 
 #include "base/hex.h"
+#include "base/sqlstate.h"
 #include "ddl/table.h"
 #include "digest/hash.h"
-#include "tables/catalog.h"
 #include "duck/errors.h"
-#include "tables/keyed_rows.h"
-#include "operators/keyed_scan.h"
 #include "duck/missing_entries.h"
-#include "tables/transaction.h"
+#include "operators/keyed_scan.h"
 #include "rowstore/store_table.h"
+#include "tables/keyed_rows.h"
+#include "tables/transaction.h"
 
 namespace dlog::duck {
 namespace {
@@ -23,17 +23,17 @@ namespace {
 using duckdb::ClientContext;
 
 constexpr std::size_t kHashBytes = 12;
-/// Referenced keys share so many buckets, which bounds their entries. A bucket has one entry for
-/// each lane, and each session writes in its own lane. So sessions that refer to the same key do
-/// not meet, while one that removes the key writes in all lanes.
+/// Referenced keys are hashed into buckets, which bounds the number of entries. A bucket has
+/// several entries, called lanes, and each session writes only its own lane, so sessions that
+/// reference the same key rarely conflict. A session that removes the key writes all lanes.
 constexpr unsigned kBuckets = 1024;
 constexpr unsigned kLanes = 16;
 
-/// By entry: whether it is to be there.
+/// Maps each entry to true to write it, or to false to delete it.
 using Entries = std::map<std::string, bool>;
 
 struct Lane : duckdb::ClientContextState {
-    /// The sessions of a pool connect one after another, and so get different lanes.
+    /// Lanes are assigned round-robin, so the sessions of a connection pool get different ones.
     Lane() {
         static std::atomic<unsigned> next = std::random_device()();
         number = next++ % kLanes;
@@ -45,7 +45,7 @@ digest::Bytes key_digest(const Key& key) {
     return digest::hash_of(digest::Hash::kSha256, as_bytes(key_text(key)));
 }
 
-/// The entries that stand for the values of a table. An encrypted table has both kinds during a
+/// The kinds of entries that represent a table's values. An encrypted table has both kinds during a
 /// rolling upgrade, so that old and new nodes detect each other's conflicts.
 struct EntryKinds {
     bool has_shared = false;
@@ -74,27 +74,28 @@ std::set<std::string> buckets_of(ClientContext& context, const std::string& tabl
     return buckets;
 }
 
-KeyedTable& find_companion(ClientContext& context, const std::string& table) {
-    const std::string name = ddl::companion_name(table);
+KeyedTable& find_conflict_table(ClientContext& context, const std::string& table) {
+    const std::string name = ddl::conflict_table_name(table);
     if (KeyedTable* const found = find_keyed_table(context, "public", name)) return *found;
-    raise_missing(*SessionState::of(context)->log, name,
-                  {.sqlstate = "55000",
-                   .message = "the constraints of \"" + table + "\" need the topic " + name,
-                   .hint = "Drop one of them and add it again: that creates the topic."},
-                  duckdb::optional_idx());
+    raise_missing(
+        *SessionState::of(context)->log, name,
+        {.sqlstate = sqlstate::kObjectNotInPrerequisiteState,
+         .message = "the constraints of \"" + table + "\" require the missing topic " + name,
+         .hint = "Drop one of the constraints and add it again to create the topic."},
+        duckdb::optional_idx());
 }
 
 void change(ClientContext& context, const std::string& table, const Entries& entries) {
     if (entries.empty()) return;
     context.RunFunctionInTransaction([&] {
-        KeyedTable& companion = find_companion(context, table);
+        KeyedTable& conflict_table = find_conflict_table(context, table);
         std::vector<std::string_view> keys;
         for (const auto& [entry, is_there] : entries) keys.push_back(entry);
         std::map<std::string, std::int64_t, std::less<>> offsets;
         const auto place = [&](RowPart part) {
-            return companion.sources().size() + static_cast<duckdb::idx_t>(part);
+            return conflict_table.sources().size() + static_cast<duckdb::idx_t>(part);
         };
-        open_lookup(context, companion, {place(RowPart::kKey), place(RowPart::kOffset)})
+        open_lookup(context, conflict_table, {place(RowPart::kKey), place(RowPart::kOffset)})
             .search_keys(std::move(keys), [&](duckdb::DataChunk& rows, duckdb::idx_t row) {
                 offsets.emplace(bytes_at(rows.data[0], row),
                                 rows.GetValue(1, row).GetValue<std::int64_t>());
@@ -106,8 +107,8 @@ void change(ClientContext& context, const std::string& table, const Entries& ent
                 made.expected = seen->second;
             if (is_there) made.value = "{}";
         }
-        LogTransaction::of(context, companion.ParentCatalog())
-            .changes(companion.topic())
+        LogTransaction::of(context, conflict_table.ParentCatalog())
+            .changes(conflict_table.topic())
             .add(std::move(changes));
     });
 }

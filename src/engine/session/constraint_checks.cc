@@ -15,18 +15,20 @@
 
 #include "base/ascii.h"
 #include "base/sql_reader.h"
-#include "ddl/violations.h"
+#include "base/sqlstate.h"
 #include "ddl/syntax.h"
+#include "ddl/violations.h"
+#include "duck/errors.h"
+#include "duck/missing_entries.h"
+#include "duck/transaction_hooks.h"
+#include "operators/keyed_scan.h"
+#include "session/conflict_retries.h"
 #include "session/conflict_table.h"
 #include "session/constraint_keys.h"
-#include "duck/errors.h"
-#include "operators/keyed_scan.h"
-#include "duck/missing_entries.h"
-#include "session/retries.h"
 #include "session/session.h"
+#include "session/transaction_block.h"
 #include "tables/table_expressions.h"
-#include "duck/transaction_hooks.h"
-#include "operators/written_rows.h"
+#include "tables/written_rows.h"
 
 namespace dlog::duck {
 namespace {
@@ -37,11 +39,11 @@ using schema::Constraint;
 using schema::ConstraintKind;
 using schema::KeyAction;
 
-/// Up to so many referenced keys are looked up one by one, without a plan.
-constexpr std::size_t kLookupsMost = 64;
+/// Up to this many referenced keys are looked up one by one, without a query plan.
+constexpr std::size_t kLookupsMax = 64;
 
-/// A constraint that has to hold for some keys: its table, its name, and whether the keys have
-/// left a referenced table.
+/// Identifies a pending check: the table, the constraint name, and whether the keys were removed
+/// from a referenced table.
 using Check = std::tuple<std::string, std::string, bool>;
 using Checks = std::map<Check, Keys>;
 
@@ -64,15 +66,15 @@ contract::TopicPtr find_topic(ClientContext& context, const std::string& name) {
     return value_or_raise(log_of(context).find(name));
 }
 
-/// Settings may be written by hand.
+/// Validates the foreign key, because topic settings can be edited by hand.
 void check_columns(const Constraint& key) {
     if (key.columns.size() == key.table_columns.size()) return;
-    raise({.sqlstate = "42830",
-           .message = "foreign key \"" + key.name + "\" does not name its referenced columns"});
+    raise(sqlstate::kInvalidForeignKey,
+          "foreign key \"" + key.name + "\" does not name its referenced columns");
 }
 
-/// Returns nothing if the table or the constraint is gone. Throws if the user may not know the
-/// table: its constraint holds all the same.
+/// Returns nullopt if the table or the constraint no longer exists. Throws if the table is hidden
+/// from the user, because its constraint still applies.
 std::optional<Constraint> find_constraint(ClientContext& context, const std::string& table,
                                           const std::string& name) {
     const contract::TopicPtr topic = find_topic(context, table);
@@ -88,7 +90,8 @@ std::optional<Constraint> find_constraint(ClientContext& context, const std::str
     return *found;
 }
 
-/// Settings may be written by hand. Returns the expression as it may stand in a statement.
+/// Validates the expression, because topic settings can be edited by hand. Returns it in a form
+/// that is safe to embed in a statement.
 std::string checked_sql(ClientContext& context, const contract::TopicPtr& table,
                         const std::string& sql) {
     if (sql.empty()) return "true";
@@ -104,11 +107,11 @@ std::vector<std::string> unique_sql(ClientContext& context, const contract::Topi
     return keys;
 }
 
-/// Returns the keys that the referenced table lacks, if its index can tell.
+/// Returns the keys that the referenced table lacks, or nullopt if its index cannot be used.
 std::optional<Keys> look_up_missing(ClientContext& context, const Constraint& key,
                                     const Keys& keys) {
     KeyedTable* const table = find_keyed_table(context, "public", key.table);
-    if (table == nullptr || keys.size() > kLookupsMost) return std::nullopt;
+    if (table == nullptr || keys.size() > kLookupsMax) return std::nullopt;
     std::vector<std::string> columns;
     for (const std::size_t column : table->key_columns())
         columns.push_back(table->GetColumn(duckdb::LogicalIndex(column)).Name());
@@ -129,26 +132,27 @@ Keys find_missing(ClientContext& context, const Constraint& key, const Keys& key
     context.RunFunctionInTransaction([&] { missing = look_up_missing(context, key, keys); });
     if (missing) return *std::move(missing);
     const std::vector<std::string> columns = all_quoted(key.table_columns);
-    return surplus(keys, ask_rows(context, "SELECT " + comma_separated(columns) + " FROM " +
-                                               table_sql(key.table) + " WHERE " +
-                                               is_among(context, columns, keys)));
+    return surplus(keys, run_inner_rows(context, "SELECT " + comma_separated(columns) + " FROM " +
+                                                     table_sql(key.table) + " WHERE " +
+                                                     is_among(context, columns, keys)));
 }
 
-/// Returns one of the keys that a row of the table refers to; none if no row does.
+/// Returns one of the keys that a row of the table references, or an empty list.
 Keys find_referring(ClientContext& context, const std::string& table, const Constraint& key,
                     const Keys& keys) {
     const std::vector<std::string> columns = all_quoted(key.columns);
-    return ask_rows(context, "SELECT " + comma_separated(columns) + " FROM " + table_sql(table) +
-                                 " WHERE " + is_among(context, columns, keys) + " LIMIT 1");
+    return run_inner_rows(context, "SELECT " + comma_separated(columns) + " FROM " +
+                                       table_sql(table) + " WHERE " +
+                                       is_among(context, columns, keys) + " LIMIT 1");
 }
 
-/// Looks at the tables as they are now, so keys whose changes were taken back do no harm.
+/// Checks the current state of the tables, so keys from rolled-back changes are harmless.
 void verify_constraints(ClientContext& context, const Check& check, const Keys& listed) {
     const auto& [table, name, is_removal] = check;
     const auto constraint = find_constraint(context, table, name);
     if (!constraint) return;
     Keys keys = surplus(listed, {});
-    // The transaction may have given the name to another constraint since.
+    // The transaction may have reused the name for another constraint.
     std::erase_if(keys, [&](const Key& key) { return key.size() != constraint->columns.size(); });
     if (keys.empty()) return;
     if (constraint->is_unique) {
@@ -156,7 +160,7 @@ void verify_constraints(ClientContext& context, const Check& check, const Keys& 
         if (!topic) return;
         const std::vector<std::string> columns = unique_sql(context, topic, *constraint);
         const std::string condition = checked_sql(context, topic, constraint->condition);
-        const Keys twice = ask_rows(
+        const Keys twice = run_inner_rows(
             context, "SELECT " + comma_separated(columns) + " FROM " + table_sql(table) +
                          " WHERE " + condition + " AND " + is_among(context, columns, keys) +
                          " GROUP BY " + comma_separated(columns) + " HAVING count(*) > 1 LIMIT 1");
@@ -175,14 +179,14 @@ void add_keys(Checks& checks, const Check& check, Keys keys) {
     if (!keys.empty()) std::ranges::move(keys, std::back_inserter(checks[check]));
 }
 
-/// The checks that wait for COMMIT, and what SET CONSTRAINTS has said.
+/// The checks deferred until COMMIT, and the modes set by SET CONSTRAINTS.
 class Deferred : public TransactionPart, public duckdb::ClientContextState {
   public:
     static Deferred& of(DuckSession& session) {
         const auto state =
             session.context().registered_state->GetOrCreate<Deferred>("dlog_deferred");
         if (!std::exchange(state->has_joined_, true))
-            join_transaction(session, {state.get(), [state](TransactionPart*) {}});
+            session.block().join({state.get(), [state](TransactionPart*) {}});
         return *state;
     }
 
@@ -198,7 +202,8 @@ class Deferred : public TransactionPart, public duckdb::ClientContextState {
         }
         for (const std::string& name : names) by_name_[lower_ascii(name)] = is_deferred;
     }
-    /// The checks stay, since a savepoint may bring back what was mended before this call.
+    /// Keeps the checks, since a rollback to a savepoint may restore a violation that was fixed
+    /// earlier.
     void check(DuckSession& session, const std::vector<std::string>& names) const {
         const CheckingScope scope(session.context(), Checking::kNobody);
         for (const auto& [check, keys] : checks_) {
@@ -225,12 +230,12 @@ class Deferred : public TransactionPart, public duckdb::ClientContextState {
     bool has_joined_ = false;
 };
 
-/// Does what follows one statement.
+/// Runs the constraint checks and referential actions after one statement.
 class Checker {
   public:
     explicit Checker(DuckSession& session) : session_(session), context_(session.context()) {}
 
-    /// The actions of foreign keys write more rows, which `take_written` then has.
+    /// Referential actions write more rows, which `take_written` returns afterwards.
     void look_at(const WrittenRows& rows) {
         for (const Constraint& constraint : *rows.constraints) {
             if (constraint.is_unique) look_at_unique(rows, constraint);
@@ -252,7 +257,7 @@ class Checker {
         add_keys(checks_, check, std::move(keys));
     }
 
-    /// Returns what stands behind FROM to read the rows by their table's name.
+    /// Returns a FROM item that reads the rows under their table's name.
     std::string offered(const WrittenRows& written, const RowsPtr& rows) const {
         offer_rows(context_, written.names, rows, written.topic);
         return std::string(kOfferedRows) + " AS " + ddl::quoted(written.topic->name);
@@ -260,9 +265,9 @@ class Checker {
 
     void check_condition(const WrittenRows& rows, const Constraint& check) const {
         if (!rows.after) return;
-        const Keys failed =
-            ask_rows(context_, "SELECT * FROM " + offered(rows, rows.after) + " WHERE NOT " +
-                                   checked_sql(context_, rows.topic, check.condition) + " LIMIT 1");
+        const Keys failed = run_inner_rows(
+            context_, "SELECT * FROM " + offered(rows, rows.after) + " WHERE NOT " +
+                          checked_sql(context_, rows.topic, check.condition) + " LIMIT 1");
         if (!failed.empty())
             raise(ddl::failed_check(rows.topic->name, check, shown_key(failed[0])));
     }
@@ -273,12 +278,13 @@ class Checker {
         const bool is_plain =
             unique.condition.empty() && std::ranges::count(unique.columns, "") == 0;
         Keys keys =
-            is_plain ? keys_in(rows, written.names, unique.columns)
-                     : ask_rows(context_,
-                                "SELECT " +
-                                    comma_separated(unique_sql(context_, written.topic, unique)) +
-                                    " FROM " + offered(written, rows) + " WHERE " +
-                                    checked_sql(context_, written.topic, unique.condition));
+            is_plain
+                ? keys_in(rows, written.names, unique.columns)
+                : run_inner_rows(context_,
+                                 "SELECT " +
+                                     comma_separated(unique_sql(context_, written.topic, unique)) +
+                                     " FROM " + offered(written, rows) + " WHERE " +
+                                     checked_sql(context_, written.topic, unique.condition));
         if (!unique.has_equal_nulls) std::erase_if(keys, has_null);
         return keys;
     }
@@ -287,27 +293,29 @@ class Checker {
         const Keys before = unique_keys(rows, rows.before, unique);
         const Keys after = unique_keys(rows, rows.after, unique);
         Keys added = surplus(after, before);
-        // While the check is deferred, another row may still have a key that this one loses.
+        // With a deferrable constraint, another row may still have a key that this row loses, so no
+        // key is released.
         claim_keys(context_, rows.topic->name, unique.name, added,
                    unique.is_deferrable ? Keys() : surplus(before, after));
         add({rows.topic->name, unique.name, false}, unique, std::move(added));
     }
 
-    /// Gives the keys the types of the referenced columns. Throws for one that these cannot hold.
+    /// Casts the keys to the types of the referenced columns. Throws if a value does not fit.
     void cast_keys(const std::string& table, const Constraint& key, Keys& keys) const {
         const contract::TopicPtr referenced = find_topic(context_, key.table);
         if (!referenced)
             explain_missing(*session_.state().log,
                             duckdb::EntryLookupInfo(duckdb::CatalogType::TABLE_ENTRY, key.table));
-        // Otherwise anybody could learn from a table's rows which keys its writers may read.
+        // The referenced table must list the foreign key too. Otherwise a user could create a table
+        // with a foreign key to any table, and learn its keys from which writes by others succeed.
         const Constraints lines = constraints_of(context_, *referenced);
         const Constraint line{
             .name = key.name, .kind = ConstraintKind::kReferencedBy, .table = table};
         if (!lines || std::ranges::count(*lines, line) == 0)
-            raise({.sqlstate = "55000",
-                   .message = "table " + ddl::quoted(key.table) +
-                              " does not know of the foreign key " + ddl::quoted(key.name),
-                   .hint = "Drop the constraint, and add it again by ALTER TABLE."});
+            raise(sqlstate::kObjectNotInPrerequisiteState,
+                  "table " + ddl::quoted(key.table) + " has no record of the foreign key " +
+                      ddl::quoted(key.name),
+                  "Drop the constraint, and add it again with ALTER TABLE.");
         for (std::size_t i = 0; i < key.table_columns.size(); ++i) {
             const contract::Field* const field = referenced->find_field(key.table_columns[i]);
             if (field == nullptr) raise(ddl::missing_key(table, key, shown_key(keys[0])));
@@ -361,7 +369,7 @@ class Checker {
     void act(const std::string& table, const Constraint& key, KeyAction action, const Keys& removed,
              const Keys& moves) const {
         if (action == KeyAction::kNoAction || action == KeyAction::kRestrict) return;
-        // A log refuses each change, also one of no rows.
+        // A table without a primary key rejects every UPDATE and DELETE, even of zero rows.
         if (!find_topic(context_, table)->is_keyed() &&
             find_referring(context_, table, key, removed).empty())
             return;
@@ -380,12 +388,12 @@ class Checker {
             "UPDATE " + table_sql(table) + " SET " + comma_separated(assignments);
         if (is_moved) {
             offer_keys(context_, moves);
-            ask_rows(context_, update + " FROM " + kOfferedRows + " WHERE " + pairs);
+            run_inner_rows(context_, update + " FROM " + kOfferedRows + " WHERE " + pairs);
             return;
         }
         const std::string change =
             action == KeyAction::kCascade ? "DELETE FROM " + table_sql(table) : update;
-        ask_rows(context_, change + " WHERE " + is_among(context_, columns, removed));
+        run_inner_rows(context_, change + " WHERE " + is_among(context_, columns, removed));
     }
 
     DuckSession& session_;
@@ -393,7 +401,7 @@ class Checker {
     Checks checks_;
 };
 
-/// Whether the statement gives the column another value than DEFAULT.
+/// Whether the statement assigns the column a value other than DEFAULT.
 bool gives_value(const duckdb::SQLStatement& statement, const WrittenRows& rows,
                  const std::string& column) {
     const auto is_column = [&](const std::string& name) {
@@ -424,12 +432,12 @@ void check_identities(const duckdb::SQLStatement& statement, const std::string& 
                       const WrittenRows& rows) {
     for (const Constraint& line : *rows.constraints) {
         if (!line.is_always || !gives_value(statement, rows, line.columns.at(0))) continue;
-        // DuckDB's parser takes these words, and forgets them.
+        // DuckDB's parser accepts OVERRIDING SYSTEM VALUE but does not record it.
         for (SqlReader reader(text); !reader.is_at_end(); reader.skip())
             if (reader.take({"overriding", "system", "value"})) return;
         const std::string column = ddl::quoted(line.columns[0]);
         const bool is_insert = statement.type == StatementType::INSERT_STATEMENT;
-        raise({.sqlstate = "428C9",
+        raise({.sqlstate = sqlstate::kGeneratedAlways,
                .message = is_insert ? "cannot insert a non-DEFAULT value into column " + column
                                     : "column " + column + " can only be updated to DEFAULT",
                .detail = "Column " + column + " is an identity column defined as GENERATED ALWAYS.",
@@ -437,7 +445,7 @@ void check_identities(const duckdb::SQLStatement& statement, const std::string& 
     }
 }
 
-/// The name of the table that the statement writes; empty if it is none that writes rows.
+/// Returns the name of the table that the statement writes, or "" if it writes no rows.
 std::string written_table_name(const duckdb::SQLStatement& statement) {
     const auto name_of = [](const duckdb::TableRef& table) {
         const bool is_named = table.type == duckdb::TableReferenceType::BASE_TABLE;

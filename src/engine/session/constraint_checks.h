@@ -1,6 +1,6 @@
-/// Holds the rows that SQL writes to CHECK, UNIQUE and REFERENCES. The checks are queries that run
-/// after the statement, in its transaction; `conflict_table.h` keeps other transactions from undoing
-/// them.
+/// Enforces CHECK, UNIQUE and REFERENCES on the rows that SQL writes. The checks are queries that
+/// run after the statement, in its transaction. `conflict_table.h` keeps concurrent transactions
+/// from invalidating them.
 #pragma once
 
 #include <functional>
@@ -13,15 +13,15 @@ namespace dlog::duck {
 
 class DuckSession;
 
-/// Calls `write`, which runs the statement to its end, and then the actions and checks of the
-/// constraints that it meets. `text` is the statement's. Throws.
+/// Calls `write`, which must run the statement to completion, then runs the referential actions and
+/// checks of the affected constraints. `text` is the statement's SQL. Throws on a violation.
 void write_checked(DuckSession& session, const duckdb::SQLStatement& statement,
                    const std::string& text, const std::function<void()>& write);
 
-/// SET CONSTRAINTS. No names stand for all. Throws if a check fails that is no longer deferred.
+/// SET CONSTRAINTS. An empty `names` means ALL. Throws if a check that is no longer deferred fails.
 void defer_constraints(DuckSession& session, const std::vector<std::string>& names,
                        bool is_deferred);
-/// Makes all checks that wait for COMMIT. Throws.
+/// Runs all deferred checks now. Throws on a violation.
 void check_deferred(DuckSession& session);
 
 }  // namespace dlog::duck

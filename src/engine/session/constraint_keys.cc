@@ -7,11 +7,12 @@
 
 #include "base/ascii.h"
 #include "base/assert.h"
+#include "base/sqlstate.h"
 #include "duck/errors.h"
-#include "types/jsonb_type.h"
-#include "session/postgres_names.h"
-#include "translate/postgres_sql.h"
 #include "tables/transaction.h"
+#include "translate/parsing.h"
+#include "translate/postgres_sql.h"
+#include "types/jsonb_type.h"
 
 namespace dlog::duck {
 namespace {
@@ -19,17 +20,17 @@ namespace {
 using duckdb::idx_t;
 using duckdb::Value;
 
-/// More keys than this are joined with the table, and not written into the statement.
-constexpr std::size_t kListedMost = 64;
+/// More keys than this are joined with the table instead of being written as literals.
+constexpr std::size_t kListedMax = 64;
 
-/// Values that compare equal, but have other texts, get the same one.
+/// Returns the same string for values that compare equal but print differently.
 std::string canonical_text(const Value& value) {
     const duckdb::LogicalTypeId type = value.type().id();
     const bool is_float =
         type == duckdb::LogicalTypeId::FLOAT || type == duckdb::LogicalTypeId::DOUBLE;
     if (is_float && value.GetValue<double>() == 0) return "0";
     if (type == duckdb::LogicalTypeId::INTERVAL)
-        return Value::INTERVAL(value.GetValue<duckdb::interval_t>().Normalize()).ToString();
+        return Value::INTERVAL(normalized(value.GetValue<duckdb::interval_t>())).ToString();
     if (contains_jsonb(value.type())) return with_canonical_numbers(value).ToString();
     return value.ToString();
 }
@@ -38,7 +39,7 @@ std::string literal(const Value& value) {
     return "CAST(" + Value(value.ToString()).ToSQLString() + " AS " + value.type().ToString() + ')';
 }
 
-/// Whether the text of the value, in a statement, gives the value back.
+/// Whether the value round-trips through an SQL literal.
 bool has_literal(const Value& value) {
     return !value.IsNull() && !value.type().IsNested() &&
            value.type().id() != duckdb::LogicalTypeId::BLOB && !value.ToString().contains('\0');
@@ -70,12 +71,12 @@ std::string key_text(const Key& key) {
 }
 
 std::string shown_key(const Key& key) {
-    constexpr std::size_t kShownMost = 200;
+    constexpr std::size_t kShownMax = 200;
     std::string text;
     for (const Value& value : key) {
         std::string part = value.IsNull() ? "null" : value.ToString();
-        if (part.size() > kShownMost) {
-            std::size_t end = kShownMost;
+        if (part.size() > kShownMax) {
+            std::size_t end = kShownMax;
             while ((part[end] & 0xC0) == 0x80) --end;
             part.replace(end, std::string::npos, "...");
         }
@@ -97,9 +98,9 @@ Keys keys_in(const RowsPtr& rows, const std::vector<std::string>& names,
         const auto found = std::ranges::find_if(
             names, [&](const std::string& name) { return equal_ignoring_case(name, column); });
         if (found == names.end())
-            raise({.sqlstate = "42703",
-                   .message = "a constraint names column \"" + column + "\", which does not exist",
-                   .hint = "Drop the constraint, or add the column."});
+            raise(sqlstate::kUndefinedColumn,
+                  "a constraint names column \"" + column + "\", which does not exist",
+                  "Drop the constraint, or add the column.");
         places.push_back(static_cast<idx_t>(found - names.begin()));
     }
     for (const auto& row : rows->Rows()) {
@@ -127,16 +128,16 @@ Keys surplus(const Keys& first, const Keys& second) {
 
 duckdb::unique_ptr<duckdb::MaterializedQueryResult> run_inner_query(duckdb::ClientContext& context,
                                                                     const std::string& sql) {
-    // The query would clear the interrupt.
+    // Check first, because starting a query clears a pending interrupt.
     if (context.IsInterrupted()) throw duckdb::InterruptException();
     const auto session = SessionState::of(context);
     session->is_describing = false;
     session->on_conflict = {};
     session->has_plain_names = false;
-    // The expressions of constraints are a user's.
+    // Constraint expressions are written by users, in PostgreSQL's dialect.
     const PostgresSql written(sql);
     duckdb::Parser parser(context.GetParserOptions());
-    parse_with_free_words(parser, written.for_parser());
+    parse_with_keyword_retry(parser, written.for_parser());
     DLOG_ASSERT(parser.statements.size() == 1, parser.statements.size());
     written.translate(*parser.statements[0]);
     auto result = context.Query(std::move(parser.statements[0]), duckdb::QueryParameters(false));
@@ -145,7 +146,7 @@ duckdb::unique_ptr<duckdb::MaterializedQueryResult> run_inner_query(duckdb::Clie
         std::move(result));
 }
 
-Keys ask_rows(duckdb::ClientContext& context, const std::string& sql) {
+Keys run_inner_rows(duckdb::ClientContext& context, const std::string& sql) {
     const auto result = run_inner_query(context, sql);
     Keys rows;
     for (const auto& row : result->Collection().Rows()) {
@@ -180,7 +181,7 @@ std::string is_among(duckdb::ClientContext& context, const std::vector<std::stri
                      const Keys& keys) {
     DLOG_ASSERT(!keys.empty() && keys[0].size() == expressions.size(), expressions.size());
     const auto has_literals = [](const Key& key) { return std::ranges::all_of(key, has_literal); };
-    if (keys.size() <= kListedMost && std::ranges::all_of(keys, has_literals))
+    if (keys.size() <= kListedMax && std::ranges::all_of(keys, has_literals))
         return listed(expressions, keys);
     offer_keys(context, keys);
     std::string pairs;

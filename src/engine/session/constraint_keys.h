@@ -1,4 +1,4 @@
-/// The values that a constraint looks at in rows, and the SQL that finds rows by them.
+/// Extracts a constraint's key values from rows, and builds the SQL that finds rows by key.
 #pragma once
 
 #include <memory>
@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "duck/duckdb.h"
-#include "operators/written_rows.h"
+#include "tables/written_rows.h"
 
 namespace dlog::duck {
 
@@ -14,29 +14,30 @@ namespace dlog::duck {
 using Key = std::vector<duckdb::Value>;
 using Keys = std::vector<Key>;
 
-/// Equal for equal keys of the same types, in every session.
+/// Returns a string that is the same for equal keys of the same types, in every session.
 [[nodiscard]] std::string key_text(const Key& key);
-/// `7, ann`
+/// Formats a key for error messages, such as `7, ann`.
 [[nodiscard]] std::string shown_key(const Key& key);
 [[nodiscard]] bool has_null(const Key& key);
 
-/// Returns one key for each row, in their order. `names` are those of the rows' columns.
+/// Returns one key per row, in row order. `names` are the column names of `rows`.
 [[nodiscard]] Keys keys_in(const RowsPtr& rows, const std::vector<std::string>& names,
                            const std::vector<std::string>& columns);
-/// Returns the keys that `first` has more often than `second`, each once.
+/// Returns the keys that occur more often in `first` than in `second`, without duplicates.
 [[nodiscard]] Keys surplus(const Keys& first, const Keys& second);
 
-/// Runs SQL of the engine's own within the session's transaction. Returns its rows. Throws.
-Keys ask_rows(duckdb::ClientContext& context, const std::string& sql);
+/// Runs internal SQL in the session's transaction and returns its rows. Throws on error.
+Keys run_inner_rows(duckdb::ClientContext& context, const std::string& sql);
 
-/// Offers the keys as `kOfferedRows`, with the columns dlog_0, dlog_1 and so on.
+/// Exposes the keys to SQL as `kOfferedRows`, with the columns dlog_0, dlog_1 and so on.
 void offer_keys(duckdb::ClientContext& context, const Keys& keys);
-/// Returns the condition that the expressions have the values of one of the keys, where NULL equals
-/// NULL. An index can serve it if they are few; many are offered. There is at least one.
+/// Returns an SQL condition that the expressions equal one of the keys, where NULL equals NULL. A
+/// few keys become literals, so that an index can be used; many go through `offer_keys`. `keys`
+/// must not be empty.
 [[nodiscard]] std::string is_among(duckdb::ClientContext& context,
                                    const std::vector<std::string>& expressions, const Keys& keys);
 
-/// Like `ask_rows`, but leaves the rows in vectors.
+/// Like `run_inner_rows`, but returns DuckDB's columnar result.
 duckdb::unique_ptr<duckdb::MaterializedQueryResult> run_inner_query(duckdb::ClientContext& context,
                                                                     const std::string& sql);
 

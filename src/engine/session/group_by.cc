@@ -24,8 +24,8 @@ bool has_aggregate(ClientContext& context, const ParsedExpression& expression) {
     return has_part(expression, [&](const auto& part) { return is_aggregate(context, part); });
 }
 
-/// Returns the output that a group names by its alias, or null. A column of FROM comes before an
-/// alias. If FROM had such a column, the output would be computed from grouped columns alone.
+/// Returns the output column that a GROUP BY name refers to by alias, or null. A FROM column takes
+/// precedence over an alias. If FROM had such a column, the output would use only grouped columns.
 const ParsedExpression* find_by_alias(ClientContext& context, const duckdb::SelectNode& select,
                                       const duckdb::ColumnRefExpression& name) {
     if (name.IsQualified()) return nullptr;
@@ -54,7 +54,7 @@ ExpressionTree spelt_out(ClientContext& context, const duckdb::SelectNode& selec
             output = select.select_list[static_cast<std::size_t>(place - 1)].get();
     }
     if (output == nullptr) return copy_of(group);
-    // A bare number would be a place again.
+    // A bare number would be read as an ordinal again.
     const bool is_constant = output->GetExpressionClass() == ExpressionClass::CONSTANT;
     return is_constant ? expression_of("coalesce($1)", {output}) : copy_of(*output);
 }
@@ -75,7 +75,7 @@ bool is_aggregate(ClientContext& context, const ParsedExpression& expression) {
     return is_one;
 }
 
-bool spell_out_groups(ClientContext& context, duckdb::SelectNode& select) {
+bool expand_groups(ClientContext& context, duckdb::SelectNode& select) {
     const bool is_all = select.aggregate_handling == duckdb::AggregateHandling::FORCE_AGGREGATES;
     if (!is_all && select.groups.grouping_sets.empty()) return true;
     const auto has_star = [](const ExpressionTree& output) {

@@ -1,4 +1,4 @@
-/// The groups of a parsed SELECT, for statements that the engine derives from it.
+/// Analyzes and rewrites the GROUP BY clause of a parsed SELECT, for statements derived from it.
 #pragma once
 
 #include "duck/duckdb.h"
@@ -6,15 +6,15 @@
 
 namespace dlog::duck {
 
-/// Whether the expression itself is the call of an aggregate function.
+/// Whether the top node of the expression is a call of an aggregate function.
 bool is_aggregate(duckdb::ClientContext& context, const duckdb::ParsedExpression& expression);
 
-/// Puts expressions in the place of GROUP BY ALL, of numbers and of aliases, so that each group
-/// can stand wherever a column of FROM can. Returns false for ROLLUP and its kin, and for a SELECT
-/// that groups and has a star.
-bool spell_out_groups(duckdb::ClientContext& context, duckdb::SelectNode& select);
+/// Replaces GROUP BY ALL, ordinals and aliases with expressions, so that each grouping expression
+/// is valid wherever a FROM column is. Returns false for multiple grouping sets (such as ROLLUP),
+/// and for a grouped SELECT with a star.
+bool expand_groups(duckdb::ClientContext& context, duckdb::SelectNode& select);
 
-/// Makes the SELECT group by these.
+/// Replaces the SELECT's GROUP BY clause.
 void set_groups(duckdb::SelectNode& select, ExpressionTrees groups);
 
 }  // namespace dlog::duck

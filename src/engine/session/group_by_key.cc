@@ -8,9 +8,9 @@
 #include <duckdb/parser/tableref/joinref.hpp>
 
 #include "base/ascii.h"
+#include "duck/statement_walk.h"
 #include "operators/keyed_scan.h"
 #include "syscatalog/session_catalog.h"
-#include "duck/statement_walk.h"
 
 namespace dlog::duck {
 namespace {
@@ -20,14 +20,14 @@ using duckdb::ExpressionClass;
 using duckdb::ParsedExpression;
 using duckdb::SelectNode;
 
-/// For GROUP BY 2 it returns the second output.
+/// Resolves an ordinal: for GROUP BY 2, returns the second output column.
 const ParsedExpression& meaning_of(const ParsedExpression& group, const SelectNode& select) {
     if (group.GetExpressionClass() != ExpressionClass::CONSTANT) return group;
     const duckdb::Value& value = group.Cast<duckdb::ConstantExpression>().value;
     if (value.IsNull() || value.type().id() != duckdb::LogicalTypeId::INTEGER) return group;
     const auto place = static_cast<std::size_t>(value.GetValue<std::int64_t>() - 1);
     if (place >= select.select_list.size()) return group;
-    // A star stands for several outputs.
+    // A star expands to several output columns.
     for (std::size_t i = 0; i < place; ++i)
         if (select.select_list[i]->GetExpressionClass() == ExpressionClass::STAR) return group;
     return *select.select_list[place];
@@ -74,7 +74,7 @@ class Completion {
         }
         if (from.type != duckdb::TableReferenceType::BASE_TABLE) return;
         const auto& name = from.Cast<duckdb::BaseTableRef>();
-        if (walk_.is_of_with(name) || !name.column_name_alias.empty()) return;
+        if (walk_.is_cte_reference(name) || !name.column_name_alias.empty()) return;
         if (const auto* table = find_keyed_table(context_, name.schema_name, name.table_name))
             add_columns(select, *table, name.alias.empty() ? name.table_name : name.alias);
     }
@@ -96,7 +96,7 @@ class Completion {
 
     duckdb::ClientContext& context_;
     StatementWalk walk_;
-    /// The columns that the statement names anywhere. Others need not be read.
+    /// The columns that the statement references anywhere. Other columns need not be read.
     duckdb::case_insensitive_set_t named_;
     bool has_star_ = false;
     bool has_added_ = false;

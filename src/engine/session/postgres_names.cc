@@ -2,13 +2,10 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
-#include <optional>
 #include <set>
 #include <utility>
 
 #include <duckdb/parser/expression/list.hpp>
-#include <duckdb/parser/keyword_helper.hpp>
 #include <duckdb/parser/parsed_expression_iterator.hpp>
 #include <duckdb/parser/query_node/select_node.hpp>
 #include <duckdb/parser/statement/copy_statement.hpp>
@@ -25,15 +22,15 @@
 
 #include "base/ascii.h"
 #include "base/sql_lexer.h"
+#include "base/sqlstate.h"
 #include "duck/errors.h"
-#include "translate/operand_types.h"
-#include "syscatalog/pg_catalog.h"
-#include "operators/ctid.h"
-#include "syscatalog/session_catalog.h"
 #include "duck/sql_trees.h"
 #include "duck/statement_walk.h"
+#include "operators/ctid.h"
+#include "syscatalog/pg_catalog.h"
+#include "syscatalog/session_catalog.h"
 #include "tables/transaction.h"
-#include "pgcatalog/facts.h"
+#include "translate/operand_types.h"
 
 namespace dlog::duck {
 namespace {
@@ -44,51 +41,6 @@ using duckdb::FunctionExpression;
 using duckdb::ParsedExpression;
 using duckdb::TableReferenceType;
 
-// ---- Words
-
-/// Each try parses the statement again, up to its next error.
-constexpr std::size_t kTriesMost = 400;
-constexpr std::size_t kTriedBytesMost = std::size_t{16} << 20;
-
-struct SyntaxError {
-    duckdb::ErrorData error;
-    std::size_t place = 0;
-};
-
-std::optional<SyntaxError> try_to_parse(duckdb::Parser& parser, const std::string& text) {
-    parser.statements.clear();
-    try {
-        parser.ParseQuery(text);
-        return std::nullopt;
-    } catch (const duckdb::ParserException& thrown) {
-        SyntaxError failure{.error = duckdb::ErrorData(thrown), .place = text.size()};
-        const auto& details = failure.error.ExtraInfo();
-        if (!failure.error.RawMessage().starts_with("syntax error")) throw;
-        if (const auto place = details.find("position"); place != details.end())
-            std::from_chars(place->second.data(), place->second.data() + place->second.size(),
-                            failure.place);
-        return failure;
-    }
-}
-
-bool is_free_word(const SqlToken& token) {
-    if (token.kind != SqlToken::Kind::kWord) return false;
-    const std::string word = token.value();
-    if (!duckdb::KeywordHelper::IsKeyword(word)) return false;
-    const auto fact = pgcatalog::find_fact("keywords", "word", word);
-    return !fact || (*fact)["catcode"].text() == "U" || (*fact)["catcode"].text() == "C";
-}
-
-/// The token at a place, and the one before it: DuckDB may take that for the name of a function.
-std::array<SqlToken, 2> tokens_at(std::string_view text, std::size_t place) {
-    SqlLexer lexer(text);
-    std::array<SqlToken, 2> tokens = {lexer.next(), SqlToken()};
-    while (tokens[0].kind != SqlToken::Kind::kEnd &&
-           tokens[0].text.data() < text.data() + std::min(place, text.size()))
-        tokens = {lexer.next(), tokens[0]};
-    return tokens;
-}
-
 // ---- Parts of statements
 
 bool is_schema(const std::string& name) {
@@ -98,7 +50,7 @@ bool is_schema(const std::string& name) {
                                [&](auto schema) { return equal_ignoring_case(name, schema); });
 }
 
-/// There is one schema of tables, and functions are found without theirs.
+/// Removes schema qualifiers: all tables are in one schema, and functions are resolved without one.
 void leave_out_schema(ParsedExpression& expression) {
     if (expression.GetExpressionClass() == ExpressionClass::FUNCTION) {
         auto& function = expression.Cast<FunctionExpression>();
@@ -111,8 +63,8 @@ void leave_out_schema(ParsedExpression& expression) {
     }
 }
 
-/// DuckDB makes a subquery of `x = ANY (list)`, which an outer join cannot have if it reads both
-/// sides.
+/// DuckDB turns `x = ANY (list)` into a subquery, which must not reference both sides of an outer
+/// join.
 void write_any_as_call(ExpressionTree& expression) {
     ExpressionTree* const list = list_of_any(*expression);
     if (list == nullptr) return;
@@ -120,14 +72,15 @@ void write_any_as_call(ExpressionTree& expression) {
     bool has_column = false;
     duckdb::ParsedExpressionIterator::VisitExpressionClass(
         **list, ExpressionClass::COLUMN_REF, [&](const ParsedExpression&) { has_column = true; });
-    // A list of parameters or literals has yet to get its type.
+    // A list of parameters or literals has no type yet.
     if (!has_column || any.comparison_type != ExpressionType::COMPARE_EQUAL) return;
     auto call = call_of("dlog_any", std::move(any.child), std::move(*list));
     call->SetAlias(any.GetAlias());
     expression = std::move(call);
 }
 
-/// Returns 1 if the expression is a column with vectors, as an expression. Null if it is no column.
+/// Returns an expression that is 1 if `list` is a catalog column whose subscripts start at 0, such
+/// as an `oidvector`. Returns null if `list` is not a column.
 ExpressionTree vector_shift(const ParsedExpression& list) {
     if (list.GetExpressionClass() == ExpressionClass::CAST)
         return vector_shift(*list.Cast<duckdb::CastExpression>().child);
@@ -138,7 +91,7 @@ ExpressionTree vector_shift(const ParsedExpression& list) {
 void shift_subscripts(duckdb::OperatorExpression& subscript) {
     for (std::size_t i = 1; i < std::min<std::size_t>(subscript.children.size(), 3); ++i) {
         ExpressionTree& place = subscript.children[i];
-        // The name of a member, or a bound of a slice that is left out.
+        // Skip a member name or an omitted slice bound.
         if (place->GetExpressionClass() == ExpressionClass::CONSTANT &&
             !place->Cast<duckdb::ConstantExpression>().value.type().IsIntegral())
             continue;
@@ -175,7 +128,7 @@ TableTree subquery_of(duckdb::vector<ExpressionTree> outputs, TableTree from) {
     return duckdb::make_uniq<duckdb::SubqueryRef>(std::move(statement));
 }
 
-/// Puts `rows` in the place of a function, with its names, and its ordinality if it has one.
+/// Replaces a table function with `rows`, keeping its aliases and WITH ORDINALITY.
 TableTree in_place_of(const duckdb::TableFunctionRef& function, TableTree rows) {
     if (function.with_ordinality == duckdb::OrdinalityType::WITH_ORDINALITY)
         rows = subquery_of(
@@ -186,7 +139,7 @@ TableTree in_place_of(const duckdb::TableFunctionRef& function, TableTree rows) 
     return rows;
 }
 
-/// Writes `(SELECT f(x))` for `f(x)`, and `(SELECT unnest(a), unnest(b))` for `unnest(a, b)`.
+/// Rewrites `f(x)` as `(SELECT f(x))`, and `unnest(a, b)` as `(SELECT unnest(a), unnest(b))`.
 TableTree as_subquery(duckdb::TableFunctionRef& ref) {
     auto& function = ref.function->Cast<FunctionExpression>();
     const std::string name = function.function_name;
@@ -202,8 +155,9 @@ TableTree as_subquery(duckdb::TableFunctionRef& ref) {
                        subquery_of(std::move(outputs), duckdb::make_uniq<duckdb::EmptyTableRef>()));
 }
 
-/// `array_agg(attname)` is a `name[]`. Drivers for Node.js leave that a text, and Sequelize counts
-/// on it. Within a statement names are plain texts, so only the outermost outputs get the type.
+/// `array_agg(attname)` has the type `name[]`. Node.js drivers leave that type as a string, and
+/// Sequelize relies on it. Inside a statement names are plain strings, so only the outermost output
+/// columns are cast.
 void type_lists_of_names(duckdb::SQLStatement& statement,
                          const duckdb::case_insensitive_set_t& name_columns) {
     if (statement.type != duckdb::StatementType::SELECT_STATEMENT) return;
@@ -227,7 +181,8 @@ void type_lists_of_names(duckdb::SQLStatement& statement,
     }
 }
 
-/// `StatementWalk` does not visit this table. Returns an empty name if there is none.
+/// Returns the statement's target table, which `StatementWalk` does not visit, or "" if it has
+/// none.
 std::string target_table_name(const duckdb::SQLStatement& statement) {
     const auto name_of = [](const TableTree& table) {
         const bool is_base = table->type == TableReferenceType::BASE_TABLE;
@@ -271,7 +226,7 @@ class Resolver {
     void resolve(duckdb::SQLStatement& statement) {
         walk_.at_expression = [this](ExpressionTree& expression) {
             leave_out_schema(*expression);
-            has_row_places_ |= is_row_place(*expression);
+            has_row_places_ |= is_ctid(*expression);
         };
         walk_.at_table = [this](TableTree& table) {
             if (table->type == TableReferenceType::BASE_TABLE)
@@ -282,8 +237,7 @@ class Resolver {
                 resolve_join(table->Cast<duckdb::JoinRef>());
         };
         walk_.visit(statement);
-        if (has_row_places_)
-            in_transaction(context_, [&] { write_row_places(context_, statement); });
+        if (has_row_places_) in_transaction(context_, [&] { rewrite_ctids(context_, statement); });
         if (!name_columns_.empty()) type_lists_of_names(statement, name_columns_);
         if (!has_vectors_) return;
         StatementWalk walk;
@@ -298,7 +252,7 @@ class Resolver {
         if (schema.starts_with("pg_temp") && is_schema(schema)) table.schema_name = TEMP_CATALOG;
         if (!(schema.empty() || schema == "pg_catalog" || schema == "information_schema") ||
             !(table.catalog_name.empty() || table.catalog_name == pgcatalog::kDatabase) ||
-            table.at_clause || walk_.is_of_with(table))
+            table.at_clause || walk_.is_cte_reference(table))
             return;
         const auto* const relation = pgcatalog::find_system_relation(
             schema.empty() ? "pg_catalog" : schema, table.table_name);
@@ -315,7 +269,7 @@ class Resolver {
         ref = std::move(scan);
     }
 
-    /// Returns INVALID if there is none. Macros are among the functions.
+    /// Returns the catalog type of the function or macro, or INVALID if it does not exist.
     duckdb::CatalogType find_function(duckdb::CatalogType type, const std::string& name) {
         auto found = duckdb::CatalogType::INVALID;
         in_transaction(context_, [&] {
@@ -338,7 +292,7 @@ class Resolver {
                                  std::ranges::none_of(function.children, [](const auto& list) {
                                      return list->HasAlias();
                                  });
-        // DuckDB gives a macro's table no name, and no ordinality.
+        // DuckDB supports neither a default alias nor ordinality for a table macro.
         if (ref.alias.empty()) ref.alias = name;
         using enum duckdb::CatalogType;
         const duckdb::CatalogType kind = find_function(TABLE_FUNCTION_ENTRY, name);
@@ -362,38 +316,13 @@ class Resolver {
 
     duckdb::ClientContext& context_;
     StatementWalk walk_;
-    /// The columns of the type `name` in those tables of the catalog that the statement reads.
+    /// The columns of type `name` in the catalog tables that the statement reads.
     duckdb::case_insensitive_set_t name_columns_;
     bool has_vectors_ = false;
     bool has_row_places_ = false;
 };
 
 }  // namespace
-
-void parse_with_free_words(duckdb::Parser& parser, const std::string& text) {
-    auto failure = try_to_parse(parser, text);
-    if (!failure) return;
-    std::string mended = text;
-    const std::size_t tries_most = std::min(kTriesMost, 1 + kTriedBytesMost / (text.size() + 1));
-    for (std::size_t tries = 0; failure && tries < tries_most; ++tries) {
-        bool has_moved_on = false;
-        for (const SqlToken& token : tokens_at(mended, failure->place)) {
-            if (!is_free_word(token)) continue;
-            std::string tried = mended;
-            tried.replace(token.text.data() - mended.data(), token.text.size(),
-                          '"' + token.value() + '"');
-            auto next = try_to_parse(parser, tried);
-            // The quotes move what follows by two bytes.
-            has_moved_on = !next || next->place > failure->place + 2;
-            if (!has_moved_on) continue;
-            mended = std::move(tried);
-            failure = std::move(next);
-            break;
-        }
-        if (!has_moved_on) break;
-    }
-    if (failure) failure->error.Throw();
-}
 
 void check_table_case(duckdb::ClientContext& context, duckdb::SQLStatement& statement,
                       std::string_view text) {
@@ -404,7 +333,7 @@ void check_table_case(duckdb::ClientContext& context, duckdb::SQLStatement& stat
             names.insert(table_identifier(ref->Cast<duckdb::TableFunctionRef>()));
         if (ref->type != TableReferenceType::BASE_TABLE) return;
         const auto& table = ref->Cast<duckdb::BaseTableRef>();
-        if (!walk.is_of_with(table)) names.insert(table.table_name);
+        if (!walk.is_cte_reference(table)) names.insert(table.table_name);
     };
     walk.visit(statement);
     std::erase_if(names, [](const std::string& name) { return name == lower_ascii(name); });
@@ -418,9 +347,8 @@ void check_table_case(duckdb::ClientContext& context, duckdb::SQLStatement& stat
         if (token.kind == SqlToken::Kind::kEnd) return;
         const std::string name(token.text);
         if (names.erase(name) == 0 || !exists(name) || !exists(lower_ascii(name))) continue;
-        raise({.sqlstate = "42P09",
-               .message = "table reference " + name + " is ambiguous",
-               .hint = "Write \"" + name + "\" or " + lower_ascii(name) + ": both topics exist."});
+        raise(sqlstate::kAmbiguousAlias, "table reference " + name + " is ambiguous",
+              "Write \"" + name + "\" or " + lower_ascii(name) + ": both topics exist.");
     }
 }
 

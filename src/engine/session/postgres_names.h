@@ -1,4 +1,4 @@
-/// Names in statements as PostgreSQL finds them, where DuckDB would not.
+/// Resolves names as PostgreSQL does, where DuckDB differs.
 #pragma once
 
 #include <string>
@@ -7,23 +7,17 @@
 
 namespace dlog::duck {
 
-/// Like `Parser::ParseQuery`. DuckDB reserves words that PostgreSQL does not, such as `at` and
-/// `show`, and takes no key word for an alias without AS. If such a word stands at a syntax error,
-/// it is tried as a name.
-void parse_with_free_words(duckdb::Parser& parser, const std::string& text);
-
-/// Rewrites a statement so that these work:
+/// Rewrites a statement to support:
 ///
-/// - A column, a function or a table with its schema: `public.t.c`, `pg_temp.t`.
-/// - A function with one value in FROM, and `unnest` of several lists there.
-/// - `= ANY (column)` in the condition of an outer join.
-/// - The system columns of the catalog's tables, and their vectors, which count from 0.
-/// - `ctid` (`ctid.h`).
+/// - Schema-qualified columns, functions and tables: `public.t.c`, `pg_temp.t`. - A scalar function
+///   in FROM, and `unnest` of several lists in FROM. - `= ANY (column)` in the condition of an
+///   outer join. - The system columns of catalog tables, and their vector types, whose subscripts
+///   start at 0. - `ctid` (`ctid.h`).
 void resolve_names(duckdb::ClientContext& context, duckdb::SQLStatement& statement);
 
-/// Throws 42P09 if `text` has a table name with capitals and without quotes, and topics exist in
-/// both spellings. PostgreSQL and our DDL mean the lowercase one, but DuckDB's parser forgets the
-/// quotes.
+/// Throws 42P09 if `text` has an unquoted table name with uppercase letters, and topics exist in
+/// both spellings. PostgreSQL and our DDL mean the lowercase one, but DuckDB's parser does not
+/// record quoting.
 void check_table_case(duckdb::ClientContext& context, duckdb::SQLStatement& statement,
                       std::string_view text);
 

@@ -1,31 +1,96 @@
 #include "session/running_query.h"
 
-#include <algorithm>
-#include <chrono>
-#include <thread>
 #include <utility>
 
 #include "duck/errors.h"
 #include "session/session.h"
 
 namespace dlog::duck {
+namespace {
 
-duckdb::unique_ptr<duckdb::QueryResult> result_of(duckdb::PendingQueryResult& pending,
-                                                  const std::function<void()>& look) {
-    using duckdb::PendingExecutionResult;
-    // A statement may wait for a lock for hours, so the pauses grow with the time.
-    constexpr int kPauseMostUs = 5000;
-    for (int pause_us = 50;;) {
-        look();
-        const PendingExecutionResult state = pending.ExecuteTask();
-        if (pending.HasError()) return nullptr;
-        if (duckdb::PendingQueryResult::IsResultReady(state)) return pending.Execute();
-        if (state == PendingExecutionResult::BLOCKED) pending.WaitForTask();
-        if (state != PendingExecutionResult::NO_TASKS_AVAILABLE) continue;
-        std::this_thread::sleep_for(std::chrono::microseconds(pause_us));
-        pause_us = std::min(pause_us + 1, kPauseMostUs);
+/// The size of one chunk of a result file.
+constexpr std::size_t kResultChunkBytes = 64 << 10;
+
+class FileRows final : public contract::Rows {
+  public:
+    FileRows(std::unique_ptr<RunningQuery> query, std::unique_ptr<FileWriter> writer)
+        : query_(std::move(query)), writer_(std::move(writer)) {
+        chunk_ = {.row_count = 1, .columns = {{.data = &piece_}}};
     }
-}
+
+    /// The first call runs the statement far enough to detect most failures.
+    contract::Result<const contract::Chunk*> next() override {
+        while (sent_ == bytes_.size()) {
+            if (is_finished_) return nullptr;
+            if (auto written = write_group(); !written)
+                return std::unexpected(std::move(written).error());
+            bytes_ = writer_->take();
+            sent_ = 0;
+        }
+        piece_ = std::string_view(bytes_).substr(sent_, kResultChunkBytes);
+        sent_ += piece_.size();
+        return &chunk_;
+    }
+    std::uint64_t affected() const override { return row_count_; }
+
+  private:
+    /// Fetches and writes the next row group, or finishes the file.
+    contract::Result<void> write_group() {
+        auto group =
+            duckdb::make_uniq<duckdb::ColumnDataCollection>(query_->context(), writer_->types());
+        const FileWriter::Group most = writer_->group_max();
+        while (group->Count() < most.rows && group->SizeInBytes() < most.bytes) {
+            auto rows = query_->next();
+            if (!rows) return std::unexpected(std::move(rows).error());
+            is_finished_ = !*rows;
+            if (is_finished_) break;
+            if (auto kept = guarded([&] { keep(*group, **rows); }); !kept) return kept;
+        }
+        return guarded([&] {
+            if (group->Count() > 0) writer_->write(std::move(group));
+            if (is_finished_) writer_->finish();
+        });
+    }
+
+    template <class Act>
+    contract::Result<void> guarded(const Act& act) {
+        try {
+            act();
+            return {};
+        } catch (const std::exception& thrown) {
+            return std::unexpected(query_->fail(duckdb::ErrorData(thrown)));
+        }
+    }
+
+    void keep(duckdb::ColumnDataCollection& group, duckdb::DataChunk& rows) {
+        duckdb::DataChunk cast;
+        cast.InitializeEmpty(writer_->types());
+        cast.SetCardinality(rows.size());
+        for (std::size_t i = 0; i < cast.ColumnCount(); ++i) {
+            if (rows.data[i].GetType() == writer_->types()[i]) {
+                cast.data[i].Reference(rows.data[i]);
+                continue;
+            }
+            duckdb::Vector column(writer_->types()[i], rows.size());
+            duckdb::VectorOperations::Cast(query_->context(), rows.data[i], column, rows.size());
+            cast.data[i].Reference(column);
+        }
+        group.Append(cast);
+        row_count_ += rows.size();
+    }
+
+    /// The writer uses the session that the query runs in.
+    std::unique_ptr<RunningQuery> query_;
+    std::unique_ptr<FileWriter> writer_;
+    std::string bytes_;
+    std::size_t sent_ = 0;  ///< bytes of `bytes_` already returned
+    std::uint64_t row_count_ = 0;
+    bool is_finished_ = false;
+    std::string_view piece_;
+    contract::Chunk chunk_;
+};
+
+}  // namespace
 
 RunningQuery::RunningQuery(DuckSession& session, duckdb::unique_ptr<duckdb::QueryResult> result,
                            std::string text)
@@ -48,7 +113,7 @@ contract::Result<duckdb::unique_ptr<duckdb::DataChunk>> RunningQuery::next() {
         error = duckdb::ErrorData(thrown);
     }
     is_finished_ = true;
-    session_.forget_damaged_views(error);
+    session_.discard_corrupt_stores(error);
     session_.note_failure();
     return std::unexpected(error_from(error, text_));
 }
@@ -64,6 +129,11 @@ contract::Error RunningQuery::fail(const duckdb::ErrorData& thrown) {
 
 duckdb::ClientContext& RunningQuery::context() {
     return session_.context();
+}
+
+std::unique_ptr<contract::Rows> file_rows(std::unique_ptr<RunningQuery> query,
+                                          std::unique_ptr<FileWriter> writer) {
+    return std::make_unique<FileRows>(std::move(query), std::move(writer));
 }
 
 }  // namespace dlog::duck

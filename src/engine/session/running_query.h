@@ -1,37 +1,32 @@
-/// A statement of DuckDB's that runs while its rows are taken.
+/// A DuckDB query that executes while its rows are fetched.
 #pragma once
 
-#include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 
+#include "columnstore/result_file.h"
+#include "contract/error.h"
 #include "duck/duckdb.h"
 #include "duck/result_reader.h"
-#include "contract/error.h"
 
 namespace dlog::duck {
 
 class DuckSession;
 
-/// Waits until a statement has rows, or its end. Unlike DuckDB's `Execute` this leaves the core to
-/// others while DuckDB's own threads have the rest of the work. `look` is called every now and
-/// then, and may throw. Null if the statement fails.
-duckdb::unique_ptr<duckdb::QueryResult> result_of(
-    duckdb::PendingQueryResult& pending, const std::function<void()>& look = [] {});
-
 class RunningQuery {
   public:
-    /// `text` is the statement's, for errors.
+    /// `text` is the statement's SQL, for error messages.
     RunningQuery(DuckSession& session, duckdb::unique_ptr<duckdb::QueryResult> result,
                  std::string text);
     RunningQuery(const RunningQuery&) = delete;
     RunningQuery& operator=(const RunningQuery&) = delete;
-    /// Ends the statement if rows are left, and with it what it holds of the log.
+    /// Cancels the query if rows remain, which releases its resources in the log.
     ~RunningQuery();
 
-    /// Null at the end.
+    /// Returns null after the last chunk.
     [[nodiscard]] contract::Result<duckdb::unique_ptr<duckdb::DataChunk>> next();
-    /// No other error is taken after `thrown`.
+    /// Cancels the query and returns `thrown` as its error. No later error is reported.
     [[nodiscard]] contract::Error fail(const duckdb::ErrorData& thrown);
     [[nodiscard]] duckdb::ClientContext& context();
 
@@ -41,5 +36,9 @@ class RunningQuery {
     const std::string text_;
     bool is_finished_ = false;
 };
+
+/// Streams the rows of `query` in the file format of `writer`.
+std::unique_ptr<contract::Rows> file_rows(std::unique_ptr<RunningQuery> query,
+                                          std::unique_ptr<FileWriter> writer);
 
 }  // namespace dlog::duck

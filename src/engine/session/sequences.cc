@@ -11,35 +11,37 @@
 #include <duckdb/parser/parsed_data/create_scalar_function_info.hpp>
 #include <duckdb/planner/expression/bound_function_expression.hpp>
 
+#include "base/sqlstate.h"
 #include "ddl/sequences.h"
 #include "ddl/syntax.h"
-#include "tables/catalog.h"
 #include "duck/errors.h"
-#include "types/json_document.h"
 #include "duck/missing_entries.h"
-#include "session/retries.h"
+#include "duck/vectors.h"
+#include "session/conflict_retries.h"
+#include "tables/catalog.h"
 #include "tables/scan_plan.h"
 #include "tables/transaction.h"
-#include "duck/vectors.h"
+#include "types/json_document.h"
 
 namespace dlog::duck {
 namespace {
 
+using contract::TopicPtr;
 using ddl::SequenceValue;
 using duckdb::ClientContext;
 using duckdb::LogicalType;
-using contract::TopicPtr;
 using schema::Sequence;
 
-/// Marks the records of reservations. Any other record has set the value, and voids all ranges.
+/// Marks a reservation record. Any other record sets the value and invalidates all reserved ranges.
 constexpr std::string_view kReservedHeader = "dlog-reserved";
-/// A range has a 16th of the values that the engine has handed out without a pause, up to 4,096.
-/// So a sequence in slow use has no gaps, and one in fast use few records.
+/// Each reservation takes 1/16 as many values as were allocated since the sequence was last idle,
+/// up to 4,096. A rarely used sequence therefore has no gaps, and a busy one writes few records.
 constexpr std::int64_t kRangeShare = 16;
-constexpr std::int64_t kRangeMost = 4096;
+constexpr std::int64_t kRangeMax = 4096;
 constexpr std::int64_t kPauseMs = 1000;
-/// The most sequences that an engine keeps ranges of, and that a session has or remembers.
-constexpr std::size_t kSequencesMost = 10'000;
+/// The maximum number of sequences tracked per engine (ranges) and per session (temporary,
+/// currval).
+constexpr std::size_t kSequencesMax = 10'000;
 
 std::string sequence_json(SequenceValue value) {
     return R"({"last_value":)" + std::to_string(value.last) + R"(,"log_cnt":0,"is_called":)" +
@@ -53,30 +55,31 @@ SequenceValue parse_sequence_value(std::string_view json, const contract::Topic&
     const JsonDocument document = reader.read(json, error, YYJSON_READ_NUMBER_AS_RAW);
     yyjson_val* const row = document ? yyjson_doc_get_root(document.get()) : nullptr;
     yyjson_val* const last = yyjson_obj_get(row, "last_value");
-    // SQL writes long numbers as strings.
+    // SQL writes large integers as JSON strings.
     const char* const digits = yyjson_is_raw(last) ? yyjson_get_raw(last) : yyjson_get_str(last);
     SequenceValue value{.is_called = yyjson_get_bool(yyjson_obj_get(row, "is_called"))};
     if (digits == nullptr ||
         std::from_chars(digits, digits + yyjson_get_len(last), value.last).ec != std::errc())
-        raise({.sqlstate = "55000",
-               .message = "the last record of sequence \"" + topic.name + "\" has no last_value",
-               .hint = "ALTER SEQUENCE ... RESTART WITH gives it one."});
+        raise(sqlstate::kObjectNotInPrerequisiteState,
+              "the last record of sequence \"" + topic.name + "\" has no last_value",
+              "Set it with ALTER SEQUENCE ... RESTART WITH.");
     return value;
 }
 
-/// What an engine knows of a sequence's topic, and the values that it may still hand out.
+/// The engine's cached state of a sequence's topic, and the reserved values it has not allocated
+/// yet.
 struct Reservation {
     std::mutex mutex;
-    std::int64_t end = 0;  ///< of the records that were read
+    std::int64_t end = 0;  ///< the end offset of the records read so far
     std::int64_t offset = contract::kNoRecord;
     std::string record;  ///< the value at `offset`
 
-    Sequence sequence;  ///< for which `values` were reserved
+    Sequence sequence;  ///< the definition for which `values` were reserved
     ddl::SequenceRange values;
-    std::int64_t handed = 0;  ///< since the last pause
+    std::int64_t handed = 0;  ///< values allocated since last idle
     std::int64_t used_ms = 0;
 
-    /// Reads the newest record. A statement sees each `setval` that was answered before it began.
+    /// Reads the newest record, so a statement sees every `setval` that completed before it began.
     void catch_up(contract::Log& log, const TopicPtr& topic) {
         const contract::OffsetRange range = value_or_raise(log.ranges({&topic, 1})).at(0).at(0);
         if (range.end == end) return;
@@ -86,7 +89,7 @@ struct Reservation {
         }
         const std::int64_t known = std::max(end, range.first);
         std::int64_t reservations = 0;
-        // Markers of transactions and other keys may stand at the end.
+        // Search backwards: the last records may be transaction markers or have other keys.
         for (std::int64_t first = range.end, count = 16; offset < first && first > known;
              count *= 4) {
             first = std::max(known, range.end - count);
@@ -114,20 +117,20 @@ struct Reservation {
     /// A sequence has no record if its node stopped in the middle of CREATE SEQUENCE.
     [[nodiscard]] SequenceValue value(const contract::Topic& topic, const Sequence& defined) const {
         return offset == contract::kNoRecord ? SequenceValue{.last = defined.start}
-                                           : parse_sequence_value(record, topic);
+                                             : parse_sequence_value(record, topic);
     }
 
-    /// Returns false if somebody else has written first.
+    /// Returns false on a write conflict.
     bool write(contract::Log& log, const TopicPtr& topic, SequenceValue next, bool is_reservation) {
         contract::NewRecord made{.topic = topic,
-                               .key = std::string(ddl::kSequenceKey),
-                               .value = sequence_json(next),
-                               .expected = offset};
+                                 .key = std::string(ddl::kSequenceKey),
+                                 .value = sequence_json(next),
+                                 .expected = offset};
         if (is_reservation) made.headers.emplace_back(kReservedHeader, "");
         const auto writer = log.write();
         auto written = writer->add({std::move(made)});
         if (written) written = writer->commit();
-        if (!written && written.error().sqlstate == "40001") return false;
+        if (!written && written.error().sqlstate == sqlstate::kSerializationFailure) return false;
         value_or_raise(std::move(written));
         values = {};
         if (writer->appended().empty()) return true;
@@ -141,7 +144,7 @@ struct Reservation {
 struct Reservations : duckdb::ScalarFunctionInfo {
     std::shared_ptr<Reservation> of(const contract::Topic& topic) {
         const std::lock_guard lock(mutex);
-        if (by_id.size() >= kSequencesMost) by_id.clear();
+        if (by_id.size() >= kSequencesMax) by_id.clear();
         auto& found = by_id[topic.id];
         if (!found) found = std::make_shared<Reservation>();
         return found;
@@ -158,20 +161,19 @@ struct SessionSequences : duckdb::ClientContextState {
 
     /// Several threads of a statement may call the functions.
     std::mutex mutex;
-    std::map<std::string, std::pair<Sequence, SequenceValue>> temporary;
     /// For currval, by the topic's id or the temporary sequence's name.
     std::map<std::string, std::int64_t> current;
     std::optional<std::int64_t> last;
 };
 
-/// Not null if the transaction has created or restarted the sequence.
+/// Returns the transaction's own change if it has created or restarted the sequence, else null.
 const RowChange* own_change(ClientContext& context, const TopicPtr& topic) {
     const RowChange* const change =
         LogTransaction::of(context).changes(topic).find(std::string(ddl::kSequenceKey));
     return change != nullptr && change->value ? change : nullptr;
 }
 
-/// One sequence as a function sees it. It holds the session's mutex.
+/// A sequence opened by a function call. Holds the session's mutex for its lifetime.
 class OpenSequence {
   public:
     OpenSequence(duckdb::ExpressionState& state, std::string_view text)
@@ -183,19 +185,19 @@ class OpenSequence {
         SqlReader reader(text);
         name_ = value_or_raise(ddl::read_relation(reader));
         value_or_raise(ddl::expect_end(reader));
-        if (const auto own = session_.temporary.find(name_); own != session_.temporary.end()) {
+        if (const auto own = temporary_.find(name_); own != temporary_.end()) {
             sequence_ = own->second.first;
             return;
         }
         topic_ = LogTransaction::of(context_).find(name_);
         if (!topic_)
             raise_missing(log(), name_,
-                          {.sqlstate = "42P01",
+                          {.sqlstate = sqlstate::kUndefinedTable,
                            .message = "relation " + ddl::quoted(name_) + " does not exist"},
                           {});
         auto parsed = schema::parse_sequence(topic_->sequence);
         if (topic_->sequence.empty() || !parsed)
-            raise({.sqlstate = "42809", .message = ddl::quoted(name_) + " is not a sequence"});
+            raise(sqlstate::kWrongObjectType, ddl::quoted(name_) + " is not a sequence");
         sequence_ = *std::move(parsed);
     }
 
@@ -216,11 +218,11 @@ class OpenSequence {
 
     void set(SequenceValue value) {
         if (value.last < sequence_.least || value.last > sequence_.most)
-            raise({.sqlstate = "22003",
-                   .message = "setval: value " + std::to_string(value.last) +
-                              " is out of bounds for sequence " + ddl::quoted(name_) + " (" +
-                              std::to_string(sequence_.least) + ".." +
-                              std::to_string(sequence_.most) + ')'});
+            raise(sqlstate::kNumericValueOutOfRange, "setval: value " + std::to_string(value.last) +
+                                                         " is out of bounds for sequence " +
+                                                         ddl::quoted(name_) + " (" +
+                                                         std::to_string(sequence_.least) + ".." +
+                                                         std::to_string(sequence_.most) + ')');
         if (topic_ && own_change(context_, topic_) == nullptr) {
             const auto reservation = shared_.of(*topic_);
             const std::lock_guard lock(reservation->mutex);
@@ -235,29 +237,28 @@ class OpenSequence {
     }
 
     [[nodiscard]] SequenceValue value() const {
-        return topic_ ? sequence_value(context_, topic_) : session_.temporary.at(name_).second;
+        return topic_ ? sequence_value(context_, topic_) : temporary_.at(name_).second;
     }
 
     [[nodiscard]] std::int64_t current() const {
         const auto found = session_.current.find(topic_ ? topic_->id : name_);
         if (found != session_.current.end()) return found->second;
-        raise({.sqlstate = "55000",
-               .message = "currval of sequence " + ddl::quoted(name_) +
-                          " is not yet defined in this session"});
+        raise(sqlstate::kObjectNotInPrerequisiteState,
+              "currval of sequence " + ddl::quoted(name_) + " is not yet defined in this session");
     }
 
   private:
-    /// Unlike the transaction's, it writes at once.
+    /// Returns the session's log, whose writes take effect immediately instead of at COMMIT.
     [[nodiscard]] contract::Log& log() const { return *SessionState::of(context_)->log; }
 
     void remember(std::int64_t value) {
-        if (session_.current.size() >= kSequencesMost) session_.current.clear();
+        if (session_.current.size() >= kSequencesMax) session_.current.clear();
         session_.current[topic_ ? topic_->id : name_] = value;
     }
 
     void set_own(SequenceValue value) {
         if (topic_) return set_sequence_value(context_, topic_, value);
-        session_.temporary.at(name_).second = value;
+        temporary_.at(name_).second = value;
     }
 
     void hand_out(std::span<std::int64_t> numbers) {
@@ -277,7 +278,7 @@ class OpenSequence {
 
     void reserve(Reservation& own, std::int64_t needed) {
         const std::int64_t wanted =
-            std::max({needed, sequence_.cache, std::min(own.handed / kRangeShare, kRangeMost)});
+            std::max({needed, sequence_.cache, std::min(own.handed / kRangeShare, kRangeMax)});
         repeat_until_written(context_, [&] {
             own.catch_up(log(), topic_);
             const ddl::SequenceRange range = value_or_raise(
@@ -293,6 +294,7 @@ class OpenSequence {
     SessionSequences& session_;
     const std::lock_guard<std::mutex> lock_;
     Reservations& shared_;
+    TemporarySequences& temporary_ = SessionState::of(context_)->temporary_sequences;
     std::string name_;
     TopicPtr topic_;  ///< null for a temporary sequence
     Sequence sequence_;
@@ -336,7 +338,7 @@ void current_values(duckdb::DataChunk& input, duckdb::ExpressionState& state,
     }
 }
 
-/// NULL for a sequence that has given no number yet.
+/// Returns NULL for a sequence that has not produced a value yet.
 void stored_values(duckdb::DataChunk& input, duckdb::ExpressionState& state,
                    duckdb::Vector& result) {
     const Texts names(input.data[0], input.size());
@@ -353,11 +355,12 @@ void last_value(duckdb::DataChunk& /*input*/, duckdb::ExpressionState& state,
     SessionSequences& session = SessionSequences::of(state.GetContext());
     const std::lock_guard lock(session.mutex);
     if (!session.last)
-        raise({.sqlstate = "55000", .message = "lastval is not yet defined in this session"});
+        raise(sqlstate::kObjectNotInPrerequisiteState,
+              "lastval is not yet defined in this session");
     result.Reference(duckdb::Value::BIGINT(*session.last));
 }
 
-/// So a read-only transaction refuses the statement.
+/// Marks the statement as writing, so that a read-only transaction rejects it.
 void note_write(ClientContext& context, duckdb::FunctionModifiedDatabasesInput& input) {
     input.properties.RegisterDBModify(duckdb::Catalog::GetCatalog(context, LogCatalog::kDatabase),
                                       context, duckdb::DatabaseModificationType::SEQUENCE);
@@ -406,7 +409,7 @@ SequenceValue sequence_value(ClientContext& context, const TopicPtr& sequence) {
 void set_sequence_value(ClientContext& context, const TopicPtr& sequence, SequenceValue value) {
     LogTransaction& transaction = LogTransaction::of(context);
     Reservation seen;
-    // The transaction's own calls of nextval have written records since it first read the log.
+    // The transaction's own nextval calls may have written records after its snapshot.
     if (own_change(context, sequence) == nullptr && !transaction.is_staged(*sequence))
         seen.catch_up(*SessionState::of(context)->log, sequence);
     transaction.changes(sequence).add({{.key = std::string(ddl::kSequenceKey),
@@ -415,27 +418,20 @@ void set_sequence_value(ClientContext& context, const TopicPtr& sequence, Sequen
 }
 
 const Sequence* temporary_sequence(ClientContext& context, const std::string& name) {
-    const auto& temporary = SessionSequences::of(context).temporary;
+    const auto& temporary = SessionState::of(context)->temporary_sequences;
     const auto found = temporary.find(name);
     return found == temporary.end() ? nullptr : &found->second.first;
 }
 
-std::vector<std::string> temporary_sequence_names(ClientContext& context) {
-    std::vector<std::string> names;
-    for (const auto& [name, sequence] : SessionSequences::of(context).temporary)
-        names.push_back(name);
-    return names;
-}
-
 void set_temporary_sequence(ClientContext& context, const std::string& name,
                             std::optional<Sequence> sequence) {
-    SessionSequences& session = SessionSequences::of(context);
-    session.temporary.erase(name);
-    session.current.erase(name);
+    auto& temporary = SessionState::of(context)->temporary_sequences;
+    temporary.erase(name);
+    SessionSequences::of(context).current.erase(name);
     if (!sequence) return;
-    if (session.temporary.size() >= kSequencesMost)
-        raise({.sqlstate = "54000", .message = "this session has too many temporary sequences"});
-    session.temporary[name] = {*sequence, {.last = sequence->start}};
+    if (temporary.size() >= kSequencesMax)
+        raise(sqlstate::kProgramLimitExceeded, "this session has too many temporary sequences");
+    temporary[name] = {*sequence, {.last = sequence->start}};
 }
 
 }  // namespace dlog::duck

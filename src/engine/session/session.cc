@@ -5,47 +5,40 @@
 
 #include "base/result.h"
 #include "base/sql_lexer.h"
-#include "graphs/cypher_statement.h"
-#include "commands/ddl_statement.h"
+#include "base/sqlstate.h"
 #include "duck/errors.h"
-#include "commands/import_statement.h"
-#include "commands/index_statement.h"
-#include "types/literals.h"
-#include "streaming/live_statement.h"
-#include "graphs/model_statement.h"
-#include "session/postgres_names.h"
-#include "translate/postgres_sql.h"
 #include "operators/row_locks.h"
-#include "translate/statement_rules.h"
-#include "graphs/sparql_statement.h"
+#include "rowstore/row_store.h"
 #include "session/statement.h"
-#include "streaming/subscription.h"
 #include "session/transaction_block.h"
+#include "translate/parsing.h"
+#include "translate/postgres_sql.h"
+#include "translate/statement_rules.h"
+#include "types/literals.h"
 
 namespace dlog::duck {
 
 using contract::Result;
-using contract::TransactionState;
 
 namespace {
 
-/// Returns null if the statement is no CALL of a function.
+/// Returns null unless the statement is a CALL of a function.
 duckdb::unique_ptr<duckdb::CallStatement> parse_call(duckdb::ClientContext& context,
                                                      const std::string& text) {
     if (!SqlLexer(text).next().is("call")) return nullptr;
     duckdb::Parser parser(context.GetParserOptions());
-    parse_with_free_words(parser, text);
+    parse_with_keyword_retry(parser, text);
     if (parser.statements.size() != 1 ||
         parser.statements[0]->type != duckdb::StatementType::CALL_STATEMENT)
         return nullptr;
     auto call = duckdb::unique_ptr_cast<duckdb::SQLStatement, duckdb::CallStatement>(
         std::move(parser.statements[0]));
-    // DuckDB takes some names for operators, as in CALL ifnull(1, 2).
+    // DuckDB parses some function names as operators, as in CALL ifnull(1, 2).
     if (call->function->GetExpressionClass() != duckdb::ExpressionClass::FUNCTION) return nullptr;
     return call;
 }
 
-/// RESET removes the session's value, which would leave DuckDB's own order in effect.
+/// Reapplies PostgreSQL's NULL ordering after RESET, which would restore DuckDB's default.
 struct NullOrderDefault : duckdb::ClientContextState {
     static void apply(duckdb::ClientContext& context) {
         auto& settings = duckdb::ClientConfig::GetConfig(context).user_settings;
@@ -57,8 +50,8 @@ struct NullOrderDefault : duckdb::ClientContextState {
     void QueryEnd(duckdb::ClientContext& context) override { apply(context); }
 };
 
-/// Integers divide and NULL sorts as in PostgreSQL. These are not defaults of the database, because
-/// the definitions of built-in functions are written in DuckDB's dialect.
+/// Selects PostgreSQL's integer division and NULL ordering. These are not database defaults,
+/// because built-in functions are defined in DuckDB's dialect.
 void use_postgres_semantics(duckdb::ClientContext& context) {
     auto& settings = duckdb::ClientConfig::GetConfig(context).user_settings;
     settings.SetUserSetting(duckdb::IntegerDivisionSetting::SettingIndex,
@@ -69,10 +62,11 @@ void use_postgres_semantics(duckdb::ClientContext& context) {
 
 }  // namespace
 
-DuckSession::DuckSession(std::shared_ptr<duckdb::DuckDB> database,
-                         std::shared_ptr<TableViews> views, std::shared_ptr<contract::Log> log,
-                         std::string_view user)
-    : database_(std::move(database)),
+DuckSession::DuckSession(const StatementHandlers& handlers,
+                         std::shared_ptr<duckdb::DuckDB> database, std::shared_ptr<RowStores> views,
+                         std::shared_ptr<contract::Log> log, std::string_view user)
+    : handlers_(handlers),
+      database_(std::move(database)),
       connection_(*database_),
       state_(duckdb::make_shared_ptr<SessionState>()),
       block_(std::make_unique<TransactionBlock>(*this)) {
@@ -92,7 +86,7 @@ DuckSession::~DuckSession() {
 Result<std::vector<std::string>> DuckSession::split(std::string_view text) {
     try {
         duckdb::Parser parser(context().GetParserOptions());
-        const std::string expanded = mark_row_locks(expand_models(std::string(text)));
+        const std::string expanded = mark_row_locks(handlers_.expand(std::string(text)));
         const PostgresSql sql(expanded);
         parser.ParseQuery(sql.for_parser());
         return sql.texts_of(parser.statements);
@@ -103,32 +97,29 @@ Result<std::vector<std::string>> DuckSession::split(std::string_view text) {
 }
 
 Result<std::unique_ptr<contract::Statement>> DuckSession::prepare(std::string_view text) {
-    // A client may have cancelled a statement that had ended: this one goes on.
+    // A cancel request that arrived after the previous statement ended must not affect this one.
     context().ClearInterrupt();
     try {
         if (auto control = prepare_transaction_statement(*this, text)) return control;
-        // First of all, since DuckDB's parser would refuse the text or read it otherwise.
-        const std::string sql = mark_row_locks(expand_models(normalized(text)));
-        refuse_long_numbers(sql);
-        if (auto definition = prepare_ddl(*this, sql)) return definition;
-        if (auto live = prepare_live_statement(*this, sql)) return live;
-        if (auto subscription = prepare_subscription(*this, sql)) return subscription;
-        if (auto import = prepare_import(*this, sql)) return import;
-        if (const auto call = parse_call(context(), sql)) {
-            if (auto index = prepare_index_statement(*this, *call)) return index;
-            if (auto update = prepare_sparql_update(*this, *call)) return update;
-            if (auto query = CypherStatement::prepare(*this, *call, sql)) return query;
-        }
+        // Rewrite first, because DuckDB's parser would reject or misread the original text.
+        const std::string sql = mark_row_locks(handlers_.expand(normalized(text)));
+        reject_long_numbers(sql);
+        for (const auto handler : handlers_.for_text)
+            if (auto statement = handler(*this, sql)) return statement;
+        if (const auto call = parse_call(context(), sql))
+            for (const auto handler : handlers_.for_call)
+                if (auto statement = handler(*this, *call, sql)) return statement;
         return DuckStatement::prepare(*this, sql);
     } catch (const std::exception& thrown) {
         note_failure();
         contract::Error error = error_from(duckdb::ErrorData(thrown), text);
-        if (error.sqlstate == "42601" && error.hint.empty()) error.hint = hint_for_streams(text);
+        if (error.sqlstate == sqlstate::kSyntaxError && error.hint.empty())
+            error.hint = handlers_.syntax_hint(text);
         return std::unexpected(std::move(error));
     }
 }
 
-TransactionState DuckSession::transaction() const {
+contract::TransactionState DuckSession::transaction() const {
     return block_->state();
 }
 
@@ -136,11 +127,11 @@ duckdb::ErrorData DuckSession::cause_of(const duckdb::ErrorData& thrown) {
     return std::exchange(state_->commit_error, std::nullopt).value_or(thrown);
 }
 
-void DuckSession::forget_damaged_views(const duckdb::ErrorData& error) {
-    const auto views = std::exchange(state_->read_views, {});
+void DuckSession::discard_corrupt_stores(const duckdb::ErrorData& error) {
+    const auto views = std::exchange(state_->read_stores, {});
     if (error.Type() != duckdb::ExceptionType::IO || views.empty()) return;
     for (const auto& view : views) view->distrust();
-    ++damage_count_;
+    ++corruption_count_;
 }
 
 void DuckSession::note_failure() {
@@ -171,8 +162,8 @@ void DuckSession::interrupt() {
 }
 
 std::shared_ptr<DuckSession> DuckSession::open_inner(std::shared_ptr<contract::Log> log) {
-    auto inner =
-        std::make_shared<DuckSession>(database_, state_->views, std::move(log), state_->user);
+    auto inner = std::make_shared<DuckSession>(handlers_, database_, state_->views, std::move(log),
+                                               state_->user);
     inner->state().columns = state_->columns;
     const std::lock_guard lock(inner_mutex_);
     std::erase_if(inner_, [](const auto& weak) { return weak.expired(); });
@@ -182,11 +173,11 @@ std::shared_ptr<DuckSession> DuckSession::open_inner(std::shared_ptr<contract::L
 }
 
 void DuckSession::expect_no_failure() const {
-    if (duckdb::ValidChecker::IsInvalidated(*database_->instance)) raise(session_is_over());
-    if (transaction() == TransactionState::kFailed)
-        raise({.sqlstate = "25P02",
-               .message = "current transaction is aborted, commands ignored until end of "
-                          "transaction block"});
+    if (duckdb::ValidChecker::IsInvalidated(*database_->instance)) raise(engine_restart_error());
+    if (transaction() == contract::TransactionState::kFailed)
+        raise(sqlstate::kInFailedSqlTransaction,
+              "current transaction is aborted, commands ignored until end of "
+              "transaction block");
 }
 
 void DuckSession::expect_writable(const std::string& command) const {

@@ -1,4 +1,4 @@
-/// Sessions and their statements: the door's inside.
+/// The engine's implementation of `contract::Session`.
 #pragma once
 
 #include <atomic>
@@ -8,16 +8,38 @@
 #include <string>
 #include <vector>
 
+#include <duckdb/parser/statement/call_statement.hpp>
+
+#include "contract/engine.h"
 #include "duck/duckdb.h"
 #include "tables/transaction.h"
-#include "contract/engine.h"
 
 namespace dlog::duck {
 
+class TransactionBlock;
+
+/// The statement kinds that the modules above `session` implement. Handlers are tried in order.
+/// Each returns null for another kind of statement, and may throw. DuckDB runs a statement that no
+/// handler accepts.
+struct StatementHandlers {
+    using Prepared = std::unique_ptr<contract::Statement>;
+
+    /// Rewrites shorthand statements before they are split or prepared.
+    std::string (*expand)(std::string sql);
+    std::vector<Prepared (*)(DuckSession&, const std::string& sql)> for_text;
+    /// Tried after `for_text`, and only for a CALL, which is parsed once for all handlers.
+    std::vector<Prepared (*)(DuckSession&, const duckdb::CallStatement&, const std::string& sql)>
+        for_call;
+    /// Returns a hint for a statement with a syntax error, or an empty string.
+    std::string (*syntax_hint)(std::string_view sql);
+};
+
 class DuckSession : public contract::Session {
   public:
-    DuckSession(std::shared_ptr<duckdb::DuckDB> database, std::shared_ptr<TableViews> views,
-                std::shared_ptr<contract::Log> log, std::string_view user);
+    /// `handlers` must outlive the session.
+    DuckSession(const StatementHandlers& handlers, std::shared_ptr<duckdb::DuckDB> database,
+                std::shared_ptr<RowStores> views, std::shared_ptr<contract::Log> log,
+                std::string_view user);
     ~DuckSession() override;
 
     contract::Result<std::vector<std::string>> split(std::string_view text) override;
@@ -28,10 +50,10 @@ class DuckSession : public contract::Session {
     void set_client(contract::Client* client) override;
     contract::Node* node() override { return state_->log->node(); }
 
-    /// Opens a session for the statements of one statement, with settings and transactions of its
-    /// own. An interrupt of this session interrupts it too.
+    /// Opens a session for a statement's internal queries, with its own settings and transactions.
+    /// Interrupting this session also interrupts the inner one.
     std::shared_ptr<DuckSession> open_inner(std::shared_ptr<contract::Log> log);
-    /// Unlike DuckDB's own flag, the next statement does not clear this one.
+    /// Unlike DuckDB's interrupt flag, this is not cleared by the next statement.
     bool was_ever_interrupted() const { return interrupt_count_ > 0; }
     /// Counts calls of `interrupt`. DuckDB's own flag is also set by any task that fails.
     std::uint64_t interrupt_count() const { return interrupt_count_; }
@@ -39,30 +61,32 @@ class DuckSession : public contract::Session {
     duckdb::ClientContext& context() { return *connection_.context; }
     SessionState& state() { return *state_; }
     TransactionBlock& block() { return *block_; }
-    /// Finds the error behind one that DuckDB gives for a statement.
+    /// Returns the pending commit error if there is one, which is the real cause, and otherwise
+    /// `thrown`.
     duckdb::ErrorData cause_of(const duckdb::ErrorData& thrown);
-    /// If a file could not be read, forgets those of the tables that the statement has read: their
-    /// topics have the rows.
-    void forget_damaged_views(const duckdb::ErrorData& error);
-    /// How often it has forgotten any, for the statements within a statement too.
-    std::uint64_t damage_count() const { return damage_count_; }
-    /// A statement failed: if it was one of several, only ROLLBACK helps now.
+    /// After an I/O error, discards the row stores that the statement has read. They are rebuilt
+    /// from their topics.
+    void discard_corrupt_stores(const duckdb::ErrorData& error);
+    /// Counts how often row stores were discarded, including by nested statements.
+    std::uint64_t corruption_count() const { return corruption_count_; }
+    /// Records a failed statement. An open transaction then accepts only ROLLBACK.
     void note_failure();
-    /// BEGIN, COMMIT or ROLLBACK, as PostgreSQL has them: what has no effect is no error. Gives the
-    /// word for what was done.
+    /// Runs BEGIN, COMMIT or ROLLBACK. As in PostgreSQL, a command without effect is not an error.
+    /// Returns the command tag.
     contract::Result<std::string> run(const duckdb::TransactionStatement& statement);
-    /// Throws 25P02 if a statement of the transaction has failed, and 57P01 if the session is over.
-    /// To be called before the next one reads anything: DuckDB refuses it with another SQLSTATE,
-    /// and only after some failures.
+    /// Throws 25P02 if the transaction has failed, and 57P01 if DuckDB was invalidated. Call it
+    /// before a statement reads anything: DuckDB uses another SQLSTATE, and rejects the statement
+    /// only after some failures.
     void expect_no_failure() const;
-    /// Throws 25006 if the transaction, or a statement outside of one, may only read.
+    /// Throws 25006 if the transaction, or the session outside a transaction, is read-only.
     void expect_writable(const std::string& command) const;
 
   private:
+    const StatementHandlers& handlers_;
     std::shared_ptr<duckdb::DuckDB> database_;
     duckdb::Connection connection_;
     duckdb::shared_ptr<SessionState> state_;
-    std::uint64_t damage_count_ = 0;
+    std::uint64_t corruption_count_ = 0;
     std::unique_ptr<TransactionBlock> block_;
     std::atomic<std::uint64_t> interrupt_count_ = 0;
     std::mutex inner_mutex_;

@@ -266,7 +266,7 @@ TEST_CASE("a statement that needs more memory than there is fails alone") {
     CHECK(sql("SELECT count(*) FROM t") == "2\n");
 }
 
-/// Exceptions that DuckDB takes for errors of its own.
+/// Throws exceptions that DuckDB treats as internal errors.
 class FailingLog : public TestingLog {
   public:
     std::unique_ptr<Cursor> read(Scan scan) override {

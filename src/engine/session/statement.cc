@@ -5,58 +5,60 @@
 
 #include <duckdb/common/type_visitor.hpp>
 
+#include "base/sqlstate.h"
 #include "columnstore/result_file.h"
-#include "tables/catalog.h"
-#include "session/client_functions.h"
-#include "translate/column_names.h"
-#include "session/constraint_checks.h"
-#include "tables/declared_types.h"
 #include "duck/errors.h"
-#include "session/group_by_key.h"
-#include "types/numeric.h"
-#include "translate/operand_types.h"
-#include "tables/char_padding.h"
-#include "session/postgres_names.h"
-#include "translate/postgres_sql.h"
-#include "session/retries.h"
 #include "operators/row_locks.h"
-#include "translate/statement_rules.h"
+#include "operators/upserts.h"
+#include "session/conflict_retries.h"
+#include "session/constraint_checks.h"
+#include "session/group_by_key.h"
+#include "session/postgres_names.h"
 #include "session/running_query.h"
 #include "session/session.h"
+#include "tables/catalog.h"
+#include "tables/char_padding.h"
+#include "tables/declared_types.h"
+#include "translate/column_names.h"
+#include "translate/operand_types.h"
+#include "translate/parsing.h"
+#include "translate/postgres_sql.h"
+#include "translate/statement_rules.h"
 #include "translate/type_modifiers.h"
-#include "operators/upserts.h"
+#include "types/numeric.h"
+#include "types/session_client.h"
 #include "types/values.h"
 
 namespace dlog::duck {
 namespace {
 
-using duckdb::StatementType;
 using contract::Result;
+using duckdb::StatementType;
 
 DeepLists deep_lists_of(duckdb::ClientContext& context) {
     return client_of(context) != nullptr ? DeepLists::kArrays : DeepLists::kJson;
 }
 
 contract::Column column_for(DuckSession& session, const std::string& name,
-                          const duckdb::LogicalType& type) {
+                            const duckdb::LogicalType& type) {
     return column_of(name, type, deep_lists_of(session.context()));
 }
 
-/// A statement need not use all parameters up to its last one.
+/// Returns the highest parameter number. A statement need not use all lower numbers.
 std::size_t count_parameters(const duckdb::SQLStatement& statement) {
     constexpr std::size_t kParametersMax = 65'535;
     std::size_t count = 0;
     for (const auto& [name, number] : statement.named_param_map)
         count = std::max<std::size_t>(count, number);
     if (count > kParametersMax)
-        raise({.sqlstate = "54000", .message = "a statement has at most 65535 parameters"});
+        raise(sqlstate::kProgramLimitExceeded, "a statement can have at most 65535 parameters");
     return count;
 }
 
-/// Rows that come while the statement runs.
+/// Streams the rows of a running statement.
 class DuckRows : public contract::Rows {
   public:
-    /// Values are shown as of `types`, which were promised.
+    /// Values are returned as `types`, which were described to the client.
     DuckRows(std::unique_ptr<RunningQuery> query, duckdb::vector<duckdb::LogicalType> types,
              std::span<const contract::Column> columns)
         : query_(std::move(query)),
@@ -83,7 +85,7 @@ class DuckRows : public contract::Rows {
     const std::vector<std::size_t> lengths_;
 };
 
-/// The rows that a SELECT has found without a plan.
+/// The result of a SELECT that ran without a plan.
 class OneChunk : public contract::Rows {
   public:
     OneChunk(duckdb::ClientContext& context, duckdb::unique_ptr<duckdb::DataChunk> rows,
@@ -165,15 +167,15 @@ std::string tag_of(const duckdb::SQLStatement& statement) {
     }
 }
 
-/// For INSERT INTO events (_key, user_id): only a table that has all columns as its own can take
-/// these.
+/// Redirects an INSERT that lists record fields, such as INSERT INTO events (_key, user_id), to the
+/// schema in which they are ordinary columns.
 void name_all_columns(duckdb::ClientContext& context, duckdb::InsertStatement& insert) {
     const bool is_topic =
         insert.schema.empty() || insert.schema == "main" || insert.schema == "public";
     const auto topic = is_topic ? value_or_raise(log_of(context).find(insert.table)) : nullptr;
     if (!topic || topic->is_keyed() || !topic->view.empty()) return;
     if (insert.on_conflict_info)
-        refuse("ON CONFLICT is not possible: the table has no PRIMARY KEY");
+        reject("ON CONFLICT is not possible: the table has no PRIMARY KEY");
     const auto is_field = [&](const std::string& name) {
         return topic->find_field(name) != nullptr;
     };
@@ -183,7 +185,7 @@ void name_all_columns(duckdb::ClientContext& context, duckdb::InsertStatement& i
     insert.schema = LogCatalog::kRecordsSchema;
 }
 
-/// 1 as a value of the type; NULL if the type has none.
+/// Returns 1 cast to `type`, or NULL if the cast fails.
 duckdb::Value some_value(const duckdb::LogicalType& type) {
     duckdb::Value value;
     std::string reason;
@@ -203,10 +205,10 @@ std::unique_ptr<DuckStatement> DuckStatement::prepare(DuckSession& session, cons
     auto& context = session.context();
     duckdb::Parser parser(context.GetParserOptions());
     const PostgresSql sql(text);
-    parse_with_free_words(parser, author == Author::kUser ? sql.for_parser() : text);
+    parse_with_keyword_retry(parser, author == Author::kUser ? sql.for_parser() : text);
     const auto only = [&]() -> duckdb::SQLStatement& {
         if (parser.statements.size() != 1)
-            raise({.sqlstate = "42601", .message = "one statement is prepared at a time"});
+            raise(sqlstate::kSyntaxError, "cannot prepare more than one statement at a time");
         return *parser.statements[0];
     };
     const bool is_transaction = only().type == StatementType::TRANSACTION_STATEMENT;
@@ -227,7 +229,7 @@ std::unique_ptr<DuckStatement> DuckStatement::prepare(DuckSession& session, cons
     statement->parsed_ = std::move(parser.statements[0]);
     read_row_locks(context, *statement->parsed_);
     if (!is_transaction && statement->describe_point()) return statement;
-    if (text.contains('\'')) give_literals_types(*statement->parsed_);
+    if (text.contains('\'')) infer_literal_types(*statement->parsed_);
     if (may_have_windows(text)) statement->window_ = expand_windows(context, *statement->parsed_);
     if (statement->parsed_->type == StatementType::INSERT_STATEMENT)
         name_all_columns(context, statement->parsed_->Cast<duckdb::InsertStatement>());
@@ -267,7 +269,8 @@ bool DuckStatement::describe_entity() {
     return true;
 }
 
-/// A statement is bound without `key`, `timestamp` and so on first, so that its own names win.
+/// Binds without the aliases `key`, `timestamp` and so on first, so that the statement's own names
+/// take precedence.
 void DuckStatement::plan() {
     const auto bind = [&](bool with_plain_names) {
         has_plain_names_ = with_plain_names;
@@ -290,10 +293,10 @@ void DuckStatement::describe() {
     planner.CreatePlan(parsed_->Copy());
     describe_parameters(planner);
     if (planner.properties.bound_all_parameters) return describe_columns(planner);
-    // If nothing says of what type some are, they are texts, as in PostgreSQL.
+    // Parameters of unknown type default to text, as in PostgreSQL.
     if (describe_typed({}) || describe_typed(parameters_of(duckdb::LogicalTypeId::VARCHAR))) return;
-    // Table functions are bound with values. If these are NULL, DuckDB does not know the types of
-    // columns that are computed with them, so NULL is only for what takes no such value.
+    // Table functions need values to bind. With NULLs, DuckDB cannot infer the types of columns
+    // computed from them, so NULL is only the fallback.
     try {
         describe_valued(some_value);
     } catch (const std::exception&) {
@@ -326,19 +329,19 @@ void DuckStatement::describe_parameters(const duckdb::Planner& planner) {
 
 bool DuckStatement::describe_typed(const std::set<std::string>& texts) {
     auto typed = parsed_->Copy();
-    const auto names = give_parameters_types(*typed, texts);
+    const auto names = infer_parameter_types(*typed, texts);
     duckdb::Planner planner(session_.context());
     try {
         planner.CreatePlan(std::move(typed));
     } catch (const std::exception&) {
-        return false;  // As in DATE + $1: there is no sum of two dates.
+        return false;  // For example DATE + $1: two dates cannot be added.
     }
     describe_parameters(planner);
     for (const std::string& name : names) {
         const auto number = parsed_->named_param_map.at(name);
         if (number == 0 || number > parameter_types_.size()) continue;
         auto& type = parameter_types_[number - 1];
-        // A price may be multiplied by a number with more decimals than prices have.
+        // The parameter may have a larger scale than the column, as in price * $1.
         if (type.id() == duckdb::LogicalTypeId::DECIMAL) type = numeric_type();
     }
     const bool is_known =
@@ -368,7 +371,7 @@ void DuckStatement::describe_columns(const duckdb::Planner& planner) {
     if (planner.properties.return_type != duckdb::StatementReturnType::QUERY_RESULT) return;
     // The protocol counts columns in 16 bits.
     if (planner.names.size() > INT16_MAX)
-        raise({.sqlstate = "54011", .message = "an answer has at most 32767 columns"});
+        raise(sqlstate::kTooManyColumns, "a result can have at most 32767 columns");
     const auto names = column_names(*parsed_, planner.names);
     for (std::size_t i = 0; i < names.size(); ++i)
         columns_.push_back(column_for(session_, names[i], planner.types[i]));
@@ -432,7 +435,7 @@ std::unique_ptr<contract::Rows> DuckStatement::start(
     }
     const auto parameters = read(values);
     if (!is_writing_) return start_with(parameters);
-    // DuckDB has all rows of RETURNING before it gives the first.
+    // DuckDB materializes all RETURNING rows before it returns the first.
     std::unique_ptr<contract::Rows> rows;
     write_checked(session_, *parsed_, text_, [&] {
         rows.reset();
@@ -484,7 +487,7 @@ std::unique_ptr<contract::Rows> DuckStatement::run_point(
     repeat([&]() -> std::optional<duckdb::ErrorData> {
         rows.reset();
         try {
-            // Ends what the session may have left open, as each query of DuckDB's does.
+            // Cancel any query that the session has left open, as every DuckDB query does.
             context.CancelTransaction();
             context.RunFunctionInTransaction([&] { rows = rows_without_plan(parameters); });
             return std::nullopt;
@@ -536,13 +539,12 @@ bool DuckStatement::is_as_described(const duckdb::BaseQueryResult& answer) const
 }
 
 void DuckStatement::expect_same_columns() {
-    // Ends what `execute` has bound and not run.
+    // Cancel the query that `execute` bound but did not run.
     session_.context().CancelTransaction();
     if (!std::ranges::equal(prepare(session_, text_)->columns_, columns_, is_same_column))
-        raise({.sqlstate = "0A000",
-               // PostgreSQL's words: drivers know by them to prepare it anew.
-               .message = "cached plan must not change result type",
-               .hint = "Prepare it anew."});
+        // PostgreSQL's exact message: drivers match it and prepare the statement again.
+        raise(sqlstate::kFeatureNotSupported, "cached plan must not change result type",
+              "Prepare the statement again.");
 }
 
 }  // namespace dlog::duck

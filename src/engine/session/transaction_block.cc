@@ -6,14 +6,16 @@
 #include <duckdb/main/valid_checker.hpp>
 
 #include "base/result.h"
-#include "duck/errors.h"
-#include "tables/time_travel.h"
-#include "tables/read_validation.h"
-#include "session/session.h"
-#include "session/statement.h"
+#include "base/sqlstate.h"
 #include "contract/client.h"
 #include "contract/staged_log.h"
+#include "duck/errors.h"
 #include "parser/transactions.h"
+#include "session/session.h"
+#include "session/statement.h"
+#include "tables/read_validation.h"
+#include "tables/table.h"
+#include "tables/time_travel.h"
 
 namespace dlog::duck {
 namespace {
@@ -22,8 +24,8 @@ using contract::TransactionCommand;
 using contract::TransactionState;
 using CommandKind = TransactionCommand::Kind;
 
-/// JDBC's autosave sets one for each statement, and releases none.
-constexpr std::size_t kSavepointsMost = 1'000'000;
+/// JDBC's autosave sets a savepoint for every statement and never releases it.
+constexpr std::size_t kSavepointsMax = 1'000'000;
 
 class TransactionStatement final : public contract::Statement {
   public:
@@ -45,12 +47,12 @@ class TransactionStatement final : public contract::Statement {
     std::string_view tag_;
 };
 
-[[noreturn]] void refuse_late(const std::string& what) {
-    raise({.sqlstate = "25001", .message = what});
+[[noreturn]] void reject_late(const std::string& what) {
+    raise(sqlstate::kActiveSqlTransaction, what);
 }
 
-/// DuckDB refuses all statements of a transaction once one has failed, since it cannot undo part of
-/// it. It has no way to take that back but a new checker.
+/// After a failed statement DuckDB rejects the rest of the transaction, since it has no partial
+/// rollback. The only way to reset that state is to replace the validity checker.
 void make_valid_again(duckdb::ClientContext& context) {
     duckdb::ValidChecker& checker = context.ActiveTransaction().transaction_validity;
     std::destroy_at(&checker);
@@ -98,7 +100,8 @@ std::string_view TransactionBlock::dispatch(const TransactionCommand& command) {
             lock_tables(command);
             break;
         default:
-            refuse("this session has no defaults for its transactions", "Name the modes at BEGIN.");
+            reject("this session does not support default transaction modes",
+                   "Specify the modes in BEGIN.");
     }
     return command.tag;
 }
@@ -115,8 +118,8 @@ void TransactionBlock::note_failure() {
 
 void TransactionBlock::expect_open(std::string_view command) const {
     if (!is_open_)
-        raise({.sqlstate = "25P01",
-               .message = std::string(command) + " can only be used in transaction blocks"});
+        raise(sqlstate::kNoActiveSqlTransaction,
+              std::string(command) + " can only be used in transaction blocks");
 }
 
 // ---- Modes
@@ -133,24 +136,25 @@ bool TransactionBlock::is_read_only_by_default() const {
 }
 
 bool TransactionBlock::is_serializable() const {
-    // set_config() changes the level without a statement of its own.
+    // Also check the setting, because set_config() can change the isolation level without a SET
+    // statement.
     return (is_open_ && isolation_ == contract::kSerializable) ||
            shown_isolation() == contract::kSerializable;
 }
 
 void TransactionBlock::expect_writable(const std::string& command) const {
     if (as_of(session_.context()))
-        raise({.sqlstate = "25006",
-               .message = "cannot execute " + command + ": the past cannot be changed"});
+        raise(sqlstate::kReadOnlySqlTransaction,
+              "cannot execute " + command + ": time travel is read-only");
     if (is_open_ ? is_read_only_ : is_read_only_by_default())
-        raise({.sqlstate = "25006",
-               .message = "cannot execute " + command + " in a read-only transaction"});
+        raise(sqlstate::kReadOnlySqlTransaction,
+              "cannot execute " + command + " in a read-only transaction");
 }
 
 void TransactionBlock::begin(const contract::TransactionModes& modes) {
     isolation_ = modes.isolation.empty() ? shown_isolation() : modes.isolation;
     is_read_only_ = modes.is_read_only ? *modes.is_read_only : is_read_only_by_default();
-    tell_duckdb("BEGIN");
+    run_in_duckdb("BEGIN");
     is_open_ = true;
 }
 
@@ -159,20 +163,20 @@ void TransactionBlock::set_modes(const contract::TransactionModes& modes) {
     const bool has_read = transaction != nullptr && transaction->staged().has_any_snapshot();
     if (!modes.isolation.empty() && modes.isolation != isolation_) {
         if (has_read)
-            refuse_late("SET TRANSACTION ISOLATION LEVEL must be called before any query");
+            reject_late("SET TRANSACTION ISOLATION LEVEL must be called before any query");
         if (!savepoints_.empty())
-            refuse_late("SET TRANSACTION ISOLATION LEVEL must not be called in a subtransaction");
+            reject_late("SET TRANSACTION ISOLATION LEVEL must not be called in a subtransaction");
         isolation_ = modes.isolation;
     }
     if (is_read_only_ && modes.is_read_only == false) {
         if (!savepoints_.empty())
-            refuse_late("cannot set transaction read-write mode inside a read-only transaction");
-        if (has_read) refuse_late("transaction read-write mode must be set before any query");
+            reject_late("cannot set transaction read-write mode inside a read-only transaction");
+        if (has_read) reject_late("transaction read-write mode must be set before any query");
     }
     is_read_only_ = modes.is_read_only.value_or(is_read_only_);
 }
 
-// ---- The end
+// ---- COMMIT and ROLLBACK
 
 bool TransactionBlock::finish(const TransactionCommand& command) {
     const bool wants_commit = command.kind == CommandKind::kCommit;
@@ -183,7 +187,7 @@ bool TransactionBlock::finish(const TransactionCommand& command) {
     const bool commits = wants_commit && !has_failed_ &&
                          !duckdb::ValidChecker::IsInvalidated(context.ActiveTransaction());
     try {
-        commits ? commit() : tell_duckdb("ROLLBACK");
+        commits ? commit() : run_in_duckdb("ROLLBACK");
     } catch (const std::exception&) {
         if (!context.transaction.IsAutoCommit()) (void)context.Query("ROLLBACK", false);
         end();
@@ -195,7 +199,7 @@ bool TransactionBlock::finish(const TransactionCommand& command) {
 }
 
 void TransactionBlock::commit() {
-    // Parts may join while others run statements.
+    // Use an index: `before_commit` may run statements that add more parts.
     for (std::size_t i = 0; i < parts_.size(); ++i) {
         const std::shared_ptr<TransactionPart> part = parts_[i];
         part->before_commit(session_);
@@ -203,10 +207,11 @@ void TransactionBlock::commit() {
     session_.expect_no_failure();
     hold_interrupts(true);
     session_.context().CancelTransaction();
-    // First the log, which may refuse: DuckDB could have committed the temporary tables by then.
+    // Commit to the log first. It may reject the commit, and DuckDB must not have committed the
+    // temporary tables by then.
     if (auto* const transaction = LogTransaction::if_begun(session_.context()))
         transaction->commit();
-    tell_duckdb("COMMIT");
+    run_in_duckdb("COMMIT");
     for (const auto& part : parts_) part->after_commit();
 }
 
@@ -217,8 +222,9 @@ void TransactionBlock::end() {
     for (const auto& part : std::exchange(parts_, {})) part->end();
 }
 
-void TransactionBlock::tell_duckdb(const char* statement) {
-    // DuckDB looks for an interrupt once more after a commit, and would say that it has failed.
+void TransactionBlock::run_in_duckdb(const char* statement) {
+    // DuckDB checks for an interrupt again after a commit, and would then report the commit as
+    // failed.
     hold_interrupts(true);
     const auto result = session_.context().Query(statement, false);
     hold_interrupts(false);
@@ -246,10 +252,9 @@ void TransactionBlock::join(std::shared_ptr<TransactionPart> part) {
 }
 
 void TransactionBlock::set_savepoint(const std::string& name) {
-    if (savepoints_.size() >= kSavepointsMost)
-        raise({.sqlstate = "54000",
-               .message = "this transaction has too many savepoints",
-               .hint = "RELEASE those that are not needed."});
+    if (savepoints_.size() >= kSavepointsMax)
+        raise(sqlstate::kProgramLimitExceeded, "this transaction has too many savepoints",
+              "RELEASE the savepoints that are no longer needed.");
     savepoints_.push_back({.name = name,
                            .step = LogTransaction::of(session_.context()).set_savepoint(),
                            .is_read_only = is_read_only_});
@@ -259,7 +264,7 @@ void TransactionBlock::set_savepoint(const std::string& name) {
 std::size_t TransactionBlock::depth_of(const std::string& name) const {
     for (std::size_t depth = savepoints_.size(); depth > 0; --depth)
         if (savepoints_[depth - 1].name == name) return depth - 1;
-    raise({.sqlstate = "3B001", .message = "savepoint \"" + name + "\" does not exist"});
+    raise(sqlstate::kInvalidSavepoint, "savepoint \"" + name + "\" does not exist");
 }
 
 void TransactionBlock::release(std::size_t depth) {
@@ -268,11 +273,11 @@ void TransactionBlock::release(std::size_t depth) {
     for (const auto& part : parts_) part->release(depth);
 }
 
-/// If this throws, some things are undone and others not. The transaction has failed then, and only
-/// going back as far again, or further, makes it usable.
+/// If this throws, the rollback is partial and the transaction is aborted. Only a rollback to the
+/// same or an earlier savepoint makes it usable again.
 void TransactionBlock::roll_back_to(std::size_t depth) {
     duckdb::ClientContext& context = session_.context();
-    if (duckdb::ValidChecker::IsInvalidated(*context.db)) raise(session_is_over());
+    if (duckdb::ValidChecker::IsInvalidated(*context.db)) raise(engine_restart_error());
     savepoints_.resize(depth + 1);
     make_valid_again(context);
     has_failed_ = false;
@@ -285,24 +290,26 @@ void TransactionBlock::roll_back_to(std::size_t depth) {
 
 namespace {
 
-/// A dump has no topic settings, because PostgreSQL could not load them. pg_dump locks each table
-/// that it dumps, and prints the server's notices only with --verbose.
+/// A dump omits topic settings, because PostgreSQL could not load them. This is called when pg_dump
+/// locks a table. Losing the partition count is a warning. Losing encryption or a compaction
+/// strategy is an error, since pg_dump shows warnings only with --verbose.
 void check_dump(contract::Client* client, const contract::Topic& table) {
     const bool changes_meaning = table.strategy.is_ranked() || !table.secrecy.empty();
     if (client == nullptr || (table.partition_count == 1 && !changes_meaning)) return;
-    // PGAPPNAME replaces pg_dump's name, but it always turns this setting off.
+    // PGAPPNAME can override the application name, but pg_dump always turns synchronize_seqscans
+    // off.
     if (client->setting("application_name") != "pg_dump" &&
         client->setting("synchronize_seqscans") != "off")
         return;
     if (changes_meaning && client->setting("dlog.dump_without_settings") != "on")
-        raise({.sqlstate = "0A000",
-               .message = std::string("a dump would lose the ") +
-                          (table.secrecy.empty() ? "compaction strategy" : "encryption") +
-                          " of table \"" + table.name + '"',
-               .hint = "Use dlog backup, or --exclude-table. To dump it as a plain table, set "
-                       "PGOPTIONS='-c dlog.dump_without_settings=on'."});
+        raise(sqlstate::kFeatureNotSupported,
+              std::string("a dump would lose the ") +
+                  (table.secrecy.empty() ? "compaction strategy" : "encryption") + " of table \"" +
+                  table.name + '"',
+              "Use dlog backup, or --exclude-table. To dump it as a plain table, set "
+              "PGOPTIONS='-c dlog.dump_without_settings=on'.");
     client->notice(
-        {.sqlstate = "01000",
+        {.sqlstate = sqlstate::kWarning,
          .message =
              "the dump omits the partitions, compaction strategy and encryption of table \"" +
              table.name + '"',
@@ -311,8 +318,8 @@ void check_dump(contract::Client* client, const contract::Topic& table) {
 
 }  // namespace
 
-/// Nobody waits for such a lock. The tables stay as they are for this transaction, and a mode that
-/// excludes writers makes its COMMIT fail if others have written to them.
+/// Table locks never block. They pin the transaction's snapshot of the tables, and a mode that
+/// excludes writers makes COMMIT fail if another transaction has written to them.
 void TransactionBlock::lock_tables(const TransactionCommand& command) {
     duckdb::ClientContext& context = session_.context();
     context.RunFunctionInTransaction([&] {
@@ -324,7 +331,7 @@ void TransactionBlock::lock_tables(const TransactionCommand& command) {
             if (const auto* const table = dynamic_cast<const LogTable*>(&entry))
                 topics.push_back(table->topic());
             else if (command.excludes_writers && entry.type == duckdb::CatalogType::VIEW_ENTRY)
-                refuse("a view cannot be locked in this mode", "Lock the tables that it reads.");
+                reject("a view cannot be locked in this mode", "Lock the tables that it reads.");
         }
         for (const contract::TopicPtr& topic : topics) transaction.will_read(topic);
         for (const contract::TopicPtr& topic : topics) {
@@ -337,18 +344,10 @@ void TransactionBlock::lock_tables(const TransactionCommand& command) {
 }
 
 std::unique_ptr<contract::Statement> prepare_transaction_statement(DuckSession& session,
-                                                                 std::string_view text) {
+                                                                   std::string_view text) {
     auto command = value_or_raise(parser::parse_transaction_command(text));
     if (!command) return nullptr;
     return std::make_unique<TransactionStatement>(session, *std::move(command));
-}
-
-void join_transaction(DuckSession& session, std::shared_ptr<TransactionPart> part) {
-    session.block().join(std::move(part));
-}
-
-void join_transaction(duckdb::ClientContext& context, std::shared_ptr<TransactionPart> part) {
-    SessionState::of(context)->block->join(std::move(part));
 }
 
 }  // namespace dlog::duck

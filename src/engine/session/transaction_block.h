@@ -1,5 +1,5 @@
-/// A session's transaction from BEGIN to COMMIT, as PostgreSQL has it: its modes, its savepoints,
-/// and what is left of it after an error.
+/// A transaction block from BEGIN to COMMIT, with PostgreSQL's semantics for modes, savepoints and
+/// the aborted state.
 #pragma once
 
 #include <cstdint>
@@ -9,40 +9,38 @@
 #include <string_view>
 #include <vector>
 
-#include "duck/duckdb.h"
-#include "duck/transaction_hooks.h"
 #include "contract/engine.h"
 #include "contract/transaction_command.h"
+#include "duck/duckdb.h"
+#include "duck/transaction_hooks.h"
 
 namespace dlog::duck {
 
 class DuckSession;
 
-/// For the session's thread, unless a function says otherwise.
-class TransactionBlock {
+/// Use only on the session's thread, unless a function says otherwise.
+class TransactionBlock final : public TransactionControl {
   public:
-    /// The session outlives it.
+    /// `session` must outlive this object.
     explicit TransactionBlock(DuckSession& session) : session_(session) {}
     TransactionBlock(const TransactionBlock&) = delete;
     TransactionBlock& operator=(const TransactionBlock&) = delete;
-    ~TransactionBlock() { end(); }
+    ~TransactionBlock() override { end(); }
 
-    /// Returns the word for what was done. BEGIN within a transaction changes its modes, and COMMIT
-    /// outside of one does nothing.
-    [[nodiscard]] contract::Result<std::string_view> run(const contract::TransactionCommand& command);
+    /// Returns the command tag. BEGIN inside a transaction changes its modes, and COMMIT outside
+    /// one does nothing.
+    [[nodiscard]] contract::Result<std::string_view> run(
+        const contract::TransactionCommand& command);
 
     [[nodiscard]] contract::TransactionState state() const;
-    /// Between BEGIN and the end of COMMIT.
-    [[nodiscard]] bool is_open() const { return is_open_; }
-    /// These two go by the session's defaults outside of a transaction.
-    [[nodiscard]] bool is_serializable() const;
-    void expect_writable(const std::string& command) const;
+    [[nodiscard]] bool is_open() const override { return is_open_; }
+    [[nodiscard]] bool is_serializable() const override;
+    void expect_writable(const std::string& command) const override;
 
-    /// A statement failed: if it was one of several, only ROLLBACK helps now.
+    /// Records a failed statement. An open transaction then accepts only ROLLBACK.
     void note_failure();
-    /// Any thread of a running statement.
-    void join(std::shared_ptr<TransactionPart> part);
-    /// Any thread. A COMMIT that has begun to write goes on.
+    void join(std::shared_ptr<TransactionPart> part) override;
+    /// Thread-safe. Does not interrupt a COMMIT that has started to write.
     void interrupt();
 
   private:
@@ -55,7 +53,7 @@ class TransactionBlock {
     std::string_view dispatch(const contract::TransactionCommand& command);
     void begin(const contract::TransactionModes& modes);
     void set_modes(const contract::TransactionModes& modes);
-    /// COMMIT or ROLLBACK. Returns whether it has committed.
+    /// Runs COMMIT or ROLLBACK. Returns whether the transaction committed.
     bool finish(const contract::TransactionCommand& command);
     void commit();
     void end();
@@ -66,9 +64,10 @@ class TransactionBlock {
     void lock_tables(const contract::TransactionCommand& command);
     void expect_open(std::string_view command) const;
     /// Runs BEGIN, COMMIT or ROLLBACK in DuckDB.
-    void tell_duckdb(const char* statement);
+    void run_in_duckdb(const char* statement);
     void hold_interrupts(bool is_held);
-    /// As the client sees it. Outside of a transaction that is the default.
+    /// Returns the isolation level that the client sees, which outside a transaction is the
+    /// default.
     [[nodiscard]] std::string shown_isolation() const;
     [[nodiscard]] bool is_read_only_by_default() const;
 
@@ -84,8 +83,8 @@ class TransactionBlock {
     bool holds_interrupts_ = false;
 };
 
-/// Null unless the text is a `TransactionCommand`. Throws.
+/// Returns null unless the text is a `TransactionCommand`. Throws on error.
 std::unique_ptr<contract::Statement> prepare_transaction_statement(DuckSession& session,
-                                                                 std::string_view text);
+                                                                   std::string_view text);
 
 }  // namespace dlog::duck

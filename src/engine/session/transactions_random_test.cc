@@ -34,7 +34,7 @@ struct ModelTable {
 };
 using Tables = std::map<std::string, ModelTable>;
 
-/// All that a savepoint remembers.
+/// The state that a savepoint saves.
 struct Work {
     Tables tables;
     std::map<std::string, std::set<int>> written = {};
@@ -76,7 +76,7 @@ class World {
         if (choice < 9 && !client.savepoints.empty()) return leave_savepoint(client);
         const std::string name = kNames.at(static_cast<std::size_t>(number(4)));
         if (is_redefined(client, name)) return;
-        // Records that others have deleted are gone for all snapshots.
+        // Records that other transactions have deleted disappear from all snapshots.
         if (tables_.contains(name) && tables_.at(name).emptied != client.snapshot.at(name).emptied)
             return;
         if (!client.work.tables.contains(name)) return create(client, name);
@@ -112,7 +112,7 @@ class World {
         return tables.contains(name) ? tables.at(name).identity : 0;
     }
 
-    /// Whether others have created, altered or dropped the table since the snapshot.
+    /// Whether another transaction has created, altered or dropped the table since the snapshot.
     bool is_redefined(const ModelClient& client, const std::string& name) const {
         if (identity_in(tables_, name) != identity_in(client.snapshot, name)) return true;
         return tables_.contains(name) &&
@@ -254,7 +254,7 @@ class World {
 
     void end(ModelClient& client) {
         client.is_open = false;
-        // The log in memory does not tell a dropped topic from a later one when records come.
+        // On a write, the in-memory log cannot distinguish a dropped topic from a recreated one.
         const auto is_lost = [&](const std::string& name) {
             const bool is_used =
                 !client.work.written[name].empty() || !client.work.locked[name].empty();

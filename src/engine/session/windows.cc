@@ -13,28 +13,28 @@
 #include "base/ascii.h"
 #include "base/joined.h"
 #include "base/sql_lexer.h"
-#include "tables/authors.h"
+#include "base/sqlstate.h"
 #include "duck/errors.h"
+#include "duck/statement_walk.h"
 #include "session/group_by.h"
 #include "syscatalog/session_catalog.h"
-#include "duck/statement_walk.h"
+#include "tables/authors.h"
 #include "tables/table_expressions.h"
 
 namespace dlog::duck {
 namespace {
 
 using duckdb::ClientContext;
-using duckdb::ExpressionClass;
 using duckdb::LogicalType;
 using duckdb::LogicalTypeId;
 using duckdb::ParsedExpression;
 using duckdb::SelectNode;
 
 /// About 70,000 years. Sums of such times and intervals do not overflow.
-constexpr std::int64_t kTimeMostUs = std::int64_t{1} << 61;
-constexpr std::int64_t kIntervalMostUs = std::int64_t{1} << 56;
-/// A record counts in so many hopping windows at most.
-constexpr std::int64_t kHopsMost = 1000;
+constexpr std::int64_t kTimeMaxUs = std::int64_t{1} << 61;
+constexpr std::int64_t kIntervalMaxUs = std::int64_t{1} << 56;
+/// The maximum number of hopping windows that can contain one record.
+constexpr std::int64_t kHopsMax = 1000;
 
 // ---- The functions
 
@@ -50,20 +50,20 @@ duckdb::unique_ptr<duckdb::FunctionData> bind_time(
     } else if (given.id() == LogicalTypeId::DATE || given.ToString().starts_with("TIMESTAMP")) {
         taken = LogicalType::TIMESTAMP;
     } else {
-        raise({.sqlstate = "42804",
-               .message = "the time of a window cannot be of type " + given.ToString(),
-               .hint = "Cast it to TIMESTAMPTZ, or give milliseconds since 1970 as an integer."});
+        raise(sqlstate::kDatatypeMismatch,
+              "the time of a window cannot be of type " + given.ToString(),
+              "Cast it to TIMESTAMPTZ, or pass milliseconds since 1970 as an integer.");
     }
     if (function.arguments.size() > 1 && taken == LogicalType::TIMESTAMP)
         function.SetReturnType(taken);
     return nullptr;
 }
 
-/// Gives `write` each time in microseconds. Infinite times and their like make NULL.
+/// Calls `write` with each time in microseconds. Infinite and out-of-range times produce NULL.
 template <class Write>
 void for_times(duckdb::DataChunk& input, duckdb::Vector& result, const Write& write) {
     const std::int64_t unit = input.data[0].GetType() == LogicalType::BIGINT ? 1000 : 1;
-    const std::int64_t most = kTimeMostUs / unit;
+    const std::int64_t most = kTimeMaxUs / unit;
     duckdb::UnifiedVectorFormat times;
     input.data[0].ToUnifiedFormat(input.size(), times);
     const auto* const from = reinterpret_cast<const std::int64_t*>(times.data);
@@ -89,25 +89,25 @@ void write_bounds(duckdb::DataChunk& input, duckdb::ExpressionState& /*state*/,
     duckdb::UnifiedVectorFormat shifts;
     input.data[1].ToUnifiedFormat(input.size(), slides);
     input.data[2].ToUnifiedFormat(input.size(), shifts);
-    // Users can call it too, with any numbers.
+    // Clamp the arguments, because users can call this function with any numbers.
     const auto at = [](const duckdb::UnifiedVectorFormat& cells, duckdb::idx_t row,
                        std::int64_t least) {
         const duckdb::idx_t cell = cells.sel->get_index(row);
         if (!cells.validity.RowIsValid(cell)) return least;
         const auto number = duckdb::UnifiedVectorFormat::GetData<std::int64_t>(cells)[cell];
-        return std::clamp(number, least, kIntervalMostUs);
+        return std::clamp(number, least, kIntervalMaxUs);
     };
     for_times(input, result, [&](std::int64_t time, duckdb::idx_t row) {
         const std::int64_t slide = at(slides, row, 1);
         const std::int64_t rest = time % slide;
-        return time - (rest < 0 ? rest + slide : rest) + at(shifts, row, -kIntervalMostUs);
+        return time - (rest < 0 ? rest + slide : rest) + at(shifts, row, -kIntervalMaxUs);
     });
 }
 
 // ---- Rewriting
 
 std::optional<Window::Kind> window_kind_of(const ParsedExpression& expression) {
-    if (expression.GetExpressionClass() != ExpressionClass::FUNCTION) return std::nullopt;
+    if (expression.GetExpressionClass() != duckdb::ExpressionClass::FUNCTION) return std::nullopt;
     const std::string name =
         lower_ascii(expression.Cast<duckdb::FunctionExpression>().function_name);
     if (name == "tumble") return Window::Kind::kTumble;
@@ -116,7 +116,7 @@ std::optional<Window::Kind> window_kind_of(const ParsedExpression& expression) {
 }
 
 bool is_column_named(const ParsedExpression& expression, std::string_view name) {
-    if (expression.GetExpressionClass() != ExpressionClass::COLUMN_REF) return false;
+    if (expression.GetExpressionClass() != duckdb::ExpressionClass::COLUMN_REF) return false;
     const auto& column = expression.Cast<duckdb::ColumnRefExpression>();
     return !column.IsQualified() && equal_ignoring_case(column.GetColumnName(), name);
 }
@@ -125,28 +125,27 @@ Window read_window(ClientContext& context, const ParsedExpression& call) {
     Window window{.kind = window_kind_of(call).value()};
     const auto& arguments = call.Cast<duckdb::FunctionExpression>().children;
     if (arguments.size() != (window.kind == Window::Kind::kHop ? 3 : 2))
-        raise({.sqlstate = "42883",
-               .message =
-                   "a window is TUMBLE(time, size), HOP(time, slide, size) or SESSION(time, gap)",
-               .hint = "For example: GROUP BY TUMBLE(timestamp, INTERVAL '1' MINUTE)"});
+        raise(sqlstate::kUndefinedFunction,
+              "a window must be TUMBLE(time, size), HOP(time, slide, size) or SESSION(time, gap)",
+              "For example: GROUP BY TUMBLE(timestamp, INTERVAL '1' MINUTE)");
     window.time = copy_of(*arguments[0]);
     window.size_us = interval_us(context, *arguments.back());
     window.slide_us =
         window.kind == Window::Kind::kSession ? 1 : interval_us(context, *arguments[1]);
     if (window.size_us <= 0 || window.slide_us <= 0)
-        raise({.sqlstate = "22023", .message = "the intervals of a window are longer than 0"});
+        raise(sqlstate::kInvalidParameterValue, "window intervals must be greater than 0");
     if (window.slide_us > window.size_us)
-        raise({.sqlstate = "22023",
-               .message = "windows that hop further than their size would leave records out",
-               .hint = "The slide comes first: HOP(time, slide, size)."});
-    if (window.kind == Window::Kind::kHop && window.size_us / window.slide_us > kHopsMost)
-        raise({.sqlstate = "22023",
-               .message = "each record would count in more than 1000 windows",
-               .hint = "HOP(time, slide, size) needs a longer slide, or a smaller size."});
+        raise(sqlstate::kInvalidParameterValue,
+              "the slide of a HOP window must not exceed its size",
+              "The slide comes first: HOP(time, slide, size).");
+    if (window.kind == Window::Kind::kHop && window.size_us / window.slide_us > kHopsMax)
+        raise(sqlstate::kInvalidParameterValue,
+              "each record would belong to more than 1000 windows",
+              "HOP(time, slide, size) needs a longer slide, or a smaller size.");
     return window;
 }
 
-/// Each record is joined with the numbers of the windows that it may lie in.
+/// Joins each record with the numbers of the windows that may contain it.
 void expand_hops(SelectNode& select, Window& window) {
     const std::string slide = std::to_string(window.slide_us);
     const std::string size = std::to_string(window.size_us);
@@ -167,7 +166,7 @@ void expand_hops(SelectNode& select, Window& window) {
                       expression_of("dlog_micros($1) > dlog_micros($2)", {window.end.get(), time}));
 }
 
-/// Each record is joined with the latest start of a session among the records of its group.
+/// Joins each record with the latest session start in its group at or before its time.
 void expand_sessions(SelectNode& select, Window& window, const ExpressionTrees& groups) {
     const std::string gap = std::to_string(window.size_us);
     const ExpressionTree time = expression_of("dlog_window($1, 1, 0)", {window.time.get()});
@@ -189,7 +188,7 @@ void expand_sessions(SelectNode& select, Window& window, const ExpressionTrees& 
     names = numbered_names("$session", names.size() + 1);
     window.start = column_named("$session", names.back());
     window.end = expression_of("dlog_window(max($1), 1, " + gap + ')', {time.get()});
-    // A join on a range of times would compare each record with each session of its group.
+    // Use an equi-join: a range join would compare each record with every session of its group.
     ExpressionTree condition = expression_of(
         "$1 = $2", {time.get(), column_named("$session", names[groups.size()]).get()});
     for (std::size_t i = 0; i < groups.size(); ++i)
@@ -229,8 +228,8 @@ std::optional<Window> expand_window(ClientContext& context, SelectNode& select) 
         std::ranges::none_of(select.select_list, is_window))
         return std::nullopt;
     ExpressionTrees& all = select.groups.group_expressions;
-    if (!spell_out_groups(context, select) || std::ranges::count_if(all, is_window) != 1)
-        refuse("a window stands once in a plain GROUP BY",
+    if (!expand_groups(context, select) || std::ranges::count_if(all, is_window) != 1)
+        reject("a window must appear exactly once in a plain GROUP BY",
                "For example: SELECT window_start, count(*) FROM events GROUP BY "
                "TUMBLE(timestamp, INTERVAL '1' MINUTE)");
     ExpressionTree call;
@@ -307,32 +306,30 @@ duckdb::Value constant_value(ClientContext& context, const ParsedExpression& con
         ExpressionTree copy = constant.Copy();
         const auto bound = duckdb::ConstantBinder(*binder, context, "an interval").Bind(copy);
         if (bound->HasParameter() || !bound->IsFoldable())
-            refuse("the interval of a window is a constant");
+            reject("a window interval must be a constant");
         value = duckdb::ExpressionExecutor::EvaluateScalar(context, *bound);
     });
     return value;
 }
 
 std::int64_t interval_us(ClientContext& context, const ParsedExpression& interval) {
-    if (interval.HasParameter()) refuse("the interval of a window cannot be a parameter");
+    if (interval.HasParameter()) reject("the interval of a window cannot be a parameter");
     if (constant_value(context, interval).type().IsNumeric())
-        raise({.sqlstate = "42804",
-               .message = "a number is no interval",
-               .hint = "Write INTERVAL '60' SECOND."});
+        raise(sqlstate::kDatatypeMismatch, "a window interval cannot be a number",
+              "Write INTERVAL '60' SECOND.");
     const duckdb::Value value =
         constant_value(context, *expression_of("$1::INTERVAL", {&interval}));
-    if (value.IsNull()) raise({.sqlstate = "22004", .message = "the interval of a window is NULL"});
+    if (value.IsNull()) raise(sqlstate::kNullValueNotAllowed, "the interval of a window is NULL");
     const auto length = value.GetValue<duckdb::interval_t>();
     constexpr std::int64_t kDayUs = duckdb::Interval::MICROS_PER_DAY;
     const auto is_within = [](std::int64_t number, std::int64_t most) {
         return number > -most && number < most;
     };
-    if (length.months != 0 || !is_within(length.days, kIntervalMostUs / 2 / kDayUs) ||
-        !is_within(length.micros, kIntervalMostUs / 2))
-        raise({.sqlstate = "22023",
-               .message = "a window cannot be " + value.ToString() + " long",
-               .hint = "Months and years have no fixed length. GROUP BY date_trunc('month', time) "
-                       "groups by the calendar."});
+    if (length.months != 0 || !is_within(length.days, kIntervalMaxUs / 2 / kDayUs) ||
+        !is_within(length.micros, kIntervalMaxUs / 2))
+        raise(sqlstate::kInvalidParameterValue, "a window cannot be " + value.ToString() + " long",
+              "Months and years have no fixed length. GROUP BY date_trunc('month', time) "
+              "groups by the calendar.");
     return length.days * kDayUs + length.micros;
 }
 

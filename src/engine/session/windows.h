@@ -1,6 +1,6 @@
-/// Windows of time in GROUP BY: `TUMBLE(time, size)`, `HOP(time, slide, size)` and
-/// `SESSION(time, gap)`. They become plain SQL, in which `window_start` and `window_end` are
-/// expressions. Windows are counted from 1970-01-01 in UTC, and their ends are not in them.
+/// Time windows in GROUP BY: `TUMBLE(time, size)`, `HOP(time, slide, size)` and `SESSION(time,
+/// gap)`. They are rewritten to plain SQL, in which `window_start` and `window_end` are
+/// expressions. Windows are aligned to 1970-01-01 UTC, and their end is exclusive.
 #pragma once
 
 #include <cstdint>
@@ -17,15 +17,15 @@ struct Window {
     enum class Kind : std::uint8_t { kTumble, kHop, kSession };
 
     Kind kind = Kind::kTumble;
-    /// In microseconds. A record at t is in no window that ends after floor(t, slide) + size. So a
-    /// session has its gap as its size, and a slide of 1.
+    /// In microseconds. Every window that contains time t ends by floor(t, slide) + size. For a
+    /// session window, the size is the gap and the slide is 1.
     std::int64_t size_us = 0;
     std::int64_t slide_us = 0;
     ExpressionTree time = nullptr;
     ExpressionTree start = nullptr;
-    /// An aggregate for sessions.
+    /// The expression for the window's end. For session windows, it is an aggregate.
     ExpressionTree end = nullptr;
-    /// FROM and WHERE as the user wrote them.
+    /// A SELECT of the window's input records, with FROM and WHERE as the user wrote them.
     SelectTree records = nullptr;
 };
 
@@ -34,16 +34,17 @@ struct Window {
 /// 1970.
 void add_window_functions(duckdb::DatabaseInstance& database);
 
-/// False for nearly all statements, at little cost.
+/// A cheap test that returns false for nearly all statements without windows.
 bool may_have_windows(std::string_view text);
-/// Rewrites each SELECT of the statement that groups by a window. Returns the window of the
-/// outermost one. Throws.
+/// Rewrites each SELECT that groups by a window, and returns the window of the outermost one.
+/// Throws on error.
 std::optional<Window> expand_windows(duckdb::ClientContext& context,
                                      duckdb::SQLStatement& statement);
 
-/// The microseconds of a constant interval. Throws 22023 for months, which have no fixed length.
+/// Returns a constant interval in microseconds. Throws 22023 for months, which have no fixed
+/// length.
 std::int64_t interval_us(duckdb::ClientContext& context, const duckdb::ParsedExpression& interval);
-/// Evaluates an expression without columns. Throws.
+/// Evaluates an expression without column references. Throws on error.
 duckdb::Value constant_value(duckdb::ClientContext& context,
                              const duckdb::ParsedExpression& constant);
 

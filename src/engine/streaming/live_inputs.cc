@@ -5,19 +5,21 @@
 
 #include <duckdb/parser/expression/subquery_expression.hpp>
 
+#include "base/assert.h"
 #include "base/sorted.h"
+#include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "tables/keyed_rows.h"
 
 namespace dlog::duck {
 namespace {
 
-/// Beyond so many changes of a keyed input, the whole query costs less than their lookups.
-constexpr std::int64_t kChangesMost = 200'000;
-/// The index of times gets a mark for so many offsets.
+/// Above this many changes of a keyed input, a full recomputation is cheaper than the lookups.
+constexpr std::int64_t kChangesMax = 200'000;
+/// The time index has one entry per block of this many offsets.
 constexpr std::int64_t kBlockOffsets = 16'384;
 /// A time further in the future is an outlier, not the result of a producer's fast clock.
-constexpr std::int64_t kClockSkewMostUs = 60'000'000;
+constexpr std::int64_t kClockSkewMaxUs = 60'000'000;
 
 void keep_newest(std::map<std::size_t, std::int64_t>& times, std::int64_t partition,
                  std::int64_t time) {
@@ -63,16 +65,17 @@ bool LiveInputs::have_lost_end() const {
     return false;
 }
 
-void LiveInputs::begin_anew() {
+void LiveInputs::restart_empty() {
     progress_.times.clear();
     for (const auto& [id, input] : inputs_)
         for (std::size_t i = 0; i < input.ranges.size(); ++i)
             progress_.inputs.at(id)[i].end = input.ranges[i].first;
 }
 
-void LiveInputs::pin(std::int64_t records_most) {
+void LiveInputs::pin(std::int64_t records_max) {
     for (auto& [id, input] : inputs_) {
         std::vector<live::Covered>& covered = progress_.inputs.at(id);
+        DLOG_ASSERT(input.from.empty() && covered.size() == input.ranges.size(), id);
         std::int64_t backlog = 0;
         for (std::size_t i = 0; i < covered.size(); ++i) {
             const contract::OffsetRange& range = input.ranges[i];
@@ -80,8 +83,8 @@ void LiveInputs::pin(std::int64_t records_most) {
             input.from.push_back(std::clamp(covered[i].end, range.first, range.end));
             backlog += range.end - input.from[i];
         }
-        // Each partition gives the same share of its backlog, so that their times stay close.
-        const std::int64_t steps = input.topic->is_keyed() ? 1 : 1 + backlog / records_most;
+        // Take the same fraction of each partition's backlog, so that their event times stay close.
+        const std::int64_t steps = input.topic->is_keyed() ? 1 : 1 + backlog / records_max;
         is_behind_ |= steps > 1;
         for (std::size_t i = 0; i < covered.size(); ++i) {
             contract::OffsetRange& range = input.ranges[i];
@@ -120,7 +123,8 @@ std::vector<contract::Pause::Watched> LiveInputs::watched() const {
     std::vector<contract::Pause::Watched> all;
     for (const auto& [id, input] : inputs_) {
         all.push_back({.topic = input.topic->name, .ends = {}});
-        for (const contract::OffsetRange& range : input.ranges) all.back().ends.push_back(range.end);
+        for (const contract::OffsetRange& range : input.ranges)
+            all.back().ends.push_back(range.end);
     }
     return all;
 }
@@ -135,7 +139,7 @@ std::vector<live::TimeIndex>& LiveInputs::times(std::size_t source) {
 }
 
 void LiveInputs::read_times(std::int64_t now_us) {
-    const std::int64_t horizon = now_us + kClockSkewMostUs;
+    const std::int64_t horizon = now_us + kClockSkewMaxUs;
     for (std::size_t source = 0; source < plan_.sources.size(); ++source) {
         const LiveSource& timed = plan_.sources[source];
         if (!timed.time) continue;
@@ -164,12 +168,13 @@ void LiveInputs::read_times(std::int64_t now_us) {
     }
 }
 
-/// The clock's time index must keep a future time, to find its record again. The watermark has
-/// indexes of its own, in which no time is later than the moment at which it was read.
+/// Returns the time indexes for the watermark, in which each event time is capped at the time when
+/// it was read. They are separate because the source's main time index must keep future times to
+/// find those records again.
 std::vector<live::TimeIndex>& LiveInputs::event_times(std::int64_t now_us) {
     const std::vector<live::TimeIndex>& exact = times(*plan_.clock);
     auto& capped = progress_.times[input_of(*plan_.clock).topic->first_id() + ".watermark"];
-    // Progress from an earlier version has only the exact times.
+    // Progress saved by an earlier release has only the uncapped times.
     for (std::size_t i = capped.size(); i < exact.size(); ++i) {
         capped.emplace_back();
         if (exact[i].last().newest <= now_us) capped[i].add(exact[i].last());
@@ -178,7 +183,8 @@ std::vector<live::TimeIndex>& LiveInputs::event_times(std::int64_t now_us) {
     return capped;
 }
 
-/// An outlier counts only if the query selects it, and then as the time at which it was written.
+/// A record whose event time is far in the future advances the watermark only if the query selects
+/// it, and then only to its Kafka timestamp.
 void LiveInputs::count_future_records(std::int64_t now_us) {
     const Window& window = *plan_.window;
     const std::string& alias = plan_.sources[*plan_.clock].alias;
@@ -186,7 +192,7 @@ void LiveInputs::count_future_records(std::int64_t now_us) {
     records->select_list[0] = column_named(alias, "_partition");
     records->select_list.push_back(call_of("dlog_micros", column_named(alias, "_timestamp")));
     add_condition(records->where_clause,
-                  expression_of("dlog_micros($1) > " + std::to_string(now_us + kClockSkewMostUs),
+                  expression_of("dlog_micros($1) > " + std::to_string(now_us + kClockSkewMaxUs),
                                 {window.time.get()}));
     keep_new(*records, *plan_.clock);
     const Collected newest =
@@ -198,7 +204,8 @@ void LiveInputs::count_future_records(std::int64_t now_us) {
 }
 
 std::int64_t LiveInputs::advance_watermark(std::int64_t now_us) {
-    // In a backlog, an outlier would make all records late that are still unread.
+    // Skip future records during a backlog: one of them could move the watermark past all unread
+    // records.
     if (has_future_records_ && !is_behind_) count_future_records(now_us);
     const Input& input = input_of(*plan_.clock);
     std::vector<live::TimeIndex>& partitions = event_times(now_us);
@@ -221,7 +228,7 @@ std::optional<std::vector<std::vector<std::string>>> LiveInputs::changed_keys(co
     std::int64_t count = 0;
     for (std::size_t i = 0; i < input.ranges.size(); ++i)
         count += input.ranges[i].end - input.from[i];
-    if (count > kChangesMost) return std::nullopt;
+    if (count > kChangesMax) return std::nullopt;
     std::vector<std::vector<std::string>> keys(input.ranges.size());
     for (std::size_t i = 0; i < keys.size(); ++i) {
         const contract::OffsetRange& range = input.ranges[i];
@@ -231,8 +238,8 @@ std::optional<std::vector<std::vector<std::string>>> LiveInputs::changed_keys(co
                                                  .range = range.part(input.from[i], range.end)});
         while (const auto records = value_or_raise(cursor->next()))
             for (const contract::Record& record : records->all())
-                keys[i].push_back(stand_in_for(record.key).value_or(std::string(record.key)));
-        sort_without_repeats(keys[i]);
+                keys[i].push_back(escaped_key(record.key).value_or(std::string(record.key)));
+        sort_unique(keys[i]);
     }
     return keys;
 }
@@ -250,7 +257,9 @@ bool LiveInputs::read_changed_rows() {
                 log.show(slot + 'b', input.topic, session_.look_up(input.topic, *keys, input.from));
         } catch (const std::exception& thrown) {
             const std::string sqlstate = sqlstate_of(thrown);
-            if (sqlstate == "72000" || sqlstate == "40001") return false;
+            if (sqlstate == sqlstate::kSnapshotTooOld ||
+                sqlstate == sqlstate::kSerializationFailure)
+                return false;
             throw;
         }
         images_[source].after =
@@ -259,7 +268,7 @@ bool LiveInputs::read_changed_rows() {
     return true;
 }
 
-// ---- Variants of a SELECT
+// ---- Rewriting a SELECT to read only the changes
 
 std::string LiveInputs::show(std::size_t source, char slot, const Offsets& firsts, bool is_old) {
     const Input& input = input_of(source);
@@ -293,7 +302,7 @@ bool LiveInputs::keep_since(duckdb::SelectNode& select, std::size_t source, std:
         firsts[i] = times(source)[i].first_offset(time);
         leaves_out |= firsts[i] > input.ranges[i].first;
     }
-    // The topic itself may have column files.
+    // If no record is excluded, read the topic directly, because it may have column files.
     if (!leaves_out && !is_old)
         redirect(select, source, input.topic->name);
     else
@@ -312,8 +321,8 @@ void LiveInputs::narrow_others(duckdb::SelectNode& select, std::size_t source,
     }
 }
 
-/// The change of a join is the sum of each source's change, joined with the sources before it as
-/// they were, and with those behind it as they are.
+/// The delta of a join is the sum, over all sources, of that source's delta joined with the old
+/// state of the preceding sources and the new state of the following ones.
 std::vector<SelectTree> LiveInputs::added(const duckdb::SelectNode& select,
                                           const duckdb::SelectNode* negated) {
     std::vector<SelectTree> variants;
@@ -352,8 +361,8 @@ void LiveInputs::turn_back(duckdb::SelectNode& select, std::size_t source) {
     });
 }
 
-/// A change on the right of a LEFT JOIN also reaches the rows that had no match, or have none now.
-/// In the subquery the alias means the changed rows.
+/// A change on the right of a LEFT JOIN also affects rows that had no match or now have none. In
+/// the subquery, the source's alias refers to the changed rows.
 ExpressionTree LiveInputs::matches_change(std::size_t source) {
     const LiveSource& right = plan_.sources[source];
     const auto exists = [&](const std::string& name) {
@@ -373,7 +382,8 @@ std::vector<SelectTree> LiveInputs::reached(const duckdb::SelectNode& select, bo
     std::vector<SelectTree> variants;
     for (std::size_t source = 0; source < plan_.sources.size(); ++source) {
         const LiveSource& changed = plan_.sources[source];
-        // The old rows have none of a log's new records.
+        // An append-only input's new records cannot affect the previous result, except through an
+        // outer join.
         if (!has_changed(source) || (is_old && changed.is_log() && !changed.outer_condition))
             continue;
         duckdb::SelectNode& variant = *variants.emplace_back(copy_of(select));

@@ -1,4 +1,5 @@
-/// The inputs of one refresh: which records are new, and queries over the rows that these reach.
+/// The inputs of one refresh: finds the new records, and builds queries over the rows that they
+/// affect.
 #pragma once
 
 #include <cstdint>
@@ -7,74 +8,75 @@
 #include <string>
 #include <vector>
 
-#include "streaming/live_plan.h"
-#include "streaming/live_session.h"
 #include "contract/pause.h"
 #include "live/progress.h"
+#include "streaming/live_plan.h"
+#include "streaming/live_session.h"
 
 namespace dlog::duck {
 
-/// It moves `progress` on to the records that the refresh covers. Its arguments outlive it, and its
-/// functions throw. Sources are named by their places in the plan.
+/// The inputs of one refresh. Advances `progress` to the offsets that the refresh covers. The
+/// constructor's arguments must outlive it, and its functions throw on error. A `source` is an
+/// index into the plan's sources, and a "log" is an input without a PRIMARY KEY.
 class LiveInputs {
   public:
-    /// Asks the log where the inputs end.
+    /// Fetches the current offset ranges of the inputs.
     LiveInputs(LiveSession& session, const LivePlan& plan, live::Progress& progress);
     LiveInputs(const LiveInputs&) = delete;
     LiveInputs& operator=(const LiveInputs&) = delete;
     ~LiveInputs() { session_.pinned().hide_parts(); }
 
-    /// Whether records that the rows were computed from are gone: at the start of a log, or at the
-    /// end of any input.
+    /// Whether records that the result was computed from are gone: deleted at the start of a log,
+    /// or truncated at the end of any input.
     [[nodiscard]] bool have_lost_start() const;
     [[nodiscard]] bool have_lost_end() const;
-    /// From now on all records count as new.
-    void begin_anew();
-    /// Lets statements see the inputs, with at most so many new offsets of a log. Afterwards the
-    /// functions below may be called.
-    void pin(std::int64_t records_most);
+    /// Resets the progress, so that all records count as new.
+    void restart_empty();
+    /// Pins the input ranges that statements see, with about `records_max` new offsets per log at
+    /// most. Call it before the functions below.
+    void pin(std::int64_t records_max);
 
     [[nodiscard]] bool is_behind() const { return is_behind_; }
     [[nodiscard]] bool has_changed() const;
     [[nodiscard]] bool has_changed(std::size_t source) const;
     [[nodiscard]] bool is_trimmed() const;
-    /// Returns the ends of the inputs. The next refresh is due when one of them moves.
+    /// Returns the inputs' end offsets. The next refresh is due when one of them changes.
     [[nodiscard]] std::vector<contract::Pause::Watched> watched() const;
 
-    /// Adds the new records to the indexes of times.
+    /// Adds the new records to the indexes that map event times to offsets.
     void read_times(std::int64_t now_us);
-    /// Adds the new records to the partitions' event times, and returns the watermark. Call it
-    /// once, after `read_times`, for a plan with a clock.
+    /// Updates each partition's event time from its new records, and returns the watermark. Call it
+    /// once, after `read_times`, and only if `LivePlan::clock` is set.
     [[nodiscard]] std::int64_t advance_watermark(std::int64_t now_us);
-    /// The oldest time among the source's new records. Returns nothing if none has a time.
+    /// Returns the oldest time among the source's new records, or nullopt if none has a time.
     [[nodiscard]] std::optional<std::int64_t> oldest_new(std::size_t source) const;
-    /// Finds the rows of keyed sources that have changed, as they were and as they are. Returns
-    /// false if they are too many, or if the topic's history does not reach back so far.
+    /// Loads the before and after images of the changed rows of keyed sources. Returns false if
+    /// there are too many, or if the topic no longer has the required history.
     [[nodiscard]] bool read_changed_rows();
 
-    /// Lets the SELECT read only the new records of a log.
+    /// Restricts the SELECT to the new records of an append-only source.
     void keep_new(duckdb::SelectNode& select, std::size_t source);
-    /// Lets it read a log from an offset on before which all records are older than `time`, and
-    /// without the new records if `is_old`. Returns false if that leaves no old record out.
+    /// Restricts the SELECT to the offsets of a log that may hold records at or after `time`. With
+    /// `is_old`, also excludes the new records. Returns false if no old record is skipped.
     bool keep_since(duckdb::SelectNode& select, std::size_t source, std::int64_t time, bool is_old);
 
-    /// Variants of the SELECT that together read each new row of its FROM once. No source with a
-    /// LEFT JOIN may have changed. Changes of keyed sources count only with `negated`, of which
-    /// further variants read each row that has gone.
+    /// Returns copies of the SELECT that together read each new row of its FROM exactly once. No
+    /// source on the right of a LEFT JOIN may have changed. Changes of keyed sources are included
+    /// only if `negated` is given; copies of `negated` then read each removed row.
     std::vector<SelectTree> added(const duckdb::SelectNode& select,
                                   const duckdb::SelectNode* negated = nullptr);
-    /// Variants that together read at least all rows of its FROM that the changes reach, as these
-    /// are now or as they were.
+    /// Returns copies of the SELECT that together read a superset of the FROM rows that the changes
+    /// affect, in their current state or, with `is_old`, in their previous state.
     std::vector<SelectTree> reached(const duckdb::SelectNode& select, bool is_old);
 
   private:
     using Offsets = std::vector<std::int64_t>;
     struct Input {
         contract::TopicPtr topic;
-        PinnedLog::Ranges ranges;  ///< as far as the refresh reads
+        PinnedLog::Ranges ranges;  ///< up to where this refresh reads
         Offsets from;              ///< the first new offset of each partition
     };
-    /// The names by which statements read the changed rows of a keyed source.
+    /// The table names under which statements read the changed rows of a keyed source.
     struct Images {
         std::string before;
         std::string after;
@@ -85,12 +87,13 @@ class LiveInputs {
     [[nodiscard]] std::vector<live::TimeIndex>& event_times(std::int64_t now_us);
     void count_future_records(std::int64_t now_us);
     [[nodiscard]] static bool has_new(const Input& input);
-    /// Returns them by partition, or nothing if they are too many.
+    /// Returns the changed keys by partition, or nullopt if there are too many.
     [[nodiscard]] std::optional<std::vector<std::vector<std::string>>> changed_keys(
         const Input& input);
     std::string show(std::size_t source, char slot, const Offsets& firsts, bool is_old);
     void redirect(duckdb::SelectNode& select, std::size_t source, const std::string& name) const;
-    /// Narrows the other log of an interval join to what the new records of `source` can match.
+    /// In an interval join of two streams, restricts the other stream to the records that the new
+    /// records of `source` can match.
     void narrow_others(duckdb::SelectNode& select, std::size_t source, bool keeps_earlier_old);
     void turn_back(duckdb::SelectNode& select, std::size_t source);
     ExpressionTree matches_change(std::size_t source);
@@ -98,10 +101,10 @@ class LiveInputs {
     LiveSession& session_;
     const LivePlan& plan_;
     live::Progress& progress_;
-    std::map<std::string, Input> inputs_;  ///< by the topic's id
+    std::map<std::string, Input> inputs_;  ///< by topic id
     std::map<std::size_t, std::int64_t> oldest_new_;
-    /// By partition of the clock: the newest time among its new records that counts for the
-    /// watermark.
+    /// For each partition of the source that drives the watermark: the newest event time among its
+    /// new records. A record far in the future counts at most with its Kafka timestamp.
     std::map<std::size_t, std::int64_t> newest_new_;
     bool has_future_records_ = false;
     std::map<std::size_t, Images> images_;

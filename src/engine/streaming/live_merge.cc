@@ -16,14 +16,13 @@
 namespace dlog::duck {
 namespace {
 
-using duckdb::FunctionExpression;
 using duckdb::ParsedExpression;
 
 struct Mergeable {
     std::string_view name;
     /// Combines two values, either of which may be NULL.
     const char* pair;
-    /// Combines many.
+    /// Combines any number of values.
     const char* many;
 };
 
@@ -37,10 +36,11 @@ constexpr std::array kMergeables = {
     Mergeable{"bool_or", "greatest($1, $2)", "max($1)"},
 };
 
-/// The name of a function that has no DISTINCT, no ORDER BY and at most one argument. Else empty.
+/// Returns the function name of a call with no DISTINCT, no ORDER BY and at most one argument, or
+/// "".
 std::string plain_call(const ParsedExpression& expression) {
     if (expression.GetExpressionClass() != duckdb::ExpressionClass::FUNCTION) return {};
-    const auto& call = expression.Cast<FunctionExpression>();
+    const auto& call = expression.Cast<duckdb::FunctionExpression>();
     const bool is_ordered = call.order_bys && !call.order_bys->orders.empty();
     if (call.distinct || is_ordered || call.export_state || call.children.size() > 1) return {};
     return lower_ascii(call.function_name);
@@ -73,7 +73,7 @@ class MergePlanner {
         for (const ExpressionTree& output : select_.select_list)
             replace_parts(outputs.emplace_back(output->Copy()),
                           [&](const ParsedExpression& part) { return merged_value(part); });
-        // Without GROUP BY there is a row even for no records.
+        // Without GROUP BY the result always has one row, so its group is never deleted as empty.
         ExpressionTree is_empty = expression_of("false");
         if (subtracts_ && !groups_.empty())
             is_empty = expression_of("$1 = 0", {merged_state(*expression_of("count(*)")).get()});
@@ -115,7 +115,7 @@ class MergePlanner {
         return select;
     }
 
-    /// Returns null unless each state can be taken back exactly.
+    /// Returns null unless every state can be subtracted exactly.
     SelectTree negate(const MergePlan& plan) const {
         SelectTree select = copy_of(*plan.partials);
         for (std::size_t i = 0; i < states_.size(); ++i) {
@@ -140,7 +140,7 @@ class MergePlanner {
   private:
     static ExpressionTree renamed(const ParsedExpression& call, const char* function) {
         ExpressionTree other = copy_of(call);
-        other->Cast<FunctionExpression>().function_name = function;
+        other->Cast<duckdb::FunctionExpression>().function_name = function;
         return other;
     }
 
@@ -169,7 +169,7 @@ class MergePlanner {
                              {merged_state(*renamed(call, "count")).get(), both.get()});
     }
 
-    /// Returns null for a part that stays as it is.
+    /// Returns the replacement of a subexpression, or null to keep it.
     ExpressionTree merged_value(const ParsedExpression& part) {
         for (std::size_t i = 0; i < groups_.size(); ++i)
             if (is_same_value(*groups_[i], part)) return merged_column("$k", i);
@@ -205,7 +205,7 @@ std::optional<MergePlan> plan_merge(LiveSession& session, const duckdb::SelectNo
     MergePlan plan = planning.make();
     if (plan.partials->select_list.empty()) return std::nullopt;
     auto columns = session.types_of(*plan.partials);
-    // A record cannot tell JSON's null from SQL's.
+    // A stored record cannot distinguish JSON null from SQL NULL.
     if (!columns || std::ranges::any_of(*columns, holds_json)) return std::nullopt;
     plan.state_types.assign(columns->end() - std::ssize(plan.state_names), columns->end());
     if (planning.has_real_sum(plan)) return std::nullopt;
@@ -213,7 +213,7 @@ std::optional<MergePlan> plan_merge(LiveSession& session, const duckdb::SelectNo
     plan.regrouped = planning.regroup(plan.state_types);
     if (subtracts) plan.negated = planning.negate(plan);
     if (subtracts && !plan.negated) return std::nullopt;
-    // Any other aggregate is left as it was, and finds no column here.
+    // An unsupported aggregate was not rewritten, so it fails to bind here.
     duckdb::ColumnDataCollection no_rows(duckdb::Allocator::DefaultAllocator(), *columns);
     const SelectTree trial = copy_of(*plan.merged);
     trial->from_table = as_table(no_rows, "$merged", plan.merged_names);

@@ -1,4 +1,4 @@
-/// Aggregates that take in new records without the old ones: count, sum, min, max, avg, bool_and
+/// Aggregates that can be updated from the new records alone: count, sum, min, max, avg, bool_and
 /// and bool_or.
 #pragma once
 
@@ -6,40 +6,41 @@
 #include <string>
 #include <vector>
 
-#include "streaming/live_session.h"
 #include "duck/sql_trees.h"
+#include "streaming/live_session.h"
 
 namespace dlog::duck {
 
-/// A *state* is an aggregate whose value the group's record keeps. Most are columns of the view.
-/// The others, such as the sum and the count of an average, are further members of the record.
+/// A *state* is an aggregate value stored in the group's record. Most states are columns of the
+/// view. Hidden states, such as the sum and count of an average, are extra JSON members of the
+/// record.
 struct MergePlan {
-    /// Selects the keys and then the states from the query's FROM.
+    /// Selects the grouping keys and then the partial aggregates from the query's FROM.
     SelectTree partials;
-    /// Like `partials` with the opposite signs, for rows that have gone. Null unless all states are
-    /// counts and exact sums. Then `merged` has a last column that is true if the group is empty.
+    /// Like `partials` with negated states, for removed rows. Null unless all states are counts or
+    /// exact sums. If it is set, `merged` has a last column that is true for an empty group.
     SelectTree negated;
-    /// Computes the same columns from several rows of `partials` for each key. It has no FROM.
+    /// Combines several rows of `partials` into one row per key. The caller supplies its FROM.
     SelectTree regrouped;
-    /// Computes the rows of the view: its columns, its keys, and the states that are no column. It
-    /// has no FROM, which needs the columns `merged_names`.
+    /// Computes the view's rows: its columns, its keys and the hidden states. The caller supplies a
+    /// FROM with the columns `merged_names`.
     SelectTree merged;
-    /// The members of the record that hold the states.
+    /// The JSON members of the record that hold the states.
     std::vector<std::string> state_names;
     duckdb::vector<duckdb::LogicalType> state_types;
-    /// The states that are no column, and their members.
+    /// The hidden states, and the names of their JSON members.
     ExpressionTrees hidden;
     std::vector<std::string> hidden_names;
-    /// The columns of `partials`, and behind them the states as the records have them.
+    /// The columns of `partials`, followed by the stored states.
     duckdb::vector<std::string> merged_names;
 };
 
-/// Whether equal values of the type have equal texts, and a text that is read back compares as its
-/// value did. Intervals do not, nor does JSONB: '1 day' is '24 hours', and 1 is 1.0.
+/// Whether equal values of the type have equal text forms, and compare the same after a round trip
+/// through text. Intervals and JSONB do not: '1 day' equals '24 hours', and 1 equals 1.0.
 bool compares_as_text(const duckdb::LogicalType& type);
 
-/// Returns nothing if the grouping SELECT has other aggregates, or HAVING, or if it `subtracts` and
-/// cannot. `names` and `types` are those of its columns.
+/// Returns nullopt if the grouped SELECT has other aggregates or HAVING, or if `subtracts` is set
+/// and a state cannot be subtracted. `names` and `types` describe its columns.
 std::optional<MergePlan> plan_merge(LiveSession& session, const duckdb::SelectNode& select,
                                     const std::vector<std::string>& names,
                                     const duckdb::vector<duckdb::LogicalType>& types,

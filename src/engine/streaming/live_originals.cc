@@ -6,14 +6,14 @@
 #include <utility>
 
 #include "duck/errors.h"
-#include "tables/record_lookup.h"
 #include "tables/record_columns.h"
+#include "tables/record_lookup.h"
 
 namespace dlog::duck {
 namespace {
 
 using contract::NewRecord;
-/// By partition and offset of their inputs.
+/// Maps an input record's partition and offset to the index of an output record.
 using WantedOriginals = std::multimap<std::pair<std::int32_t, std::int64_t>, std::size_t>;
 
 template <class Visit>
@@ -49,7 +49,7 @@ void restore(NewRecord& record, const contract::Record& input) {
     });
 }
 
-/// Takes the first inputs out that one read can cover.
+/// Removes and returns the first input positions that one read can cover.
 WantedOriginals take_neighbours(WantedOriginals& wanted) {
     WantedOriginals near;
     const std::int32_t partition = wanted.begin()->first.first;
@@ -62,7 +62,7 @@ WantedOriginals take_neighbours(WantedOriginals& wanted) {
     return near;
 }
 
-/// Leaves those in `near` whose inputs have gone.
+/// Restores the records in `near`, leaving only the entries whose input was deleted.
 void read_inputs(contract::Log& log, const contract::TopicPtr& topic, WantedOriginals& near,
                  std::vector<NewRecord>& records) {
     const auto [partition, first] = near.begin()->first;

@@ -1,19 +1,19 @@
-/// SQL shows bytes that are no UTF-8 with escapes. A continuous query that passes such a key, value
-/// or header on has to write the bytes, and only the input's record knows them.
+/// SQL displays bytes that are not valid UTF-8 as escapes. A continuous query that passes such a
+/// key, value or header through must write the original bytes, which only the input record has.
 #pragma once
 
 #include <vector>
 
+#include "contract/log.h"
 #include "duck/duckdb.h"
 #include "streaming/live_plan.h"
-#include "contract/log.h"
 
 namespace dlog::duck {
 
-/// `records` were made of `rows`, an answer of a continuous query's `LivePlan::rows`. Each of their
-/// parts that is the text of a part of the input's record gets the bytes of that part. A record is
-/// removed if it needs an input that has been deleted since. Reads nothing if no text has an
-/// escape. Throws.
+/// `records` were encoded from `rows`, a result of a continuous query's `LivePlan::rows`. Replaces
+/// each key, value or header that is the escaped form of part of the input record with the original
+/// bytes. Drops a record whose input is needed but has been deleted. Reads nothing if there are no
+/// escapes. Throws on error.
 void restore_bytes(contract::Log& log, const LivePlan& plan, duckdb::DataChunk& rows,
                    std::vector<contract::NewRecord>& records);
 

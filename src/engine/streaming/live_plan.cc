@@ -8,45 +8,48 @@
 #include <duckdb/planner/expression_iterator.hpp>
 
 #include "base/ascii.h"
+#include "base/assert.h"
 #include "base/bytes.h"
 #include "base/hex.h"
 #include "base/joined.h"
+#include "base/sqlstate.h"
 #include "ddl/syntax.h"
 #include "digest/hash.h"
-#include "tables/column_origins.h"
 #include "duck/errors.h"
-#include "session/group_by.h"
-#include "types/json_fields.h"
-#include "tables/keyed_table.h"
 #include "duck/plan_expressions.h"
-#include "tables/scan_plan.h"
-#include "session/statement.h"
 #include "duck/statement_walk.h"
 #include "live/progress.h"
+#include "session/group_by.h"
+#include "session/statement.h"
+#include "tables/column_origins.h"
+#include "tables/keyed_table.h"
+#include "tables/scan_plan.h"
+#include "types/json_fields.h"
 
 namespace dlog::duck {
 namespace {
 
 using duckdb::ExpressionClass;
 using duckdb::SelectNode;
-using Way = LivePlan::Way;
+using Strategy = LivePlan::Strategy;
 
-constexpr std::int64_t kWindowMostUs = 31 * duckdb::Interval::MICROS_PER_DAY;
-/// A refresh has a query for each source that has changed.
-constexpr std::size_t kSourcesMost = 16;
+constexpr std::int64_t kWindowMaxUs = 31 * duckdb::Interval::MICROS_PER_DAY;
+/// Limits the number of sources, because a refresh runs one query per changed source.
+constexpr std::size_t kSourcesMax = 16;
 
 bool depends_on_time(const duckdb::BoundFunctionExpression& call) {
     const std::string& name = call.function.name;
-    // It is volatile only so that DuckDB does not call it too early.
+    // error() does not depend on the time. It is volatile only so that DuckDB does not call it
+    // early.
     if (name == "error") return false;
-    // DuckDB takes these for constant.
+    // DuckDB treats these functions as constant, although they read the clock.
     if (name.contains("current_") || name == "today" ||
         (name == "age" && call.children.size() == 1))
         return true;
     return call.function.GetStability() != duckdb::FunctionStability::CONSISTENT;
 }
 
-/// The parts of a query, after macros and views were put in.
+/// What a bound plan contains, after macros and views are expanded.
 struct Contents {
     std::size_t scan_count = 0;
     std::size_t aggregate_count = 0;
@@ -59,8 +62,8 @@ struct Contents {
     void add(duckdb::LogicalOperator& plan) {
         if (plan.type == Operator::LOGICAL_GET) {
             const std::string& name = plan.Cast<duckdb::LogicalGet>().function.name;
-            // Statements of a refresh know only the query's inputs.
-            if (name == "dlog_catalog") refuse("a live query cannot read the catalog");
+            // A refresh can see only the query's inputs, so the catalog would be incomplete.
+            if (name == "dlog_catalog") reject("a live query cannot read the catalog");
             const bool is_scan = name == kScanName || name == kKeyedScanName;
             scan_count += is_scan ? 1 : 0;
             is_timed |=
@@ -107,37 +110,39 @@ class LivePlanner {
         }
         plan_.reason = find_obstacle();
         if (plan_.reason.empty() && !plan_changes())
-            plan_.reason = "its groups cannot be told apart by keys";
-        if (plan_.way == Way::kWhole) plan_whole();
+            plan_.reason = "its groups cannot be identified by keys";
+        if (plan_.way == Strategy::kWhole) plan_whole();
+        DLOG_ASSERT(plan_.rows && plan_.sources.empty() == (plan_.way == Strategy::kWhole));
         check_clauses();
         note_inputs(session_.pinned().end_planning());
         return std::move(plan_);
     }
 
   private:
-    /// Throws the error again, with a hint if a topic lacks its schema.
+    /// Rethrows the error, with a hint if an input topic has no schema.
     [[noreturn]] void explain(const std::exception& thrown) {
         contract::Error error = error_from(duckdb::ErrorData(thrown), {});
         for (const contract::TopicPtr& topic : session_.pinned().end_planning())
-            if (error.sqlstate == "42703" && topic->fields.empty() && topic->view.empty())
+            if (error.sqlstate == sqlstate::kUndefinedColumn && topic->fields.empty() &&
+                topic->view.empty())
                 error.hint = "The topic " + topic->name +
                              " declares no columns. `dlog topic infer " + topic->name +
-                             " --apply` finds them in its JSON, and value->>'name' reads a member "
-                             "without that.";
+                             " --apply` infers them from its JSON; value->>'name' reads a field "
+                             "without a schema.";
         raise(error);
     }
 
     void prepare() {
         const auto statement = DuckStatement::prepare(session_.session(), plan_.definition.query);
         if (statement->parsed().type != duckdb::StatementType::SELECT_STATEMENT)
-            raise({.sqlstate = "42601", .message = "a live query is a SELECT"});
-        if (!statement->parameters().empty()) refuse("a live query has no parameters");
+            raise(sqlstate::kSyntaxError, "a live query must be a SELECT");
+        if (!statement->parameters().empty()) reject("a live query cannot have parameters");
         std::set<std::string> taken;
         for (const contract::Column& column : statement->columns()) {
             if (!taken.insert(lower_ascii(column.name)).second)
-                raise({.sqlstate = "42701",
-                       .message = "column \"" + column.name + "\" specified more than once",
-                       .hint = "Give one of them another name with AS."});
+                raise(sqlstate::kDuplicateColumn,
+                      "column \"" + column.name + "\" specified more than once",
+                      "Give one of them another name with AS.");
             plan_.names.push_back(column.name);
         }
         session_.set_plain_names(statement->has_plain_names());
@@ -160,19 +165,21 @@ class LivePlanner {
             plan_.unstorable_column = find_unstorable_column(*planner.plan, planner.types);
             contents_.add(*planner.plan);
         });
-        // A continuous query computes each row once, whatever the time.
+        // A continuous query computes each row only once, so the passing of time does not affect
+        // it.
         plan_.is_timed = contents_.is_timed && !plan_.is_continuous();
     }
 
-    /// Returns why the query has to run as a whole, or an empty text.
+    /// Returns why the query cannot be maintained incrementally, or an empty string.
     std::string find_obstacle() {
         using duckdb::ResultModifierType;
-        if (query_->type != duckdb::QueryNodeType::SELECT_NODE) return "it has UNION or its like";
+        if (query_->type != duckdb::QueryNodeType::SELECT_NODE)
+            return "it has a set operation such as UNION";
         const auto& select = query_->Cast<SelectNode>();
         if (!select.cte_map.map.empty()) return "it has WITH";
         plan_.sources = read_sources(session_, plan_.window ? *plan_.window->records : select);
-        if (plan_.sources.empty() || plan_.sources.size() > kSourcesMost || select.sample)
-            return "its FROM has more than topics with inner and left joins";
+        if (plan_.sources.empty() || plan_.sources.size() > kSourcesMax || select.sample)
+            return "its FROM is not just topics with inner and left joins";
         if (contents_.has_subquery ||
             contents_.scan_count != plan_.sources.size() * (plan_.has_sessions() ? 2 : 1))
             return "it has a subquery";
@@ -187,14 +194,15 @@ class LivePlanner {
         if ((ddl::mentions(text, "_rest") || ddl::mentions(text, "_error")) &&
             !plan_.is_continuous() && !std::ranges::all_of(plan_.sources, &LiveSource::is_log))
             return "it has _rest or _error";
-        if (plan_.is_timed) return "it depends on the clock or on chance";
+        if (plan_.is_timed) return "it depends on the clock or on random values";
         for (const auto& modifier : select.modifiers)
             if (modifier->type == ResultModifierType::DISTINCT_MODIFIER &&
                 (contents_.aggregate_count > 0 ||
                  !modifier->Cast<duckdb::DistinctModifier>().distinct_on_targets.empty()))
                 return "it has DISTINCT ON or DISTINCT over groups";
         find_clock();
-        if (plan_.has_sessions() && !plan_.clock) return "its sessions are not those of one log";
+        if (plan_.has_sessions() && !plan_.clock)
+            return "its session windows are not over a single stream";
         return {};
     }
 
@@ -208,7 +216,7 @@ class LivePlanner {
             plan_.clock = static_cast<std::size_t>(log - sources.begin());
     }
 
-    /// The records that a row is made from tell it apart.
+    /// Returns the keys of an ungrouped row: the identities of its source records.
     ExpressionTrees keys_of_rows() const {
         ExpressionTrees keys;
         for (const LiveSource& source : plan_.sources) {
@@ -218,7 +226,8 @@ class LivePlanner {
                 break;
             }
             if (plan_.is_continuous()) continue;
-            // A stray may have the key of a row in another partition.
+            // A record that a producer wrote to the wrong partition can have the same key as a row
+            // in another partition.
             if (source.is_log() || source.topic->partition_count > 1)
                 keys.push_back(column_named(source.alias, "_partition"));
             keys.push_back(column_named(source.alias, source.is_log() ? "_offset" : "_key"));
@@ -226,14 +235,14 @@ class LivePlanner {
         return keys;
     }
 
-    /// Whether the query begins with the columns of the user's.
+    /// Whether the derived query's first columns have the types of the user's query.
     bool has_own_columns(const duckdb::QueryNode& query) {
         const auto types = session_.types_of(query);
         return types && types->size() >= plan_.types.size() &&
                std::equal(plan_.types.begin(), plan_.types.end(), types->begin());
     }
 
-    /// Returns false if only the whole query can run.
+    /// Plans an incremental refresh. Returns false if only a full recomputation is possible.
     bool plan_changes() {
         SelectTree select = copy_of(query_->Cast<SelectNode>());
         const bool is_distinct =
@@ -241,7 +250,7 @@ class LivePlanner {
         select->modifiers.clear();
         if (is_distinct) select->aggregate_handling = duckdb::AggregateHandling::FORCE_AGGREGATES;
         plan_.is_grouped = is_distinct || contents_.aggregate_count > 0;
-        if (!spell_out_groups(session_.context(), *select)) return false;
+        if (!expand_groups(session_.context(), *select)) return false;
         ExpressionTrees keys = plan_.is_grouped ? ExpressionTrees() : keys_of_rows();
         for (const ExpressionTree& group : select->groups.group_expressions)
             keys.push_back(copy_of(*group));
@@ -282,25 +291,26 @@ class LivePlanner {
 
     void choose_way() {
         const auto may_take_back = [&](const LiveSource& source) {
-            // A continuous query looks rows of tables up, and does not follow their changes.
+            // A continuous query looks up table rows but does not track their changes.
             if (!source.is_log() && plan_.is_continuous()) return false;
             return source.outer_condition || (!source.is_log() && !plan_.subtracts());
         };
         if (plan_.definition.is_final)
             plan_.reason = "a window is computed when it closes";
         else if (std::ranges::any_of(plan_.sources, may_take_back))
-            plan_.reason = "a change of an input can take rows back";
+            plan_.reason = "a change of an input can retract rows";
         else if (plan_.has_sessions())
-            plan_.reason = "sessions can grow together";
+            plan_.reason = "session windows can merge";
         else if (plan_.is_grouped && !plan_.merge)
             plan_.reason = "it has HAVING or an aggregate that needs all values";
-        plan_.way = plan_.reason.empty() ? Way::kMerge : Way::kTouched;
-        // A merge reads no old records, so it needs no index of times.
+        plan_.way = plan_.reason.empty() ? Strategy::kMerge : Strategy::kTouched;
+        // The merge strategy reads no old records, so it needs a time index only to close windows.
         if (plan_.clock && (!plan_.merge || plan_.definition.closes_windows()))
             plan_.sources[*plan_.clock].time = plan_.window->time->Copy();
     }
 
-    /// Rows are told apart by their groups, or else by all their values and a number.
+    /// Plans a full recomputation. A row's key is its group, or else a hash of its values and a
+    /// duplicate number.
     void plan_whole() {
         plan_.sources.clear();
         plan_.merge.reset();
@@ -309,7 +319,7 @@ class LivePlanner {
             !has_modifier(*query_, duckdb::ResultModifierType::DISTINCT_MODIFIER)) {
             SelectTree select = copy_of(query_->Cast<SelectNode>());
             const ExpressionTrees& groups = select->groups.group_expressions;
-            if (spell_out_groups(session_.context(), *select) && !groups.empty() &&
+            if (expand_groups(session_.context(), *select) && !groups.empty() &&
                 !contents_.has_unnest) {
                 plan_.key_count = groups.size();
                 for (const ExpressionTree& group : groups)
@@ -328,43 +338,43 @@ class LivePlanner {
 
     void check_clauses() {
         const live::Definition& definition = plan_.definition;
-        if (plan_.window && plan_.window->size_us > kWindowMostUs)
-            raise({.sqlstate = "22023",
-                   .message = "a window of a live query is at most 31 days long",
-                   .hint = "GROUP BY date_trunc('year', time) groups by the calendar."});
+        if (plan_.window && plan_.window->size_us > kWindowMaxUs)
+            raise(sqlstate::kInvalidParameterValue,
+                  "a window of a live query cannot exceed 31 days",
+                  "GROUP BY date_trunc('year', time) groups by the calendar.");
         const bool has_log = std::ranges::any_of(plan_.sources, &LiveSource::is_log);
         if (plan_.is_continuous() && (!plan_.only_adds() || !has_log))
-            refuse("a continuous query can only add rows for the new records of streams" +
-                       (plan_.way == Way::kWhole ? ", and " + plan_.reason : std::string()),
-                   "CREATE MATERIALIZED VIEW keeps the answer of any query.");
+            reject("a continuous query can only add rows for the new records of streams" +
+                       (plan_.way == Strategy::kWhole ? ", and " + plan_.reason : std::string()),
+                   "CREATE MATERIALIZED VIEW maintains the result of any query.");
         if (!definition.closes_windows()) return;
         if (!plan_.window)
-            refuse("EMIT FINAL and WITHIN need a window in GROUP BY",
+            reject("EMIT FINAL and WITHIN need a window in GROUP BY",
                    "For example: GROUP BY TUMBLE(timestamp, INTERVAL '1' MINUTE)");
         if (!plan_.clock)
-            refuse("windows can close only if their time is that of the query's only stream" +
-                       (plan_.way == Way::kWhole ? ", and " + plan_.reason : std::string()),
-                   "Let a continuous query write the records to a topic, and group that one.");
+            reject("windows can close only if their time comes from the query's only stream" +
+                       (plan_.way == Strategy::kWhole ? ", and " + plan_.reason : std::string()),
+                   "Write the records to a topic with a continuous query, and group that topic.");
         if (plan_.has_sessions() && !definition.is_final)
-            refuse("sessions have EMIT CHANGES without WITHIN, or EMIT FINAL");
+            reject("session windows require EMIT FINAL, or EMIT CHANGES without WITHIN");
         if (definition.within.empty()) return;
         const auto within = duckdb::Parser::ParseExpressionList(definition.within);
-        if (within.size() != 1)
-            raise({.sqlstate = "42601", .message = "WITHIN takes one interval"});
+        if (within.size() != 1) raise(sqlstate::kSyntaxError, "WITHIN takes one interval");
         plan_.within_us = interval_us(session_.context(), *within[0]);
         if (plan_.within_us < 0)
-            raise({.sqlstate = "22023", .message = "WITHIN cannot be negative"});
+            raise(sqlstate::kInvalidParameterValue, "WITHIN cannot be negative");
     }
 
     void note_inputs(const std::vector<contract::TopicPtr>& topics) {
         std::string described = live::definition_text(plan_.definition);
-        // The copy of a view may be ahead of the copies of its inputs, so it is computed anew. A
-        // view with windows goes on instead, or it would lose those whose records are deleted.
-        const bool follows_copies = plan_.window && plan_.way != Way::kWhole;
+        // A mirrored view may be ahead of its mirrored inputs, so it is recomputed. A windowed view
+        // keeps its progress instead, because recomputation would lose the windows whose records
+        // have been deleted.
+        const bool follows_copies = plan_.window && plan_.way != Strategy::kWhole;
         for (const contract::TopicPtr& topic : topics) {
             for (const contract::TopicPtr& other : plan_.inputs)
                 if (other->id != topic->id && other->first_id() == topic->first_id())
-                    refuse("two inputs of the query have the same mirror.origin");
+                    reject("two inputs of the query have the same mirror.origin");
             plan_.named.push_back({.topic = topic->name});
             if (topic->view.empty())
                 plan_.inputs.push_back(topic);
@@ -372,8 +382,8 @@ class LivePlanner {
                 plan_.named.back().view_hash = hex(sha256_of(topic->view)).substr(0, 32);
             described += '\n' + (follows_copies ? topic->first_id() : topic->id) + '\t' +
                          topic->secrecy + '\t' + topic->view;
-            // Windows ignore unused columns and revisions, because a rebuild would lose their
-            // deleted records.
+            // For a windowed view, changes to unused columns or to type decoding must not trigger a
+            // rebuild, which would lose the windows whose records have been deleted.
             for (const contract::Field& field : topic->fields)
                 if (!plan_.clock || field.is_key ||
                     ddl::mentions(plan_.definition.query, field.name))
@@ -393,8 +403,10 @@ class LivePlanner {
 
 }  // namespace
 
-std::string_view LivePlan::way_name() const {
-    return way == Way::kMerge ? "merge" : way == Way::kTouched ? "touched groups" : "whole";
+std::string_view LivePlan::strategy_name() const {
+    return way == Strategy::kMerge     ? "merge"
+           : way == Strategy::kTouched ? "touched groups"
+                                       : "whole";
 }
 
 LivePlan plan_live(LiveSession& session, live::Definition definition) {

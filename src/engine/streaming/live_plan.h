@@ -1,5 +1,5 @@
-/// How a live query is kept up to date: what it reads, what tells its rows apart, and in which of
-/// three ways a refresh finds the rows that have changed.
+/// The maintenance plan of a live query (a materialized view, continuous query or subscription):
+/// its inputs, its row keys and its refresh strategy. `live_refresh.h` describes the algorithm.
 #pragma once
 
 #include <cstdint>
@@ -8,27 +8,28 @@
 #include <string_view>
 #include <vector>
 
+#include "live/definition.h"
+#include "schema/live.h"
+#include "session/windows.h"
 #include "streaming/live_merge.h"
 #include "streaming/live_session.h"
 #include "streaming/live_sources.h"
-#include "session/windows.h"
-#include "live/definition.h"
-#include "schema/live.h"
 
 namespace dlog::duck {
 
 struct LivePlan {
-    enum class Way : std::uint8_t {
-        kMerge,    ///< New rows are added to what is there, and old ones perhaps subtracted.
-        kTouched,  ///< The groups, rows or windows that changes reach are computed again.
-        kWhole,    ///< The query runs again.
+    enum class Strategy : std::uint8_t {
+        kMerge,    ///< Adds new rows to the stored result, and may subtract old ones.
+        kTouched,  ///< Recomputes the groups, rows or windows that the changes affect.
+        kWhole,    ///< Reruns the whole query.
     };
 
     live::Definition definition;
-    /// All that the query names, and those of them that have records.
+    /// All relations that the query names, and those among them that are not SQL views.
     std::vector<schema::LiveInput> named;
     std::vector<contract::TopicPtr> inputs;
-    /// As `live::Progress::shape`.
+    /// A fingerprint of the plan. If it changes, the result is recomputed; see
+    /// `live::Progress::shape`.
     std::int64_t shape = 0;
     std::vector<std::string> names;
     duckdb::vector<duckdb::LogicalType> types;
@@ -36,35 +37,36 @@ struct LivePlan {
     std::vector<std::string> stored_types;
     std::optional<std::size_t> unstorable_column;  ///< see `find_unstorable_column`
 
-    Way way = Way::kWhole;
-    /// Why no cheaper way is possible, without commas.
+    Strategy way = Strategy::kWhole;
+    /// Explains why no cheaper refresh strategy applies. Must not contain commas.
     std::string reason;
-    /// The answer may change while the inputs do not, as with now().
+    /// Whether the result can change while the inputs do not, as with now().
     bool is_timed = false;
 
-    /// Selects the query's columns, then `key_count` columns that tell rows apart, then the hidden
-    /// states of `merge`. For a continuous query the four last columns are the key, the timestamp,
-    /// the partition and the offset of the record that a row is made from, in the first log.
+    /// Selects the query's columns, then `key_count` columns that identify a row, then the hidden
+    /// states of `merge`. For a continuous query, the last four columns are the key, timestamp,
+    /// partition and offset of the row's source record in the first log.
     QueryTree rows;
     std::size_t key_count = 0;
 
-    // The rest is set unless the way is kWhole.
+    // The remaining fields are set unless `way` is kWhole.
 
     std::vector<LiveSource> sources;
     bool is_grouped = false;
-    /// Selects only the keys, of all rows of FROM that pass WHERE. Null if there are none.
+    /// Selects only the keys of all FROM rows that pass WHERE. Null if the plan has no keys.
     SelectTree keys;
     std::optional<MergePlan> merge;
     std::optional<Window> window;
-    /// The only log among the sources, if the window's time is its own.
+    /// The source that drives the watermark. Set if the query has exactly one append-only source,
+    /// the window's time comes from it, and it is not on the right of a LEFT JOIN.
     std::optional<std::size_t> clock;
     std::int64_t within_us = 0;
 
     [[nodiscard]] bool is_continuous() const { return !definition.target.empty(); }
-    /// Changed rows of keyed inputs can be taken out of their groups.
+    /// Whether changed rows of keyed inputs can be subtracted from their groups.
     [[nodiscard]] bool subtracts() const { return merge && merge->negated; }
-    /// Each record only adds rows, and none ever changes.
-    [[nodiscard]] bool only_adds() const { return way == Way::kMerge && !is_grouped; }
+    /// Whether the result is append-only: records add rows, and rows never change.
+    [[nodiscard]] bool only_adds() const { return way == Strategy::kMerge && !is_grouped; }
     [[nodiscard]] bool has_sessions() const {
         return window && window->kind == Window::Kind::kSession;
     }
@@ -72,10 +74,10 @@ struct LivePlan {
         return rows->Cast<duckdb::SelectNode>();
     }
     /// "merge", "touched groups" or "whole".
-    [[nodiscard]] std::string_view way_name() const;
+    [[nodiscard]] std::string_view strategy_name() const;
 };
 
-/// Throws if the query is wrong, or cannot be kept up to date as its clauses ask for.
+/// Throws if the query is invalid, or cannot be maintained as its clauses require.
 LivePlan plan_live(LiveSession& session, live::Definition definition);
 
 }  // namespace dlog::duck

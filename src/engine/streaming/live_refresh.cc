@@ -7,11 +7,12 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/sqlstate.h"
 #include "duck/errors.h"
-#include "types/json_fields.h"
 #include "streaming/live_inputs.h"
 #include "streaming/live_originals.h"
 #include "tables/scan_plan.h"
+#include "types/json_fields.h"
 
 namespace dlog::duck {
 namespace {
@@ -20,11 +21,12 @@ using duckdb::DataChunk;
 using duckdb::SelectNode;
 using KeySet = std::unordered_set<std::string>;
 
-/// If changes reach more keys, the whole query runs: these would have to lie in memory.
-constexpr duckdb::idx_t kReachedMost = 500'000;
-/// Records that come one by one are taken together for so long.
-constexpr std::int64_t kRestLeastMs = 30;
-constexpr std::int64_t kWholeRestLeastMs = 1000;
+/// If the changes affect more keys than this, the whole query runs, since the keys are held in
+/// memory.
+constexpr duckdb::idx_t kReachedMax = 500'000;
+/// The minimum pause between refreshes, which batches records that arrive one by one.
+constexpr std::int64_t kRestMinMs = 30;
+constexpr std::int64_t kWholeRestMinMs = 1000;
 
 std::vector<std::string> keys_of(const std::vector<contract::NewRecord>& records) {
     std::vector<std::string> keys;
@@ -55,10 +57,10 @@ class Refresh {
 
     void run(const RefreshOptions& options, Refreshed& refreshed) {
         const bool is_whole = !options.only_appends && !plan_.definition.is_final && needs_whole();
-        if (is_whole) inputs_.begin_anew();
-        inputs_.pin(is_whole || plan_.way == LivePlan::Way::kWhole || options.skips_records
+        if (is_whole) inputs_.restart_empty();
+        inputs_.pin(is_whole || plan_.way == LivePlan::Strategy::kWhole || options.skips_records
                         ? INT64_MAX
-                        : options.records_most);
+                        : options.records_max);
         progress_.shape = plan_.shape;
         if (has_computed_window_keys() && (is_whole || is_of_other_revision()))
             progress_.key_check = {.revision = live::kSemanticsRevision,
@@ -74,15 +76,16 @@ class Refresh {
         if (has_computed_window_keys()) check_stored_keys();
         if (plan_.definition.closes_windows() && !is_whole) set_late_aside();
         if (plan_.definition.is_final) return write_closed();
-        if (is_whole || plan_.way == LivePlan::Way::kWhole || !write_changes()) write_whole();
+        if (is_whole || plan_.way == LivePlan::Strategy::kWhole || !write_changes()) write_whole();
     }
 
   private:
-    /// Windows stay when retention deletes their records. All else follows its inputs.
-    bool keeps_windows() const { return plan_.window && plan_.way != LivePlan::Way::kWhole; }
+    /// Whether the result keeps its windows after retention deletes their records. All other
+    /// results lose the rows of deleted records.
+    bool keeps_windows() const { return plan_.window && plan_.way != LivePlan::Strategy::kWhole; }
 
-    /// Whether another version may have computed other keys for the same records. The last group
-    /// is the window.
+    /// Whether a grouping key is a computed expression, for which another DLog release may have
+    /// produced different values from the same records. The last grouping expression is the window.
     bool has_computed_window_keys() const {
         if (!keeps_windows() || !plan_.clock || plan_.definition.is_final) return false;
         const ExpressionTrees& groups = plan_.select().groups.group_expressions;
@@ -103,7 +106,8 @@ class Refresh {
                (inputs_.have_lost_start() && !keeps_windows());
     }
 
-    /// Returns false if the whole query has to run, and has changed nothing then.
+    /// Refreshes incrementally. Returns false, with the store unchanged, if the whole query must
+    /// run.
     bool write_changes() {
         bool only_grows = true;
         bool may_merge = plan_.merge.has_value();
@@ -128,7 +132,7 @@ class Refresh {
         return true;
     }
 
-    // ---- Changes of the store
+    // ---- Writing to the store
 
     void add(duckdb::ColumnDataCollection& rows) {
         for (DataChunk& chunk : rows.Chunks()) {
@@ -139,8 +143,8 @@ class Refresh {
         }
     }
 
-    /// Writes the rows that differ from those of the store. `look` may take records out, and
-    /// `offsets` gets those of the rows that were there.
+    /// Writes the rows that differ from the stored ones. `look` may remove records first. `offsets`
+    /// receives the offsets of the stored rows that were found.
     void replace(duckdb::ColumnDataCollection& rows,
                  const std::function<void(std::vector<contract::NewRecord>&)>& look,
                  std::vector<std::int64_t>* offsets = nullptr) {
@@ -158,8 +162,8 @@ class Refresh {
         }
     }
 
-    /// Writes `rows`, which may have a key twice. Removes the rows that have one of the keys in
-    /// `old` from the column `first_key` on, and are not among `rows`.
+    /// Writes `rows`, which may have duplicate keys. Then deletes the stored rows whose keys are in
+    /// `old` (starting at column `first_key`) but not in `rows`.
     void exchange(duckdb::ColumnDataCollection& rows, duckdb::ColumnDataCollection* old,
                   std::size_t first_key = 0) {
         KeySet seen;
@@ -175,7 +179,7 @@ class Refresh {
         }
     }
 
-    // ---- The three ways
+    // ---- The three strategies
 
     void write_whole() {
         QueryTree query = plan_.rows->Copy();
@@ -193,7 +197,7 @@ class Refresh {
         return plan_.subtracts() && !names.empty() && !value.contains('"' + names.back() + "\":");
     }
 
-    /// Returns false, without any change, if a stored group has to be computed again.
+    /// Returns false, with the store unchanged, if a stored group must be recomputed.
     bool merge() {
         const MergePlan& plan = *plan_.merge;
         const SelectTree open = copy_of(*plan.partials);
@@ -227,7 +231,7 @@ class Refresh {
         return true;
     }
 
-    /// Takes the records of groups out that have lost their last row, and removes these groups.
+    /// Deletes the groups that have lost their last row, and removes them from `records`.
     void remove_empty(DataChunk& rows, std::vector<contract::NewRecord>& records,
                       const std::unordered_map<std::string, std::string>& old) {
         duckdb::Vector& is_empty = rows.data.back();
@@ -243,7 +247,7 @@ class Refresh {
         store_.remove(std::move(gone));
     }
 
-    /// Adds to each row the states that the store has for its key. `old` gets these records.
+    /// Appends to each row the stored states for its key. `old` receives the stored records.
     Collected with_old_states(duckdb::ColumnDataCollection& partials,
                               std::unordered_map<std::string, std::string>& old) {
         const MergePlan& plan = *plan_.merge;
@@ -274,25 +278,25 @@ class Refresh {
         return both;
     }
 
-    /// Each row is a group of its own, so the rows that the changes reach are all that is needed.
+    /// Refreshes an ungrouped query, for which only the affected rows need to be recomputed.
     bool write_rows() {
         const Collected rows = session_.run(union_of(inputs_.reached(plan_.select(), false)));
         std::vector<SelectTree> variants = inputs_.reached(*plan_.keys, true);
         const Collected old =
             variants.empty() ? nullptr : session_.run(union_of(std::move(variants)));
-        if (rows->Count() + (old ? old->Count() : 0) > kReachedMost) return false;
+        if (rows->Count() + (old ? old->Count() : 0) > kReachedMax) return false;
         exchange(*rows, old.get());
         return true;
     }
 
-    /// Any superset of the groups that the changes reach would give the right rows.
+    /// Recomputes the affected groups. Any superset of them gives the correct result.
     bool write_groups(bool only_grows) {
         const SelectTree open = copy_of(*plan_.keys);
         keep_open(*open);
         std::vector<SelectTree> variants = inputs_.reached(*open, false);
         std::ranges::move(inputs_.reached(*open, true), back_inserter(variants));
         const Collected touched = session_.run(union_of(std::move(variants)));
-        if (touched->Count() > kReachedMost) return false;
+        if (touched->Count() > kReachedMax) return false;
         if (touched->Count() == 0) return true;
         SelectTree select = copy_of(plan_.select());
         const auto names = numbered_names("$touched", plan_.key_count);
@@ -313,7 +317,7 @@ class Refresh {
 
     // ---- Windows
 
-    /// Leaves the windows that end after the time, or else those that end before or at it.
+    /// Restricts the SELECT to windows that end after `time` if `is_after`, else at or before it.
     void keep_ending(SelectNode& select, bool is_after, std::int64_t time) const {
         if (time == live::kNoTime) return;
         add_condition(plan_.has_sessions() ? select.having : select.where_clause,
@@ -325,12 +329,13 @@ class Refresh {
     void keep_open(SelectNode& select) const { keep_ending(select, true, was_closed_); }
 
     void close_windows(std::int64_t now_us) {
+        DLOG_ASSERT(plan_.window && plan_.clock);
         const std::int64_t watermark = inputs_.advance_watermark(now_us);
         if (watermark != live::kNoTime)
             progress_.closed = std::max(progress_.closed, watermark - plan_.within_us);
     }
 
-    /// Whether a window has ended between the last refresh and this one.
+    /// Whether any window has closed since the previous refresh.
     bool has_closed_some() const {
         if (!plan_.definition.is_final || progress_.closed == was_closed_) return false;
         const std::int64_t slide = plan_.window->slide_us;
@@ -361,7 +366,8 @@ class Refresh {
             store_.set_aside(encoder.encode(session_.context(), chunk));
     }
 
-    /// Returns a time from which on the records make all sessions whole that end after `time`.
+    /// Returns a start time from which the records fully cover all session windows that end after
+    /// `time`.
     std::int64_t start_of_sessions(std::int64_t time) {
         const std::int64_t gap = plan_.window->size_us;
         for (std::int64_t back = 4 * gap; time > live::kNoTime && back < -live::kNoTime / 8;
@@ -373,7 +379,7 @@ class Refresh {
             sessions->select_list.clear();
             sessions->select_list.push_back(
                 expression_of("dlog_micros($1)", {plan_.window->start.get()}));
-            // A session that starts within one gap of the cut may have earlier records.
+            // A session that starts within one gap of the cutoff may have earlier records.
             const Collected cut = session_.run(
                 select_of("SELECT 1 WHERE t < " + std::to_string(time - back + gap) + " LIMIT 1",
                           as_table(std::move(sessions), "s", {"t"})));
@@ -390,7 +396,8 @@ class Refresh {
         return select;
     }
 
-    /// Returns INT64_MAX if no new record has a time. A merge keeps no index of times.
+    /// Returns the oldest event time among the new records, or INT64_MAX if none has one. Runs a
+    /// query, because the merge strategy keeps no time index.
     std::int64_t read_oldest_new_time() {
         SelectTree records = select_of("SELECT 1", table_of(plan_.sources[*plan_.clock]));
         records->select_list[0] = expression_of("min(dlog_micros($1))", {plan_.window->time.get()});
@@ -400,13 +407,13 @@ class Refresh {
         return oldest.IsNull() ? INT64_MAX : oldest.GetValue<std::int64_t>();
     }
 
-    /// Throws if a window that new records reach lacks the group of one of its old records. That
-    /// record was counted under another key, so the group would be split.
+    /// Throws if an old record of an affected window has no stored group. That record was counted
+    /// under a different key, so the group would be split.
     void check_stored_keys() {
         if (progress_.key_check.time <= was_closed_) return;
         const std::int64_t time = std::max(read_oldest_new_time(), was_closed_);
         if (time >= progress_.key_check.time) return;
-        // A changed table may give the old records other keys too.
+        // Skip the check if a joined table changed, which may also change the keys of old records.
         for (std::size_t source = 0; source < plan_.sources.size(); ++source)
             if (source != plan_.clock && inputs_.has_changed(source)) return;
         const std::int64_t start =
@@ -415,15 +422,15 @@ class Refresh {
         for (DataChunk& chunk : old->Chunks())
             if (store_.find(keys_in(chunk, plan_.names.size(), plan_.key_count)).size() <
                 chunk.size())
-                raise({.sqlstate = "55000",
-                       .message =
-                           "an earlier version computed other GROUP BY values for an open window",
-                       .hint = "Save the rows that you need with AT (TIMESTAMP => now()). Then "
-                               "drop the view, and create it again."});
+                raise(
+                    sqlstate::kObjectNotInPrerequisiteState,
+                    "an earlier DLog release computed different GROUP BY values for an open window",
+                    "Save the rows that you need with AT (TIMESTAMP => now()). Then "
+                    "drop the view, and create it again.");
         progress_.key_check.time = time;
     }
 
-    /// A new record makes a session, or makes one longer, or joins two.
+    /// A new record starts a session window, extends one, or merges two.
     void write_sessions() {
         const auto oldest = inputs_.oldest_new(*plan_.clock);
         if (!oldest) return;
@@ -448,7 +455,7 @@ class Refresh {
     LiveStore& store_;
     LiveInputs inputs_;
     RowEncoder encoder_;
-    /// As `Progress::closed` before this refresh.
+    /// The value of `Progress::closed` before this refresh.
     const std::int64_t was_closed_;
 };
 
@@ -456,21 +463,25 @@ class Refresh {
 
 Refreshed refresh(LiveSession& session, const LivePlan& plan, live::Progress progress,
                   LiveStore& store, const RefreshOptions& options) {
-    DLOG_ASSERT(options.records_most > 0 && (!options.only_appends || plan.only_adds()));
+    DLOG_ASSERT(options.records_max > 0 && (!options.only_appends || plan.only_adds()));
     session.check_interrupt();
+    const std::int64_t was_closed = progress.closed;
     Refreshed refreshed{.progress = std::move(progress)};
     Refresh(session, plan, refreshed.progress, store).run(options, refreshed);
+    DLOG_ASSERT(refreshed.progress.closed >= was_closed, refreshed.progress.closed, was_closed);
     return refreshed;
 }
 
-contract::Pause Pace::after(const LivePlan& plan, const Refreshed& refreshed, std::int64_t took_ms) {
+contract::Pause Pace::after(const LivePlan& plan, const Refreshed& refreshed,
+                            std::int64_t took_ms) {
     contract::Pause pause{.watched = refreshed.watched};
     if (!refreshed.has_worked || refreshed.is_behind) return pause;
-    // One long refresh, such as the first, does not hold up the next.
+    // Use the shorter of the last two durations, so that one slow refresh does not delay the next.
     const std::int64_t usual_ms = std::min(took_ms, std::exchange(last_took_ms_, took_ms));
-    pause.least_ms = plan.way == LivePlan::Way::kWhole ? std::max(kWholeRestLeastMs, 4 * usual_ms)
-                                                       : std::max(kRestLeastMs, usual_ms);
-    pause.least_ms = std::min(pause.least_ms, contract::kPauseLeastMostMs);
+    pause.least_ms = plan.way == LivePlan::Strategy::kWhole
+                         ? std::max(kWholeRestMinMs, 4 * usual_ms)
+                         : std::max(kRestMinMs, usual_ms);
+    pause.least_ms = std::min(pause.least_ms, contract::kPauseDelayMaxMs);
     return pause;
 }
 

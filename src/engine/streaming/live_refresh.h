@@ -1,41 +1,66 @@
-/// One refresh of a live query: from the new records of its inputs to the changes of its rows.
+/// Incremental view maintenance for live queries: materialized views, continuous queries and
+/// subscriptions. A refresh turns the inputs' new records into changes of the stored result.
+///
+/// 1. Plan (`live_plan.h`). Choose the row keys and a strategy. Replan when a topic is redefined.
+/// 2. Pin (`live_inputs.h`). Fix each input's offset ranges for all queries of the refresh. The
+///    offsets past `live::Progress` are new. A large backlog of a log takes several refreshes.
+/// 3. Validate. Recompute everything if the plan's shape changed or an input lost records.
+///    Append-only and EMIT FINAL results are never recomputed, and windows survive retention.
+/// 4. Close windows (EMIT FINAL, WITHIN). Advance the watermark, and set late records aside.
+///    EMIT FINAL then writes the windows that have just closed, and skips step 5.
+/// 5. Apply the changes with the cheapest strategy that the changed inputs allow:
+///    - Merge: run the query on the delta of its FROM. Append the rows, or add the partial
+///      aggregates to each group's stored states and subtract those of removed rows.
+///    - Touched: recompute the rows, groups or session windows that the changes affect, and
+///      delete those that no longer exist.
+///    - Whole: rerun the query and write the difference. This is also the fallback if too many
+///      keys changed, or if a keyed input no longer has the history of its old rows.
+/// 6. Commit, in the caller. A view writes the changes and the new progress atomically
+///    (`materialized_view.h`). A subscription keeps both in memory.
+///
+/// Invariants:
+/// - The stored rows are the query's result at the offsets in the progress, except that closed
+///   windows and appended rows never change, and that windows outlive their records.
+/// - A strategy that falls back to another one does so before it changes a stored row.
+/// - A refresh never decreases `Progress::closed`. Only a plan with a clock closes windows.
+/// - A refresh that throws leaves the caller's progress unchanged, because it works on a copy.
 #pragma once
 
 #include <cstdint>
 #include <vector>
 
+#include "contract/pause.h"
+#include "live/progress.h"
 #include "streaming/live_plan.h"
 #include "streaming/live_rows.h"
 #include "streaming/live_session.h"
-#include "contract/pause.h"
-#include "live/progress.h"
 
 namespace dlog::duck {
 
 struct RefreshOptions {
-    /// The rows that were written are never taken back, not even if their records are deleted.
+    /// Written rows are never retracted, even if their source records are deleted.
     bool only_appends = false;
-    /// The most offsets of one log that are read, unless the whole query runs.
-    std::int64_t records_most = 1'000'000;
-    /// For a query that `only_appends`: the records that are there count as read.
+    /// The maximum number of offsets read from one log, unless the whole query runs.
+    std::int64_t records_max = 1'000'000;
+    /// With `only_appends`: marks the existing records as read without processing them.
     bool skips_records = false;
 };
 
 struct Refreshed {
     live::Progress progress;
     bool has_worked = false;
-    /// The inputs had more records than one refresh takes.
+    /// Whether the inputs had more new records than one refresh processes.
     bool is_behind = false;
     std::vector<contract::Pause::Watched> watched = {};
 };
 
-/// Changes the store from the answer at `progress` to that at the returned progress. Throws. All
-/// queries have run before the first change, unless the plan only adds rows.
+/// Updates the store from the result at `progress` to the result at the returned progress. All
+/// queries run before the first change of a row, unless the plan only adds rows. Throws on error.
 Refreshed refresh(LiveSession& session, const LivePlan& plan, live::Progress progress,
                   LiveStore& store, const RefreshOptions& options);
 
-/// Decides how long a live query rests between two refreshes, so that it takes at most half of a
-/// core, and a fifth if it runs as a whole.
+/// Chooses the pause between refreshes, so that a live query uses at most half of a CPU core, or a
+/// fifth if it is fully recomputed each time.
 class Pace {
   public:
     contract::Pause after(const LivePlan& plan, const Refreshed& refreshed, std::int64_t took_ms);
@@ -44,7 +69,7 @@ class Pace {
     std::int64_t last_took_ms_ = 0;
 };
 
-/// For durations. Only differences have a meaning.
+/// A monotonic clock in milliseconds, for measuring durations.
 std::int64_t steady_ms();
 
 }  // namespace dlog::duck

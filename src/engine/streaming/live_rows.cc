@@ -5,9 +5,9 @@
 
 #include "base/row_key.h"
 #include "duck/errors.h"
+#include "duck/vectors.h"
 #include "tables/row_records.h"
 #include "tables/scan_plan.h"
-#include "duck/vectors.h"
 
 namespace dlog::duck {
 namespace {
@@ -15,7 +15,7 @@ namespace {
 using duckdb::idx_t;
 using duckdb::LogicalType;
 
-/// The cells of any column as texts.
+/// A column of any type, cast to strings.
 class CastTexts {
   public:
     CastTexts(duckdb::Vector& vector, idx_t count)
@@ -40,7 +40,7 @@ void copy_headers(duckdb::Vector& maps, std::vector<contract::NewRecord>& record
             duckdb::ListVector::GetData(maps)[row].length == 0)
             continue;
         add_headers(records[row], maps.GetValue(row));
-        // These were meant for the input's log. The target's would take them as conditions.
+        // Drop DLog's control headers, which the target's log would treat as write conditions.
         std::erase_if(records[row].headers,
                       [](const auto& header) { return header.first.starts_with("dlog-"); });
     }
@@ -64,7 +64,7 @@ std::vector<std::string> keys_in(duckdb::DataChunk& rows, std::size_t first, std
         const CastTexts texts(rows.data[column], rows.size());
         for (idx_t row = 0; row < rows.size(); ++row) {
             auto text = texts.at(row);
-            // SQL has both zeros in one group.
+            // SQL groups -0.0 with 0.0.
             if (is_number && text == "-0.0") text = "0.0";
             if (count == 1)
                 keys[row] = !text                     ? "\\N"
@@ -93,7 +93,8 @@ RowEncoder::RowEncoder(const LivePlan& plan)
 }
 
 RowEncoder::RowEncoder(const std::vector<contract::Field>& fields)
-    : key_count_(static_cast<std::size_t>(std::ranges::count_if(fields, &contract::Field::is_key))) {
+    : key_count_(
+          static_cast<std::size_t>(std::ranges::count_if(fields, &contract::Field::is_key))) {
     for (std::size_t i = 0; i < fields.size(); ++i) add_member(fields[i].name, i);
 }
 
@@ -122,7 +123,7 @@ void RowEncoder::add_record_parts(const LivePlan& plan) {
             add_member(plan.names[i], i);
     }
     if (parts_->value.has_value() == !members_.empty())
-        refuse("a continuous query selects either the whole value of its records, or columns");
+        reject("a continuous query must select either the record value or columns, but not both");
 }
 
 void RowEncoder::set_record_parts(duckdb::DataChunk& rows,
@@ -143,7 +144,7 @@ void RowEncoder::set_record_parts(duckdb::DataChunk& rows,
 }
 
 std::vector<contract::NewRecord> RowEncoder::encode(duckdb::ClientContext& context,
-                                                  duckdb::DataChunk& rows) {
+                                                    duckdb::DataChunk& rows) {
     std::vector<contract::NewRecord> records(rows.size());
     if (parts_) {
         set_record_parts(rows, records);

@@ -5,19 +5,19 @@
 #include <utility>
 
 #include "duck/errors.h"
-#include "types/json_column.h"
-#include "tables/keyed_rows.h"
+#include "duck/vectors.h"
 #include "operators/keyed_scan.h"
-#include "session/retries.h"
-#include "tables/row_records.h"
+#include "session/conflict_retries.h"
 #include "session/running_query.h"
 #include "session/statement.h"
-#include "duck/vectors.h"
+#include "tables/keyed_rows.h"
+#include "tables/row_records.h"
+#include "types/json_column.h"
 
 namespace dlog::duck {
 namespace {
 
-/// Collects the rows that a lookup finds one by one, and writes them chunk by chunk.
+/// Collects the rows of a lookup one by one, and encodes them a chunk at a time.
 class ImageWriter {
   public:
     /// Rows have the table's own columns, then those of `kParts`.
@@ -106,7 +106,7 @@ LiveSession::LiveSession(DuckSession& outer, std::shared_ptr<contract::Log> log)
       session_(outer.open_inner(pinned_)) {}
 
 void LiveSession::check_interrupt() {
-    // DuckDB also sets its own flag when a query fails.
+    // Clear DuckDB's flag, which a failed query also sets.
     context().ClearInterrupt();
     if (session_->was_ever_interrupted()) throw duckdb::InterruptException();
 }
@@ -136,7 +136,7 @@ std::optional<duckdb::vector<duckdb::LogicalType>> LiveSession::types_of(
 Collected LiveSession::run(QueryTree query) {
     session_->state().has_plain_names = has_plain_names_;
     session_->state().is_describing = false;
-    session_->state().read_views.clear();
+    session_->state().read_stores.clear();
     check_interrupt();
     duckdb::QueryParameters parameters;
     parameters.memory_type = duckdb::QueryResultMemoryType::BUFFER_MANAGED;
@@ -145,7 +145,7 @@ Collected LiveSession::run(QueryTree query) {
     if (result && !result->HasError())
         return result->Cast<duckdb::MaterializedQueryResult>().TakeCollection();
     const duckdb::ErrorData error = result ? result->GetErrorObject() : pending->GetErrorObject();
-    session_->forget_damaged_views(error);
+    session_->discard_corrupt_stores(error);
     error.Throw();
 }
 
@@ -158,7 +158,7 @@ std::vector<RowImage> LiveSession::look_up(const contract::TopicPtr& topic,
     session_->state().is_describing = false;
     read_in_transaction(*session_, [&] {
         KeyedTable* const table = find_keyed_table(context(), "", topic->name);
-        if (table == nullptr) refuse('"' + topic->name + "\" cannot be read as a table");
+        if (table == nullptr) reject('"' + topic->name + "\" cannot be read as a table");
         ImageWriter writer(context(), *table);
         std::optional<PointInTime> at;
         if (!version.empty()) at = {.is_offset = true, .offsets = version};
@@ -166,7 +166,7 @@ std::vector<RowImage> LiveSession::look_up(const contract::TopicPtr& topic,
             if (keys[i].empty()) continue;
             const auto partition = static_cast<std::int32_t>(i);
             RowLookup lookup = open_lookup(context(), *table, writer.places(), at, {&partition, 1});
-            lookup.include_misfits();
+            lookup.include_invalid_keys();
             lookup.search_keys(
                 {keys[i].begin(), keys[i].end()},
                 [&](duckdb::DataChunk& rows, duckdb::idx_t row) { writer.add(rows, row); });

@@ -29,7 +29,7 @@ const std::string& alias_of(const duckdb::BaseTableRef& table) {
     return table.alias.empty() ? table.table_name : table.alias;
 }
 
-/// A column of a source, to which a constant time may be added.
+/// A column of a source, plus an optional constant interval.
 struct Moment {
     std::size_t source = 0;
     const ParsedExpression* column = nullptr;
@@ -86,7 +86,8 @@ class SourceReader {
         return true;
     }
 
-    /// The first source from this one on that declares the column. All have the hidden ones.
+    /// Returns the first source from `first` on that declares the column. All sources have the
+    /// system columns.
     const LiveSource& owner_of(const std::string& column, std::size_t first) const {
         for (std::size_t i = first; i < sources_.size(); ++i)
             if (sources_[i].topic->find_field(column) != nullptr) return sources_[i];
@@ -112,7 +113,8 @@ class SourceReader {
         return std::nullopt;
     }
 
-    /// Each record of one log would meet each of the other, for ever.
+    /// Rejects a cross join of two logs, in which every record would match every other without
+    /// bound.
     void check_tied() const {
         std::vector<std::size_t> sets(sources_.size());
         std::iota(sets.begin(), sets.end(), 0);
@@ -128,13 +130,13 @@ class SourceReader {
         for (std::size_t i = 0; i < sources_.size(); ++i)
             for (std::size_t k = 0; k < i; ++k)
                 if (sources_[i].is_log() && sources_[k].is_log() && sets[i] != sets[k])
-                    refuse("a live query cannot have a cross join of the streams \"" +
+                    reject("a live query cannot have a cross join of the streams \"" +
                                sources_[k].alias + "\" and \"" + sources_[i].alias + '"',
                            "Join them by a key and within an interval: ON a.id = b.id AND "
                            "b.timestamp BETWEEN a.timestamp AND a.timestamp + INTERVAL '1' HOUR");
     }
 
-    /// Integers count milliseconds, as they do in windows.
+    /// An integer means milliseconds, as in windows.
     std::optional<std::int64_t> shift_of(const ParsedExpression& constant) const {
         try {
             const duckdb::Value value = constant_value(session_.context(), constant);
@@ -166,7 +168,7 @@ class SourceReader {
         SelectTree select = select_of("SELECT 1", table_of(source));
         select->select_list[0] = copy_of(*moment.column);
         const auto types = session_.types_of(*select);
-        // A number that is added to a date counts days.
+        // DATE is excluded, because an integer added to a date means days.
         return types &&
                (types->at(0).IsIntegral() || types->at(0).ToString().starts_with("TIMESTAMP"));
     }
@@ -200,7 +202,8 @@ class SourceReader {
 
     LiveSession& session_;
     std::vector<LiveSource> sources_;
-    /// The parts of ON and WHERE between their ANDs. That of a LEFT JOIN does not hold in all rows.
+    /// The conjuncts of ON and WHERE, and whether each holds for all rows (those of a LEFT JOIN do
+    /// not).
     std::vector<std::pair<ExpressionTree, bool>> conditions_;
 };
 
@@ -223,7 +226,7 @@ void change_source(duckdb::TableRef& from, const LiveSource& source,
         change_source(*from.Cast<duckdb::JoinRef>().left, source, change);
         change_source(*from.Cast<duckdb::JoinRef>().right, source, change);
     } else if (from.type == TableReferenceType::SUBQUERY) {
-        // The only subqueries are those that find sessions.
+        // The only subqueries are those generated for session windows.
         auto& select = from.Cast<duckdb::SubqueryRef>().subquery->node->Cast<duckdb::SelectNode>();
         change_source(*select.from_table, source, change);
     } else if (from.type == TableReferenceType::BASE_TABLE) {

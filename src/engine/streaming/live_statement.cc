@@ -7,19 +7,19 @@
 
 #include "base/result.h"
 #include "base/sql_reader.h"
+#include "base/sqlstate.h"
+#include "commands/ddl_statement.h"
+#include "contract/client.h"
+#include "ddl/syntax.h"
 #include "ddl/tables.h"
 #include "ddl/views.h"
-#include "ddl/syntax.h"
-#include "tables/column_origins.h"
-#include "commands/ddl_statement.h"
 #include "duck/errors.h"
-#include "streaming/materialized_view.h"
-#include "streaming/live_rows.h"
 #include "duck/missing_entries.h"
-#include "session/statement.h"
-#include "contract/client.h"
 #include "schema/live.h"
-#include "schema/sql_parts.h"
+#include "session/statement.h"
+#include "streaming/live_rows.h"
+#include "streaming/materialized_view.h"
+#include "tables/column_origins.h"
 
 namespace dlog::duck {
 namespace {
@@ -29,26 +29,28 @@ using contract::TopicPtr;
 using ParameterValues = std::span<const std::optional<std::string>>;
 using ResultRowsPtr = std::unique_ptr<contract::Rows>;
 
-/// Views over a view find the rows as they were by its history.
+/// A view keeps an hour of history, because views over it read its previous rows.
 constexpr const char* kHistoryMs = "3600000";
-/// A view that moves reports once a second, and one that rests once a minute.
-constexpr std::int64_t kReportLeastMs = 900;
-constexpr std::int64_t kReportMostMs = 60'000;
+/// An active view reports its progress once a second, and an idle one once a minute.
+constexpr std::int64_t kReportMinMs = 900;
+constexpr std::int64_t kReportMaxMs = 60'000;
 
 void notice(DuckSession& session, std::string message) {
     if (contract::Client* const client = session.state().client)
-        client->notice({.sqlstate = "00000", .message = std::move(message)});
+        client->notice(
+            {.sqlstate = sqlstate::kSuccessfulCompletion, .message = std::move(message)});
 }
 
-/// Returns when the view has all records that are there now.
+/// Returns once the view has caught up with its inputs.
 void refresh_until_current(DuckSession& session, TopicPtr topic) {
-    KeptView view(session, std::move(topic));
+    MaterializedView view(session, std::move(topic));
     for (bool is_done = false; !is_done;) {
         try {
             is_done = view.refresh_once();
         } catch (const std::exception& thrown) {
-            // The node that leads the view ends the transaction, if it is not its own.
-            if (sqlstate_of(thrown) != "55006") throw;
+            // Retry, because the leader of the view's topic will end the open transaction of
+            // another node.
+            if (sqlstate_of(thrown) != sqlstate::kObjectInUse) throw;
         }
         if (!is_done) std::this_thread::sleep_for(std::chrono::milliseconds(view.pause().least_ms));
     }
@@ -64,7 +66,8 @@ class Reports final : public contract::Rows {
 
     Result<const contract::Chunk*> next() override {
         try {
-            // A chunk without rows follows each report, since only that one leads to the pause.
+            // Follow each report with an empty chunk, because the caller pauses only after an empty
+            // chunk.
             if (std::exchange(chunk_.row_count, 0) > 0) return &chunk_;
             (void)view_.refresh_once();
             if (view_.has_refreshed()) report();
@@ -77,10 +80,11 @@ class Reports final : public contract::Rows {
     const contract::Pause* pause() const override { return &view_.pause(); }
 
   private:
-    /// `dlog view describe` reads it from the offsets of the view's group.
+    /// `dlog view describe` reads this note from the committed offsets of the view's consumer
+    /// group.
     std::string note() const {
         const live::Progress& progress = view_.progress();
-        std::string text = "refresh=" + std::string(view_.plan().way_name()) +
+        std::string text = "refresh=" + std::string(view_.plan().strategy_name()) +
                            ";because=" + view_.plan().reason +
                            ";missed=" + std::to_string(progress.missed);
         if (view_.plan().definition.closes_windows())
@@ -91,7 +95,7 @@ class Reports final : public contract::Rows {
     }
 
     void report() {
-        if (steady_ms() - reported_at_ms_ < kReportLeastMs) return;
+        if (steady_ms() - reported_at_ms_ < kReportMinMs) return;
         const std::string text = note();
         std::vector<std::string> cells;
         for (const TopicPtr& input : view_.plan().inputs) {
@@ -102,7 +106,7 @@ class Reports final : public contract::Rows {
                                            std::to_string(covered->second[i].end), text});
         }
         if (cells.empty()) cells = {"-", "0", "0", text};
-        if (cells == cells_ && steady_ms() - reported_at_ms_ < kReportMostMs) return;
+        if (cells == cells_ && steady_ms() - reported_at_ms_ < kReportMaxMs) return;
         reported_at_ms_ = steady_ms();
         cells_ = std::move(cells);
         columns_.assign(kColumns.size(), {});
@@ -112,7 +116,7 @@ class Reports final : public contract::Rows {
         for (const auto& column : columns_) chunk_.columns.push_back({.data = column.data()});
     }
 
-    KeptView view_;
+    MaterializedView view_;
     std::int64_t reported_at_ms_ = INT64_MIN / 2;
     std::vector<std::string> cells_;  ///< row by row
     std::vector<std::vector<std::string_view>> columns_;
@@ -148,15 +152,16 @@ class RefreshStatement final : public contract::Statement {
             }
             if (topic == nullptr)
                 raise_missing(log, name_,
-                              {.sqlstate = "42P01",
+                              {.sqlstate = sqlstate::kUndefinedTable,
                                .message = "relation " + ddl::quoted(name_) + " does not exist"},
                               {});
             if (!topic->is_live())
-                raise({.sqlstate = "42809",
-                       .message = ddl::quoted(name_) + " is not a materialized view"});
+                raise(sqlstate::kWrongObjectType,
+                      ddl::quoted(name_) + " is not a materialized view");
             if (is_endless_) return std::make_unique<Reports>(session_, std::move(topic));
             refresh_until_current(session_, topic);
-            // Without the right to do this, the node does it at its next attempt.
+            // Clear the stored error. If the user lacks the privilege, the node clears it at its
+            // next attempt.
             if (!topic->live.error.empty())
                 (void)log.alter(topic,
                                 {.settings = {{std::string(schema::kLiveErrorSetting), ""}}});
@@ -185,7 +190,7 @@ bool take_data_clause(std::string_view& text) {
 
 class CreateStatement final : public contract::Statement {
   public:
-    /// `text` is what stands behind VIEW or QUERY.
+    /// `text` is the rest of the statement after VIEW or QUERY.
     CreateStatement(DuckSession& session, std::string_view text, bool is_continuous)
         : session_(session), text_(text), is_continuous_(is_continuous) {}
 
@@ -208,8 +213,8 @@ class CreateStatement final : public contract::Statement {
                 refresh_until_current(session_, std::move(topic));
             return std::make_unique<NoRows>(0);
         });
-        // As in PostgreSQL, a view whose query fails is not made. If this fails too, it shows as
-        // broken.
+        // As in PostgreSQL, no view remains if its query fails. If the drop fails too, the view
+        // shows as broken.
         if (!filled)
             (void)run_ddl(session_, {.tag = tag()}, [&](ddl::Database& database) -> ddl::Done {
                 DLOG_TRY_ASSIGN(const TopicPtr topic, database.find(name_));
@@ -234,10 +239,10 @@ class CreateStatement final : public contract::Statement {
             if (known != nullptr) definition.target = known->name;
         }
         if (definition.target.empty() == is_continuous_)
-            return ddl::fail(
-                "42601",
-                is_continuous_ ? "a continuous query needs INTO and a topic" : "a view has no INTO",
-                "CREATE CONTINUOUS QUERY name INTO topic AS SELECT ...");
+            return ddl::fail(sqlstate::kSyntaxError,
+                             is_continuous_ ? "a continuous query needs INTO and a topic"
+                                            : "a view cannot have INTO",
+                             "CREATE CONTINUOUS QUERY name INTO topic AS SELECT ...");
         return definition;
     }
 
@@ -249,7 +254,7 @@ class CreateStatement final : public contract::Statement {
             const contract::Error error = error_from(duckdb::ErrorData(thrown), {});
             if (!names_itself || error.message != "table " + name_ + " does not exist") throw;
         }
-        raise({.sqlstate = "42P17", .message = ddl::quoted(name_) + " would read its own rows"});
+        raise(sqlstate::kInvalidObjectDefinition, ddl::quoted(name_) + " would read its own rows");
     }
 
     ddl::Done create(ddl::Database& database) {
@@ -258,22 +263,23 @@ class CreateStatement final : public contract::Statement {
         const bool is_optional = reader.take({"if", "not", "exists"});
         DLOG_TRY_ASSIGN(name_, ddl::read_relation(reader));
         if (reader.peek().is_sign('('))
-            return ddl::refuse("a materialized view takes the names of its columns from its query",
-                               "Name them there with AS.");
+            return ddl::reject("a materialized view cannot have a column list",
+                               "Name the columns in the query with AS.");
         ddl::Settings settings;
         if (reader.take({"with"})) {
             DLOG_TRY_ASSIGN(settings, ddl::read_settings(database, reader));
         }
         if (ddl::Done is_free = ddl::check_free(database, name_); !is_free) {
-            if (!is_optional || is_free.error().sqlstate != "42P07") return is_free;
+            if (!is_optional || is_free.error().sqlstate != sqlstate::kDuplicateTable)
+                return is_free;
             database.notice(is_free.error().message + ", skipping");
             return {};
         }
         DLOG_TRY_ASSIGN(live::Definition definition, read_definition(database, reader));
-        // The transaction may have made the inputs.
+        // Use the transaction's log, because the transaction may have created the inputs.
         contract::Log& log = log_of(session_.context());
-        LiveSession session(session_,
-                            std::shared_ptr<contract::Log>(&log, [](contract::Log* /*borrowed*/) {}));
+        LiveSession session(
+            session_, std::shared_ptr<contract::Log>(&log, [](contract::Log* /*borrowed*/) {}));
         const LivePlan plan = plan_of(session, std::move(definition));
         if (!plan.inputs.empty()) DLOG_TRY(log.ranges(plan.inputs));
         check_keepable(log, name_, plan);
@@ -297,8 +303,8 @@ class CreateStatement final : public contract::Statement {
         settings.emplace("model", "table");
         for (const auto& [name, value] : settings)
             if (asked.contains(name) && asked.at(name) != value)
-                return ddl::refuse("a materialized view chooses its setting " + name +
-                                   " by itself");
+                return ddl::reject("the setting " + name +
+                                   " of a materialized view cannot be changed");
         settings.merge(asked);
         settings.merge(
             ddl::Settings{{"min.compaction.lag.ms", kHistoryMs}, {"segment.ms", kHistoryMs}});
@@ -313,35 +319,36 @@ class CreateStatement final : public contract::Statement {
             {.name = name_, .fields = fields_of(plan), .settings = std::move(settings)});
     }
 
-    /// The settings are those of the target, if the statement makes it.
+    /// `settings` apply to the target topic, if this statement creates it.
     ddl::Done create_query(ddl::Database& database, const LivePlan& plan,
                            ddl::Settings settings) const {
         const std::string& name = plan.definition.target;
         if (name == name_)
-            return ddl::fail("42P07", "a continuous query and its target need different names");
+            return ddl::fail(sqlstate::kDuplicateTable,
+                             "a continuous query and its target need different names");
         std::vector<contract::Field> fields = fields_of(plan);
         DLOG_TRY_ASSIGN(const TopicPtr target, database.find(name));
         if (target == nullptr)
             DLOG_TRY(database.create(
                 {.name = name, .fields = std::move(fields), .settings = std::move(settings)}));
         else if (!settings.empty())
-            return ddl::refuse("WITH has the settings of a new topic, and " + ddl::quoted(name) +
-                               " exists");
+            return ddl::reject("WITH applies only to a new topic, but " + ddl::quoted(name) +
+                               " already exists");
         return database.create({.name = name_, .fields = {}, .settings = live_settings(plan)});
     }
 
     DuckSession& session_;
     const std::string text_;
     const bool is_continuous_;
-    // The last run has found these.
+    // The name of the view or query, set by the last execution.
     std::string name_;
-    bool is_filled_ = false;  ///< The statement waits for the view's first rows.
+    bool is_filled_ = false;  ///< Whether the statement waits for the initial refresh.
 };
 
 }  // namespace
 
 std::unique_ptr<contract::Statement> prepare_live_statement(DuckSession& session,
-                                                          const std::string& text) {
+                                                            const std::string& text) {
     SqlReader reader(text);
     const bool creates = reader.take({"create"});
     if (!creates && !reader.take({"refresh"})) return nullptr;
@@ -349,7 +356,7 @@ std::unique_ptr<contract::Statement> prepare_live_statement(DuckSession& session
     const bool is_continuous = reader.take({"continuous", "query"});
     if (!is_continuous && !reader.take({"materialized", "view"})) return nullptr;
     session.expect_no_failure();
-    if (replaces) refuse("OR REPLACE would delete a topic", "Drop it first.");
+    if (replaces) reject("OR REPLACE is not supported: it would delete a topic", "Drop it first.");
     if (creates)
         return std::make_unique<CreateStatement>(session, ddl::rest_of(reader), is_continuous);
     return std::make_unique<RefreshStatement>(

@@ -1,7 +1,7 @@
-/// CREATE and REFRESH of materialized views and continuous queries. `ddl/views.h` drops them.
+/// CREATE and REFRESH of materialized views and continuous queries. DROP is in `ddl/views.h`.
 ///
-/// The node keeps a view up to date by `REFRESH MATERIALIZED VIEW name CONTINUOUSLY`, which has no
-/// end. Its rows say now and then how far each partition of the inputs was read.
+/// The node maintains a view by running `REFRESH MATERIALIZED VIEW name CONTINUOUSLY`, which never
+/// ends. Its rows periodically report how far each input partition has been read.
 #pragma once
 
 #include <memory>
@@ -13,8 +13,8 @@ namespace dlog::duck {
 
 class DuckSession;
 
-/// Null if the text is another statement. Throws.
+/// Returns null for any other kind of statement. Throws on error.
 std::unique_ptr<contract::Statement> prepare_live_statement(DuckSession& session,
-                                                          const std::string& text);
+                                                            const std::string& text);
 
 }  // namespace dlog::duck

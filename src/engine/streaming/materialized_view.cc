@@ -5,13 +5,15 @@
 #include <set>
 #include <utility>
 
+#include "base/assert.h"
+#include "base/sqlstate.h"
 #include "ddl/syntax.h"
 #include "duck/errors.h"
+#include "duck/vectors.h"
+#include "schema/live.h"
 #include "streaming/live_rows.h"
 #include "tables/scan_plan.h"
 #include "tables/table.h"
-#include "duck/vectors.h"
-#include "schema/live.h"
 
 namespace dlog::duck {
 namespace {
@@ -19,23 +21,22 @@ namespace {
 using contract::NewRecord;
 using contract::TopicPtr;
 
-/// A refresh waits so long before it tries again, if another session was faster.
+/// The retry delay when another session is refreshing the view.
 constexpr std::int64_t kTurnPauseMs = 20;
-/// A transaction of another node that is open for longer is most likely that of a dead one.
-constexpr std::int64_t kRefusedMostMs = 1000;
-/// A continuous query that finds no rows writes its progress so often.
-constexpr std::int64_t kQuietMostMs = 10'000;
+/// Another node's transaction that stays open longer than this probably belongs to a crashed node.
+constexpr std::int64_t kRejectedMaxMs = 1000;
+/// A continuous query that produces no rows writes its progress at this interval.
+constexpr std::int64_t kQuietMaxMs = 10'000;
 
 [[noreturn]] void stop(std::string message, std::string hint) {
-    raise({.sqlstate = "55000", .message = std::move(message), .hint = std::move(hint)});
+    raise(sqlstate::kObjectNotInPrerequisiteState, std::move(message), std::move(hint));
 }
 
-/// A topic whose name differs in capitals may be a stranger's.
+/// Matches case-sensitively, because a topic whose name differs in case may belong to another user.
 TopicPtr find_exact_topic(contract::Log& log, const std::string& name) {
     TopicPtr topic = value_or_raise(log.find(name));
     if (topic == nullptr || topic->name != name)
-        raise(
-            {.sqlstate = "42P01", .message = "relation " + ddl::quoted(name) + " does not exist"});
+        raise(sqlstate::kUndefinedTable, "relation " + ddl::quoted(name) + " does not exist");
     return topic;
 }
 
@@ -49,9 +50,9 @@ std::shared_ptr<ViewMemory> memory_of(const std::string& view_id) {
     return memory;
 }
 
-/// Whether records of `written` come back to the plan's inputs, by the live queries that the user
-/// knows.
-bool leads_back(contract::Log& log, const std::string& written, const LivePlan& plan) {
+/// Whether records of the topic `written` flow back into the plan's inputs through the live queries
+/// that the user can see.
+bool forms_cycle(contract::Log& log, const std::string& written, const LivePlan& plan) {
     std::multimap<std::string, std::string> feeds;
     for (const TopicPtr& topic : value_or_raise(log.topics())) {
         if (!topic->is_live()) continue;
@@ -73,18 +74,18 @@ bool leads_back(contract::Log& log, const std::string& written, const LivePlan& 
 
 void check_target(const contract::Topic& target, const LivePlan& plan) {
     if (target.is_keyed() || target.is_live() || !target.view.empty() || target.is_internal)
-        refuse("a continuous query writes only to a plain topic, and " + ddl::quoted(target.name) +
-                   " is none",
-               "CREATE MATERIALIZED VIEW keeps rows by their keys.");
+        reject("a continuous query can write only to a plain topic, and " +
+                   ddl::quoted(target.name) + " is not one",
+               "Use CREATE MATERIALIZED VIEW to maintain rows by key.");
     for (const contract::Field& field : fields_of(plan))
         if (!target.fields.empty() && target.find_field(field.name) == nullptr)
-            raise({.sqlstate = "42703",
-                   .message = "column " + ddl::quoted(field.name) + " of relation " +
-                              ddl::quoted(target.name) + " does not exist"});
+            raise(sqlstate::kUndefinedColumn, "column " + ddl::quoted(field.name) +
+                                                  " of relation " + ddl::quoted(target.name) +
+                                                  " does not exist");
 }
 
-/// The view's topic as of one end. Records go to the log as they come, but for the newest one: it
-/// will carry the progress.
+/// The view's topic as of one end offset. Records are written as they arrive, except the newest,
+/// which is held back to carry the progress.
 class TopicStore final : public LiveStore {
   public:
     TopicStore(LiveSession& session, const LivePlan& plan, TopicPtr view,
@@ -97,7 +98,7 @@ class TopicStore final : public LiveStore {
 
     void keep_only(const std::vector<std::int64_t>& offsets) override {
         if (is_empty()) return;
-        // With AT even a view that has stopped can be read.
+        // The AT clause allows reading the view even if an error has stopped it.
         const Collected all = session_.run(
             select_of("SELECT v._key, v._offset FROM public." + ddl::quoted(view_->name) +
                       " AS v AT (VERSION => " + std::to_string(range_.end) + ')'));
@@ -115,8 +116,8 @@ class TopicStore final : public LiveStore {
 
     void put(std::vector<NewRecord> rows) override {
         if (!plan_.is_continuous()) return write_own(std::move(rows));
-        // If the node dies now, the next one has to find the open transaction in the query's own
-        // topic.
+        // Write to the query's own topic first, so that after a crash the next node finds the open
+        // transaction there.
         if (!has_records()) write({first_record({.topic = view_, .key = "progress", .value = ""})});
         write_to(plan_.definition.target, std::move(rows));
     }
@@ -133,14 +134,16 @@ class TopicStore final : public LiveStore {
 
     [[nodiscard]] bool has_records() const { return writer_ != nullptr; }
 
-    /// Returns false if the topic has got no record, and so not the progress.
+    /// Returns false if no record was written to the view's topic, so the progress was not stored.
     bool commit(const std::string& progress) {
         if (plan_.is_continuous())
             write_own({NewRecord{.topic = view_, .key = "progress", .value = progress}});
-        // Late records must stay late after a restart. If no row carries the progress, a tombstone
-        // does, for a key that no row has.
+        // The progress must be stored, so that late records stay late after a restart. If no row
+        // was written to carry it, write a tombstone for an unused key.
         if (has_records() && !last_) write_own({NewRecord{.topic = view_, .key = "progress"}});
         const bool has_own = last_.has_value();
+        // Every commit is conditional on the end offset, and carries the progress.
+        DLOG_ASSERT(!has_records() || (has_begun_ && has_own), view_->name);
         if (has_own) {
             last_->headers.emplace_back(schema::kProgressHeader, progress);
             write({*std::exchange(last_, std::nullopt)});
@@ -149,7 +152,7 @@ class TopicStore final : public LiveStore {
         return has_own;
     }
 
-    /// The topic's end after the commit, if the log has told it.
+    /// Returns the topic's end offset after the commit, if the log reported it.
     [[nodiscard]] std::optional<std::int64_t> new_end() const {
         for (const contract::Appended& place : writer_->appended())
             if (place.topic_id == view_->id) return place.first + std::ssize(place.timestamps_ms);
@@ -197,14 +200,14 @@ class TopicStore final : public LiveStore {
     const TopicPtr view_;
     const contract::OffsetRange range_;
     std::unique_ptr<contract::Writer> writer_;
-    bool has_begun_ = false;  ///< The view has got its first record.
+    bool has_begun_ = false;  ///< Whether the first, conditional record was written.
     std::optional<NewRecord> last_;
 };
 
-/// Returns the progress in the topic's last record, or an empty text. The end may have markers of
-/// transactions and aborted records.
-std::string read_progress(contract::Log& log, const TopicPtr& view, const contract::OffsetRange& range,
-                          bool has_deletions) {
+/// Returns the progress stored in the topic's last record, or an empty string. Skips transaction
+/// markers and aborted records at the end.
+std::string read_progress(contract::Log& log, const TopicPtr& view,
+                          const contract::OffsetRange& range, bool has_deletions) {
     for (std::int64_t end = range.end, depth = 2; end > range.first; end -= depth, depth *= 16) {
         const auto cursor = log.read({.topic = view,
                                       .range = range.part(std::max(range.first, end - depth), end),
@@ -213,7 +216,8 @@ std::string read_progress(contract::Log& log, const TopicPtr& view, const contra
         while (auto records = value_or_raise(cursor->next())) newest = std::move(records);
         if (newest == nullptr) continue;
         const contract::Record& last = newest->all().back();
-        // Compaction may have removed a later refresh that only deleted rows.
+        // If a later refresh wrote only tombstones, compaction may have removed them along with the
+        // newer progress.
         const bool may_be_outdated = has_deletions && last.offset + 1 < range.end &&
                                      view->deletions_ms &&
                                      now_ms() - last.timestamp_ms >= *view->deletions_ms;
@@ -237,9 +241,10 @@ bool fits_declared_type(const duckdb::LogicalType& computed, const duckdb::Logic
             duckdb::LogicalType::ForceMaxLogicalType(computed, declared) == declared);
 }
 
-/// Whether stored windows, which are never rebuilt, are looked up by the text of this column.
+/// Whether the column's text is part of the key of stored windows, which are never rebuilt.
 bool is_window_key(const LivePlan& plan, const std::string& column) {
-    if (!plan.window || plan.way == LivePlan::Way::kWhole || plan.definition.is_final) return false;
+    if (!plan.window || plan.way == LivePlan::Strategy::kWhole || plan.definition.is_final)
+        return false;
     const duckdb::SelectNode& select = plan.select();
     const auto& output = select.select_list.at(
         static_cast<std::size_t>(std::ranges::find(plan.names, column) - plan.names.begin()));
@@ -261,23 +266,23 @@ std::vector<contract::Field> fields_of(const LivePlan& plan) {
 void check_keepable(contract::Log& log, const std::string& name, const LivePlan& plan) {
     for (const TopicPtr& input : plan.inputs)
         if (!input->secrecy.empty())
-            refuse("the values of " + ddl::quoted(input->name) +
-                       " are encrypted, and a copy of them could not be forgotten",
+            reject("the values of " + ddl::quoted(input->name) +
+                       " are encrypted, and a stored copy of them could not be erased",
                    "CREATE VIEW and SUBSCRIBE store no rows.");
     const TopicPtr target =
         plan.is_continuous() ? value_or_raise(log.find(plan.definition.target)) : nullptr;
     if (target != nullptr) check_target(*target, plan);
-    if (leads_back(log, target != nullptr ? target->name : name, plan))
-        raise({.sqlstate = "42P17", .message = ddl::quoted(name) + " would read its own rows"});
+    if (forms_cycle(log, target != nullptr ? target->name : name, plan))
+        raise(sqlstate::kInvalidObjectDefinition, ddl::quoted(name) + " would read its own rows");
 }
 
-KeptView::KeptView(DuckSession& outer, TopicPtr view)
+MaterializedView::MaterializedView(DuckSession& outer, TopicPtr view)
     : session_(outer, outer.state().log), view_(std::move(view)), memory_(memory_of(view_->id)) {
     if (!view_->live.is_own)
-        raise({.sqlstate = "42501", .message = "must be owner of " + ddl::quoted(view_->name)});
+        raise(sqlstate::kInsufficientPrivilege, "must be owner of " + ddl::quoted(view_->name));
 }
 
-void KeptView::follow_topics() {
+void MaterializedView::follow_topics() {
     const TopicPtr view = find_exact_topic(session_.log(), view_->name);
     if (view->id != view_->id) stop(ddl::quoted(view_->name) + " was dropped", "");
     const bool is_same = view->fields == view_->fields && view->view == view_->view;
@@ -288,8 +293,8 @@ void KeptView::follow_topics() {
     check_plan();
 }
 
-void KeptView::check_plan() {
-    constexpr const char* kAnew = "Drop it, and create it anew.";
+void MaterializedView::check_plan() {
+    constexpr const char* kAnew = "Drop it and create it again.";
     check_keepable(session_.log(), view_->name, *plan_);
     const auto allowed = schema::parse_inputs(view_->live.inputs);
     for (const schema::LiveInput& input : plan_->named)
@@ -299,7 +304,7 @@ void KeptView::check_plan() {
                  kAnew);
     if (plan_->is_continuous() == view_->is_materialized() || view_->partition_count != 1 ||
         !view_->view.empty())
-        stop("the settings of its topic do not fit its query", kAnew);
+        stop("the settings of its topic do not match its query", kAnew);
     if (plan_->is_continuous()) return;
     const auto is_same = [&](const contract::Field& one, const contract::Field& other) {
         const duckdb::LogicalType computed = type_of(session_.context(), one);
@@ -311,13 +316,14 @@ void KeptView::check_plan() {
     bool are_same = false;
     session_.context().RunFunctionInTransaction(
         [&] { are_same = std::ranges::equal(fields_of(*plan_), view_->fields, is_same); });
-    if (!are_same) stop("its query has other columns than when it was created", kAnew);
+    if (!are_same) stop("its query's columns have changed since it was created", kAnew);
 }
 
-void KeptView::follow_view(const contract::OffsetRange& range) {
+void MaterializedView::follow_view(const contract::OffsetRange& range) {
     if (memory_->end == range.end) return;
-    refused_since_ms_.reset();
-    // Windows over logs can repeat a refresh that only deleted rows, and must not open again.
+    rejected_since_ms_.reset();
+    // A windowed view over append-only inputs can safely repeat a refresh that only deleted rows,
+    // whereas a rebuild would reopen its closed windows.
     const bool can_repeat = plan_->definition.closes_windows() &&
                             std::ranges::none_of(plan_->inputs, &contract::Topic::is_keyed);
     const bool has_deletions =
@@ -328,7 +334,7 @@ void KeptView::follow_view(const contract::OffsetRange& range) {
     memory_->end = range.end;
 }
 
-bool KeptView::write_refresh() {
+bool MaterializedView::write_refresh() {
     const std::int64_t began_ms = steady_ms();
     const contract::OffsetRange range =
         value_or_raise(session_.log().ranges({&view_, 1})).at(0).at(0);
@@ -338,7 +344,7 @@ bool KeptView::write_refresh() {
     Refreshed refreshed = refresh(session_, *plan_, memory_->progress, store,
                                   {.only_appends = plan_->is_continuous()});
     if (store.has_records() ||
-        (refreshed.has_worked && began_ms - memory_->written_at_ms >= kQuietMostMs)) {
+        (refreshed.has_worked && began_ms - memory_->written_at_ms >= kQuietMaxMs)) {
         std::string text = live::progress_text(refreshed.progress);
         if (store.commit(text)) {
             memory_->written = std::move(text);
@@ -348,14 +354,14 @@ bool KeptView::write_refresh() {
     }
     pause_ = pace_.after(*plan_, refreshed, steady_ms() - began_ms);
     progress_ = memory_->progress = std::move(refreshed.progress);
-    refused_since_ms_.reset();
+    rejected_since_ms_.reset();
     has_refreshed_ = true;
     return !refreshed.is_behind;
 }
 
-bool KeptView::refresh_once() {
+bool MaterializedView::refresh_once() {
     session_.check_interrupt();
-    // No topic has this end, so the wait is over after the pause.
+    // No topic has the end offset -1, so the wait ends right after the minimum pause.
     pause_ = {.least_ms = kTurnPauseMs, .watched = {{.topic = view_->name, .ends = {-1}}}};
     const std::unique_lock turn(memory_->turn, std::try_to_lock);
     if (!turn.owns_lock()) return false;
@@ -363,15 +369,15 @@ bool KeptView::refresh_once() {
     try {
         return write_refresh();
     } catch (const std::exception& thrown) {
-        if (sqlstate_of(thrown) != "40001") throw;
+        if (sqlstate_of(thrown) != sqlstate::kSerializationFailure) throw;
     }
-    // The log may have taken the refresh and refused its repetition. The next look tells.
+    // The log may have accepted the refresh and rejected only its retry. The next call finds out.
     session_.log().forget_topics();
-    if (!refused_since_ms_) refused_since_ms_ = steady_ms();
-    if (steady_ms() - *refused_since_ms_ < kRefusedMostMs) return false;
-    refused_since_ms_.reset();
-    raise({.sqlstate = "55006",
-           .message = "another transaction is open in " + ddl::quoted(view_->name)});
+    if (!rejected_since_ms_) rejected_since_ms_ = steady_ms();
+    if (steady_ms() - *rejected_since_ms_ < kRejectedMaxMs) return false;
+    rejected_since_ms_.reset();
+    raise(sqlstate::kObjectInUse,
+          "another transaction is still writing to " + ddl::quoted(view_->name));
 }
 
 }  // namespace dlog::duck

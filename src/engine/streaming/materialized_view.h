@@ -1,6 +1,11 @@
-/// A materialized view or a continuous query, refreshed in its topic. The topic is all of its
-/// state: each refresh writes its changes and its progress as one batch or one transaction, on the
-/// condition that the topic has not grown since it was read.
+/// Refreshes a materialized view or a continuous query, whose topic holds all of its state.
+/// `live_refresh.h` describes how the changes are computed. They are stored as follows:
+///
+/// 1. Read the progress from a header of the topic's last record, unless it is cached.
+/// 2. Run the refresh. Its first record in the topic requires the topic's end offset to be
+///    unchanged, and its last one carries the new progress.
+/// 3. Commit all records as one batch or one transaction. If another writer came first, the log
+///    rejects them all and the next call starts over, so each input record takes effect once.
 #pragma once
 
 #include <cstdint>
@@ -10,53 +15,55 @@
 #include <string>
 #include <vector>
 
+#include "contract/pause.h"
+#include "live/progress.h"
 #include "streaming/live_plan.h"
 #include "streaming/live_refresh.h"
 #include "streaming/live_session.h"
-#include "contract/pause.h"
-#include "live/progress.h"
 
 namespace dlog::duck {
 
-/// The columns of the topic that takes the plan's rows.
+/// Returns the columns of the topic that stores the plan's rows.
 std::vector<contract::Field> fields_of(const LivePlan& plan);
-/// Throws if a view of this name could not keep the plan's rows: it would read itself, or show
-/// encrypted values, or its target does not take them.
+/// Throws if a view of this name cannot store the plan's rows: it would read its own output, expose
+/// encrypted values, or write to an incompatible target.
 void check_keepable(contract::Log& log, const std::string& name, const LivePlan& plan);
 
-/// All sessions of this process that refresh a view share it, and refresh one after the other.
+/// State shared by all sessions of this process that refresh a view. `turn` serializes their
+/// refreshes.
 struct ViewMemory {
     std::mutex turn;
-    /// It may be ahead of the topic's last record, by refreshes that have changed no row.
+    /// May be ahead of the progress stored in the topic, after refreshes that changed no row.
     live::Progress progress;
-    /// The end of the topic at which `progress` holds.
+    /// The end offset of the view's topic at which `progress` is valid.
     std::optional<std::int64_t> end;
     /// The last progress that this process has written, and when.
     std::string written;
     std::int64_t written_at_ms = 0;
 };
 
-/// For one thread at a time. Its functions throw.
-class KeptView {
+/// Not thread-safe. The functions throw on error.
+class MaterializedView {
   public:
-    /// Throws 42501 unless the user of `outer` owns the view: its query runs with that user's
-    /// rights.
-    KeptView(DuckSession& outer, contract::TopicPtr view);
+    /// Throws 42501 unless the user of `outer` owns the view, since its query runs with that user's
+    /// privileges.
+    MaterializedView(DuckSession& outer, contract::TopicPtr view);
 
-    /// Takes new records in. Returns true if the view has all that were there when the call began.
+    /// Runs one refresh. Returns true if the view now reflects all records that existed when the
+    /// call began.
     bool refresh_once();
-    /// The wait before the next call.
+    /// Returns how long to wait before the next `refresh_once`.
     [[nodiscard]] const contract::Pause& pause() const { return pause_; }
-    /// These two are known once a refresh has succeeded.
+    /// `plan` and `progress` are valid once a refresh has succeeded.
     [[nodiscard]] bool has_refreshed() const { return has_refreshed_; }
     [[nodiscard]] const LivePlan& plan() const { return *plan_; }
     [[nodiscard]] const live::Progress& progress() const { return progress_; }
 
   private:
-    /// Makes the plan anew if a topic has changed.
+    /// Replans the query if a topic's definition has changed.
     void follow_topics();
     void check_plan();
-    /// Finds the progress of the last refresh, if somebody else has written since.
+    /// Reloads the progress from the topic if another writer has appended to it.
     void follow_view(const contract::OffsetRange& range);
     bool write_refresh();
 
@@ -65,8 +72,9 @@ class KeptView {
     const std::shared_ptr<ViewMemory> memory_;
     std::optional<LivePlan> plan_;
     live::Progress progress_;  ///< after this object's last refresh
-    /// Since when the log refuses refreshes although readers see no new record.
-    std::optional<std::int64_t> refused_since_ms_;
+    /// The time at which the log began to reject refreshes although no new record is visible in the
+    /// view's topic.
+    std::optional<std::int64_t> rejected_since_ms_;
     bool has_refreshed_ = false;
     Pace pace_;
     contract::Pause pause_;

@@ -23,7 +23,7 @@ struct UpgradedView {
         return live::parse_progress(log->records("v").back().headers.back().second.value()).value();
     }
 
-    /// Replaces the row of round(2.5) by that of a version that rounded ties up.
+    /// Replaces the row of round(2.5) with the row of a version that rounded ties up.
     void round_up(const live::Progress& written) {
         for (NewRecord row : log->records("v")) {
             if (!row.value->starts_with("{\"r\":2")) continue;

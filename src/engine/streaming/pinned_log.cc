@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "duck/errors.h"
 
 namespace dlog::duck {
@@ -17,7 +18,7 @@ namespace {
 class NoWriter final : public contract::Writer {
   public:
     Result<void> add(std::vector<contract::NewRecord> /*records*/) override {
-        return PinnedLog::only_reads();
+        return PinnedLog::read_only_error();
     }
     Result<void> commit() override { return {}; }
 };
@@ -38,7 +39,7 @@ RecordPosition record_position(const RowImage& row) {
     return {row.partition, row.offset};
 }
 
-/// Whether a plan that was made for one holds for the other.
+/// Whether a plan made for one topic is valid for the other.
 bool plans_alike(const contract::Topic& one, const contract::Topic& other) {
     const auto parts = [](const contract::Topic& topic) {
         return std::tie(topic.id, topic.partition_count, topic.fields, topic.model, topic.secrecy,
@@ -49,7 +50,7 @@ bool plans_alike(const contract::Topic& one, const contract::Topic& other) {
 
 }  // namespace
 
-/// The rows within a range of offsets, in their order.
+/// The rows within an offset range, in offset order.
 class PinnedLog::Rows final : public contract::Records {
   public:
     Rows(std::shared_ptr<const std::vector<RowImage>> rows, const contract::Scan& scan)
@@ -71,9 +72,8 @@ class PinnedLog::Rows final : public contract::Records {
     std::vector<contract::Record> list_;
 };
 
-Result<void> PinnedLog::only_reads() {
-    return std::unexpected(
-        contract::Error{.sqlstate = "25006", .message = "a live query cannot change anything"});
+Result<void> PinnedLog::read_only_error() {
+    return contract::fail(sqlstate::kReadOnlySqlTransaction, "a live query cannot change anything");
 }
 
 void PinnedLog::begin_planning() {
@@ -104,15 +104,15 @@ void PinnedLog::pin(const TopicPtr& topic, Ranges ranges) {
 }
 
 PinnedLog::Part& PinnedLog::part_of(const std::string& slot, const TopicPtr& topic) {
-    // No topic has such a name.
+    // No real topic name starts with `$`.
     const auto [known, is_new] = parts_.try_emplace('$' + slot);
     if (!is_new) return known->second;
     contract::Topic shown{.name = known->first,
-                        .partition_count = topic->partition_count,
-                        .fields = topic->fields,
-                        .id = topic->id + '-' + slot,
-                        .model = "log",
-                        .columns = contract::ColumnPolicy::kNever};
+                          .partition_count = topic->partition_count,
+                          .fields = topic->fields,
+                          .id = topic->id + '-' + slot,
+                          .model = "log",
+                          .columns = contract::ColumnPolicy::kNever};
     for (contract::Field& field : shown.fields) field.is_key = false;
     known->second = {.shown = std::make_shared<const contract::Topic>(std::move(shown)),
                      .source = topic};
@@ -173,7 +173,7 @@ Result<std::vector<std::int64_t>> PinnedLog::first_at(const TopicPtr& topic,
                                                       std::int64_t timestamp_ms) {
     const auto part = parts_.find(topic->name);
     if (part == parts_.end()) return log_->first_at(topic, timestamp_ms);
-    // A part is short: to read all of it costs less than the question.
+    // A virtual topic is small, so reading all of it is cheaper than a timestamp lookup.
     return std::vector<std::int64_t>(static_cast<std::size_t>(topic->partition_count), 0);
 }
 
@@ -194,8 +194,8 @@ Result<bool> PinnedLog::still_has(const TopicPtr& topic, std::int32_t partition,
 }
 
 std::unique_ptr<contract::TableCopy> PinnedLog::find_copy(const TopicPtr& topic,
-                                                        const std::string& version,
-                                                        std::int64_t least) {
+                                                          const std::string& version,
+                                                          std::int64_t least) {
     return log_->find_copy(topic, version, least);
 }
 

@@ -1,5 +1,5 @@
-/// The log as the statements of one refresh see it: each input as of one moment, and parts of the
-/// inputs as topics of their own. Nothing can be written to it.
+/// A read-only snapshot of the log for the statements of one refresh. It pins each input to fixed
+/// offsets, and exposes parts of the inputs as virtual topics.
 #pragma once
 
 #include <cstdint>
@@ -22,7 +22,7 @@ struct RowImage {
     std::int64_t timestamp_ms = 0;
 };
 
-/// Any thread of a statement may read it. Only between statements it is changed.
+/// Any thread of a statement may read it. It may be modified only between statements.
 class PinnedLog final : public contract::Log {
   public:
     using Ranges = std::vector<contract::OffsetRange>;
@@ -30,71 +30,75 @@ class PinnedLog final : public contract::Log {
 
     explicit PinnedLog(std::shared_ptr<contract::Log> log) : log_(std::move(log)) {}
 
-    /// Forgets all topics. Until `end_planning`, statements find those of the log. Afterwards they
-    /// find only these again, so a query reads nothing that its plan does not name.
+    /// Clears all topics. Until `end_planning`, statements can find any topic of the log.
+    /// Afterwards they find only the topics found in between, so a query reads nothing that its
+    /// plan does not name.
     void begin_planning();
     /// Returns the topics that were found, in order of name.
     std::vector<contract::TopicPtr> end_planning();
-    /// Whether one of these names means something else now. Throws.
+    /// Whether any of the planned topics has been dropped or redefined. Throws on error.
     [[nodiscard]] bool is_outdated();
 
-    /// Statements find the topic from now on, and see these records of it.
+    /// Makes the topic visible to statements, limited to these offset ranges.
     void pin(const contract::TopicPtr& topic, Ranges ranges);
-    /// These two show records as a topic without a key that has the columns of `topic`. They return
-    /// its name, which is the same for each `slot`.
+    /// Both overloads expose records as a virtual topic with the columns of `topic` and no primary
+    /// key. They return its name, which depends only on `slot`.
     std::string show(const std::string& slot, const contract::TopicPtr& topic, Ranges ranges);
     std::string show(const std::string& slot, const contract::TopicPtr& topic,
                      std::vector<RowImage> rows);
-    /// Frees the rows that were shown.
+    /// Frees the rows that were passed to `show`.
     void hide_parts();
 
     contract::Result<std::vector<contract::TopicPtr>> topics() override;
     contract::Result<contract::TopicPtr> find(std::string_view name) override;
     contract::Result<bool> may_know(std::string_view name) override { return log_->may_know(name); }
     contract::Result<bool> is_granted(std::string_view user, contract::Privilege privilege,
-                                    std::string_view topic) override {
+                                      std::string_view topic) override {
         return log_->is_granted(user, privilege, topic);
     }
-    contract::Result<std::vector<Ranges>> ranges(std::span<const contract::TopicPtr> topics) override;
+    contract::Result<std::vector<Ranges>> ranges(
+        std::span<const contract::TopicPtr> topics) override;
     contract::Result<std::vector<std::int64_t>> first_at(const contract::TopicPtr& topic,
-                                                       std::int64_t timestamp_ms) override;
+                                                         std::int64_t timestamp_ms) override;
     std::unique_ptr<contract::Cursor> read(contract::Scan scan) override;
     contract::Result<bool> still_has(const contract::TopicPtr& topic, std::int32_t partition,
-                                   const contract::ReadMark& read) override;
+                                     const contract::ReadMark& read) override;
     std::unique_ptr<contract::TableCopy> find_copy(const contract::TopicPtr& topic,
-                                                 const std::string& version,
-                                                 std::int64_t least) override;
+                                                   const std::string& version,
+                                                   std::int64_t least) override;
     void charge(std::int64_t bytes) override { log_->charge(bytes); }
 
     std::unique_ptr<contract::Writer> write() override;
-    Done create(contract::NewTopic /*topic*/) override { return only_reads(); }
-    Done drop(const contract::TopicPtr& /*topic*/) override { return only_reads(); }
+    Done create(contract::NewTopic /*topic*/) override { return read_only_error(); }
+    Done drop(const contract::TopicPtr& /*topic*/) override { return read_only_error(); }
     Done alter(const contract::TopicPtr& /*topic*/, contract::TopicChange /*change*/) override {
-        return only_reads();
+        return read_only_error();
     }
-    Done delete_before(const contract::TopicEnds& /*ends*/) override { return only_reads(); }
-    Done check_create(const contract::NewTopic& /*topic*/) override { return only_reads(); }
-    Done check_drop(const contract::TopicPtr& /*topic*/) override { return only_reads(); }
-    Done check_alter(const contract::TopicPtr& /*topic*/, contract::TopicChange /*change*/) override {
-        return only_reads();
+    Done delete_before(const contract::TopicEnds& /*ends*/) override { return read_only_error(); }
+    Done check_create(const contract::NewTopic& /*topic*/) override { return read_only_error(); }
+    Done check_drop(const contract::TopicPtr& /*topic*/) override { return read_only_error(); }
+    Done check_alter(const contract::TopicPtr& /*topic*/,
+                     contract::TopicChange /*change*/) override {
+        return read_only_error();
     }
-    static Done only_reads();
+    static Done read_only_error();
 
   private:
     class Rows;
     struct Part {
         contract::TopicPtr shown;
         contract::TopicPtr source;
-        /// In order of partition and offset. Null for a range of the source.
+        /// The virtual topic's rows, in order of partition and offset. Null if it is an offset
+        /// range of the real topic.
         std::shared_ptr<const std::vector<RowImage>> rows = nullptr;
     };
     Part& part_of(const std::string& slot, const contract::TopicPtr& topic);
 
     const std::shared_ptr<contract::Log> log_;
     bool is_planning_ = false;
-    /// By the name that a statement has asked for.
+    /// Keyed by the name that a statement looked up.
     std::map<std::string, contract::TopicPtr, std::less<>> found_;
-    /// These three by the topic's name.
+    /// These three maps are keyed by topic name.
     std::map<std::string, contract::TopicPtr, std::less<>> pinned_;
     std::map<std::string, Ranges> ranges_;
     std::map<std::string, Part, std::less<>> parts_;

@@ -7,27 +7,26 @@
 #include <utility>
 
 #include "base/sql_reader.h"
-#include "ddl/views.h"
+#include "base/sqlstate.h"
 #include "ddl/syntax.h"
+#include "ddl/views.h"
 #include "duck/errors.h"
-#include "types/json_fields.h"
-#include "streaming/live_refresh.h"
-#include "types/values.h"
 #include "duck/vectors.h"
 #include "schema/sql_parts.h"
+#include "streaming/live_refresh.h"
+#include "types/json_fields.h"
+#include "types/values.h"
 
 namespace dlog::duck {
 namespace {
 
-using contract::Result;
-
-/// The rows of one subscription, and of all in this process.
+/// Memory limits for the rows of one subscription, and of all subscriptions in this process.
 constexpr std::int64_t kSubscriptionBytesMax = std::int64_t{64} << 20;
 constexpr std::int64_t kAllSubscriptionsBytesMax = std::int64_t{192} << 20;
-/// About what a map takes for a row beside its texts.
+/// The approximate overhead of a map entry, excluding its strings.
 constexpr std::int64_t kRowBytes = 128;
-/// A subscription that only adds rows takes so many records at a time, unless they are large.
-constexpr std::int64_t kAddedMost = 16'384;
+/// The number of records per refresh of an append-only subscription. Reduced if they are large.
+constexpr std::int64_t kAddedMax = 16'384;
 
 struct Change {
     std::string key;
@@ -35,8 +34,7 @@ struct Change {
     bool is_deletion = false;
 };
 
-/// The rows that the client has, if later ones may replace them, and the changes that it has not
-/// got yet.
+/// Holds the rows already sent that may still be replaced, and the changes not yet sent.
 class MemoryStore final : public LiveStore {
   public:
     MemoryStore() = default;
@@ -44,7 +42,7 @@ class MemoryStore final : public LiveStore {
     MemoryStore& operator=(const MemoryStore&) = delete;
     ~MemoryStore() override { all_bytes() -= bytes_; }
 
-    /// Rows that are put from now on were last changed in this refresh.
+    /// Starts a refresh. Rows that are put from now on are tagged with its number.
     void begin(std::int64_t refresh, bool keeps_rows, bool tells) {
         refresh_ = refresh;
         keeps_rows_ = keeps_rows;
@@ -89,10 +87,10 @@ class MemoryStore final : public LiveStore {
         }
     }
 
-    /// A subscription has no place for them.
+    /// A subscription drops late records.
     void set_aside(std::vector<contract::NewRecord> /*rows*/) override {}
 
-    /// Forgets the rows that no refresh after this one has changed.
+    /// Evicts the rows that were last changed in or before `refresh`.
     void forget_until(std::int64_t refresh) {
         std::erase_if(rows_, [&](const auto& entry) {
             if (entry.second.refresh <= refresh) count(-size_of(entry.first, entry.second.value));
@@ -133,11 +131,10 @@ class MemoryStore final : public LiveStore {
         bytes_ += more;
         const std::int64_t all = all_bytes() += more;
         if (more > 0 && (bytes_ > kSubscriptionBytesMax || all > kAllSubscriptionsBytesMax))
-            raise({.sqlstate = "54000",
-                   .message = "the rows of the subscription do not fit into its memory",
-                   .hint =
-                       "EMIT CHANGES WITHIN INTERVAL '1' HOUR lets it forget old windows. A "
-                       "materialized view may have any size, and Kafka's clients can follow it."});
+            raise(sqlstate::kProgramLimitExceeded,
+                  "the rows of the subscription exceed its memory limit",
+                  "EMIT CHANGES WITHIN INTERVAL '1' HOUR evicts old windows. A materialized view "
+                  "has no size limit, and Kafka clients can consume it.");
     }
 
     std::unordered_map<std::string, Row> rows_;
@@ -149,7 +146,7 @@ class MemoryStore final : public LiveStore {
     bool tells_ = true;
 };
 
-struct Asked {
+struct SubscribeCommand {
     live::Definition definition;
     bool has_snapshot = true;
 };
@@ -162,7 +159,7 @@ duckdb::vector<duckdb::LogicalType> types_of(const LivePlan& plan) {
 
 class SubscriptionRows final : public contract::Rows {
   public:
-    SubscriptionRows(DuckSession& outer, const Asked& asked,
+    SubscriptionRows(DuckSession& outer, const SubscribeCommand& asked,
                      const duckdb::vector<duckdb::LogicalType>& types, DeepLists deep_lists)
         : session_(outer, outer.state().log),
           plan_(plan_live(session_, asked.definition)),
@@ -173,7 +170,7 @@ class SubscriptionRows final : public contract::Rows {
         refresh_once(asked.has_snapshot);
     }
 
-    Result<const contract::Chunk*> next() override {
+    contract::Result<const contract::Chunk*> next() override {
         try {
             session_.check_interrupt();
             if (!store_.has_changes() && std::exchange(has_paused_, false)) refresh_once(true);
@@ -190,8 +187,8 @@ class SubscriptionRows final : public contract::Rows {
   private:
     void check_columns() const {
         if (types_of(plan_) != types_)
-            raise({.sqlstate = "55000",
-                   .message = "the columns of the subscription's query have changed"});
+            raise(sqlstate::kObjectNotInPrerequisiteState,
+                  "the columns of the subscription's query have changed");
     }
 
     void refresh_once(bool tells) {
@@ -201,32 +198,37 @@ class SubscriptionRows final : public contract::Rows {
             plan_ = plan_live(session_, live::Definition(plan_.definition));
             check_columns();
             if (plan_.only_adds() != only_added)
-                raise({.sqlstate = "55000",
-                       .message = "an input of the subscription has got another PRIMARY KEY"});
+                raise(sqlstate::kObjectNotInPrerequisiteState,
+                      "the PRIMARY KEY of an input of the subscription has changed");
         }
         const bool only_adds = plan_.only_adds();
         store_.begin(++refresh_count_, !only_adds && !plan_.definition.is_final, tells);
         const RefreshOptions options{.only_appends = only_adds,
-                                     .records_most = only_adds ? added_most_
-                                                     : tells   ? RefreshOptions().records_most
-                                                               : INT64_MAX,
+                                     .records_max = only_adds ? added_max_
+                                                    : tells   ? RefreshOptions().records_max
+                                                              : INT64_MAX,
                                      .skips_records = only_adds && !tells};
         try {
             Refreshed refreshed = refresh(session_, plan_, progress_, store_, options);
             pause_ = pace_.after(plan_, refreshed, steady_ms() - began_ms);
             progress_ = std::move(refreshed.progress);
         } catch (const std::exception& thrown) {
-            // A table's history has ended while it was read. The next refresh reads a later state.
-            if (sqlstate_of(thrown) == "40001" && !only_adds && refresh_count_ > 1) return;
-            if (!only_adds || added_most_ == 1 || sqlstate_of(thrown) != "54000") throw;
+            // A table's history expired during the read. The next refresh reads a later state.
+            if (sqlstate_of(thrown) == sqlstate::kSerializationFailure && !only_adds &&
+                refresh_count_ > 1)
+                return;
+            if (!only_adds || added_max_ == 1 ||
+                sqlstate_of(thrown) != sqlstate::kProgramLimitExceeded)
+                throw;
             while (store_.has_changes()) (void)store_.take_change();
-            added_most_ /= 4;
+            added_max_ /= 4;
             return refresh_once(tells);
         }
         if (!plan_.definition.within.empty() && !plan_.definition.is_final) forget_closed_windows();
     }
 
-    /// No window that a refresh has changed ends later than its newest record and one more size.
+    /// Evicts closed windows. A window that a refresh changed ends at most one window size after
+    /// the newest record.
     void forget_closed_windows() {
         std::int64_t newest = live::kNoTime;
         for (const auto& [name, partitions] : progress_.times)
@@ -262,8 +264,9 @@ class SubscriptionRows final : public contract::Rows {
     MemoryStore store_;
     live::Progress progress_;
     std::int64_t refresh_count_ = 0;
-    std::int64_t added_most_ = kAddedMost;
-    /// The rows of the refreshes up to the first number may go once the second is a closed time.
+    std::int64_t added_max_ = kAddedMax;
+    /// A refresh number and a time. Rows last changed up to that refresh can be evicted once all
+    /// windows up to that time have closed.
     std::optional<std::pair<std::int64_t, std::int64_t>> forgettable_;
     Pace pace_;
     contract::Pause pause_;
@@ -273,7 +276,7 @@ class SubscriptionRows final : public contract::Rows {
 
 class Subscription final : public contract::Statement {
   public:
-    Subscription(DuckSession& session, Asked asked)
+    Subscription(DuckSession& session, SubscribeCommand asked)
         : session_(session),
           asked_(std::move(asked)),
           deep_lists_(session.state().client != nullptr ? DeepLists::kArrays : DeepLists::kJson) {
@@ -285,12 +288,12 @@ class Subscription final : public contract::Statement {
             columns_.push_back(column_of(plan.names[i], types_[i], deep_lists_));
     }
 
-    /// With this tag it may stand in a cursor.
+    /// The SELECT tag allows the statement in a cursor.
     std::string_view tag() const override { return "SELECT"; }
     std::span<const contract::Column> parameters() const override { return {}; }
     std::span<const contract::Column> columns() const override { return columns_; }
 
-    Result<std::unique_ptr<contract::Rows>> run(
+    contract::Result<std::unique_ptr<contract::Rows>> run(
         std::span<const std::optional<std::string>> /*values*/) override {
         return guarded(session_, [&] {
             return std::make_unique<SubscriptionRows>(session_, asked_, types_, deep_lists_);
@@ -299,31 +302,30 @@ class Subscription final : public contract::Statement {
 
   private:
     DuckSession& session_;
-    const Asked asked_;
+    const SubscribeCommand asked_;
     const DeepLists deep_lists_;
     duckdb::vector<duckdb::LogicalType> types_;
     std::vector<contract::Column> columns_;
 };
 
-void read_options(SqlReader& reader, Asked& asked) {
+void read_options(SqlReader& reader, SubscribeCommand& asked) {
     SqlReader ahead = reader;
     if (!ahead.take({"with"}) || !ahead.take_sign('(')) return;
     const bool is_known = ahead.take({"snapshot"}) && ahead.take_sign('=');
     asked.has_snapshot = ahead.take({"true"});
     if (!is_known || !(asked.has_snapshot || ahead.take({"false"})) || !ahead.take_sign(')'))
-        raise({.sqlstate = "42601",
-               .message = "the only option of SUBSCRIBE is WITH (snapshot = false)"});
+        raise(sqlstate::kSyntaxError, "the only option of SUBSCRIBE is WITH (snapshot = false)");
     reader = ahead;
 }
 
-Asked read_subscription(SqlReader reader) {
-    Asked asked{.definition = {.query = ""}};
+SubscribeCommand read_subscription(SqlReader reader) {
+    SubscribeCommand asked{.definition = {.query = ""}};
     reader.take({"to"});
     read_options(reader, asked);
-    // `stream_sql` and the HTTP route put the word before what their users write.
+    // `stream_sql` and the HTTP endpoint prepend SUBSCRIBE, so the keyword may appear twice.
     if (reader.take({"subscribe"})) read_options(reader, asked);
     std::string query(ddl::rest_of(reader));
-    // A name or a query in brackets may have the options behind it, as in Materialize.
+    // As in Materialize, the options may follow a name or a parenthesized query.
     SqlReader ahead = reader;
     const auto bracketed = schema::take_bracketed(ahead);
     const auto table =
@@ -333,7 +335,7 @@ Asked read_subscription(SqlReader reader) {
         query = table ? "SELECT * FROM " + ddl::quoted(*table) : std::string(*bracketed);
     asked.definition = value_or_raise(live::read_definition(query));
     if (!asked.definition.target.empty())
-        refuse("SUBSCRIBE has no INTO", "CREATE CONTINUOUS QUERY writes to a topic.");
+        reject("SUBSCRIBE cannot have INTO", "CREATE CONTINUOUS QUERY writes to a topic.");
     return asked;
 }
 
@@ -342,11 +344,11 @@ Asked read_subscription(SqlReader reader) {
 std::string hint_for_streams(std::string_view text) {
     for (SqlReader reader(text); !reader.is_at_end(); reader.skip()) {
         if (reader.take({"create", "stream"}))
-            return "CREATE TABLE without a PRIMARY KEY makes a stream, and CREATE CONTINUOUS QUERY "
-                   "fills one from others.";
+            return "CREATE TABLE without a PRIMARY KEY creates a stream, and CREATE CONTINUOUS "
+                   "QUERY fills one from other streams.";
         if (reader.take({"window", "tumbling"}) || reader.take({"window", "hopping"}) ||
             reader.take({"descriptor"}))
-            return "A window stands in GROUP BY: TUMBLE(time, INTERVAL '1' MINUTE), HOP(time, "
+            return "Put the window in GROUP BY: TUMBLE(time, INTERVAL '1' MINUTE), HOP(time, "
                    "slide, size) or SESSION(time, gap).";
         if (reader.take({"emit", "changes"}) || reader.take({"emit", "final"}))
             return "Put SUBSCRIBE before the query to follow its changes.";
@@ -355,14 +357,14 @@ std::string hint_for_streams(std::string_view text) {
 }
 
 std::unique_ptr<contract::Statement> prepare_subscription(DuckSession& session,
-                                                        const std::string& text) {
+                                                          const std::string& text) {
     SqlReader reader(text);
     if (!reader.take({"subscribe"})) return nullptr;
     session.expect_no_failure();
     try {
         return std::make_unique<Subscription>(session, read_subscription(reader));
     } catch (const std::exception& thrown) {
-        // The position is one in a text that the client has not seen.
+        // Drop the error position, which refers to SQL that the client has not seen.
         raise(error_from(duckdb::ErrorData(thrown), {}));
     }
 }

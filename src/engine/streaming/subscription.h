@@ -1,6 +1,6 @@
-/// `SUBSCRIBE [WITH (snapshot = false)] {table | query}`: the rows of a query, and then their
-/// changes, without end. Each row has two more columns: `_change` is "upsert" or "delete", and
-/// `_row` tells which earlier row it replaces.
+/// `SUBSCRIBE [WITH (snapshot = false)] {table | query}` streams the rows of a query and then their
+/// changes, indefinitely. Each row has two extra columns: `_change` is "upsert" or "delete", and
+/// `_row` identifies the earlier row that it replaces.
 #pragma once
 
 #include <memory>
@@ -13,12 +13,12 @@ namespace dlog::duck {
 
 class DuckSession;
 
-/// Null if the text is another statement. Throws.
+/// Returns null for any other kind of statement. Throws on error.
 std::unique_ptr<contract::Statement> prepare_subscription(DuckSession& session,
-                                                        const std::string& text);
+                                                          const std::string& text);
 
-/// For a statement with a syntax error: says how DLog writes what other systems for streams write
-/// so. Empty for all other statements.
+/// For a syntax error caused by another streaming system's syntax, returns a hint with DLog's
+/// equivalent. Otherwise returns an empty string.
 std::string hint_for_streams(std::string_view text);
 
 }  // namespace dlog::duck

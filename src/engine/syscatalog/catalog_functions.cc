@@ -9,12 +9,12 @@
 #include <duckdb/parser/parsed_data/create_function_info.hpp>
 #include <duckdb/parser/parsed_data/create_scalar_function_info.hpp>
 
-#include "syscatalog/catalog_types.h"
 #include "duck/errors.h"
-#include "syscatalog/session_catalog.h"
-#include "tables/transaction.h"
 #include "duck/vectors.h"
 #include "pgcatalog/functions.h"
+#include "syscatalog/catalog_types.h"
+#include "syscatalog/session_catalog.h"
+#include "tables/transaction.h"
 
 namespace dlog::duck {
 namespace {
@@ -27,7 +27,7 @@ using duckdb::Vector;
 
 constexpr const char* kSchema = "pg_catalog";
 
-/// These take the place of DuckDB's functions of the same names, which statements find first.
+/// These replace DuckDB's functions in the default schema, which is searched first.
 constexpr std::string_view kMainMacros[] = {
     "current_user() AS dlog_user()",
     "session_user() AS dlog_user()",
@@ -40,16 +40,16 @@ constexpr std::string_view kMainMacros[] = {
 };
 
 constexpr std::string_view kMacros[] = {
-    // `postgres_names` writes calls of these two.
+    // `postgres_names` generates calls to these two.
     R"(dlog_any(item, list) AS CASE WHEN list_contains(list, item) THEN true
         WHEN len(list) = 0 OR (item IS NOT NULL AND list_count(list) = len(list)) THEN false END)",
-    // PostgreSQL's `name` is a vector of letters.
+    // PostgreSQL's `name` type is subscripted like a vector of characters.
     "dlog_is_vector(list) AS (typeof(list) IN ('int2vector', 'oidvector', 'VARCHAR'))::INTEGER",
-    // A page and a place in it, for `ctid`.
+    // Formats a row number as a `ctid`: (page, index in the page).
     R"(dlog_row_place(n) AS CASE
         WHEN n >= 0 THEN '(' || (n >> 15) || ',' || ((n & 32767) + 1) || ')'
         ELSE error('a row has no ctid before its transaction commits') END)",
-    // Arrays and types
+    // Functions on arrays and types
     R"(_pg_expandarray(list) AS
         unnest(list_transform(list, lambda x, n: {'x': x, 'n': n::INTEGER})))",
     R"(_pg_expandarray(list) AS TABLE SELECT unnest(list) AS x,
@@ -59,13 +59,13 @@ constexpr std::string_view kMacros[] = {
     R"(pg_options_to_table(options) AS TABLE SELECT split_part(o, '=', 1) AS option_name,
         o[strpos(o, '=') + 1:] AS option_value FROM unnest(options::VARCHAR[]) AS each(o))",
     "pg_get_keywords() AS TABLE FROM dlog_catalog('pg_catalog', 'keywords')",
-    // The catalog has no lists of rights: information_schema.table_privileges shows the rules.
+    // The catalog has no ACL arrays. information_schema.table_privileges shows the privileges.
     "acldefault(kind, owner) AS NULL::VARCHAR[]",
     R"(aclexplode(list) AS unnest([]::STRUCT(grantor INTEGER, grantee INTEGER,
         privilege_type VARCHAR, is_grantable BOOLEAN)[]))",
     R"(aclexplode(list) AS TABLE SELECT 0 AS grantor, 0 AS grantee, '' AS privilege_type,
         false AS is_grantable WHERE false)",
-    // DLog has none of these objects, and for one that is not there PostgreSQL answers so too.
+    // DLog has none of these objects. PostgreSQL returns the same for a nonexistent one.
     "pg_get_partkeydef(relation) AS NULL::VARCHAR",
     "pg_get_partition_constraintdef(relation) AS NULL::VARCHAR",
     "pg_partition_root(relation) AS NULL::regclass",
@@ -82,7 +82,7 @@ constexpr std::string_view kMacros[] = {
     "pg_relation_is_publishable(relation) AS false",
     "pg_available_extensions() AS TABLE FROM pg_available_extensions",
     "pg_available_extension_versions() AS TABLE FROM pg_available_extension_versions",
-    // SQL does not know what topics take on disk.
+    // The SQL engine does not know the disk usage of topics.
     "pg_relation_size(relation) AS NULL::BIGINT, (relation, fork) AS NULL::BIGINT",
     "pg_table_size(relation) AS NULL::BIGINT",
     "pg_indexes_size(relation) AS NULL::BIGINT",
@@ -92,9 +92,9 @@ constexpr std::string_view kMacros[] = {
     "pg_relation_filepath(relation) AS NULL::VARCHAR",
     "pg_stat_get_numscans(relation) AS NULL::BIGINT",
     "pg_stat_get_live_tuples(relation) AS NULL::BIGINT",
-    // Of the extension uuid-ossp.
+    // From the uuid-ossp extension.
     "uuid_generate_v4() AS gen_random_uuid()",
-    // The database
+    // Functions that describe the database
     "pg_tablespace_location(tablespace) AS ''",
     "txid_current() AS current_transaction_id()::BIGINT",
     "pg_is_in_recovery() AS false",
@@ -136,7 +136,7 @@ void add_macro(duckdb::ClientContext& context, std::string_view definition, cons
         schema);
 }
 
-/// Adds a function without arguments, whose value is the session's.
+/// Registers a function without arguments whose value depends on the session.
 void add_session_value(duckdb::ClientContext& context, const char* name, const LogicalType& type,
                        Value (*value_of)(duckdb::ClientContext&)) {
     duckdb::ScalarFunction function(name, {}, type,
@@ -158,7 +158,7 @@ Value path_of(duckdb::ClientContext& context) {
     return Value::LIST(LogicalType::VARCHAR, duckdb::vector<Value>(schemas.begin(), schemas.end()));
 }
 
-// ---- The functions of the room pgcatalog
+// ---- Functions implemented by the `pgcatalog` module
 
 LogicalType type_of_letter(char letter) {
     if (letter == 'r') return object_type(pgcatalog::ObjectKind::kRelation);
@@ -212,8 +212,7 @@ void add_catalog_function(duckdb::ClientContext& context, const pgcatalog::Funct
     put(context, info, kSchema);
 }
 
-/// `age(xmin)`: tools read the rows that are younger than what they know. All are as young as can
-/// be.
+/// Tools use `age(xmin)` to find recently changed rows. It returns 0, so all rows look new.
 void add_age_of_transactions(duckdb::ClientContext& context) {
     auto age = duckdb::Catalog::GetSystemCatalog(context).GetEntry(
         context, DEFAULT_SCHEMA, {duckdb::CatalogType::SCALAR_FUNCTION_ENTRY, "age"},

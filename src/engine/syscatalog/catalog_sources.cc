@@ -22,17 +22,17 @@
 #include "base/joined.h"
 #include "base/quotes.h"
 #include "base/sql_normal_form.h"
-#include "functions/builtin.h"
-#include "tables/column_origins.h"
-#include "translate/postgres_sql.h"
-#include "translate/statement_rules.h"
-#include "session/sequences.h"
+#include "base/sqlstate.h"
 #include "duck/statement_walk.h"
-#include "tables/transaction.h"
+#include "functions/builtin.h"
 #include "live/definition.h"
 #include "schema/comments.h"
 #include "schema/foreign_sql.h"
 #include "schema/live.h"
+#include "tables/column_origins.h"
+#include "tables/transaction.h"
+#include "translate/postgres_sql.h"
+#include "translate/statement_rules.h"
 
 namespace dlog::duck {
 namespace {
@@ -47,7 +47,7 @@ contract::Field catalog_field(const std::string& name, const duckdb::LogicalType
 }
 
 std::vector<contract::Field> catalog_fields(const duckdb::vector<std::string>& names,
-                                          const duckdb::vector<duckdb::LogicalType>& types) {
+                                            const duckdb::vector<duckdb::LogicalType>& types) {
     std::vector<contract::Field> fields;
     for (std::size_t i = 0; i < names.size(); ++i)
         fields.push_back(catalog_field(names[i], types.at(i)));
@@ -56,7 +56,7 @@ std::vector<contract::Field> catalog_fields(const duckdb::vector<std::string>& n
 
 // ---- Temporary tables
 
-/// DuckDB's constraints have no names, so they get those that PostgreSQL would choose.
+/// DuckDB's constraints are unnamed, so they get the names that PostgreSQL would generate.
 void add_rule(const duckdb::TableCatalogEntry& table, const duckdb::Constraint& constraint,
               contract::Topic& topic, std::vector<schema::Constraint>& rules) {
     if (constraint.type == ConstraintType::NOT_NULL) {
@@ -92,7 +92,7 @@ void add_rule(const duckdb::TableCatalogEntry& table, const duckdb::Constraint& 
 }
 
 contract::Topic topic_of(const duckdb::TableCatalogEntry& table,
-                       std::vector<schema::Constraint> rules) {
+                         std::vector<schema::Constraint> rules) {
     contract::Topic topic{.name = table.name};
     std::vector<schema::Comment> comments;
     if (!table.comment.IsNull()) comments.push_back({"table", "", table.comment.ToString()});
@@ -145,19 +145,21 @@ RelationSource source_of(const duckdb::ViewCatalogEntry& view) {
 
 // ---- Views
 
-/// A log that has the definitions of topics, and nothing else.
+/// A `Log` that serves only topic definitions, and rejects everything else.
 class Definitions : public contract::Log {
     template <class T>
     using Result = contract::Result<T>;
     using Ranges = std::vector<std::vector<contract::OffsetRange>>;
 
     static std::unexpected<contract::Error> refused() {
-        return std::unexpected(
-            contract::Error{.sqlstate = "42501", .message = "views are described"});
+        return contract::fail(sqlstate::kInsufficientPrivilege,
+                              "the log is not accessible while describing views");
     }
     struct NoRecords : contract::Cursor, contract::Writer {
         Result<contract::RecordsPtr> next() override { return refused(); }
-        Result<void> add(std::vector<contract::NewRecord> /*records*/) override { return refused(); }
+        Result<void> add(std::vector<contract::NewRecord> /*records*/) override {
+            return refused();
+        }
         Result<void> commit() override { return refused(); }
     };
 
@@ -185,7 +187,9 @@ class Definitions : public contract::Log {
     std::unique_ptr<contract::Writer> write() override { return std::make_unique<NoRecords>(); }
     Result<void> create(contract::NewTopic) override { return refused(); }
     Result<void> drop(const contract::TopicPtr&) override { return refused(); }
-    Result<void> alter(const contract::TopicPtr&, contract::TopicChange) override { return refused(); }
+    Result<void> alter(const contract::TopicPtr&, contract::TopicChange) override {
+        return refused();
+    }
     Result<void> delete_before(const contract::TopicEnds&) override { return refused(); }
     Result<void> check_create(const contract::NewTopic&) override { return refused(); }
     Result<void> check_drop(const contract::TopicPtr&) override { return refused(); }
@@ -197,18 +201,18 @@ class Definitions : public contract::Log {
     std::vector<contract::TopicPtr> topics_;
 };
 
-/// Interrupts a session while another one is interrupted, or when it has not moved on for long.
+/// Interrupts `watched` when `asking` is interrupted, or after one second without progress.
 class Watchdog {
   public:
     Watchdog(duckdb::ClientContext& watched, duckdb::ClientContext& asking)
         : thread_([this, &watched, &asking](const std::stop_token& stop) {
               constexpr std::chrono::milliseconds kTick(50);
-              constexpr int kTicksMost = 20;
+              constexpr int kTicksMax = 20;
               std::mutex mutex;
               std::condition_variable_any stopped;
               std::unique_lock lock(mutex);
               while (!stopped.wait_for(lock, stop, kTick, [&] { return stop.stop_requested(); }))
-                  if (++ticks_ > kTicksMost || asking.IsInterrupted()) watched.Interrupt();
+                  if (++ticks_ > kTicksMax || asking.IsInterrupted()) watched.Interrupt();
           }) {}
 
     void note_progress() { ticks_ = 0; }
@@ -272,11 +276,11 @@ class CopyEstimate {
     duckdb::case_insensitive_map_t<double> qualifiers_;
 };
 
-/// Finds the tables in the view's query, unless it is no SELECT: then it is no view. Anybody who
-/// may create a topic can write one that takes for ever to bind, and that cannot be interrupted. So
-/// this returns true only for one that is sure to be quick.
+/// Finds the tables that a view's query reads. If the query is not a SELECT, the topic is not a
+/// view. Any user who may create a topic can write a query whose binding takes forever and cannot
+/// be interrupted, so this returns true only if binding is certain to be fast.
 bool read_query(RelationSource& source) {
-    constexpr double kCopiesMost = 1000;
+    constexpr double kCopiesMax = 1000;
     const auto normal = normalize_sql(source.topic->view);
     const auto shown = normal ? schema::self_contained(*normal) : std::nullopt;
     const std::string text = shown.value_or("SELECT 'the text of this view cannot be shown'");
@@ -296,7 +300,7 @@ bool read_query(RelationSource& source) {
         walk.at_table = [&](StatementWalk::TablePtr& ref) {
             if (ref->type != duckdb::TableReferenceType::BASE_TABLE) return;
             const auto& table = ref->Cast<duckdb::BaseTableRef>();
-            if (walk.is_of_with(table) ||
+            if (walk.is_cte_reference(table) ||
                 pgcatalog::find_system_relation("pg_catalog", table.table_name))
                 return;
             source.reads.push_back(table.table_name);
@@ -314,10 +318,10 @@ bool read_query(RelationSource& source) {
         return false;
     }
     for (const std::size_t place : bare_names) source.qualified_view.insert(place, "public.");
-    return is_plain && copies <= kCopiesMost;
+    return is_plain && copies <= kCopiesMax;
 }
 
-/// A materialized view has its columns already. Its query needs the schemas of its tables.
+/// A materialized view's columns are already known. This schema-qualifies the tables in its query.
 void read_live_query(RelationSource& source) {
     auto definition = live::read_definition(source.topic->live.query).value_or(live::Definition());
     RelationSource plain{.topic = std::make_shared<const contract::Topic>(
@@ -329,10 +333,10 @@ void read_live_query(RelationSource& source) {
         source.reads.push_back(input.topic);
 }
 
-/// Returns none if the query has an error.
+/// Returns no columns if the query fails to bind.
 std::vector<contract::Field> columns_of(duckdb::ClientContext& context, const std::string& view) {
     std::vector<contract::Field> fields;
-    // As a statement is bound: first without `key`, `timestamp` and so on.
+    // Bind like a normal statement: first without the columns `key`, `timestamp` and so on.
     for (const bool has_plain_names : {false, true}) {
         SessionState::of(context)->has_plain_names = has_plain_names;
         try {
@@ -360,16 +364,16 @@ void add_temporary_sources(duckdb::ClientContext& context, std::vector<RelationS
         const auto& index = entry.Cast<duckdb::IndexCatalogEntry>();
         indexes[index.GetTableName()].push_back(rule_of(index));
     });
-    // Views are in the same set.
+    // This scan also returns views.
     schema.Scan(context, CatalogType::TABLE_ENTRY, [&](duckdb::CatalogEntry& entry) {
         sources.push_back(entry.type == CatalogType::VIEW_ENTRY
                               ? source_of(entry.Cast<duckdb::ViewCatalogEntry>())
                               : temporary_source(topic_of(entry.Cast<duckdb::TableCatalogEntry>(),
                                                           indexes[entry.name])));
     });
-    for (const std::string& name : temporary_sequence_names(context))
-        sources.push_back(temporary_source(
-            {.name = name, .sequence = schema::sequence_text(*temporary_sequence(context, name))}));
+    for (const auto& [name, sequence] : SessionState::of(context)->temporary_sequences)
+        sources.push_back(
+            temporary_source({.name = name, .sequence = schema::sequence_text(sequence.first)}));
 }
 
 void describe_views(duckdb::ClientContext& context, std::span<RelationSource> topics) {
@@ -378,7 +382,8 @@ void describe_views(duckdb::ClientContext& context, std::span<RelationSource> to
     std::vector<RelationSource*> views;
     for (RelationSource& source : topics)
         if (!source.topic->view.empty() && read_query(source)) views.push_back(&source);
-    // Views that each read the next one twice would be as slow.
+    // Skip views that read other views: if each reads the next twice, binding takes exponential
+    // time.
     const auto is_view = [&](const std::string& name) {
         return std::ranges::any_of(topics, [&](const RelationSource& other) {
             return !other.topic->view.empty() && equal_ignoring_case(other.topic->name, name);

@@ -1,5 +1,4 @@
-/// What the catalog has to know and only DuckDB can say: temporary tables, and the columns of
-/// views.
+/// Collects the catalog data that only DuckDB has: temporary tables, and the columns of views.
 #pragma once
 
 #include <span>
@@ -14,12 +13,11 @@ namespace dlog::duck {
 void add_temporary_sources(duckdb::ClientContext& context,
                            std::vector<pgcatalog::RelationSource>& sources);
 
-/// Finds the columns of the topics that are views, and what they read. DuckDB calls some functions
-/// of a query when it binds it, and the query may be a stranger's. So this is done in a session
-/// that knows only these topics' definitions and can change nothing, and each view gets little
-/// time.
+/// Determines the columns and source tables of the topics that are views. DuckDB evaluates some
+/// functions at bind time, and a view may come from an untrusted user. So views are bound in a
+/// separate session that sees only the topic definitions, cannot write, and has a timeout per view.
 void describe_views(duckdb::ClientContext& context, std::span<pgcatalog::RelationSource> topics);
-/// Whether this is that session.
+/// Returns true in the restricted session that `describe_views` uses.
 bool is_describing_views(duckdb::ClientContext& context);
 
 }  // namespace dlog::duck

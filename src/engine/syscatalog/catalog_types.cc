@@ -1,7 +1,6 @@
 #include "syscatalog/catalog_types.h"
 
 #include <algorithm>
-#include <array>
 #include <charconv>
 #include <utility>
 
@@ -9,9 +8,11 @@
 #include <duckdb/parser/parsed_data/create_type_info.hpp>
 
 #include "base/joined.h"
+#include "base/sqlstate.h"
 #include "duck/errors.h"
-#include "syscatalog/session_catalog.h"
 #include "duck/vectors.h"
+#include "syscatalog/session_catalog.h"
+#include "types/type_names.h"
 
 namespace dlog::duck {
 namespace {
@@ -20,15 +21,12 @@ using duckdb::BoundCastInfo;
 using duckdb::CastParameters;
 using duckdb::idx_t;
 using duckdb::LogicalType;
-using duckdb::LogicalTypeId;
 using duckdb::Value;
 using duckdb::Vector;
 using pgcatalog::kObjectTypes;
 using pgcatalog::ObjectKind;
 
-constexpr std::array<std::string_view, 2> kVectorTypes = {"int2vector", "oidvector"};
-
-/// A function that takes a number or a text gets the number of a `regclass`.
+/// If a function accepts both numbers and strings, a `regclass` is passed as a number.
 constexpr std::int64_t kNumberCost = 100;
 constexpr std::int64_t kTextCost = 150;
 
@@ -37,7 +35,7 @@ LogicalType aliased_type(LogicalType type, std::string_view name) {
     return type;
 }
 
-/// Drivers have to be told that a column has oids, also in the answer that tells them of types.
+/// Drivers need oid columns to be reported as `oid`, even in the results of their type lookups.
 LogicalType oid_type() {
     return aliased_type(LogicalType::BIGINT, "oid");
 }
@@ -68,7 +66,7 @@ std::vector<pgcatalog::Role> roles_for(const ObjectCast& cast) {
     return roles;
 }
 
-/// Casts each value that is not NULL. `cast` takes it, and returns an `contract::Result` of a `Cell`.
+/// Casts each non-NULL value. `cast` takes a `Value` and returns a `contract::Result<Cell>`.
 template <class Cast>
 bool cast_each(Vector& source, Vector& result, idx_t count, CastParameters& parameters,
                const Cast& cast) {
@@ -79,7 +77,8 @@ bool cast_each(Vector& source, Vector& result, idx_t count, CastParameters& para
         const Value value = source.GetValue(row);
         const contract::Result<pgcatalog::Cell> cell =
             value.IsNull() ? pgcatalog::Cell() : cast(value);
-        // TRY_CAST gives a place for the message. So does the strict cast of a parameter.
+        // Both TRY_CAST and the strict cast of a parameter set `error_message`. The latter must
+        // throw.
         if (!cell && (parameters.error_message == nullptr || parameters.strict))
             raise(cell.error());
         if (!cell) *parameters.error_message = cell.error().message;
@@ -115,7 +114,7 @@ bool name_to_object(Vector& source, Vector& result, idx_t count, CastParameters&
 BoundCastInfo bind_object_cast(duckdb::BindCastInput& input, const LogicalType& source,
                                const LogicalType& target) {
     if (!input.context) return duckdb::DefaultCasts::GetDefaultCastFunction(input, source, target);
-    const bool is_to_name = target.id() == LogicalTypeId::VARCHAR;
+    const bool is_to_name = target.id() == duckdb::LogicalTypeId::VARCHAR;
     return {is_to_name ? object_to_name : name_to_object,
             duckdb::make_uniq<ObjectCast>(*input.context, is_to_name ? source : target)};
 }
@@ -140,9 +139,9 @@ bool text_to_vector(Vector& source, Vector& result, idx_t count, CastParameters&
                 std::int32_t number = 0;
                 const auto [end, failed] = std::from_chars(word.begin(), word.end(), number);
                 if (failed != std::errc() || end != word.end() || number > most || number < -most)
-                    return std::unexpected(contract::Error{
-                        .sqlstate = "22P02",
-                        .message = "invalid input syntax for type " + result.GetType().GetAlias()});
+                    return contract::fail(
+                        sqlstate::kInvalidTextRepresentation,
+                        "invalid input syntax for type " + result.GetType().GetAlias());
                 numbers.push_back(number);
             }
             return numbers;
@@ -163,7 +162,7 @@ void add_catalog_type(duckdb::ClientContext& context, std::string_view name,
 
 void add_catalog_types(duckdb::ClientContext& context) {
     auto& casts = duckdb::CastFunctionSet::Get(context);
-    // DuckDB casts by itself only between types of the same name, unless it is told a cost.
+    // DuckDB casts implicitly between differently named types only if a cost is registered.
     const auto allow = [&](const LogicalType& source, const LogicalType& target,
                            std::int64_t cost) {
         casts.RegisterCastFunction(source, target, duckdb::DefaultCasts::GetDefaultCastFunction,
@@ -239,12 +238,6 @@ LogicalType column_type(pgcatalog::Oid type) {
         default:
             return LogicalType::VARCHAR;
     }
-}
-
-bool is_shown_as_text(const LogicalType& type) {
-    if (!type.HasAlias()) return false;
-    const std::string name = type.GetAlias();
-    return std::ranges::count(kObjectTypes, name) + std::ranges::count(kVectorTypes, name) > 0;
 }
 
 void set_cell(Vector& vector, std::size_t row, const pgcatalog::Cell& cell, bool is_required) {

@@ -1,5 +1,5 @@
-/// The types of the catalog's columns. `regclass` and its kin are numbers that show as names, and
-/// `int2vector` and `oidvector` are lists that show as `1 2`.
+/// Column types of the system catalog. `regclass` and similar types are numbers that print as
+/// names. `int2vector` and `oidvector` are lists that print as `1 2`.
 #pragma once
 
 #include "duck/duckdb.h"
@@ -7,17 +7,15 @@
 
 namespace dlog::duck {
 
-/// Adds these types with their casts, and those that are plain texts or numbers here, as `name` is.
-/// Needs a transaction.
+/// Registers these types with their casts, and the types such as `name` that are plain strings or
+/// numbers here. Needs a transaction.
 void add_catalog_types(duckdb::ClientContext& context);
 
 duckdb::LogicalType object_type(pgcatalog::ObjectKind kind);
-/// The engine's type for a column of the catalog that has this one of PostgreSQL's.
+/// Returns the DuckDB type for a catalog column of this PostgreSQL type.
 duckdb::LogicalType column_type(pgcatalog::Oid type);
-/// Whether clients get its values as the texts that its cast to VARCHAR makes.
-bool is_shown_as_text(const duckdb::LogicalType& type);
 
-/// A NULL gives the type's zero if `is_required`.
+/// If `is_required`, a NULL is stored as the type's zero value.
 void set_cell(duckdb::Vector& vector, std::size_t row, const pgcatalog::Cell& cell,
               bool is_required = false);
 

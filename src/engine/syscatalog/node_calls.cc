@@ -85,7 +85,7 @@ void scan_table(duckdb::ClientContext& /*context*/, duckdb::TableFunctionInput& 
 contract::Node& node_of(duckdb::ClientContext& context) {
     const auto session = SessionState::of(context);
     contract::Node* const node = session && session->log ? session->log->node() : nullptr;
-    if (node == nullptr) refuse("this session has no node");
+    if (node == nullptr) reject("this session is not connected to a node");
     return *node;
 }
 
@@ -115,7 +115,7 @@ void add_node_function(duckdb::ClientContext& context, NodeFunction function) {
     duckdb::CreateScalarFunctionInfo info(std::move(forms));
     info.internal = true;
     info.schema = "pg_catalog";
-    // DuckDB has macros of some of these names, which answer the same to everybody.
+    // DuckDB has stub macros with some of these names, which return the same for every user.
     duckdb::DropInfo drop;
     drop.catalog = SYSTEM_CATALOG;
     drop.schema = info.schema;

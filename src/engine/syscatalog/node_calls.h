@@ -1,5 +1,5 @@
-/// Makes functions of SQL out of questions to the session's node. They are called seldom, so they
-/// work value by value.
+/// Exposes requests to the session's node as SQL functions. They are rarely called, so they work
+/// one value at a time.
 #pragma once
 
 #include <cstdint>
@@ -9,15 +9,15 @@
 #include <utility>
 #include <vector>
 
-#include "duck/duckdb.h"
 #include "contract/node.h"
+#include "duck/duckdb.h"
 
 namespace dlog::duck {
 
 /// Throws 0A000 if the session has no node.
 contract::Node& node_of(duckdb::ClientContext& context);
 
-/// A text from another process, with U+FFFD for bytes that are no UTF-8.
+/// Converts a string from another process, replacing invalid UTF-8 with U+FFFD.
 duckdb::Value valid_text_value(std::string_view text);
 
 using NodeArguments = std::span<const duckdb::Value>;
@@ -27,16 +27,16 @@ struct NodeFunction {
     std::vector<duckdb::vector<duckdb::LogicalType>> forms;
     duckdb::LogicalType result;
     std::function<duckdb::Value(duckdb::ClientContext& context, NodeArguments arguments)> call;
-    /// It is called once for each row, and never ahead of time.
+    /// If true, the function is volatile: it is called once per row, and never constant-folded.
     bool has_effects = false;
-    /// Otherwise the result is NULL if an argument is.
+    /// If false, a NULL argument gives a NULL result.
     bool takes_null = false;
 };
 void add_node_function(duckdb::ClientContext& context, NodeFunction function);
 
 using NodeRows = std::vector<std::vector<duckdb::Value>>;
 
-/// A table function without arguments. It asks for its rows when a statement begins to read them.
+/// A table function without arguments. It fetches its rows from the node when the scan starts.
 struct NodeTable {
     const char* name;
     std::vector<std::pair<const char*, duckdb::LogicalType>> columns;

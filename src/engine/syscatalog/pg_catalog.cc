@@ -13,12 +13,13 @@
 #include <duckdb/parser/parsed_data/create_view_info.hpp>
 #include <duckdb/parser/tableref/table_function_ref.hpp>
 
+#include "base/sqlstate.h"
+#include "duck/errors.h"
+#include "pgcatalog/facts.h"
 #include "syscatalog/catalog_functions.h"
 #include "syscatalog/catalog_types.h"
-#include "duck/errors.h"
-#include "tables/plan_copies.h"
 #include "syscatalog/session_catalog.h"
-#include "pgcatalog/facts.h"
+#include "tables/plan_copies.h"
 
 namespace dlog::duck {
 namespace {
@@ -29,12 +30,12 @@ using pgcatalog::Rows;
 
 constexpr const char* kScan = "dlog_catalog";
 
-/// A table or view whose rows a table function has. Columns that its query lacks are NULL.
+/// A relation whose rows come from a table function. Columns missing from its query are NULL.
 struct Derived {
     std::string_view name;
-    /// Without this function it has no rows.
+    /// The relation is empty if this function is not registered.
     const char* function;
-    std::string_view query = {};  ///< empty for all columns of the function
+    std::string_view query = {};  ///< if empty, selects all columns of the function
 };
 
 constexpr std::string_view kUsers = R"(SELECT rolname AS usename, oid AS usesysid,
@@ -86,7 +87,7 @@ const Derived* derived_of(const Relation& table) {
 
 // ---- The scan
 
-/// DuckDB's numbers of the system columns.
+/// DuckDB column ids for the system columns.
 constexpr duckdb::column_t kTableOid = (duckdb::column_t{1} << 63) + 2000;
 constexpr duckdb::column_t kXmin = kTableOid + 1;
 constexpr duckdb::column_t kXmax = kTableOid + 2;
@@ -118,7 +119,7 @@ struct Scanned : duckdb::FunctionData {
 
 struct ScanState : duckdb::GlobalTableFunctionState {
     std::shared_ptr<SessionCatalog> catalog;
-    /// The fixed rows, then the computed ones.
+    /// The relation's built-in rows, then the rows computed from the session's topics.
     std::array<const Rows*, 2> parts = {};
     duckdb::vector<duckdb::column_t> columns;
     std::size_t part = 0;
@@ -134,7 +135,7 @@ duckdb::unique_ptr<duckdb::FunctionData> bind_scan(duckdb::ClientContext& /*cont
         name == keywords().name
             ? &keywords()
             : pgcatalog::find_system_relation(input.inputs.at(0).ToString(), name);
-    if (table == nullptr) raise({.sqlstate = "42P01", .message = "the catalog has no such table"});
+    if (table == nullptr) raise(sqlstate::kUndefinedTable, "the system catalog has no such table");
     for (const pgcatalog::Attribute& column : table->columns) {
         names.push_back(column.name);
         types.push_back(column_type(column.type.oid));

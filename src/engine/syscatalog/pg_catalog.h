@@ -1,5 +1,4 @@
-/// The tables and views of `pg_catalog` and `information_schema`, whose rows the room `pgcatalog`
-/// has.
+/// The tables and views of `pg_catalog` and `information_schema`. `pgcatalog` supplies their rows.
 #pragma once
 
 #include "duck/duckdb.h"
@@ -7,12 +6,12 @@
 
 namespace dlog::duck {
 
-/// Puts them in the place of DuckDB's own, with their types and functions. Each is made when a
-/// statement first names it.
+/// Replaces DuckDB's versions, and registers their types and functions. Each relation is created
+/// lazily, when a statement first refers to it.
 void add_pg_catalog(duckdb::DatabaseInstance& database);
 
-/// The call of the function that scans one of them. Unlike the view of its name, it has `xmin` and
-/// the other system columns. Returns null for one whose rows come from other functions.
+/// Returns the table function call that scans a system relation. Unlike the view of the same name,
+/// it has `xmin` and the other system columns. Returns null if other functions supply the rows.
 duckdb::unique_ptr<duckdb::TableRef> scan_of(const pgcatalog::Relation& table);
 
 }  // namespace dlog::duck

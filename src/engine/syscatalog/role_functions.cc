@@ -1,4 +1,4 @@
-/// The functions that show roles and ask for their privileges (PostgreSQL 15 §9.26, table 9.67).
+/// Role and privilege inquiry functions (PostgreSQL 15 §9.26, table 9.67).
 #include <algorithm>
 #include <map>
 #include <mutex>
@@ -6,35 +6,36 @@
 #include <string>
 
 #include "base/ascii.h"
+#include "base/sqlstate.h"
 #include "base/trim.h"
 #include "duck/errors.h"
+#include "pgcatalog/object_names.h"
 #include "syscatalog/node_calls.h"
 #include "syscatalog/session_catalog.h"
 #include "tables/transaction.h"
-#include "pgcatalog/object_names.h"
 
 namespace dlog::duck {
 namespace {
 
+using contract::Role;
+using contract::TablePrivileges;
 using duckdb::ClientContext;
 using duckdb::LogicalType;
 using duckdb::Value;
-using contract::Role;
-using contract::TableRights;
 
-/// The node's answers, for the rest of a statement: it may ask for each row of the catalog.
-class KnownRights : public duckdb::ClientContextState {
+/// Caches the node's responses for one statement, which may check privileges for every catalog row.
+class PrivilegeCache : public duckdb::ClientContextState {
   public:
-    struct Rights {
+    struct Privileges {
         bool may_create = true;
-        std::map<std::string, TableRights> tables = {};
+        std::map<std::string, TablePrivileges> tables = {};
     };
 
-    static duckdb::shared_ptr<KnownRights> of(ClientContext& context) {
-        return context.registered_state->GetOrCreate<KnownRights>("dlog_known_rights");
+    static duckdb::shared_ptr<PrivilegeCache> of(ClientContext& context) {
+        return context.registered_state->GetOrCreate<PrivilegeCache>("dlog_known_rights");
     }
 
-    /// The session's own is the first. Without a node, its user may do everything.
+    /// The session's own role comes first. Without a node, the user is a superuser.
     std::shared_ptr<const std::vector<Role>> roles(ClientContext& context) {
         const std::lock_guard lock(mutex_);
         if (roles_ != nullptr) return roles_;
@@ -46,30 +47,32 @@ class KnownRights : public duckdb::ClientContextState {
                        : std::vector<Role>{{session->user, contract::kOwnerOid, true, true}});
     }
 
-    std::shared_ptr<const Rights> rights(ClientContext& context, const std::string& role) {
+    std::shared_ptr<const Privileges> privileges(ClientContext& context, const std::string& role) {
         const std::lock_guard lock(mutex_);
-        if (const auto known = rights_.find(role); known != rights_.end()) return known->second;
-        auto rights = std::make_shared<Rights>();
+        if (const auto known = privileges_.find(role); known != privileges_.end())
+            return known->second;
+        auto privileges = std::make_shared<Privileges>();
         contract::Log& log = *SessionState::of(context)->log;
         if (log.node() != nullptr) {
-            contract::UserRights told = value_or_raise(log.node()->rights_of(role));
-            rights->may_create = told.may_create;
-            for (const TableRights& table : told.tables) rights->tables.emplace(table.table, table);
+            contract::UserPrivileges told = value_or_raise(log.node()->privileges_of(role));
+            privileges->may_create = told.may_create;
+            for (const TablePrivileges& table : told.tables)
+                privileges->tables.emplace(table.table, table);
         }
-        return rights_[role] = std::move(rights);
+        return privileges_[role] = std::move(privileges);
     }
 
     void QueryBegin(ClientContext& /*context*/) override { QueryEnd(); }
     void QueryEnd() override {
         const std::lock_guard lock(mutex_);
         roles_.reset();
-        rights_.clear();
+        privileges_.clear();
     }
 
   private:
     std::mutex mutex_;
     std::shared_ptr<const std::vector<Role>> roles_;
-    std::map<std::string, std::shared_ptr<const Rights>> rights_;
+    std::map<std::string, std::shared_ptr<const Privileges>> privileges_;
 };
 
 /// Functions take objects by name or by oid.
@@ -77,45 +80,44 @@ bool is_given_by_name(const Value& object) {
     return object.type().id() == duckdb::LogicalTypeId::VARCHAR;
 }
 
-/// Returns nothing for an unknown oid, and throws for an unknown name.
+/// Returns nullopt for an unknown oid, and throws for an unknown name.
 std::optional<Role> find_role(ClientContext& context, const Value& wanted) {
-    const auto roles = KnownRights::of(context)->roles(context);
+    const auto roles = PrivilegeCache::of(context)->roles(context);
     const auto found = std::ranges::find_if(*roles, [&](const Role& role) {
         return is_given_by_name(wanted) ? role.name == duckdb::StringValue::Get(wanted)
                                         : role.oid == wanted.GetValue<std::int64_t>();
     });
     if (found != roles->end()) return *found;
     if (is_given_by_name(wanted))
-        raise(
-            {.sqlstate = "42704", .message = "role \"" + wanted.ToString() + "\" does not exist"});
+        raise(sqlstate::kUndefinedObject, "role \"" + wanted.ToString() + "\" does not exist");
     return std::nullopt;
 }
 
-/// One of the privileges of a question, in small letters.
-struct Privilege {
+/// One privilege from the list passed to a has_..._privilege function, in lowercase.
+struct ListedPrivilege {
     std::string name;
     bool is_to_pass_on = false;  ///< WITH GRANT OPTION
 };
 
-/// `known` has the names that there are, with blanks around each.
-std::vector<Privilege> privileges_in(const Value& list, std::string_view known) {
-    std::vector<Privilege> privileges;
+/// `known` lists the valid privilege names, each surrounded by spaces.
+std::vector<ListedPrivilege> privileges_in(const Value& list, std::string_view known) {
+    std::vector<ListedPrivilege> privileges;
     for (const std::string& part : duckdb::StringUtil::Split(lower_ascii(list.ToString()), ',')) {
         const std::string_view text = trim(part);
         const bool is_to_pass_on =
             text.ends_with(" with grant option") || text.ends_with(" with admin option");
         const std::string name(is_to_pass_on ? text.substr(0, text.find(' ')) : text);
         if (name.contains(' ') || !known.contains(" " + name + " "))
-            raise({.sqlstate = "22023",
-                   .message = "unrecognized privilege type: \"" + std::string(text) + "\""});
+            raise(sqlstate::kInvalidParameterValue,
+                  "unrecognized privilege type: \"" + std::string(text) + "\"");
         privileges.push_back({name, is_to_pass_on});
     }
     return privileges;
 }
 
-/// The arguments of a function has_..._privilege: a role may come before `count` others.
-struct Question {
-    Question(ClientContext& session, NodeArguments all, std::size_t count)
+/// The arguments of a has_..._privilege function: an optional role, then `count` others.
+struct PrivilegeQuery {
+    PrivilegeQuery(ClientContext& session, NodeArguments all, std::size_t count)
         : context(session), arguments(all.last(count)) {
         if (all.size() == count) return;
         const bool is_public = is_given_by_name(all[0]) ? all[0].ToString() == "public"
@@ -126,25 +128,25 @@ struct Question {
 
     [[nodiscard]] bool is_super() const {
         if (role == "public") return false;
-        return (role.empty() ? KnownRights::of(context)->roles(context)->front()
+        return (role.empty() ? PrivilegeCache::of(context)->roles(context)->front()
                              : *find_role(context, Value(role)))
             .is_super;
     }
-    [[nodiscard]] std::shared_ptr<const KnownRights::Rights> rights() const {
-        return KnownRights::of(context)->rights(context, role);
+    [[nodiscard]] std::shared_ptr<const PrivilegeCache::Privileges> privileges() const {
+        return PrivilegeCache::of(context)->privileges(context, role);
     }
-    /// Whether `has` one of the privileges that the last argument names.
+    /// Returns true if `has` holds for any privilege listed in the last argument.
     template <class Has>
     [[nodiscard]] Value has_any(std::string_view known, const Has& has) const {
-        return Value::BOOLEAN(
-            std::ranges::any_of(privileges_in(arguments.back(), known), [&](const Privilege& one) {
+        return Value::BOOLEAN(std::ranges::any_of(
+            privileges_in(arguments.back(), known), [&](const ListedPrivilege& one) {
                 return has(one.name) && (!one.is_to_pass_on || is_super());
             }));
     }
 
     ClientContext& context;
     NodeArguments arguments;
-    std::string role;  ///< as for `Node::rights_of`
+    std::string role;  ///< empty for the session's own user; see `Node::privileges_of`
 };
 
 /// Throws for an unknown name.
@@ -158,18 +160,17 @@ pgcatalog::Oid oid_in(const pgcatalog::Viewer& viewer, pgcatalog::ObjectKind kin
 bool has_column(const pgcatalog::Relation& table, const Value& column) {
     if (!is_given_by_name(column)) return table.column(column.GetValue<std::int64_t>()) != nullptr;
     if (table.column_number(column.ToString()) != 0) return true;
-    raise({.sqlstate = "42703",
-           .message = "column \"" + column.ToString() + "\" of relation \"" + table.name +
-                      "\" does not exist"});
+    raise(sqlstate::kUndefinedColumn,
+          "column \"" + column.ToString() + "\" of relation \"" + table.name + "\" does not exist");
 }
 
-TableRights rights_to(const Question& question, const pgcatalog::Relation& relation) {
+TablePrivileges privileges_to(const PrivilegeQuery& question, const pgcatalog::Relation& relation) {
     if (relation.is_system()) return {.table = relation.name, .may_read = true};
-    const auto rights = question.rights();
-    const auto found = rights->tables.find(relation.name);
-    if (found != rights->tables.end() && relation.schema == pgcatalog::kPublicSchema)
+    const auto privileges = question.privileges();
+    const auto found = privileges->tables.find(relation.name);
+    if (found != privileges->tables.end() && relation.schema == pgcatalog::kPublicSchema)
         return found->second;
-    // The node does not know temporary tables, nor those that the transaction has created.
+    // The node does not know about temporary tables, or tables created in this transaction.
     const bool may_all = question.role.empty() || question.is_super();
     return {
         .table = relation.name, .may_read = may_all, .may_write = may_all, .may_empty = may_all};
@@ -177,52 +178,53 @@ TableRights rights_to(const Question& question, const pgcatalog::Relation& relat
 
 Value has_relation_privilege(std::string_view known, bool is_of_column, ClientContext& context,
                              NodeArguments all) {
-    const Question question(context, all, is_of_column ? 3 : 2);
+    const PrivilegeQuery question(context, all, is_of_column ? 3 : 2);
     const auto catalog = SessionCatalog::newest(context);
     const pgcatalog::Relation* relation = catalog->catalog().relation(oid_in(
         viewer_of(context, *catalog), pgcatalog::ObjectKind::kRelation, question.arguments[0]));
     if (relation == nullptr || (is_of_column && !has_column(*relation, question.arguments[1])))
         return Value();
     if (relation->index) relation = catalog->catalog().relation(relation->index->table);
-    const TableRights rights = rights_to(question, *relation);
+    const TablePrivileges privileges = privileges_to(question, *relation);
     return question.has_any(known, [&](const std::string& name) {
-        if (name == "select" || name == "references") return rights.may_read;
-        if (name == "usage") return rights.may_read && rights.may_write;
-        if (name == "truncate") return rights.may_empty;
-        return rights.may_write;
+        if (name == "select" || name == "references") return privileges.may_read;
+        if (name == "usage") return privileges.may_read && privileges.may_write;
+        if (name == "truncate") return privileges.may_empty;
+        return privileges.may_write;
     });
 }
 
 Value has_schema_privilege(ClientContext& context, NodeArguments all) {
-    const Question question(context, all, 2);
+    const PrivilegeQuery question(context, all, 2);
     const auto catalog = SessionCatalog::newest(context);
     const pgcatalog::Oid schema =
         oid_in(viewer_of(context, *catalog), pgcatalog::ObjectKind::kSchema, question.arguments[0]);
     if (pgcatalog::schema_name(schema).empty()) return Value();
     return question.has_any(" create usage ", [&](const std::string& name) {
         return name == "usage" || schema == pgcatalog::kTemporarySchema ||
-               (schema == pgcatalog::kPublicSchema && question.rights()->may_create);
+               (schema == pgcatalog::kPublicSchema && question.privileges()->may_create);
     });
 }
 
-/// Every name of a database leads to the one that there is.
+/// There is only one database, so the database argument is ignored.
 Value has_database_privilege(ClientContext& context, NodeArguments all) {
-    const Question question(context, all, 2);
+    const PrivilegeQuery question(context, all, 2);
     return question.has_any(" create connect temp temporary ", [&](const std::string& name) {
-        return name != "create" || question.rights()->may_create;
+        return name != "create" || question.privileges()->may_create;
     });
 }
 
 Value has_role(ClientContext& context, NodeArguments all) {
     const std::optional<Role> member = all.size() == 3
                                            ? find_role(context, all[0])
-                                           : KnownRights::of(context)->roles(context)->front();
+                                           : PrivilegeCache::of(context)->roles(context)->front();
     const std::optional<Role> role = find_role(context, all[all.size() - 2]);
     const auto privileges = privileges_in(all.back(), " member usage ");
     if (!member || member->is_super) return Value::BOOLEAN(member.has_value());
     const bool is_member =
         role && (role->oid == member->oid || std::ranges::count(member->member_of, role->oid) > 0);
-    return Value::BOOLEAN(is_member && !std::ranges::all_of(privileges, &Privilege::is_to_pass_on));
+    return Value::BOOLEAN(is_member &&
+                          !std::ranges::all_of(privileges, &ListedPrivilege::is_to_pass_on));
 }
 
 Value name_of_role(ClientContext& context, NodeArguments arguments) {
@@ -255,7 +257,7 @@ NodeRows member_rows(contract::Node& node) {
 
 NodeRows grant_rows(contract::Node& node) {
     NodeRows rows;
-    for (const TableRights& grant : value_or_raise(node.grants())) {
+    for (const TablePrivileges& grant : value_or_raise(node.grants())) {
         const std::pair<const char*, bool> privileges[] = {{"SELECT", grant.may_read},
                                                            {"INSERT", grant.may_write},
                                                            {"UPDATE", grant.may_write},
@@ -297,9 +299,10 @@ void add_role_tables(duckdb::DatabaseInstance& database) {
                               grant_rows});
 }
 
-static_assert(contract::kOwnerOid == pgcatalog::kOwnerOid && contract::kOwnerName == pgcatalog::kOwner);
+static_assert(contract::kOwnerOid == pgcatalog::kOwnerOid &&
+              contract::kOwnerName == pgcatalog::kOwner);
 
-/// Each object is a name or a number, and a role may come first. The privileges come last.
+/// Returns the overloads: an optional role, the objects (by name or oid), then the privilege list.
 std::vector<duckdb::vector<LogicalType>> forms_with(std::size_t object_count) {
     std::vector<duckdb::vector<LogicalType>> forms;
     for (const std::size_t count : {object_count, object_count + 1}) {

@@ -5,12 +5,12 @@
 #include <utility>
 
 #include "base/sql_lexer.h"
-#include "tables/catalog.h"
-#include "syscatalog/catalog_sources.h"
-#include "duck/errors.h"
-#include "tables/transaction.h"
 #include "contract/client.h"
+#include "duck/errors.h"
 #include "pgcatalog/tables.h"
+#include "syscatalog/catalog_sources.h"
+#include "tables/catalog.h"
+#include "tables/transaction.h"
 
 namespace dlog::duck {
 namespace {
@@ -18,7 +18,7 @@ namespace {
 using CatalogPtr = std::shared_ptr<SessionCatalog>;
 using pgcatalog::RelationSource;
 
-/// What is known of a topic's view follows from the topics.
+/// The columns of a stored view are derived from the topics, so they need not be compared.
 bool is_same_source(const RelationSource& first, const RelationSource& second) {
     const auto parts = [](const RelationSource& source) {
         const contract::Topic& topic = *source.topic;
@@ -30,8 +30,8 @@ bool is_same_source(const RelationSource& first, const RelationSource& second) {
            (!first.is_temporary || first.view_columns == second.view_columns);
 }
 
-/// The last catalog without temporary tables. A session gets it only if the log has told it of the
-/// same topics, so it shows nobody more than the log would.
+/// Caches the latest catalog without temporary tables. A session reuses it only if it sees exactly
+/// the same topics, so the cache cannot reveal topics that a user may not see.
 class SharedCatalog {
   public:
     static SharedCatalog& instance() {
@@ -99,7 +99,7 @@ class KeptCatalog : public duckdb::ClientContextState {
     std::mutex mutex_;
     CatalogPtr current_;
     std::mutex load_mutex_;
-    CatalogPtr own_;  ///< the last one, if it has temporary tables
+    CatalogPtr own_;  ///< the latest catalog, if it has temporary tables
 };
 
 }  // namespace

@@ -11,20 +11,20 @@
 
 namespace dlog::duck {
 
-/// Sessions that see the same share one, so it may be used by any thread.
+/// Thread-safe: sessions that see the same relations share one instance.
 class SessionCatalog {
   public:
     explicit SessionCatalog(std::vector<pgcatalog::RelationSource> sources)
         : sources_(std::move(sources)), catalog_(sources_) {}
 
-    /// Asks the log once for each statement that runs.
+    /// Returns the session's catalog. The topic list is fetched at most once per statement.
     static std::shared_ptr<SessionCatalog> of(duckdb::ClientContext& context);
-    /// Like `of`, but between two statements it asks again.
+    /// Like `of`, but fetches the topic list again if no statement is running.
     static std::shared_ptr<SessionCatalog> newest(duckdb::ClientContext& context);
 
     const std::vector<pgcatalog::RelationSource>& sources() const { return sources_; }
     const pgcatalog::Catalog& catalog() const { return catalog_; }
-    /// As `pgcatalog::computed_rows`. They live as long as it does.
+    /// Caches `pgcatalog::computed_rows`. The rows are valid as long as this object.
     const pgcatalog::Rows& rows(const pgcatalog::Relation& table);
 
   private:
@@ -34,9 +34,9 @@ class SessionCatalog {
     std::map<pgcatalog::Oid, pgcatalog::Rows> rows_;
 };
 
-/// The schemas of the session's search path that exist.
+/// Returns the schemas in the session's search path, without those that do not exist.
 std::vector<std::string> search_path_of(duckdb::ClientContext& context);
-/// It is valid as long as `catalog` and `roles` are.
+/// The result must not outlive `catalog` and `roles`.
 pgcatalog::Viewer viewer_of(duckdb::ClientContext& context, const SessionCatalog& catalog,
                             std::span<const pgcatalog::Role> roles = {});
 

@@ -9,28 +9,28 @@
 #include <string>
 #include <thread>
 
+#include "base/sqlstate.h"
 #include "base/trim.h"
-#include "tables/catalog.h"
-#include "duck/errors.h"
-#include "syscatalog/node_calls.h"
-#include "tables/transaction.h"
 #include "contract/client.h"
 #include "contract/staged_log.h"
+#include "duck/errors.h"
 #include "pgcatalog/catalog.h"
+#include "syscatalog/node_calls.h"
+#include "tables/catalog.h"
+#include "tables/transaction.h"
 
 namespace dlog::duck {
 namespace {
 
+using contract::Lock;
+using contract::SessionInfo;
 using duckdb::ClientContext;
 using duckdb::LogicalType;
 using duckdb::Value;
-using contract::Lock;
-using contract::SessionInfo;
-using contract::SessionPhase;
 
 constexpr auto kDatabaseOid = static_cast<std::int32_t>(pgcatalog::kDatabaseOid);
-/// A transaction with more than this may send a notification twice.
-constexpr std::size_t kRememberedBytesMost = std::size_t{8} << 20;
+/// Limits the memory for deduplication. Beyond it, a transaction may send a notification twice.
+constexpr std::size_t kRememberedBytesMax = std::size_t{8} << 20;
 
 /// The state of a session that has taken a lock or sent a notification.
 struct NodeEffects : duckdb::ClientContextState {
@@ -38,7 +38,7 @@ struct NodeEffects : duckdb::ClientContextState {
         return context.registered_state->GetOrCreate<NodeEffects>("dlog_node_effects");
     }
 
-    /// A statement that runs again after a conflict would take its locks twice.
+    /// A statement that is retried after a conflict would otherwise take its locks twice.
     void QueryBegin(ClientContext& context) override {
         const std::lock_guard lock(mutex);
         if (SessionState::of(context)->is_rerun)
@@ -58,18 +58,18 @@ struct NodeEffects : duckdb::ClientContextState {
     }
 
     std::mutex mutex;
-    std::vector<Lock> locks;  ///< that the statement has taken for the session
-    /// The channels and payloads of the transaction.
+    std::vector<Lock> locks;  ///< session-level locks taken by the current statement
+    /// The (channel, payload) pairs that the current transaction has sent.
     std::set<std::pair<std::string, std::string>> sent;
     std::size_t sent_bytes = 0;
 };
 
 void warn(ClientContext& context, std::string message) {
     if (contract::Client* const client = SessionState::of(context)->client)
-        client->notice({.sqlstate = "01000", .message = std::move(message)});
+        client->notice({.sqlstate = sqlstate::kWarning, .message = std::move(message)});
 }
 
-/// Functions of PostgreSQL's type `void` return an empty text.
+/// Functions that return `void` in PostgreSQL return an empty string.
 Value nothing() {
     return Value("");
 }
@@ -115,8 +115,7 @@ Value take_lock(const LockForm& form, ClientContext& context, NodeArguments argu
         effects->locks.push_back(lock);
     }
     if (!form.waits) return Value::BOOLEAN(is_taken);
-    if (!is_taken)
-        raise({.sqlstate = "55P03", .message = "canceling statement due to lock timeout"});
+    if (!is_taken) raise(sqlstate::kLockNotAvailable, "canceling statement due to lock timeout");
     return nothing();
 }
 
@@ -178,8 +177,9 @@ NodeRows advisory_lock_rows(contract::Node& node) {
 
 // ---- notifications ----
 
-/// Returns false if the transaction has sent the same before, as PostgreSQL sends it only once.
-/// Only a notification that `is_lasting` is remembered: ROLLBACK TO may take another one back.
+/// Returns false if the transaction has already sent this notification, since PostgreSQL drops
+/// duplicates. The notification is remembered only if `is_lasting`, meaning that ROLLBACK TO cannot
+/// undo it.
 bool is_first(ClientContext& context, bool is_lasting, const std::string& channel,
               const std::string& payload) {
     constexpr std::size_t kEntryCost = 128;
@@ -188,7 +188,7 @@ bool is_first(ClientContext& context, bool is_lasting, const std::string& channe
     if (effects->sent.contains({channel, payload})) return false;
     if (!is_lasting) return true;
     effects->sent_bytes += channel.size() + payload.size() + kEntryCost;
-    if (effects->sent_bytes <= kRememberedBytesMost) effects->sent.emplace(channel, payload);
+    if (effects->sent_bytes <= kRememberedBytesMax) effects->sent.emplace(channel, payload);
     return true;
 }
 
@@ -199,13 +199,13 @@ Value notify(ClientContext& context, NodeArguments arguments) {
     const std::string channel = text(0);
     const std::string payload = text(1);
     const auto invalid = [](const char* message) {
-        raise({.sqlstate = "22023", .message = message});
+        raise(sqlstate::kInvalidParameterValue, message);
     };
     if (channel.empty()) invalid("channel name cannot be empty");
-    if (channel.size() > contract::kChannelBytesMost) invalid("channel name too long");
-    if (payload.size() > contract::kPayloadBytesMost) invalid("payload string too long");
+    if (channel.size() > contract::kChannelBytesMax) invalid("channel name too long");
+    if (payload.size() > contract::kPayloadBytesMax) invalid("payload string too long");
     if (channel.contains('\0') || payload.contains('\0'))
-        invalid("a notification cannot have a zero byte");
+        invalid("a notification cannot contain a zero byte");
     const auto session = SessionState::of(context);
     contract::Node& node = node_of(context);
     auto& transaction =
@@ -217,9 +217,8 @@ Value notify(ClientContext& context, NodeArguments arguments) {
         topic = transaction.find(name);
     }
     if (topic == nullptr || topic->name != name)
-        raise({.sqlstate = "40001",
-               .message = "the topic " + name + " is not there yet",
-               .hint = "Run the transaction again."});
+        raise(sqlstate::kSerializationFailure, "topic " + name + " is not available yet",
+              "Retry the transaction.");
     contract::StagedLog& staged = transaction.staged();
     value_or_raise(staged.check_write(topic));
     if (!is_first(context, staged.step() == 0, channel, payload)) return nothing();
@@ -250,7 +249,7 @@ Value optional_number(std::int32_t number) {
 }
 
 Value host_value(const std::string& host) {
-    // A name is no address, and the last two stand for all addresses of the machine.
+    // Host names and the wildcard addresses 0.0.0.0 and :: are reported as NULL.
     const bool is_address = host.contains(':')
                                 ? host.find_first_not_of("0123456789abcdef:.") == host.npos
                                 : host.find_first_not_of("0123456789.") == host.npos;
@@ -262,7 +261,7 @@ std::vector<Value> activity_row(const SessionInfo& session) {
         "", "active", "idle", "idle in transaction", "idle in transaction (aborted)"};
     const contract::Activity& activity = session.activity;
     const bool is_locked = session.waits_for_lock && !session.is_hidden;
-    const bool is_idle = activity.phase > SessionPhase::kActive;
+    const bool is_idle = activity.phase > contract::SessionPhase::kActive;
     return {Value::INTEGER(kDatabaseOid),
             LogCatalog::kDatabase,
             Value::INTEGER(session.process),
@@ -298,12 +297,12 @@ NodeRows activity_rows(contract::Node& node) {
     return rows;
 }
 
-/// The second argument of pg_terminate_backend is the time to wait for the end, in milliseconds.
+/// The second argument of pg_terminate_backend is how long to wait for the session to end, in ms.
 Value send_signal(bool is_termination, ClientContext& context, NodeArguments arguments) {
     constexpr std::int64_t kLookMs = 20;
     const auto process = arguments[0].GetValue<std::int32_t>();
     const auto wait_ms = arguments.size() > 1 ? arguments[1].GetValue<std::int64_t>() : 0;
-    if (wait_ms < 0) raise({.sqlstate = "22003", .message = "\"timeout\" must not be negative"});
+    if (wait_ms < 0) raise(sqlstate::kNumericValueOutOfRange, "\"timeout\" must not be negative");
     contract::Node& node = node_of(context);
     if (!value_or_raise(node.signal(process, is_termination))) {
         warn(context, "PID " + std::to_string(process) + " is not a session of this node");
@@ -317,8 +316,8 @@ Value send_signal(bool is_termination, ClientContext& context, NodeArguments arg
     return Value::BOOLEAN(wait_ms == 0);
 }
 
-/// The sessions of the node as a statement has first asked for them. It may ask for each row.
-struct KnownSessions : duckdb::ClientContextState {
+/// Caches the node's session list for one statement, which may need it for every row.
+struct SessionListCache : duckdb::ClientContextState {
     void QueryEnd() override {
         const std::lock_guard lock(mutex);
         sessions.clear();
@@ -328,7 +327,8 @@ struct KnownSessions : duckdb::ClientContextState {
 };
 
 Value blocking_processes(ClientContext& context, NodeArguments arguments) {
-    const auto known = context.registered_state->GetOrCreate<KnownSessions>("dlog_known_sessions");
+    const auto known =
+        context.registered_state->GetOrCreate<SessionListCache>("dlog_known_sessions");
     const std::lock_guard lock(known->mutex);
     if (known->sessions.empty()) known->sessions = value_or_raise(node_of(context).sessions());
     const auto session = std::ranges::find(known->sessions, arguments[0].GetValue<std::int32_t>(),
@@ -419,7 +419,7 @@ void add_session_tables(duckdb::DatabaseInstance& database) {
          }});
 }
 
-/// A function that returns rows may also stand in a SELECT's list.
+/// A set-returning function may also appear in the select list.
 void add_channels_macro(ClientContext& context) {
     duckdb::Parser parser;
     parser.ParseQuery("CREATE MACRO pg_listening_channels() AS unnest(dlog_channels())");

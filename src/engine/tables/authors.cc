@@ -7,12 +7,13 @@
 
 #include <duckdb/planner/binder.hpp>
 
-#include "translate/allow_list.h"
-#include "functions/builtin.h"
-#include "tables/catalog.h"
+#include "base/sqlstate.h"
 #include "duck/errors.h"
-#include "tables/transaction.h"
+#include "functions/builtin.h"
 #include "schema/sequence.h"
+#include "tables/catalog.h"
+#include "tables/transaction.h"
+#include "translate/allow_list.h"
 
 namespace dlog::duck {
 namespace {
@@ -64,15 +65,15 @@ bool is_granted_to_all(duckdb::ClientContext& context, const schema::Authors& au
     const std::string adopt =
         "and adopt it with `dlog topic alter " + topic + " --delete-config sql.authors`.";
     if (authors.contains(std::string(schema::kUnknownAuthor)))
-        raise({.sqlstate = "42501",
-               .message = "permission denied: the author of \"" + topic +
-                          "\" is unknown, and so may not " + action,
-               .hint = "Review the definition, " + adopt});
-    raise({.sqlstate = "42501",
-           .message = "permission denied: the author of \"" + topic + "\" may not " + action,
-           .hint = "The topic setting sql.authors names the author. Grant that user the privilege, "
-                   "or review the definition " +
-                   adopt});
+        raise(sqlstate::kInsufficientPrivilege,
+              "permission denied: the author of \"" + topic + "\" is unknown, and so may not " +
+                  action,
+              "Review the definition, " + adopt);
+    raise(sqlstate::kInsufficientPrivilege,
+          "permission denied: the author of \"" + topic + "\" may not " + action,
+          "The topic setting sql.authors names the author. Grant that user the privilege, "
+          "or review the definition " +
+              adopt);
 }
 
 }  // namespace
@@ -96,7 +97,7 @@ void forbid_privileges(duckdb::Binder& binder, const std::string& subject) {
     binder.SetCatalogLookupCallback(
         [subject, outer = binder.EntryRetriever().GetCallback()](duckdb::CatalogEntry& entry) {
             if (privilege_for(entry))
-                refuse(subject + " cannot use " + std::string(plain_name(entry.name)),
+                reject(subject + " cannot use " + std::string(plain_name(entry.name)),
                        "Write its value as a literal.");
             if (outer) outer(entry);
         });
@@ -114,7 +115,7 @@ void check_sequence_use(duckdb::ClientContext& context, const contract::Topic& t
     const schema::Authors authors = schema::AuthorList(table.authors).of(column.default_value);
     if (authors.empty()) return;
     const contract::TopicPtr topic = LogTransaction::of(context).find(sequence);
-    // A user who cannot see the sequence has no privilege on it to lend.
+    // A user who cannot see the sequence has no privilege on it that the default could abuse.
     if (!topic && !value_or_raise(log_of(context).may_know(sequence))) return;
     // OWNED BY is a setting of the sequence, so a user who may alter the sequence has consented.
     if (topic && schema::parse_sequence(topic->sequence).value_or(schema::Sequence()).owner_table ==

@@ -3,20 +3,16 @@
 #include <duckdb/catalog/catalog_entry/view_catalog_entry.hpp>
 #include <duckdb/catalog/similar_catalog_entry.hpp>
 #include <duckdb/parser/parsed_data/create_view_info.hpp>
-#include <duckdb/planner/operator/logical_delete.hpp>
-#include <duckdb/planner/operator/logical_merge_into.hpp>
-#include <duckdb/planner/operator/logical_update.hpp>
 
+#include "base/sqlstate.h"
 #include "ddl/views.h"
 #include "duck/errors.h"
-#include "tables/keyed_table.h"
-#include "operators/keyed_write.h"
 #include "duck/missing_entries.h"
+#include "pgcatalog/catalog.h"
 #include "tables/create_table_as.h"
+#include "tables/keyed_table.h"
 #include "tables/stored_view.h"
 #include "tables/transaction.h"
-#include "operators/truncation.h"
-#include "pgcatalog/catalog.h"
 
 namespace dlog::duck {
 namespace {
@@ -27,12 +23,11 @@ using duckdb::CatalogType;
 using duckdb::ClientContext;
 using duckdb::optional_ptr;
 
-constexpr const char* kNeverChange = "rows of a table without a PRIMARY KEY never change";
-
-/// The room `ddl` has these statements, and DuckDB gets only the forms that it lacks.
-[[noreturn]] void refuse_form(const std::string& statement) {
-    refuse("this " + statement + " is not possible for a topic",
-           "Write it as PostgreSQL does, without OR REPLACE, EXPLAIN or PREPARE.");
+/// The `ddl` module executes these statements. Only the forms that it does not support reach
+/// DuckDB.
+[[noreturn]] void reject_form(const std::string& statement) {
+    reject("this form of " + statement + " is not supported for a topic",
+           "Use PostgreSQL's syntax, without OR REPLACE, EXPLAIN or PREPARE.");
 }
 
 class LogSchema : public duckdb::SchemaCatalogEntry {
@@ -59,7 +54,7 @@ class LogSchema : public duckdb::SchemaCatalogEntry {
         if (!topic) return nullptr;
         if (!topic->view.empty() && columns_ == Columns::kDeclared)
             if (auto* const view = log.view(*topic, [&] { return make_view(*topic); })) return view;
-        // A connection without a session has found no topic.
+        // The session is not null here: a connection without a session finds no topics.
         const auto session = SessionState::of(context);
         return &log.keep(session->tables.find(topic, columns_, session->has_plain_names, [&] {
             check_column_types(context, *topic);
@@ -67,7 +62,7 @@ class LogSchema : public duckdb::SchemaCatalogEntry {
         }));
     }
 
-    /// DuckDB asks for names that are similar to one that it has found nowhere.
+    /// DuckDB calls this to suggest similar names after a lookup has failed in all schemas.
     duckdb::SimilarCatalogEntry GetSimilarEntry(CatalogTransaction transaction,
                                                 const duckdb::EntryLookupInfo& lookup) override {
         auto& context = transaction.GetContext();
@@ -78,58 +73,60 @@ class LogSchema : public duckdb::SchemaCatalogEntry {
 
     optional_ptr<CatalogEntry> CreateTable(CatalogTransaction transaction,
                                            duckdb::BoundCreateTableInfo& info) override {
-        // DuckDB comes here for CREATE TABLE ... AS if the table exists.
+        // DuckDB calls this for CREATE TABLE ... AS if the table already exists.
         auto& log = LogTransaction::of(transaction.GetContext(), catalog);
-        if (!log.find(info.Base().table)) refuse_form("CREATE TABLE");
+        if (!log.find(info.Base().table)) reject_form("CREATE TABLE");
         return create_topic(transaction.GetContext(), *this, info.Base());
     }
     void DropEntry(ClientContext& /*context*/, duckdb::DropInfo& /*info*/) override {
-        refuse_form("DROP");
+        reject_form("DROP");
     }
     void Alter(CatalogTransaction /*transaction*/, duckdb::AlterInfo& /*info*/) override {
-        refuse_form("ALTER");
+        reject_form("ALTER");
     }
 
     optional_ptr<CatalogEntry> CreateIndex(CatalogTransaction /*transaction*/,
                                            duckdb::CreateIndexInfo& /*info*/,
                                            duckdb::TableCatalogEntry& /*table*/) override {
-        refuse_form("CREATE INDEX");
+        reject_form("CREATE INDEX");
     }
     optional_ptr<CatalogEntry> CreateView(CatalogTransaction /*transaction*/,
                                           duckdb::CreateViewInfo& /*info*/) override {
-        refuse_form("CREATE VIEW");
+        reject_form("CREATE VIEW");
     }
     optional_ptr<CatalogEntry> CreateFunction(CatalogTransaction /*transaction*/,
                                               duckdb::CreateFunctionInfo& /*info*/) override {
-        refuse("functions cannot be stored", "CREATE TEMP MACRO makes one for this session.");
+        reject("functions cannot be stored",
+               "Use CREATE TEMP MACRO to define one for this session.");
     }
     optional_ptr<CatalogEntry> CreateSequence(CatalogTransaction /*transaction*/,
                                               duckdb::CreateSequenceInfo& /*info*/) override {
-        refuse_form("CREATE SEQUENCE");
+        reject_form("CREATE SEQUENCE");
     }
     optional_ptr<CatalogEntry> CreateType(CatalogTransaction /*transaction*/,
                                           duckdb::CreateTypeInfo& /*info*/) override {
-        refuse("types cannot be stored", "CREATE TEMP TYPE makes one for this session.");
+        reject("types cannot be stored", "Use CREATE TEMP TYPE to define one for this session.");
     }
     optional_ptr<CatalogEntry> CreateTableFunction(
         CatalogTransaction /*transaction*/, duckdb::CreateTableFunctionInfo& /*info*/) override {
-        refuse("functions cannot be stored");
+        reject("functions cannot be stored");
     }
     optional_ptr<CatalogEntry> CreateCopyFunction(
         CatalogTransaction /*transaction*/, duckdb::CreateCopyFunctionInfo& /*info*/) override {
-        refuse("functions cannot be stored");
+        reject("functions cannot be stored");
     }
     optional_ptr<CatalogEntry> CreatePragmaFunction(
         CatalogTransaction /*transaction*/, duckdb::CreatePragmaFunctionInfo& /*info*/) override {
-        refuse("functions cannot be stored");
+        reject("functions cannot be stored");
     }
     optional_ptr<CatalogEntry> CreateCollation(CatalogTransaction /*transaction*/,
                                                duckdb::CreateCollationInfo& /*info*/) override {
-        refuse("collations cannot be stored");
+        reject("collations cannot be stored");
     }
 
   private:
-    /// Null if the setting is no SELECT: then the topic shows its own records.
+    /// Returns null if the view's text is not a SELECT. The topic then appears as a table of its
+    /// records.
     std::unique_ptr<CatalogEntry> make_view(const contract::Topic& topic) {
         duckdb::CreateViewInfo info(*this, topic.name);
         info.query = guarded_query(topic);
@@ -173,20 +170,20 @@ optional_ptr<duckdb::SchemaCatalogEntry> LogCatalog::LookupSchema(
     CatalogTransaction /*transaction*/, const duckdb::EntryLookupInfo& lookup,
     duckdb::OnEntryNotFound if_not_found) {
     const auto& name = lookup.GetEntryName();
-    // PostgreSQL's users write "public".
+    // "public" is an alias, for compatibility with PostgreSQL.
     if (duckdb::StringUtil::CIEquals(name, DEFAULT_SCHEMA) ||
         duckdb::StringUtil::CIEquals(name, "public"))
         return schema_.get();
     if (name == kRecordsSchema) return records_schema_.get();
     if (if_not_found == duckdb::OnEntryNotFound::RETURN_NULL) return nullptr;
-    raise({.sqlstate = "3F000", .message = "schema \"" + name + "\" does not exist"});
+    raise(sqlstate::kInvalidSchemaName, "schema \"" + name + "\" does not exist");
 }
 
 duckdb::ErrorData LogCatalog::SupportsCreateTable(duckdb::BoundCreateTableInfo& info) {
     const auto& table = info.Base();
     if (!table.partition_keys.empty() || !table.sort_keys.empty())
-        refuse("a topic is partitioned by its records' keys and sorted by offset",
-               "WITH (partitions = 3) says how many partitions it has.");
+        reject("a topic does not support PARTITIONED BY or SORTED BY",
+               "Set the number of partitions using WITH (partitions = 3).");
     return {};
 }
 
@@ -195,47 +192,17 @@ optional_ptr<CatalogEntry> LogCatalog::CreateSchema(CatalogTransaction /*transac
     if (info.on_conflict == duckdb::OnCreateConflict::IGNORE_ON_CONFLICT &&
         (info.schema == DEFAULT_SCHEMA || info.schema == "public"))
         return nullptr;
-    refuse("all topics are in one schema, \"public\"");
+    reject("all topics are in one schema, \"public\"");
 }
 
 void LogCatalog::DropSchema(ClientContext& /*context*/, duckdb::DropInfo& /*info*/) {
-    refuse("all topics are in one schema, which stays");
+    reject("all topics are in one schema, which cannot be dropped");
 }
 
 duckdb::unique_ptr<duckdb::LogicalOperator> LogCatalog::BindCreateIndex(
     duckdb::Binder& /*binder*/, duckdb::CreateStatement& /*statement*/,
     duckdb::TableCatalogEntry& /*table*/, duckdb::unique_ptr<duckdb::LogicalOperator> /*plan*/) {
-    refuse_form("CREATE INDEX");
-}
-
-duckdb::PhysicalOperator& LogCatalog::PlanDelete(ClientContext& /*context*/,
-                                                 duckdb::PhysicalPlanGenerator& planner,
-                                                 duckdb::LogicalDelete& op,
-                                                 duckdb::PhysicalOperator& plan) {
-    check_writable(op.table);
-    if (is_keyed(op.table)) return plan_keyed_delete(planner, op, plan);
-    if (auto* const emptying = plan_truncation(planner, op, plan)) return *emptying;
-    refuse(std::string(kNeverChange) + ": DELETE is not possible with WHERE or RETURNING",
-           "Without them it deletes all records. The topic's retention deletes old ones.");
-}
-
-duckdb::PhysicalOperator& LogCatalog::PlanUpdate(ClientContext& /*context*/,
-                                                 duckdb::PhysicalPlanGenerator& planner,
-                                                 duckdb::LogicalUpdate& op,
-                                                 duckdb::PhysicalOperator& plan) {
-    check_writable(op.table);
-    if (is_keyed(op.table)) return plan_keyed_update(planner, op, plan);
-    refuse(std::string(kNeverChange) + ": UPDATE is not possible",
-           "INSERT a record that says what is new.");
-}
-
-duckdb::PhysicalOperator& LogCatalog::PlanMergeInto(ClientContext& context,
-                                                    duckdb::PhysicalPlanGenerator& planner,
-                                                    duckdb::LogicalMergeInto& op,
-                                                    duckdb::PhysicalOperator& plan) {
-    check_writable(op.table);
-    if (is_keyed(op.table)) return plan_keyed_merge(context, planner, op, plan);
-    refuse(std::string(kNeverChange) + ": MERGE is not possible");
+    reject_form("CREATE INDEX");
 }
 
 void check_writable(duckdb::TableCatalogEntry& table) {
@@ -253,21 +220,6 @@ void reserve_server_names(duckdb::DatabaseInstance& database) {
                     log.reserved_.insert(view.name);
                 });
     });
-}
-
-void register_log(duckdb::DBConfig& config) {
-    auto storage = duckdb::make_shared_ptr<duckdb::StorageExtension>();
-    storage->attach = [](duckdb::optional_ptr<duckdb::StorageExtensionInfo>, ClientContext&,
-                         duckdb::AttachedDatabase& db, const std::string&, duckdb::AttachInfo&,
-                         duckdb::AttachOptions&) -> duckdb::unique_ptr<duckdb::Catalog> {
-        return duckdb::make_uniq<LogCatalog>(db);
-    };
-    storage->create_transaction_manager =
-        [](duckdb::optional_ptr<duckdb::StorageExtensionInfo>, duckdb::AttachedDatabase& db,
-           duckdb::Catalog&) -> duckdb::unique_ptr<duckdb::TransactionManager> {
-        return duckdb::make_uniq<LogTransactionManager>(db);
-    };
-    duckdb::StorageExtension::Register(config, "dlog", std::move(storage));
 }
 
 }  // namespace dlog::duck

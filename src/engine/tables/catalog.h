@@ -1,4 +1,4 @@
-/// The log as a database of DuckDB's: its one schema, whose tables are the topics.
+/// Presents the log as a DuckDB database with one schema, whose tables are the topics.
 #pragma once
 
 #include <functional>
@@ -9,35 +9,32 @@
 
 namespace dlog::duck {
 
-/// Lets DuckDB open "dlog:NAME".
-void register_log(duckdb::DBConfig& config);
-
-/// Notes which views the server has, such as `duckdb_tables`, for `LogCatalog::is_reserved`. To be
-/// called once they are there.
+/// Records the names of the system views, such as `duckdb_tables`, for `LogCatalog::is_reserved`.
+/// Call this after they have been created.
 void reserve_server_names(duckdb::DatabaseInstance& database);
 
-/// Throws 42809 if only the node writes to the table.
+/// Throws SQLSTATE 42809 if the table is read-only for users.
 void check_writable(duckdb::TableCatalogEntry& table);
 
 class LogCatalog : public duckdb::Catalog {
   public:
-    /// Its name, and the only database of which all sessions see something.
+    /// The database name. It is the only database that is visible to all sessions.
     static constexpr const char* kDatabase = "dlog";
-    /// The schema whose tables have all columns as their own. No list of schemas has it.
+    /// A hidden schema in which the system columns are ordinary table columns.
     static constexpr const char* kRecordsSchema = "dlog_records";
 
     explicit LogCatalog(duckdb::AttachedDatabase& db) : Catalog(db) {}
 
-    /// Everybody's tools ask the views of the server by their names: whoever may create topics must
-    /// not put one in the place of a view.
+    /// Whether a system view has this name. Client tools query those views by name, so a user who
+    /// may create topics must not be able to shadow one.
     bool is_reserved(const std::string& name) const;
 
     void Initialize(bool load_builtin) override;
     std::string GetCatalogType() override { return "dlog"; }
     std::string GetDefaultSchema() const override { return DEFAULT_SCHEMA; }
-    /// Without it DuckDB refuses AT (...).
+    /// Otherwise DuckDB rejects AT (...).
     bool SupportsTimeTravel() const override { return true; }
-    /// WITH (...) is for the topic's settings.
+    /// Accepts WITH (...), which carries the topic's settings.
     duckdb::ErrorData SupportsCreateTable(duckdb::BoundCreateTableInfo& info) override;
     bool InMemory() override { return false; }
     std::string GetDBPath() override { return ""; }
@@ -56,26 +53,6 @@ class LogCatalog : public duckdb::Catalog {
         duckdb::Binder& binder, duckdb::CreateStatement& statement,
         duckdb::TableCatalogEntry& table,
         duckdb::unique_ptr<duckdb::LogicalOperator> plan) override;
-    duckdb::PhysicalOperator& PlanInsert(
-        duckdb::ClientContext& context, duckdb::PhysicalPlanGenerator& planner,
-        duckdb::LogicalInsert& op, duckdb::optional_ptr<duckdb::PhysicalOperator> plan) override;
-    duckdb::PhysicalOperator& PlanCreateTableAs(duckdb::ClientContext& context,
-                                                duckdb::PhysicalPlanGenerator& planner,
-                                                duckdb::LogicalCreateTable& op,
-                                                duckdb::PhysicalOperator& plan) override;
-    duckdb::PhysicalOperator& PlanDelete(duckdb::ClientContext& context,
-                                         duckdb::PhysicalPlanGenerator& planner,
-                                         duckdb::LogicalDelete& op,
-                                         duckdb::PhysicalOperator& plan) override;
-    duckdb::PhysicalOperator& PlanUpdate(duckdb::ClientContext& context,
-                                         duckdb::PhysicalPlanGenerator& planner,
-                                         duckdb::LogicalUpdate& op,
-                                         duckdb::PhysicalOperator& plan) override;
-    /// Also for INSERT ... ON CONFLICT.
-    duckdb::PhysicalOperator& PlanMergeInto(duckdb::ClientContext& context,
-                                            duckdb::PhysicalPlanGenerator& planner,
-                                            duckdb::LogicalMergeInto& op,
-                                            duckdb::PhysicalOperator& plan) override;
 
   private:
     friend void reserve_server_names(duckdb::DatabaseInstance& database);

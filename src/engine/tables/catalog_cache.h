@@ -1,4 +1,4 @@
-/// The catalog's entries that a session uses again, from one statement to the next.
+/// Caches a session's catalog entries across statements.
 #pragma once
 
 #include <functional>
@@ -8,16 +8,16 @@
 #include <string>
 #include <tuple>
 
-#include "tables/table.h"
 #include "contract/log.h"
+#include "tables/table.h"
 
 namespace dlog::duck {
 
-/// A table is kept for as long as the log returns the same object for its topic. The log makes
-/// another object after each change. Any thread may call it.
-class KeptTables {
+/// An entry is valid as long as the log returns the same `Topic` object, which it replaces after
+/// each change. Thread-safe.
+class CatalogCache {
   public:
-    /// Calls `make` if it has no such table. `has_plain_names` is as in `SessionState`.
+    /// Calls `make` on a cache miss. For `has_plain_names`, see `SessionState`.
     std::shared_ptr<LogTable> find(const contract::TopicPtr& topic, Columns columns,
                                    bool has_plain_names,
                                    const std::function<std::unique_ptr<LogTable>()>& make);

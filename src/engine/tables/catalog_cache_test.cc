@@ -3,8 +3,8 @@
 #include <memory>
 #include <string>
 
-#include "instance/testing_session.h"
 #include "contract/testing_log.h"
+#include "instance/testing_session.h"
 
 namespace dlog::contract {
 namespace {

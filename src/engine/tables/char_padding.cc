@@ -23,10 +23,11 @@
 #include <duckdb/planner/operator/logical_update.hpp>
 
 #include "ddl/column_types.h"
+#include "duck/sql_trees.h"
 #include "functions/builtin.h"
 #include "tables/column_origins.h"
-#include "duck/sql_trees.h"
 #include "translate/type_modifiers.h"
+#include "types/postgres_text.h"
 
 namespace dlog::duck {
 namespace {
@@ -35,10 +36,9 @@ using duckdb::BoundFunctionExpression;
 using duckdb::Expression;
 using duckdb::ExpressionClass;
 using duckdb::LogicalType;
-using duckdb::LogicalTypeId;
 using duckdb::Value;
 
-/// These take any type and print it. All other functions take a text, which has no padding.
+/// These functions print an argument of any type, so they keep the padding. All others take `text`.
 constexpr std::string_view kPrintingFunctions[] = {"array_to_json",
                                                    "array_to_string",
                                                    "concat",
@@ -58,12 +58,12 @@ constexpr std::string_view kPrintingFunctions[] = {"array_to_json",
                                                    "to_json",
                                                    "to_jsonb"};
 
-/// These compare the elements of their first argument with their second.
+/// These functions compare the elements of their first argument with their second argument.
 constexpr std::string_view kSearchingFunctions[] = {
     "&&", "<@", "@>", "array_position", "array_positions", "array_remove", "array_replace"};
 
 bool is_text_or_texts(const LogicalType& type) {
-    if (type.id() != LogicalTypeId::LIST) return type == LogicalType::VARCHAR;
+    if (type.id() != duckdb::LogicalTypeId::LIST) return type == LogicalType::VARCHAR;
     return is_text_or_texts(duckdb::ListType::GetChildType(type));
 }
 
@@ -90,7 +90,8 @@ bool ignores_padding(const BoundFunctionExpression& call) {
     return last == std::string::npos || !std::string_view(" _\\").contains((*pattern)[last]);
 }
 
-/// `x LIKE ANY (patterns)` is a list_transform(), whose further arguments are the columns in `x`.
+/// `x LIKE ANY (patterns)` is bound as list_transform(), with the columns of `x` as further
+/// arguments.
 bool is_quantified_match(BoundFunctionExpression& call) {
     if (call.function.name != "list_transform" || !call.bind_info) return false;
     const auto& body = call.bind_info->Cast<duckdb::ListLambdaBindData>().lambda_expr;
@@ -110,21 +111,21 @@ void wrap_in_builtin(duckdb::ClientContext& context, BoundPtr& value, std::strin
 }
 
 [[noreturn]] void reject_lost_padding() {
-    refuse(
+    reject(
         "this query cannot keep the trailing spaces of char(n) values in rows, or of char(n) "
         "values with different lengths",
-        "Cast the values to text, or select them as separate columns of one length.");
+        "Cast the values to text, or select them as separate columns with one length each.");
 }
 
-/// greatest() and least() would compare the padding.
+/// Whether this is greatest() or least(), which would compare the padding.
 bool is_extreme(Expression& expression) {
     const auto* const call = scalar_call_in(expression);
     const std::string_view name = call == nullptr ? "" : plain_name(call->function.name);
     return name == "greatest" || name == "least";
 }
 
-/// The fields of a row are padded where it is constructed, if a function prints the row. So a field
-/// is trimmed again where it is selected, and a row is only compared where it is constructed.
+/// If a function prints a row value, its fields are padded in the row constructor. So a selected
+/// field must be trimmed again, and a row value can be compared only at its constructor.
 void protect_row_fields(duckdb::ClientContext& context, ColumnOrigins& origins,
                         duckdb::LogicalOperator& plan) {
     const auto expect_comparable = [&](Expression& row) {
@@ -178,7 +179,7 @@ class PaddingCorrector {
     void correct_operators(duckdb::LogicalOperator& plan) {
         for (const auto& child : plan.children) correct_operators(*child);
         if (plan.type == Operator::LOGICAL_DEPENDENT_JOIN) {
-            // A correlated `x IN (query)`
+            // Handles a correlated `x IN (query)`.
             auto& operands = plan.Cast<duckdb::LogicalDependentJoin>().expression_children;
             const auto outputs = plan.children.back()->GetColumnBindings();
             for (std::size_t i = 0; i < std::min(operands.size(), outputs.size()); ++i)
@@ -202,7 +203,8 @@ class PaddingCorrector {
             compare(between.input, between.upper);
         } else if (type == COMPARE_IN || type == COMPARE_NOT_IN) {
             auto& operands = expression.Cast<duckdb::BoundOperatorExpression>().children;
-            // PostgreSQL casts several constants to one type with the left operand.
+            // PostgreSQL resolves a list of several constants and the left operand to one common
+            // type.
             Branches constants = {&operands[0]};
             for (std::size_t i = 1; i < operands.size(); ++i)
                 if (operands[i]->IsScalar()) constants.push_back(&operands[i]);
@@ -220,7 +222,7 @@ class PaddingCorrector {
 
   private:
     void compare(BoundPtr& left, BoundPtr& right) {
-        if (left->return_type.id() == LogicalTypeId::STRUCT) {
+        if (left->return_type.id() == duckdb::LogicalTypeId::STRUCT) {
             auto* const first = scalar_call_in(without_casts(*left));
             auto* const second = scalar_call_in(without_casts(*right));
             if (first == nullptr || second == nullptr || first->function.name != "row" ||
@@ -229,7 +231,7 @@ class PaddingCorrector {
             for (std::size_t i = 0; i < first->children.size(); ++i)
                 compare(first->children[i], second->children[i]);
         }
-        // The operators of `text` win over those of `char(n)` (PostgreSQL 15 §10.2).
+        // The operators of `text` take precedence over those of `char(n)` (PostgreSQL 15 §10.2).
         if (!is_text_or_texts(left->return_type) || origins_.is_text(*left) ||
             origins_.is_text(*right))
             return;
@@ -237,7 +239,8 @@ class PaddingCorrector {
         unite({&right, &left});
     }
 
-    /// Trims the others if the branches resolve to `char(n)`. Returns false if there are none.
+    /// If the branches resolve to `char(n)`, trims those of other types. Returns false if
+    /// `branches` is empty.
     bool unite(const Branches& branches) {
         if (branches.empty()) return false;
         if (origins_.padded_type_of(branches).empty()) return true;
@@ -245,7 +248,7 @@ class PaddingCorrector {
             Expression& value = **branch;
             if (!is_text_or_texts(value.return_type) || ddl::is_padded(origins_.type_of(value)))
                 continue;
-            // Indexes and column files need a constant.
+            // Trim a literal in place, because indexes and column files need a constant.
             if (const std::string* const text = literal_in(value))
                 value.Cast<duckdb::BoundConstantExpression>().value =
                     Value(std::string(without_padding(*text)));
@@ -270,7 +273,7 @@ class PaddingCorrector {
 
     void pad(BoundPtr& value) {
         if (has_padded_row_key_ && origins_.has_padded_field(*value)) reject_lost_padding();
-        // Rows are padded where they are constructed, which for json_agg() is in an aggregate.
+        // Row values are padded in their constructor, which for json_agg() is inside an aggregate.
         for (BoundPtr* const field : origins_.fields_of(*value))
             if (!contains_rows((*field)->return_type)) pad(*field);
         if (!is_text_or_texts(value->return_type)) return;
@@ -281,7 +284,7 @@ class PaddingCorrector {
                                    Value::BIGINT(static_cast<std::int64_t>(*length)));
         const Branches branches = ColumnOrigins::branches_of(*value);
         if (branches.empty() || is_extreme(*value))
-            refuse(
+            reject(
                 "a pattern match or a printing function needs the trailing spaces of a bpchar "
                 "value whose length is unknown",
                 "Cast the value to text, or to char(n).");
@@ -299,11 +302,11 @@ struct PaddedResultColumns : duckdb::ClientContextState {
 };
 
 /// Pads result columns that have no single length.
-/// 1. It follows a column down to the expressions that have a length, and pads these.
-/// 2. The columns on the way now have trailing spaces, so all other uses of them are trimmed.
-///    A UNION becomes a UNION ALL below a DISTINCT, which is such a use.
+/// 1. It follows a column down to the expressions that have a length, and pads those.
+/// 2. The intermediate columns now have trailing spaces, so all their other uses are trimmed. A
+///    UNION becomes a UNION ALL below a DISTINCT, which is such a use.
 /// 3. It rejects a plan that compares such a column in any other way, or that it cannot follow.
-/// It has to run first: `origins` remembers the types that the columns had before.
+/// It must run first, because `origins` caches the columns' original types.
 class ResultPadder {
   public:
     ResultPadder(duckdb::ClientContext& context, ColumnOrigins& origins)
@@ -321,7 +324,8 @@ class ResultPadder {
             if (column >= bindings.size()) continue;
             duckdb::BoundColumnRefExpression output(plan->types.at(column), bindings[column]);
             if (!needs_padding(output)) continue;
-            // Rows cannot be trimmed for ORDER BY or DISTINCT.
+            // ORDER BY and DISTINCT need trimmed values, but the fields of a row value cannot be
+            // trimmed.
             if (contains_rows(output.return_type) && use_counts_[key_of(output.binding)] > 0)
                 reject_lost_padding();
             pad_column(output.binding);
@@ -357,7 +361,8 @@ class ResultPadder {
         if (source == nullptr || !visited_.insert(key).second) return padded_.contains(key);
         const bool is_padded = ddl::is_padded(origins_.type_of(binding));
         if (source->type == Operator::LOGICAL_UNION) {
-            // Rows cannot be trimmed for a UNION without ALL.
+            // UNION without ALL needs trimmed values, but the fields of a row value cannot be
+            // trimmed.
             if (!is_padded && !source->Cast<duckdb::LogicalSetOperation>().setop_all)
                 reject_lost_padding();
             for (const auto& child : source->children)
@@ -374,7 +379,7 @@ class ResultPadder {
             pad(*value);
         } else if (write_target(*source) != nullptr ||
                    (source->type == Operator::LOGICAL_GET && source->children.empty())) {
-            return false;  // Earlier versions created `bpchar` columns, and stored no padding.
+            return false;  // Earlier releases created `bpchar` columns, and stored no padding.
         } else {
             reject_lost_padding();
         }
@@ -391,13 +396,15 @@ class ResultPadder {
         auto* const call = scalar_call_in(*value);
         const std::string_view name = call == nullptr ? "" : plain_name(call->function.name);
         if (auto* const column = reference_in(*value)) {
-            // Rows cannot be trimmed for their other uses.
+            // Other uses of the column need trimmed values, but the fields of a row value cannot be
+            // trimmed.
             if (column->depth > 0 || (has_rows && use_counts_[key_of(column->binding)] > 1))
                 reject_lost_padding();
             if (!has_rows) replace_group(*column);
             if (!pad_column(column->binding)) return;
             final_uses_.insert(column);
-            // As a text, it does not have the literals beside it trimmed.
+            // The cast to `text` keeps literals that are combined with this value from being
+            // trimmed.
             fit_expression(context_, value, "TEXT");
         } else if (name == kFitFunction) {
             // A cast to `bpchar` keeps the spaces that its operand has.
@@ -411,7 +418,10 @@ class ResultPadder {
         } else if (value->GetExpressionClass() == ExpressionClass::BOUND_AGGREGATE) {
             auto& aggregate = value->Cast<duckdb::BoundAggregateExpression>();
             const std::string& function = aggregate.function.name;
-            if (!has_rows && (function == "min" || function == "max")) order_extreme(aggregate);
+            // DuckDB's `max(x, n)` returns an array, which first() cannot replace.
+            if (!has_rows && aggregate.children.size() == 1 &&
+                (function == "min" || function == "max"))
+                order_extreme(aggregate);
             const bool compares_none =
                 function == "first" || function == "array_agg" || function == "list";
             if (!compares_none || aggregate.IsDistinct()) reject_lost_padding();
@@ -436,7 +446,7 @@ class ResultPadder {
         extreme.aggr_type = duckdb::AggregateType::NON_DISTINCT;
     }
 
-    /// Null unless the column is a key of GROUP BY.
+    /// Returns null unless the column is a GROUP BY key.
     duckdb::LogicalAggregate* grouping_of(duckdb::ColumnBinding binding) const {
         auto* const source = origins_.operator_of(binding.table_index);
         if (source == nullptr || source->type != Operator::LOGICAL_AGGREGATE_AND_GROUP_BY)
@@ -445,7 +455,7 @@ class ResultPadder {
         return grouping.group_index == binding.table_index ? &grouping : nullptr;
     }
 
-    /// A key has to stay trimmed, so the group's first value is shown in its place.
+    /// A grouping key must stay trimmed, so the result uses the group's first value instead.
     void replace_group(duckdb::BoundColumnRefExpression& column) {
         duckdb::LogicalAggregate* const grouping = grouping_of(column.binding);
         if (grouping == nullptr || grouping->grouping_sets.size() > 1) return;
@@ -497,12 +507,12 @@ class ResultPadder {
     std::set<ColumnKey> visited_;
     std::set<ColumnKey> padded_;
     std::set<const duckdb::LogicalOperator*> unions_;
-    /// References that are trimmed already, or that take the spaces to the result.
+    /// Column references that are already trimmed, or that carry the padding to the result.
     std::set<const Expression*> final_uses_;
 };
 
 /// The binder drops casts to `text`, so only the parsed condition shows whether it uses a `char(n)`
-/// column as a text. Throws 0A000 if it does so in some places only.
+/// column as `text`. Throws SQLSTATE 0A000 if it does so only in some places.
 bool is_cast_everywhere(const duckdb::ParsedExpression& condition, const std::string& column) {
     const auto is_column = [&](const duckdb::ParsedExpression& part) {
         return part.GetExpressionClass() == ExpressionClass::COLUMN_REF &&
@@ -525,7 +535,7 @@ bool is_cast_everywhere(const duckdb::ParsedExpression& condition, const std::st
         return false;
     });
     if (cast_count < use_count && (cast_count > 0 || casts_spaces))
-        refuse("a CHECK constraint of a temporary table cannot use the char(n) column \"" + column +
+        reject("a CHECK constraint of a temporary table cannot use the char(n) column \"" + column +
                    "\" both as text and as char(n)",
                "Cast the column to text everywhere in the condition, or remove the casts.");
     return cast_count > 0;
@@ -558,8 +568,8 @@ void correct_temporary_checks(duckdb::ClientContext& context, duckdb::LogicalOpe
     }
 }
 
-/// CREATE TABLE AS passes lengths and precisions on in the table's tags, where temporary tables
-/// keep their declared types.
+/// CREATE TABLE AS passes lengths and precisions in the table's tags, which is also where temporary
+/// tables keep their declared types.
 void tag_declared_types(duckdb::LogicalOperator& plan) {
     if (plan.type != Operator::LOGICAL_CREATE_TABLE || plan.children.empty()) return;
     duckdb::CreateTableInfo& table = plan.Cast<duckdb::LogicalCreateTable>().info->Base();
@@ -579,7 +589,7 @@ void tag_declared_types(duckdb::LogicalOperator& plan) {
     }
 }
 
-/// A cast from one text type to another only had to be seen by `ColumnOrigins`.
+/// Removes casts between text types, which were needed only by `ColumnOrigins`.
 void remove_text_casts(BoundPtr& expression) {
     auto* const call = scalar_call_in(*expression);
     if (call == nullptr || plain_name(call->function.name) != kFitFunction) return;
@@ -606,8 +616,8 @@ PaddedResultScope::~PaddedResultScope() {
     context_.registered_state->Remove(PaddedResultColumns::kName);
 }
 
-void correct_padded_texts(duckdb::ClientContext& context,
-                          duckdb::unique_ptr<duckdb::LogicalOperator>& plan) {
+void apply_char_padding(duckdb::ClientContext& context,
+                        duckdb::unique_ptr<duckdb::LogicalOperator>& plan) {
     tag_declared_types(*plan);
     correct_temporary_checks(context, *plan);
     ColumnOrigins origins(*plan);

@@ -16,13 +16,13 @@
 
 #include "base/utf8.h"
 #include "ddl/column_types.h"
-#include "functions/builtin.h"
 #include "duck/errors.h"
-#include "tables/table.h"
-#include "translate/type_modifiers.h"
-#include "operators/written_rows.h"
-#include "pgtypes/types.h"
+#include "functions/builtin.h"
 #include "pgcatalog/catalog.h"
+#include "pgtypes/types.h"
+#include "tables/table.h"
+#include "tables/written_rows.h"
+#include "translate/type_modifiers.h"
 
 namespace dlog::duck {
 namespace {
@@ -36,7 +36,7 @@ constexpr std::string_view kSelectingFunctions[] = {
     "any_value",    "array_agg", "array_extract", "array_slice", "last",         "list",
     "list_extract", "max",       "min",           "mode",        "quantile_disc"};
 
-/// Functions whose arguments are all results, or parts of a resulting array.
+/// Functions whose arguments are all possible results, or elements of the resulting array.
 constexpr std::string_view kUnitingFunctions[] = {
     "array_append", "array_cat", "array_prepend", "greatest", "least", "list_concat", "list_value"};
 
@@ -57,7 +57,7 @@ std::string scanned_type(const duckdb::LogicalGet& get, duckdb::idx_t place) {
     const auto* const table = pgcatalog::find_system_relation(get.parameters.at(0).ToString(),
                                                               get.parameters.at(1).ToString());
     if (table == nullptr || column >= table->columns.size()) return {};
-    // asyncpg cannot read the catalog unless these two have their types.
+    // asyncpg cannot read the catalog unless `oid` and `"char"` columns report their exact types.
     const pgtypes::PgType* const type = pgtypes::find_type(table->columns[column].type.oid);
     return type == nullptr        ? ""
            : type->name == "oid"  ? "oid"
@@ -65,7 +65,7 @@ std::string scanned_type(const duckdb::LogicalGet& get, duckdb::idx_t place) {
                                   : "";
 }
 
-/// NULL, or a call of error().
+/// Whether the expression is NULL or a call of error().
 bool has_no_value(Expression& expression) {
     const Expression& inner = without_casts(expression);
     if (inner.GetExpressionClass() == ExpressionClass::BOUND_CONSTANT)
@@ -127,7 +127,7 @@ std::optional<std::size_t> find_unstorable_column(
 }
 
 void reject_unstorable_column(const std::string& name) {
-    refuse("column \"" + name + "\" cannot store char(n) values in rows, or of different lengths",
+    reject("column \"" + name + "\" cannot store char(n) values in rows, or of different lengths",
            "Cast them to text or char(n), as in coalesce(code, 'none')::text.");
 }
 
@@ -141,10 +141,11 @@ std::string declared_type_of(const duckdb::TableCatalogEntry& table, const std::
 
 void ColumnOrigins::add(LogicalOperator& plan, LogicalOperator* correlating_join) {
     for (const duckdb::idx_t index : plan.GetTableIndex()) by_index_[index] = &plan;
-    // DuckDB does not list this one.
+    // DuckDB's GetTableIndex() omits the index of an UPDATE.
     if (plan.type == Operator::LOGICAL_UPDATE)
         by_index_[plan.Cast<duckdb::LogicalUpdate>().table_index] = &plan;
-    // A finished plan reads the outer columns of a subquery from this operator.
+    // In a fully planned statement, a correlated subquery reads the outer query's columns from this
+    // operator.
     if (plan.type == Operator::LOGICAL_DELIM_GET && correlating_join != nullptr)
         by_index_[plan.GetTableIndex().at(0)] = correlating_join;
     for (const auto& child : plan.children) {
@@ -183,7 +184,7 @@ std::string ColumnOrigins::type_in(LogicalOperator& source, duckdb::ColumnBindin
         }
         case Operator::LOGICAL_DELIM_JOIN: {
             const auto& join = source.Cast<duckdb::LogicalComparisonJoin>();
-            // A MARK join has a column of its own.
+            // A MARK join (for IN, ANY or EXISTS) outputs a boolean column of its own.
             if (join.join_type == duckdb::JoinType::MARK && binding.table_index == join.mark_index)
                 return {};
             const auto& outer = join.duplicate_eliminated_columns;
@@ -193,12 +194,12 @@ std::string ColumnOrigins::type_in(LogicalOperator& source, duckdb::ColumnBindin
             return type_of({source.Cast<duckdb::LogicalCTERef>().cte_index, column});
         case Operator::LOGICAL_MATERIALIZED_CTE:
         case Operator::LOGICAL_RECURSIVE_CTE: {
-            // As in PostgreSQL, the part that is not recursive gives the types.
+            // As in PostgreSQL, the non-recursive term determines the types.
             const auto bindings = source.children.at(0)->GetColumnBindings();
             return column < bindings.size() ? type_of(bindings[column]) : "";
         }
         case Operator::LOGICAL_EXCEPT: {
-            // All values are those of the left input.
+            // All values come from the left input.
             const auto left = source.children.at(0)->GetColumnBindings();
             const std::string type = column < left.size() ? type_of(left[column]) : "";
             return ddl::is_padded(type) ? type : padded_type_of(branches_of(source, column));
@@ -209,7 +210,7 @@ std::string ColumnOrigins::type_in(LogicalOperator& source, duckdb::ColumnBindin
         default:
             const BoundPtr* const computed = source_of(binding);
             if (computed == nullptr) return padded_type_of(branches_of(source, column));
-            // A query's literal is a text.
+            // A literal in a query's output has the type `text`.
             return is_literal_or_parameter(**computed) ? "" : type_of(**computed);
     }
 }
@@ -357,10 +358,10 @@ std::string ColumnOrigins::type_of_field(duckdb::BoundFunctionExpression& extrac
         if (place < call->children.size()) fields.push_back(&call->children[place]);
         for (const BoundPtr& field : call->children) is_nested |= contains_rows(field->return_type);
     }
-    // The constructors of all levels are mixed.
+    // `found` mixes the constructors of all nesting levels, so the field is ambiguous.
     if (is_nested && extraction.return_type == duckdb::LogicalType::VARCHAR &&
         has_padded_field(row))
-        refuse("selecting a text field from nested rows with a char(n) field is not supported",
+        reject("selecting a text field from nested rows with a char(n) field is not supported",
                "Cast the char(n) fields to text.");
     return known->second = is_nested ? "" : padded_type_of(fields);
 }
@@ -384,8 +385,7 @@ std::string ColumnOrigins::type_of(Expression& expression) {
             return type_of_call(call.function.name, call.children);
         }
         case ExpressionClass::BOUND_WINDOW: {
-            // A window function that is no aggregate returns a number, or its argument as lag()
-            // does.
+            // A non-aggregate window function returns a number, or its argument as lag() does.
             auto& call = expression.Cast<duckdb::BoundWindowExpression>();
             return type_of_call(call.aggregate ? call.aggregate->name : "any_value", call.children);
         }
@@ -420,7 +420,7 @@ std::string ColumnOrigins::type_of_call(std::string_view name,
         const std::string own = type_of(first);
         return ddl::is_padded(own) ? own : *declared;
     }
-    // DuckDB puts first() around a subquery that gives one value.
+    // DuckDB wraps a scalar subquery in first().
     const bool keeps_all = name == "array_agg" || name == "first";
     if (!keeps_all && std::ranges::count(kSelectingFunctions, name) == 0) return {};
     const std::string type = type_of(first);

@@ -1,5 +1,5 @@
-/// Finds the declared types of a plan's expressions, such as `CHAR(3)`, where DuckDB has only
-/// VARCHAR. It follows them to the tables and casts that they come from.
+/// Infers the declared types of a plan's expressions, such as `CHAR(3)` where DuckDB has only
+/// VARCHAR, by tracing them back to table columns and casts.
 #pragma once
 
 #include <map>
@@ -17,11 +17,11 @@ namespace dlog::duck {
 /// The type of a literal or parameter, which depends on what it is compared with.
 inline constexpr std::string_view kLiteralType = "?";
 
-/// Expressions that have to agree on one type. They may be replaced.
+/// Expressions that must resolve to one common type. They can be replaced through these pointers.
 using Branches = std::vector<BoundPtr*>;
 
-/// The plan is not optimized yet. A type is empty if nothing declares it. An array has the type of
-/// its elements, with or without brackets.
+/// Requires an unoptimized plan. A type is an empty string if nothing declares it. An array has the
+/// type of its elements, with or without brackets.
 class ColumnOrigins {
   public:
     explicit ColumnOrigins(duckdb::LogicalOperator& plan) { add(plan); }
@@ -31,24 +31,26 @@ class ColumnOrigins {
 
     [[nodiscard]] std::string type_of(duckdb::ColumnBinding binding);
     [[nodiscard]] std::string type_of(duckdb::Expression& expression);
-    /// Returns `CHAR(n)`, or `CHAR` if their lengths differ. Empty if they resolve to another type.
+    /// Returns `CHAR(n)`, or `CHAR` if the branches differ in length. Empty if they resolve to
+    /// another type.
     [[nodiscard]] std::string padded_type_of(const Branches& branches);
     /// Whether the value is a `text`, and neither a `varchar`, a `char(n)` nor an untyped literal.
     [[nodiscard]] bool is_text(duckdb::Expression& value);
 
     /// Null if the plan has no operator with this table index.
     [[nodiscard]] duckdb::LogicalOperator* operator_of(duckdb::idx_t table_index) const;
-    /// The expression that computes a column of a projection or an aggregate. Null for others.
+    /// Returns the expression that computes a column of a projection or an aggregate, and otherwise
+    /// null.
     [[nodiscard]] BoundPtr* source_of(duckdb::ColumnBinding binding) const;
     /// The inputs of a column of VALUES or of a set operation. Empty for other operators.
     [[nodiscard]] Branches branches_of(duckdb::LogicalOperator& rows, duckdb::idx_t column) const;
-    /// The possible results of CASE, COALESCE and their like. Empty for other expressions.
+    /// The possible results of CASE, COALESCE and similar expressions. Empty for other expressions.
     [[nodiscard]] static Branches branches_of(duckdb::Expression& expression);
 
     /// The fields of all `ROW(...)` constructors that may compute the rows in this value, at any
     /// depth. Empty if the value has no rows.
     [[nodiscard]] Branches fields_of(duckdb::Expression& rows) const;
-    /// Whether one of these fields is a `char(n)`.
+    /// Whether any of `fields_of(rows)` is a `char(n)`.
     [[nodiscard]] bool has_padded_field(duckdb::Expression& rows);
 
   private:
@@ -81,7 +83,7 @@ class ColumnOrigins {
     duckdb::LogicalOperator& query, const duckdb::vector<duckdb::LogicalType>& types);
 [[noreturn]] void reject_unstorable_column(const std::string& name);
 
-/// Empty if the table has no such column, and for most types of a temporary table
+/// Returns an empty string if the table has no such column, and for most types in a temporary table
 /// that was created from a query.
 [[nodiscard]] std::string declared_type_of(const duckdb::TableCatalogEntry& table,
                                            const std::string& column);

@@ -5,6 +5,7 @@
 #include <duckdb/planner/expression_binder/constant_binder.hpp>
 
 #include "base/assert.h"
+#include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "tables/transaction.h"
 
@@ -39,11 +40,11 @@ LogTable* create_topic(duckdb::ClientContext& context, duckdb::SchemaCatalogEntr
     if (existing && info.on_conflict == duckdb::OnCreateConflict::IGNORE_ON_CONFLICT)
         return nullptr;
     if (info.on_conflict == duckdb::OnCreateConflict::REPLACE_ON_CONFLICT)
-        refuse("CREATE OR REPLACE would delete a topic", "Use DROP TABLE first.");
-    // The log has room for names that differ in case only, SQL has not.
+        reject("CREATE OR REPLACE is not supported: it would delete a topic",
+               "Use DROP TABLE first.");
+    // Topic names may differ only in case, but SQL table names may not.
     if (existing && existing->name != info.table)
-        raise(
-            {.sqlstate = "42P07", .message = "relation \"" + existing->name + "\" already exists"});
+        raise(sqlstate::kDuplicateTable, "relation \"" + existing->name + "\" already exists");
     contract::NewTopic topic{
         .name = info.table, .fields = {}, .settings = settings_of(context, info)};
     for (const auto& column : info.columns.Logical()) {
@@ -53,7 +54,7 @@ LogTable* create_topic(duckdb::ClientContext& context, duckdb::SchemaCatalogEntr
             {.name = column.Name(),
              .type = tag == info.tags.end() ? column.Type().ToString() : tag->second});
     }
-    // A table keeps its rows for ever, while a topic's default is one week.
+    // A table keeps its rows forever, while a topic's default retention is one week.
     topic.settings.emplace("retention.ms", "-1");
     value_or_raise(transaction.log().create(std::move(topic)));
 

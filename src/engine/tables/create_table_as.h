@@ -1,5 +1,4 @@
-/// The topic that CREATE TABLE ... AS makes. All other statements about tables are in the room
-/// `ddl`.
+/// Creates the topic for CREATE TABLE ... AS. The `ddl` module handles all other table DDL.
 #pragma once
 
 #include "duck/duckdb.h"
@@ -7,7 +6,7 @@
 
 namespace dlog::duck {
 
-/// Null if there is such a topic and the statement says IF NOT EXISTS. Throws.
+/// Returns null if the topic exists and the statement has IF NOT EXISTS. May throw.
 LogTable* create_topic(duckdb::ClientContext& context, duckdb::SchemaCatalogEntry& schema,
                        duckdb::CreateTableInfo& info);
 

@@ -6,62 +6,24 @@
 #include <duckdb/parser/expression/constant_expression.hpp>
 #include <duckdb/parser/expression/parameter_expression.hpp>
 
-#include "base/sql_lexer.h"
 #include "ddl/column_types.h"
-#include "functions/builtin.h"
-#include "translate/column_names.h"
-#include "tables/column_origins.h"
 #include "duck/sql_trees.h"
 #include "duck/statement_walk.h"
-#include "translate/type_modifiers.h"
-#include "pgtypes/fields.h"
+#include "functions/builtin.h"
 #include "pgtypes/types.h"
+#include "tables/column_origins.h"
+#include "translate/column_names.h"
+#include "translate/type_modifiers.h"
 
 namespace dlog::duck {
 namespace {
 
-using duckdb::LogicalOperator;
 using contract::Type;
 
-/// PostgreSQL adds the size of a value's header to the lengths of texts and numbers.
+/// PostgreSQL adds the varlena header size to the type modifiers of string and numeric types.
 constexpr std::int32_t kHeaderBytes = 4;
 
-struct Declared {
-    const pgtypes::PgType* type = nullptr;
-    /// The numbers in parentheses behind its name; -1 for those that are not there.
-    std::int32_t first = -1;
-    std::int32_t second = -1;
-};
-
-Declared read_type(std::string_view text) {
-    SqlLexer lexer(text);
-    const SqlToken word = lexer.next();
-    SqlToken next = lexer.next();
-    const bool is_varying = next.is("varying");
-    if (is_varying) next = lexer.next();
-    Declared declared;
-    std::string name = word.value();
-    if (word.is("char") || word.is("character")) name = is_varying ? "varchar" : "bpchar";
-    if (word.is("bit") && is_varying) name = "varbit";
-    if (word.is("decimal") || word.is("dec")) name = "numeric";
-    // A column of the type CHAR has any length. In a cast it means CHAR(1), which the plan shows.
-    if (word.is("bit") && !is_varying) declared.first = 1;
-    const auto take_number = [&] {
-        const auto number = pgtypes::number_in<std::uint32_t>(lexer.next().text).value_or(0);
-        next = lexer.next();
-        return static_cast<std::int32_t>(std::min(number, 1U << 24));
-    };
-    if (next.is_sign('(')) {
-        declared.first = take_number();
-        if (next.is_sign(',')) declared.second = take_number();
-        next = lexer.next();
-    }
-    if ((word.is("time") || word.is("timestamp")) && next.is("with")) name += "tz";
-    declared.type = pgtypes::find_type(name);
-    return declared;
-}
-
-std::int32_t modifier_of(const Declared& declared) {
+std::int32_t modifier_of(const DeclaredType& declared) {
     const std::string_view name = declared.type->name;
     if (declared.first < 0) return -1;
     if (name == "varchar" || name == "bpchar") return declared.first + kHeaderBytes;
@@ -79,7 +41,7 @@ bool can_say_more(const contract::Column& column) {
 
 void declare(contract::Column& column, std::string_view declared) {
     if (!can_say_more(column)) return;
-    const Declared read = read_type(declared);
+    const DeclaredType read = parse_declared_type(declared);
     if (read.type == nullptr) return;
     const bool is_of_catalog =
         read.type->form == pgtypes::Form::kUnsigned && column.type == Type::kInt32;
@@ -89,7 +51,7 @@ void declare(contract::Column& column, std::string_view declared) {
 }
 
 void declare_columns(std::span<contract::Column> columns, const duckdb::SQLStatement& statement,
-                     LogicalOperator* plan) {
+                     duckdb::LogicalOperator* plan) {
     if (std::ranges::none_of(columns, can_say_more)) return;
     const auto expressions = column_expressions(statement, columns.size());
     std::vector<std::string> found(columns.size());
@@ -100,8 +62,8 @@ void declare_columns(std::span<contract::Column> columns, const duckdb::SQLState
             found[i] = origins.type_of(bindings[i]);
     }
     for (std::size_t i = 0; i < columns.size(); ++i) {
-        // A cast to the same type of DuckDB's is not in the plan. A cast to `bpchar` is, and keeps
-        // the length of its operand.
+        // The plan omits a cast that leaves DuckDB's type unchanged. It does have a cast to
+        // `bpchar`, which keeps the length of its operand.
         const std::string_view cast = cast_type_text(statement, expressions[i]);
         const bool is_bpchar = postgres_name(cast) == "bpchar" && ddl::is_padded(found[i]);
         declare(columns[i], cast.empty() || is_bpchar ? found[i] : cast);
@@ -168,11 +130,6 @@ void declare_parameters(std::span<contract::Column> parameters, duckdb::SQLState
             declare(parameters[named->second - 1], type);
     };
     walk.visit(statement);
-}
-
-std::string_view postgres_name(std::string_view declared) {
-    const pgtypes::PgType* const type = read_type(declared).type;
-    return type == nullptr ? std::string_view() : type->name;
 }
 
 }  // namespace dlog::duck

@@ -1,6 +1,6 @@
-/// Types that PostgreSQL tells apart and DuckDB does not: `varchar(20)` and `text`, `oid` and
-/// `bigint`. A column of an answer has one if it is a cast, or a column of a topic or of
-/// the catalog.
+/// Reports types that PostgreSQL distinguishes and DuckDB does not, such as `varchar(20)` and
+/// `text`, or `oid` and `bigint`. A result column has such a type if it is a cast, a topic column
+/// or a catalog column.
 #pragma once
 
 #include <cstdint>
@@ -9,16 +9,16 @@
 #include <string_view>
 #include <vector>
 
-#include "duck/duckdb.h"
 #include "contract/engine.h"
+#include "duck/duckdb.h"
 
 namespace dlog::duck {
 
-/// Gives the column the number and the modifier of the type that `declared` begins with.
+/// Sets the column's type OID and type modifier from the type name at the start of `declared`.
 void declare(contract::Column& column, std::string_view declared);
 
-/// Calls `declare` for all columns of a statement whose declarations can be found. `plan` is not
-/// optimized yet, and may be null.
+/// Calls `declare` for each result column whose declared type can be found. `plan` must be
+/// unoptimized, and may be null.
 void declare_columns(std::span<contract::Column> columns, const duckdb::SQLStatement& statement,
                      duckdb::LogicalOperator* plan);
 
@@ -29,15 +29,13 @@ std::vector<std::size_t> padded_lengths(std::span<const contract::Column> column
 std::vector<std::size_t> columns_without_length(std::span<const contract::Column> columns,
                                                 std::span<const duckdb::LogicalType> types);
 
-/// DuckDB binds `$1::text` like an untyped literal, which is trimmed beside a `char(n)`. Returns a
-/// copy of the statement that shows the type of such parameters with trailing spaces, or null.
+/// DuckDB binds `$1::text` like an untyped literal, which is trimmed when compared with a
+/// `char(n)`. Returns a copy of the statement in which such parameters keep their trailing spaces,
+/// or null if none is affected.
 duckdb::unique_ptr<duckdb::SQLStatement> with_text_parameters(
     const duckdb::SQLStatement& statement, std::span<const duckdb::Value> parameters);
 
 /// Like `declare_columns`, for the parameters that the statement casts.
 void declare_parameters(std::span<contract::Column> parameters, duckdb::SQLStatement& statement);
-
-/// The name in `pg_type` of the type that `declared` begins with; empty if it has none there.
-std::string_view postgres_name(std::string_view declared);
 
 }  // namespace dlog::duck

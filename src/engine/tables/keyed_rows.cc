@@ -9,11 +9,10 @@
 #include "base/key_partition.h"
 #include "base/row_key.h"
 #include "ddl/column_types.h"
-#include "duck/errors.h"
-#include "types/jsonb_type.h"
 #include "duck/memory_limit.h"
-#include "tables/row_records.h"
 #include "duck/vectors.h"
+#include "tables/row_records.h"
+#include "types/jsonb_type.h"
 
 namespace dlog::duck {
 namespace {
@@ -26,15 +25,15 @@ using duckdb::Value;
 using duckdb::Vector;
 using namespace duckdb_yyjson;  // NOLINT(google-build-using-namespace): a C library, wrapped
 
-/// A longer key is no row's. Its text in the column `key` is its beginning and a hash.
-constexpr std::size_t kKeyBytesMost = std::size_t{2} << 20;
+/// A longer key is not a valid primary key. The `key` column then has its prefix and a hash.
+constexpr std::size_t kKeyBytesMax = std::size_t{2} << 20;
 
 void set_text_or_null(Vector& vector, std::size_t row, std::string_view text) {
     if (text.empty()) return FlatVector::SetNull(vector, row, true);
     set_text(vector, row, text);
 }
 
-/// Returns the bytes as SQL writes a BLOB, `\xFF`, if they are no UTF-8. DuckDB holds no others.
+/// Escapes invalid UTF-8 like a BLOB literal (`\xFF`), because DuckDB strings must be valid UTF-8.
 std::optional<std::string> escaped(std::string_view bytes) {
     if (Value::StringIsValid(bytes.data(), bytes.size())) return std::nullopt;
     return duckdb::Blob::ToString(
@@ -50,7 +49,7 @@ bool store_integer(std::string_view text, Vector& vector, std::size_t row) {
     return true;
 }
 
-/// Keys are texts.
+/// Parses the text of a key column as `type`. Returns false if it is invalid.
 bool store_text_as(const LogicalType& type, std::string_view text, Vector& vector,
                    std::size_t row) {
     if (type.id() == LogicalTypeId::BIGINT && store_integer<std::int64_t>(text, vector, row))
@@ -74,12 +73,12 @@ std::string key_type_name(const JsonFields::Target& part) {
     return part.is_padded ? "CHAR without trailing spaces" : part.type.ToString();
 }
 
-/// Appends one column to a key of several.
+/// Appends one column to a composite key.
 void append_part(const LogicalType& type, std::string_view text, std::string& list) {
     append_key_column(list, text, type.IsNumeric() || type.id() == LogicalTypeId::BOOLEAN);
 }
 
-/// The text that `RowKeys` makes of a cell.
+/// Returns the text that `RowKeys` writes for a cell.
 std::string cell_text(const Vector& vector, std::size_t row) {
     switch (vector.GetType().id()) {
         case LogicalTypeId::BIGINT:
@@ -99,14 +98,14 @@ std::int32_t home_of(std::string_view key, std::int32_t partition_count) {
     return partition_count == 1 ? 0 : partition_for_key(as_bytes(key), partition_count);
 }
 
-std::optional<std::int32_t> stray_in(const contract::Topic& topic, std::int32_t partition,
-                                     std::string_view key) {
+std::optional<std::int32_t> misplaced_in(const contract::Topic& topic, std::int32_t partition,
+                                         std::string_view key) {
     if (home_of(key, topic.partition_count) == partition) return std::nullopt;
     return partition;
 }
 
-std::optional<std::string> stand_in_for(std::string_view key) {
-    if (key.size() <= kKeyBytesMost) return escaped(key);
+std::optional<std::string> escaped_key(std::string_view key) {
+    if (key.size() <= kKeyBytesMax) return escaped(key);
     const std::string_view start = key.substr(0, 100);
     return escaped(start).value_or(std::string(start)) + "..." +
            std::to_string(duckdb::Hash(key.data(), key.size()));
@@ -159,15 +158,15 @@ KeyedRows::KeyedRows(duckdb::ClientContext& context, const RowShape& shape, std:
     }
 }
 
-void KeyedRows::add(const contract::Record& record, std::optional<std::int32_t> stray) {
+void KeyedRows::add(const contract::Record& record, std::optional<std::int32_t> misplaced) {
     const idx_t row = chunk_.size();
     const auto part = [&](RowPart which) -> Vector& {
         return chunk_.data[own_count_ + static_cast<std::size_t>(which)];
     };
     const bool is_gone = record.value.data() == nullptr;
     error_.clear();
-    // One record must not make its table unreadable. Escaping makes up to four bytes of one.
-    const bool is_too_long = !has_room_for_value(4 * record.value.size());
+    // One record must not make its table unreadable. Escaping can expand each byte to four.
+    const bool is_too_long = !fits_value_limit(4 * record.value.size());
     const std::string_view value = is_too_long ? std::string_view() : record.value;
     if (is_document_)
         read_document(value, row);
@@ -177,8 +176,8 @@ void KeyedRows::add(const contract::Record& record, std::optional<std::int32_t> 
         error_ = "the value has " + std::to_string(record.value.size()) +
                  " bytes, which is too long for sql.memory.bytes";
     FlatVector::GetData<std::int32_t>(part(RowPart::kPartition))[row] =
-        read_key(record.key, stray ? stray : partition_, row);
-    const auto key = stand_in_for(record.key);
+        read_key(record.key, misplaced ? misplaced : partition_, row);
+    const auto key = escaped_key(record.key);
     set_text(part(RowPart::kKey), row, key ? *key : record.key);
     set_text_or_null(part(RowPart::kRest), row, rest_);
     set_text_or_null(part(RowPart::kError), row, error_);
@@ -197,12 +196,12 @@ void KeyedRows::read_document(std::string_view value, std::size_t row) {
         error_ = column.name + ": a document's column must be JSON or text";
     if (is_jsonb(column.type) && value.data() != nullptr) {
         if (store_jsonb(value, *column.vector, row)) return;
-        error_ = column.name + ": the value is no JSON";
+        error_ = column.name + ": the value is not valid JSON";
     }
     if (column.type.IsJSONType() && value.data() != nullptr) {
         yyjson_read_err reason{};
         if (!reader_.read(value, reason))
-            error_ = column.name + ": the value is no JSON: " + reason.msg;
+            error_ = column.name + ": the value is not valid JSON: " + reason.msg;
     }
     if (value.data() == nullptr || !error_.empty())
         return FlatVector::SetNull(*column.vector, row, true);
@@ -217,7 +216,8 @@ std::int32_t KeyedRows::read_key(std::string_view key, std::optional<std::int32_
     if (key_.empty()) return partition;  // a materialized view
     for (const auto& part : key_) FlatVector::SetNull(*part.vector, row, false);
     const std::string misfit = fill_key(key, row);
-    // This error goes before all others: clients leave such records out by it.
+    // The wrong-partition error overrides all others, because clients use it to filter out such
+    // records.
     if (partition != home)
         error_ = std::string(kWrongPartitionError) + std::to_string(home) +
                  ": write with Java's partitioner, which librdkafka calls murmur2_random";
@@ -229,14 +229,14 @@ std::int32_t KeyedRows::read_key(std::string_view key, std::optional<std::int32_
 }
 
 std::string KeyedRows::fill_key(std::string_view key, std::size_t row) {
-    if (key.size() > kKeyBytesMost) return "the key is longer than 2 MiB";
-    if (!Value::StringIsValid(key.data(), key.size())) return "the key is no UTF-8";
+    if (key.size() > kKeyBytesMax) return "the key is longer than 2 MiB";
+    if (!Value::StringIsValid(key.data(), key.size())) return "the key is not valid UTF-8";
     if (key_.size() > 1) return fill_list(key, row);
     const auto& part = key_.front();
     const bool fits = store_part(part, key, row);
     if (fits && cell_text(*part.vector, row) == key) return {};
-    return part.name + ": the key \"" + shortened(std::string(key)) + "\" is no " +
-           key_type_name(part) + (fits ? " as SQL writes it" : "");
+    return part.name + ": the key \"" + shortened(std::string(key)) + "\" is not a valid " +
+           key_type_name(part) + (fits ? " in canonical form" : "");
 }
 
 std::string KeyedRows::fill_list(std::string_view key, std::size_t row) {
@@ -244,7 +244,7 @@ std::string KeyedRows::fill_list(std::string_view key, std::size_t row) {
     const JsonDocument document = list_reader_.read(key, reason, YYJSON_READ_NUMBER_AS_RAW);
     yyjson_val* const list = yyjson_doc_get_root(document.get());
     if (yyjson_arr_size(list) != key_.size())
-        return "the key is no JSON array of " + std::to_string(key_.size());
+        return "the key is not a JSON array of length " + std::to_string(key_.size());
     list_.clear();
     for (std::size_t i = 0; i < key_.size(); ++i) {
         const auto& part = key_[i];
@@ -254,9 +254,9 @@ std::string KeyedRows::fill_list(std::string_view key, std::size_t row) {
         std::string_view text = other;
         if (yyjson_is_str(value)) text = {yyjson_get_str(value), yyjson_get_len(value)};
         if (!store_part(part, text, row))
-            return part.name + ": \"" + shortened(std::string(text)) + "\" is no " +
+            return part.name + ": \"" + shortened(std::string(text)) + "\" is not a valid " +
                    key_type_name(part);
-        // A text is stored as it is; SQL may write other values in another way.
+        // A string is stored unchanged, but other types may have a different canonical form.
         if (part.type.id() != LogicalTypeId::VARCHAR) {
             other = cell_text(*part.vector, row);
             text = other;
@@ -264,16 +264,16 @@ std::string KeyedRows::fill_list(std::string_view key, std::size_t row) {
         append_part(part.type, text, list_);
     }
     list_ += ']';
-    return list_ == key ? "" : "the key is no JSON array as SQL writes it";
+    return list_ == key ? "" : "the key is not a canonical JSON array";
 }
 
 bool KeyedRows::store_part(const JsonFields::Target& part, std::string_view text, std::size_t row) {
-    if (part.is_padded && text.ends_with(' ')) return false;  // SQL would look for another key.
+    if (part.is_padded && text.ends_with(' ')) return false;  // SQL looks up the trimmed key.
     if (is_jsonb(part.type))
         return store_jsonb(text, *part.vector, row) && is_canonical_key(part.vector->GetValue(row));
     if (!part.type.IsJSONType()) return store_text_as(part.type, text, *part.vector, row);
     yyjson_read_err reason{};
-    // Numbers beyond a double's are none for `schema.validation` either.
+    // `schema.validation` also rejects numbers outside the range of a double.
     if (!reader_.read(text, reason, YYJSON_READ_NOFLAG)) return false;
     set_text(*part.vector, row, text);
     return true;
@@ -320,9 +320,9 @@ void RowKeys::check_new(const duckdb::DataChunk& rows, idx_t row) const {
         expect_canonical_key(rows.GetValue(column, row));
 }
 
-void RowKeys::refuse_null(const duckdb::DataChunk& rows, idx_t row) const {
+void RowKeys::reject_null(const duckdb::DataChunk& rows, idx_t row) const {
     const auto is_null = [&](std::size_t column) { return rows.GetValue(column, row).IsNull(); };
-    refuse_null_in(table_, *std::ranges::find_if(columns_, is_null));
+    reject_null_in(table_, *std::ranges::find_if(columns_, is_null));
 }
 
 }  // namespace dlog::duck

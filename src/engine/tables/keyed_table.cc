@@ -7,16 +7,18 @@
 #include <duckdb/planner/operator/logical_projection.hpp>
 #include <duckdb/planner/operator/logical_update.hpp>
 
+#include "base/sqlstate.h"
 #include "duck/errors.h"
+#include "tables/scan_plan.h"
 #include "tables/time_travel.h"
 #include "tables/transaction.h"
-#include "operators/written_rows.h"
+#include "tables/written_rows.h"
 
 namespace dlog::duck {
 
 duckdb::virtual_column_map_t KeyedTable::GetVirtualColumns() const {
     auto columns = LogTable::GetVirtualColumns();
-    // Only the newest record of a key is kept, and of that only what its columns say.
+    // The row store keeps only each key's latest record, without its raw value and headers.
     std::erase_if(columns, [&](const auto& column) {
         const Source from = source(column.first);
         return from == Source::kValue || from == Source::kHeaders ||
@@ -40,7 +42,8 @@ duckdb::TableFunction KeyedTable::GetScanFunction(
     duckdb::TableFunction function(
         kKeyedScanName, {},
         [](duckdb::ClientContext&, duckdb::TableFunctionInput&, duckdb::DataChunk&) {
-            throw duckdb::InternalException("the rows of a table were not put into the plan");
+            throw duckdb::InternalException(
+                "the placeholder scan of a keyed table was not replaced");
         });
     function.projection_pushdown = true;
     function.get_bind_info = [](const duckdb::optional_ptr<duckdb::FunctionData> data) {
@@ -56,12 +59,12 @@ duckdb::TableFunction KeyedTable::GetScanFunction(
     if (const auto at = lookup.GetAtClause())
         bind_data->Cast<KeyedScanData>().at = point_of(context, *at);
     if (!topic()->live.error.empty() && !bind_data->Cast<KeyedScanData>().at) {
-        // Only its readers may learn the reason.
+        // Check the read privilege first, because the error below reveals why the view stopped.
         (void)LogTransaction::of(context, catalog).snapshot(topic());
-        raise({.sqlstate = "55000",
-               .message = "materialized view \"" + name + "\" has stopped: " + topic()->live.error,
-               .hint = "It goes on by itself once that is mended. AT (TIMESTAMP => now()) behind "
-                       "its name reads the rows that it has."});
+        raise(sqlstate::kObjectNotInPrerequisiteState,
+              "materialized view \"" + name + "\" has stopped: " + topic()->live.error,
+              "It resumes automatically once the cause is fixed. To read its current rows, add AT "
+              "(TIMESTAMP => now()) after its name.");
     }
     return function;
 }
@@ -101,7 +104,7 @@ void KeyedTable::BindUpdateConstraints(duckdb::Binder& /*binder*/, duckdb::Logic
                                        duckdb::LogicalProjection& projection,
                                        duckdb::LogicalUpdate& update,
                                        duckdb::ClientContext& /*context*/) {
-    // SET a = DEFAULT is a value like any other.
+    // Replace DEFAULT in `SET a = DEFAULT` by an ordinary column reference.
     for (duckdb::idx_t i = 0; i < update.columns.size(); ++i) {
         auto& value = update.expressions[i];
         if (value->GetExpressionType() != duckdb::ExpressionType::VALUE_DEFAULT) continue;

@@ -1,5 +1,5 @@
-/// Topics whose schema has a PRIMARY KEY, as DuckDB's tables: the newest record of each key is a
-/// row, which can change and go.
+/// A keyed table: a topic whose schema has a PRIMARY KEY, as a DuckDB table. The latest record of
+/// each key is a row, which can be updated and deleted.
 #pragma once
 
 #include <memory>
@@ -16,32 +16,31 @@ class KeyedTable : public LogTable {
   public:
     using LogTable::LogTable;
 
-    /// The columns by which UPDATE and DELETE name the rows that they saw, in this order: the
-    /// record's offset, its key, the members of its value that no column declares, and its
-    /// partition.
+    /// The number of row id columns by which UPDATE and DELETE identify a row. They are, in order:
+    /// the record's offset, its key, the undeclared members of its value, and its partition.
     static constexpr std::size_t kRowIds = 4;
 
     duckdb::virtual_column_map_t GetVirtualColumns() const override;
     duckdb::vector<duckdb::column_t> GetRowIdColumns() const override;
-    /// Only marks the place of the rows: `register_keyed_tables` puts them there after binding.
+    /// Returns a placeholder scan, which the hook of `register_keyed_tables` replaces after
+    /// binding.
     duckdb::TableFunction GetScanFunction(
         duckdb::ClientContext& context,
         duckdb::unique_ptr<duckdb::FunctionData>& bind_data) override;
     duckdb::TableFunction GetScanFunction(duckdb::ClientContext& context,
                                           duckdb::unique_ptr<duckdb::FunctionData>& bind_data,
                                           const duckdb::EntryLookupInfo& lookup) override;
-    /// Tells ON CONFLICT of the key.
+    /// Reports the primary key and the unique constraints, for ON CONFLICT.
     duckdb::TableStorageInfo GetStorageInfo(duckdb::ClientContext& context) override;
     /// An UPDATE needs all columns: a record holds the whole row.
     void BindUpdateConstraints(duckdb::Binder& binder, duckdb::LogicalGet& get,
                                duckdb::LogicalProjection& projection, duckdb::LogicalUpdate& update,
                                duckdb::ClientContext& context) override;
 
-    /// The positions of the key's columns among the table's own.
+    /// The positions of the primary key columns among the table's own columns.
     std::vector<std::size_t> key_columns() const;
 };
 
-/// Whether it is a `KeyedTable`.
 bool is_keyed(const duckdb::TableCatalogEntry& table);
 
 std::unique_ptr<LogTable> make_keyed_table(duckdb::Catalog& catalog,
@@ -49,7 +48,7 @@ std::unique_ptr<LogTable> make_keyed_table(duckdb::Catalog& catalog,
                                            duckdb::CreateTableInfo& info, contract::TopicPtr topic,
                                            std::vector<Source> sources);
 
-/// The name of this scan in plans.
+/// The name of the placeholder scan in plans.
 constexpr const char* kKeyedScanName = "dlog_keyed_scan";
 
 struct KeyedScanData : duckdb::TableFunctionData {

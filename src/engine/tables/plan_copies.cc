@@ -15,7 +15,7 @@ namespace {
 
 using Numbers = duckdb::vector<std::int64_t>;
 
-/// The numbers of fields in the bytes; 100 to 102 name the table.
+/// Field ids in a serialized plan. 100 to 102 identify the table.
 enum ScanField : duckdb::field_id_t {
     kCatalogField = 100,
     kSchemaField,

@@ -1,5 +1,5 @@
-/// How DuckDB copies and compares parts of plans: it writes them as bytes. A scan of a topic writes
-/// all that decides which rows it gives, else one topic would stand in for another.
+/// DuckDB copies and compares subplans by serializing them. A topic scan must therefore serialize
+/// everything that determines its rows, or DuckDB could substitute one topic for another.
 #pragma once
 
 #include "duck/duckdb.h"
@@ -8,7 +8,7 @@
 namespace dlog::duck {
 
 void write_table(duckdb::Serializer& to, const LogTable& table);
-/// Finds the table that `write_table` named, in the same transaction.
+/// Looks up the table that `write_table` serialized, in the same transaction.
 LogTable& read_table(duckdb::Deserializer& from);
 
 void write_scan(duckdb::Serializer& to, duckdb::optional_ptr<duckdb::FunctionData> data,
@@ -16,7 +16,7 @@ void write_scan(duckdb::Serializer& to, duckdb::optional_ptr<duckdb::FunctionDat
 duckdb::unique_ptr<duckdb::FunctionData> read_scan(duckdb::Deserializer& from,
                                                    duckdb::TableFunction& function);
 
-/// Adds a function that statements may name. It is also found when the bytes of a plan are read.
+/// Registers a table function, so that statements can call it and plan deserialization can find it.
 void add_table_function(duckdb::DatabaseInstance& database, duckdb::TableFunction function);
 
 }  // namespace dlog::duck

@@ -3,34 +3,35 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/sqlstate.h"
 #include "duck/errors.h"
-#include "tables/record_lookup.h"
 #include "tables/keyed_rows.h"
+#include "tables/record_lookup.h"
 
 namespace dlog::duck {
 namespace {
 
 using contract::TopicPtr;
 
-/// With more keys than these, the whole table counts as read.
-constexpr std::size_t kKeysMost = 10'000;
+/// If more keys than this are read, the whole table counts as read.
+constexpr std::size_t kKeysMax = 10'000;
 /// The header in which the log keeps `NewRecord::expected`.
 constexpr std::string_view kExpectHeader = "dlog-expect";
 
 [[noreturn]] void raise_changed_row(const contract::Topic& topic) {
-    raise({.sqlstate = "40001",
+    raise({.sqlstate = sqlstate::kSerializationFailure,
            .message = "could not serialize access due to concurrent update",
            .detail = "Another transaction has changed a row of " + topic.name +
-                     " that this one has locked.",
+                     " that this transaction has locked.",
            .hint = "Run the transaction again."});
 }
 
 contract::NewRecord locking_copy_of(const TopicPtr& topic, const contract::Record& record) {
     contract::NewRecord copy{.topic = topic,
-                           .key = std::string(record.key),
-                           .value = std::string(record.value),
-                           .expected = record.offset};
-    // A lock must not change the row's rank.
+                             .key = std::string(record.key),
+                             .value = std::string(record.value),
+                             .expected = record.offset};
+    // The timestamp decides which record of a key wins, so the rewritten record must keep it.
     if (topic->strategy.kind == CompactionStrategy::Kind::kTimestamp)
         copy.timestamp_ms = record.timestamp_ms;
     for (const auto& [name, value] : record.headers)
@@ -40,52 +41,52 @@ contract::NewRecord locking_copy_of(const TopicPtr& topic, const contract::Recor
 
 }  // namespace
 
-ReadChecks::Use& ReadChecks::use_of(const TopicPtr& topic) {
+ReadValidation::Use& ReadValidation::use_of(const TopicPtr& topic) {
     return topics_.try_emplace(topic->id, topic).first->second;
 }
 
-void ReadChecks::note_read(const TopicPtr& topic) {
-    // Sequences change outside of transactions.
+void ReadValidation::note_read(const TopicPtr& topic) {
+    // Sequences are not transactional.
     if (!topic->sequence.empty()) return;
     const std::lock_guard lock(mutex_);
     use_of(topic).is_read = true;
 }
 
-void ReadChecks::note_key_read(const TopicPtr& topic, const std::string& key) {
+void ReadValidation::note_key_read(const TopicPtr& topic, const std::string& key) {
     if (!topic->sequence.empty()) return;
     const std::lock_guard lock(mutex_);
     Use& use = use_of(topic);
     if (!use.is_read) use.keys.insert(key);
-    if (use.keys.size() > kKeysMost) use.is_read = true;
+    if (use.keys.size() > kKeysMax) use.is_read = true;
 }
 
-void ReadChecks::lock_table(const TopicPtr& topic, contract::Step step) {
+void ReadValidation::lock_table(const TopicPtr& topic, contract::Step step) {
     const std::lock_guard lock(mutex_);
     Use& use = use_of(topic);
     if (!use.table_lock) use.table_lock = step;
 }
 
-void ReadChecks::lock_rows(const TopicPtr& topic, std::span<const std::int64_t> places,
-                           contract::Step step) {
+void ReadValidation::lock_rows(const TopicPtr& topic, std::span<const std::int64_t> places,
+                               contract::Step step) {
     const std::lock_guard lock(mutex_);
     Use& use = use_of(topic);
     for (const std::int64_t place : places) use.row_locks.try_emplace(place, step);
 }
 
-void ReadChecks::roll_back_to(contract::Step step) {
+void ReadValidation::roll_back_to(contract::Step step) {
     for (auto& [id, use] : topics_) {
         if (use.table_lock >= step) use.table_lock.reset();
         std::erase_if(use.row_locks, [&](const auto& lock) { return lock.second >= step; });
     }
 }
 
-bool ReadChecks::was_read(const contract::Topic& topic) const {
+bool ReadValidation::was_read(const contract::Topic& topic) const {
     const auto use = topics_.find(topic.id);
     return use != topics_.end() && (use->second.is_read || !use->second.keys.empty());
 }
 
-std::vector<TopicPtr> ReadChecks::unchanged_topics(bool is_serializable,
-                                                   const IsWritten& is_written) const {
+std::vector<TopicPtr> ReadValidation::unchanged_topics(bool is_serializable,
+                                                       const IsWritten& is_written) const {
     std::vector<TopicPtr> topics;
     for (const auto& [id, use] : topics_) {
         const auto is_checked = [&](const std::string& key) { return is_written(*use.topic, key); };
@@ -96,8 +97,8 @@ std::vector<TopicPtr> ReadChecks::unchanged_topics(bool is_serializable,
     return topics;
 }
 
-void ReadChecks::read_locked_rows(contract::Log& log, const Use& use, std::int32_t partition,
-                                  const std::function<void(const contract::Record&)>& each) {
+void ReadValidation::read_locked_rows(contract::Log& log, const Use& use, std::int32_t partition,
+                                      const std::function<void(const contract::Record&)>& each) {
     const std::int64_t start = std::int64_t{partition} << kOffsetBits;
     std::vector<std::int64_t> offsets;
     for (auto lock = use.row_locks.lower_bound(start);
@@ -112,15 +113,16 @@ void ReadChecks::read_locked_rows(contract::Log& log, const Use& use, std::int32
     while (const contract::RecordsPtr records = value_or_raise(cursor->next())) {
         for (const contract::Record& record : records->all()) {
             if (record.key.data() == nullptr || record.value.data() == nullptr) continue;
-            if (!stray_in(*use.topic, partition, record.key)) each(record);
+            if (!misplaced_in(*use.topic, partition, record.key)) each(record);
             ++count;
         }
     }
-    // Compaction removes a record only if its key has a newer one.
+    // A missing record means that the row has changed, because compaction removes a record only if
+    // its key has a newer one.
     if (count != locked_count) raise_changed_row(*use.topic);
 }
 
-std::vector<std::vector<contract::NewRecord>> ReadChecks::rewrite_locked_rows(
+std::vector<std::vector<contract::NewRecord>> ReadValidation::rewrite_locked_rows(
     contract::Log& log, const IsWritten& is_written) const {
     std::vector<std::vector<contract::NewRecord>> lists;
     for (const auto& [id, use] : topics_) {
@@ -137,7 +139,8 @@ std::vector<std::vector<contract::NewRecord>> ReadChecks::rewrite_locked_rows(
     return lists;
 }
 
-void ReadChecks::check_locked_rows(contract::StagedLog& log, contract::Log& present, const Use& use) {
+void ReadValidation::check_locked_rows(contract::StagedLog& log, contract::Log& present,
+                                       const Use& use) {
     const std::vector<std::int64_t> seen = log.committed_ends(*use.topic);
     const auto ranges = value_or_raise(present.ranges({&use.topic, 1})).at(0);
     for (std::size_t i = 0; i < seen.size(); ++i) {
@@ -156,12 +159,12 @@ void ReadChecks::check_locked_rows(contract::StagedLog& log, contract::Log& pres
     }
 }
 
-void ReadChecks::check_reader(contract::StagedLog& log, contract::Log& present,
-                              bool is_serializable) const {
+void ReadValidation::check_reader(contract::StagedLog& log, contract::Log& present,
+                                  bool is_serializable) const {
     for (const auto& [id, use] : topics_)
         if (!use.row_locks.empty()) check_locked_rows(log, present, use);
-    // One partition shows transactions in the order in which they count. Of several, one may show a
-    // later transaction while another does not show an earlier one yet.
+    // Within one partition, transactions appear in commit order. With several partitions, one may
+    // already show a later transaction while another does not yet show an earlier one.
     std::int64_t partition_count = 0;
     for (const auto& [id, use] : topics_) partition_count += use.topic->partition_count;
     auto unchanged =

@@ -18,18 +18,18 @@ using duckdb::StringVector;
 using duckdb::Vector;
 using RecordSpan = std::span<const contract::Record>;
 
-/// A chunk takes no more records once it has so many bytes of them.
+/// A chunk takes no more records once they total this many bytes.
 constexpr std::size_t kChunkBytes = 8 << 20;
 
-/// Keeps the memory that the strings of a vector point into.
+/// Keeps alive the memory that a vector's strings point into.
 struct Holder : duckdb::VectorBuffer {
     explicit Holder(std::vector<contract::RecordsPtr> all)
         : VectorBuffer(duckdb::VectorBufferType::OPAQUE_BUFFER), records(std::move(all)) {}
     std::vector<contract::RecordsPtr> records;
 };
 
-/// Text as it is, where it lies. A VARCHAR must be UTF-8: other bytes become what a BLOB looks
-/// like, `\xFF`.
+/// References the strings without copying them. A VARCHAR must be UTF-8, so other bytes are escaped
+/// like a BLOB (`\xFF`).
 void fill_text(Vector& vector, RecordSpan chosen, std::string_view contract::Record::* text) {
     auto* const to = FlatVector::GetData<string_t>(vector);
     for (std::size_t i = 0; i < chosen.size(); ++i) {
@@ -45,10 +45,10 @@ void fill_text(Vector& vector, RecordSpan chosen, std::string_view contract::Rec
     }
 }
 
-/// A MAP has each key once and headers may repeat: the last one counts, as for most readers.
+/// MAP keys are unique but header names may repeat. The last one wins, as in most clients.
 void fill_headers(Vector& vector, RecordSpan chosen) {
     for (std::size_t i = 0; i < chosen.size(); ++i) {
-        // Most records have none, and a `duckdb::Value` costs more than all else in their row.
+        // Most records have no headers, and a `duckdb::Value` costs more than the rest of the row.
         if (chosen[i].headers.empty()) {
             duckdb::ListVector::GetData(vector)[i] = {duckdb::ListVector::GetListSize(vector), 0};
             continue;
@@ -85,8 +85,8 @@ void drop_signs(Vector& vector, std::size_t count) {
         number = std::isnan(number) ? std::abs(number) : number + Float{0};
 }
 
-/// Makes 0 of -0, and NaN of -NaN. DuckDB's writer takes such a pair for one entry of a dictionary,
-/// so a column file could give either of them for both.
+/// Normalizes -0 to 0 and -NaN to NaN. DuckDB's Parquet writer gives such a pair one dictionary
+/// entry, so a column file could return either value for both.
 void drop_empty_signs(Vector& vector, std::size_t count) {
     switch (vector.GetType().InternalType()) {
         case duckdb::PhysicalType::FLOAT:
@@ -105,7 +105,7 @@ void drop_empty_signs(Vector& vector, std::size_t count) {
     }
 }
 
-/// An empty text is NULL. Does nothing without a vector.
+/// Stores an empty string as NULL. Does nothing if `vector` is null.
 void set_text_if_selected(Vector* vector, std::size_t row, const std::string& text) {
     if (vector == nullptr) return;
     if (text.empty())
@@ -200,7 +200,7 @@ void RecordColumns::fill_record_parts(DataChunk& out) {
                 fill_headers(vector, chosen_);
                 break;
             case Source::kRow:
-                // count(*) asks for a column without a name, which is of one byte and never read.
+                // count(*) requests an unnamed one-byte column that it never reads.
                 if (vector.GetType() == duckdb::LogicalType::ROW_TYPE)
                     fill_numbers(vector, chosen_, [&](const auto& record) {
                         return (std::int64_t{partition_} << 48) + record.offset;
@@ -219,7 +219,7 @@ Vector* RecordColumns::find(Source source, DataChunk& out) const {
 }
 
 std::vector<JsonFields::Target> RecordColumns::targets_in(DataChunk& out) {
-    // `_error` names the first column that does not fit, whichever of them the statement reads.
+    // `_error` names the first invalid column, regardless of which columns the statement reads.
     const bool needs_all = find(Source::kError, out) != nullptr;
     if (needs_all && unseen_.ColumnCount() == 0 && !declared_.empty()) {
         duckdb::vector<duckdb::LogicalType> types;

@@ -10,8 +10,8 @@
 namespace dlog::duck {
 namespace {
 
-/// Copies of some records. They do not hold the batches that they came in, of which a chunk could
-/// need thousands.
+/// Deep copies of selected records. They do not pin their record batches, because one chunk could
+/// otherwise pin thousands.
 class CopiedRecords : public contract::Records {
   public:
     explicit CopiedRecords(std::vector<contract::Record> records) : list_(std::move(records)) {
@@ -23,7 +23,7 @@ class CopiedRecords : public contract::Records {
             for (const contract::Header& header : record.headers)
                 size += header.name.size() + header.value.value_or("").size();
         }
-        // Neither moves once it has this room.
+        // Reserve up front, so that the views into both buffers stay valid.
         bytes_.reserve(size);
         headers_.reserve(header_count);
         for (contract::Record& record : list_) {
@@ -79,7 +79,7 @@ class FoundCursor : public contract::Cursor {
     }
 
   private:
-    /// Opens one cursor for the next offsets that lie close together.
+    /// Opens one cursor for the next run of nearby offsets.
     void open_run() {
         run_end_ = next_ + 1;
         while (run_end_ < offsets_.size() &&
@@ -92,8 +92,8 @@ class FoundCursor : public contract::Cursor {
     contract::Log& log_;
     contract::Scan scan_;
     const std::vector<std::int64_t> offsets_;
-    std::size_t next_ = 0;     ///< the first offset that has not been passed
-    std::size_t run_end_ = 0;  ///< the first offset that `run_` does not read
+    std::size_t next_ = 0;     ///< the index of the next offset to find
+    std::size_t run_end_ = 0;  ///< the index of the first offset that `run_` does not cover
     std::unique_ptr<contract::Cursor> run_;
 };
 
@@ -134,20 +134,21 @@ class IdCursor : public contract::Cursor {
 }  // namespace
 
 bool is_plain_id(std::string_view text) {
-    constexpr std::size_t kSizeLeast = 16;
+    constexpr std::size_t kSizeMin = 16;
     // A number can be written in several ways.
     const bool may_be_number = text.find_first_not_of("0123456789e-") == text.npos;
-    return text.size() >= kSizeLeast && !may_be_number &&
+    return text.size() >= kSizeMin && !may_be_number &&
            text.find_first_not_of("0123456789abcdef-") == text.npos;
 }
 
-std::unique_ptr<contract::Cursor> keep_with_id(std::unique_ptr<contract::Cursor> all, std::string id,
-                                             std::atomic<std::int64_t>& skipped_count) {
+std::unique_ptr<contract::Cursor> keep_with_id(std::unique_ptr<contract::Cursor> all,
+                                               std::string id,
+                                               std::atomic<std::int64_t>& skipped_count) {
     return std::make_unique<IdCursor>(std::move(all), std::move(id), skipped_count);
 }
 
 std::unique_ptr<contract::Cursor> read_found(contract::Log& log, contract::Scan scan,
-                                           std::vector<std::int64_t> offsets) {
+                                             std::vector<std::int64_t> offsets) {
     return std::make_unique<FoundCursor>(log, std::move(scan), std::move(offsets));
 }
 

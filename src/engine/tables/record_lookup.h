@@ -1,4 +1,5 @@
-/// Reads only some records: those at offsets that a column file has found, or those with a text.
+/// Cursors that return selected records: those at offsets found in a column file, or those that
+/// contain an id.
 #pragma once
 
 #include <atomic>
@@ -15,17 +16,18 @@ namespace dlog::duck {
 /// Skipping this many records costs as much as starting a new read of the log.
 inline constexpr std::int64_t kReadGapMax = 4096;
 
-/// `offsets` are in order. The range of `scan` is not used. The log outlives the cursor.
+/// `offsets` must be sorted. The range of `scan` is ignored. The log must outlive the cursor.
 [[nodiscard]] std::unique_ptr<contract::Cursor> read_found(contract::Log& log, contract::Scan scan,
-                                                         std::vector<std::int64_t> offsets);
+                                                           std::vector<std::int64_t> offsets);
 
-/// Whether a JSON value that reads as this text must have it byte for byte, unless it has an escape
-/// that begins with \u. That is so for long ids such as those of traces.
+/// Whether any JSON value that decodes to this string must contain it byte for byte, unless it uses
+/// a \u escape. This holds for long ids such as trace ids.
 [[nodiscard]] bool is_plain_id(std::string_view text);
 
-/// Leaves out the records whose JSON cannot have this id, without parsing them, and adds their
-/// number to `skipped_count`, which outlives the cursor.
+/// Skips, without parsing them, the records whose JSON cannot contain this id. Adds their number to
+/// `skipped_count`, which must outlive the cursor.
 [[nodiscard]] std::unique_ptr<contract::Cursor> keep_with_id(
-    std::unique_ptr<contract::Cursor> all, std::string id, std::atomic<std::int64_t>& skipped_count);
+    std::unique_ptr<contract::Cursor> all, std::string id,
+    std::atomic<std::int64_t>& skipped_count);
 
 }  // namespace dlog::duck

@@ -6,12 +6,13 @@
 
 #include <duckdb/parser/parsed_data/create_scalar_function_info.hpp>
 
+#include "base/sqlstate.h"
 #include "builtins/json_parts.h"
 #include "duck/errors.h"
+#include "duck/vectors.h"
+#include "tables/row_records.h"
 #include "types/json_column.h"
 #include "types/json_fields.h"
-#include "tables/row_records.h"
-#include "duck/vectors.h"
 
 namespace dlog::duck {
 namespace {
@@ -23,7 +24,8 @@ duckdb::unique_ptr<duckdb::FunctionData> expect_row(
     duckdb::ClientContext& /*context*/, duckdb::ScalarFunction& function,
     duckdb::vector<duckdb::unique_ptr<duckdb::Expression>>& arguments) {
     if (arguments.at(0)->return_type.id() != duckdb::LogicalTypeId::STRUCT)
-        raise({.sqlstate = "42804", .message = function.name + " takes the name of a table"});
+        raise(sqlstate::kDatatypeMismatch,
+              function.name + " requires a table name as its first argument");
     return nullptr;
 }
 
@@ -43,7 +45,8 @@ void write_rows(duckdb::DataChunk& input, duckdb::ExpressionState& state, Vector
         write_object(columns, row, object);
         const std::string_view rest = rests.at(row).value_or("");
         if (!rest.empty() && !rest.starts_with('{'))
-            raise({.sqlstate = "22023", .message = "dlog_row takes the column _rest of its table"});
+            raise(sqlstate::kInvalidParameterValue,
+                  "the second argument of dlog_row must be the _rest column");
         // A STRUCT with undeclared members is complete only in `_rest`.
         for (const auto& [name, type] : duckdb::StructType::GetChildTypes(rows.GetType()))
             if (type.IsNested() && !rest.empty() && builtins::member_of(rest, name))

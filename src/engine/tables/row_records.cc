@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "base/assert.h"
+#include "base/sqlstate.h"
 #include "base/utf8.h"
 #include "builtins/json_parts.h"
 #include "duck/errors.h"
@@ -11,12 +12,9 @@
 namespace dlog::duck {
 namespace {
 
-using duckdb::ClientContext;
-using duckdb::DataChunk;
 using duckdb::idx_t;
 using duckdb::string_t;
 using duckdb::UnifiedVectorFormat;
-using duckdb::Value;
 
 std::string_view unified_text_at(const UnifiedVectorFormat& cells, idx_t cell) {
     const string_t& text = UnifiedVectorFormat::GetData<string_t>(cells)[cell];
@@ -25,8 +23,8 @@ std::string_view unified_text_at(const UnifiedVectorFormat& cells, idx_t cell) {
 
 }  // namespace
 
-void add_headers(contract::NewRecord& record, const Value& headers) {
-    for (const Value& entry : duckdb::MapValue::GetChildren(headers)) {
+void add_headers(contract::NewRecord& record, const duckdb::Value& headers) {
+    for (const duckdb::Value& entry : duckdb::MapValue::GetChildren(headers)) {
         const auto& pair = duckdb::StructValue::GetChildren(entry);
         record.headers.emplace_back(pair[0].ToString(), pair[1].IsNull()
                                                             ? std::nullopt
@@ -50,11 +48,11 @@ std::string without_member(std::string_view object, std::string_view name) {
     return others.empty() ? others : others + '}';
 }
 
-void refuse_null_in(const LogTable& table, std::size_t column) {
-    raise({.sqlstate = "23502",
-           .message = "null value in column \"" +
-                      table.GetColumns().GetColumn(duckdb::LogicalIndex(column)).Name() +
-                      "\" of relation \"" + table.name + "\" violates not-null constraint"});
+void reject_null_in(const LogTable& table, std::size_t column) {
+    raise(sqlstate::kNotNullViolation,
+          "null value in column \"" +
+              table.GetColumns().GetColumn(duckdb::LogicalIndex(column)).Name() +
+              "\" of relation \"" + table.name + "\" violates not-null constraint");
 }
 
 JsonRows::JsonRows(const LogTable& table)
@@ -69,12 +67,11 @@ JsonRows::JsonRows(const LogTable& table)
     }
 }
 
-void JsonRows::read(ClientContext& context, DataChunk& rows) {
+void JsonRows::read(duckdb::ClientContext& context, duckdb::DataChunk& rows) {
     if (is_document_ && rows.data[columns_.front().index].GetType().InternalType() !=
                             duckdb::PhysicalType::VARCHAR) {
-        raise({.sqlstate = "42804",
-               .message = "a document's column must be JSON or text",
-               .hint = "Create the table without model = 'document'."});
+        raise(sqlstate::kDatatypeMismatch, "a document's column must be JSON or text",
+              "Create the table without model = 'document'.");
     }
     for (Column& column : columns_)
         column.cells.read(context, rows.data[column.index], rows.size());
@@ -82,16 +79,14 @@ void JsonRows::read(ClientContext& context, DataChunk& rows) {
 
 void JsonRows::check(idx_t row) const {
     for (const Column& column : columns_)
-        if (column.is_required && column.cells.is_null(row)) refuse_null_in(table_, column.index);
+        if (column.is_required && column.cells.is_null(row)) reject_null_in(table_, column.index);
 }
 
 void JsonRows::write_document(idx_t row, std::string& to) const {
     const JsonColumn& document = columns_.front().cells;
-    // A record without a value deletes the row.
+    // A NULL document would be written as a tombstone, which deletes the row.
     if (document.is_null(row))
-        raise({.sqlstate = "23502",
-               .message = "a document cannot be NULL",
-               .hint = "DELETE removes it."});
+        raise(sqlstate::kNotNullViolation, "a document cannot be NULL", "Use DELETE to remove it.");
     if (document.is_json()) expect_valid_json(document.text(row));
     to += document.text(row);
 }
@@ -117,7 +112,7 @@ RowRecords::RowRecords(const LogTable& table) : table_(table), json_(table) {
     }
 }
 
-void RowRecords::read(ClientContext& context, DataChunk& rows) {
+void RowRecords::read(duckdb::ClientContext& context, duckdb::DataChunk& rows) {
     rows_ = &rows;
     json_.read(context, rows);
     for (Column& column : columns_)
@@ -127,14 +122,14 @@ void RowRecords::read(ClientContext& context, DataChunk& rows) {
 contract::NewRecord RowRecords::record(idx_t row) {
     contract::NewRecord record{.topic = table_.topic()};
     for (const Column& column : columns_) set(record, column, row);
-    // A whole value is taken as other clients' are.
+    // An explicit `_value` is not checked against NOT NULL, like a value from a Kafka producer.
     if (!record.value) json_.check(row);
     buffer_.clear();
     json_.write(row, buffer_);
     if (buffer_.empty()) return record;
     if (record.value)
-        raise({.sqlstate = "42601",
-               .message = "a row gives either _value or the topic's columns, not both"});
+        raise(sqlstate::kSyntaxError,
+              "a row cannot set both _value and the topic's declared columns");
     record.value = buffer_;
     return record;
 }
@@ -147,16 +142,16 @@ void RowRecords::set(contract::NewRecord& record, const Column& column, idx_t ro
         case Source::kPartition: {
             const auto partition = UnifiedVectorFormat::GetData<std::int32_t>(cells)[cell];
             if (partition < 0 || partition >= table_.topic()->partition_count)
-                raise({.sqlstate = "22023",
-                       .message = "topic \"" + table_.name + "\" has no partition " +
-                                  std::to_string(partition)});
+                raise(
+                    sqlstate::kInvalidParameterValue,
+                    "topic \"" + table_.name + "\" has no partition " + std::to_string(partition));
             record.partition = partition;
             return;
         }
         case Source::kTimestamp: {
             const auto time = UnifiedVectorFormat::GetData<duckdb::timestamp_t>(cells)[cell];
             if (!duckdb::Timestamp::IsFinite(time))
-                raise({.sqlstate = "22008", .message = "a record's time is finite"});
+                raise(sqlstate::kDatetimeFieldOverflow, "a record's timestamp must be finite");
             record.timestamp_ms = duckdb::Timestamp::GetEpochMs(time);
             return;
         }
@@ -170,7 +165,7 @@ void RowRecords::set(contract::NewRecord& record, const Column& column, idx_t ro
             add_headers(record, rows_->GetValue(column.index, row));
             return;
         default:
-            raise({.sqlstate = "428C9", .message = "the log gives a record its offset"});
+            raise(sqlstate::kGeneratedAlways, "cannot set a record's offset: the log assigns it");
     }
 }
 

@@ -1,5 +1,5 @@
-/// Rows of a statement as records for the log: column by column, since a `duckdb::Value` for each
-/// cell costs more than all the rest.
+/// Encodes a statement's rows as log records. It works column by column, because a `duckdb::Value`
+/// for each cell would dominate the cost.
 #pragma once
 
 #include <cstdint>
@@ -7,39 +7,39 @@
 #include <string_view>
 #include <vector>
 
-#include "duck/duckdb.h"
-#include "types/json_column.h"
-#include "tables/table.h"
 #include "contract/log.h"
+#include "duck/duckdb.h"
+#include "tables/table.h"
+#include "types/json_column.h"
 
 namespace dlog::duck {
 
-/// Returns {"a":1,"b":2} for {"a":1} and {"b":2}. An empty text is an object without members.
+/// Returns {"a":1,"b":2} for {"a":1} and {"b":2}. An empty string counts as an empty object.
 std::string join_objects(std::string first, std::string_view second);
-/// Returns the object without this member, or an empty text if no other remains.
+/// Returns the object without this member, or an empty string if no other member remains.
 std::string without_member(std::string_view object, std::string_view name);
 
 /// `headers` is a MAP that is not NULL.
 void add_headers(contract::NewRecord& record, const duckdb::Value& headers);
 
-/// Raises 23502 for the column at this position among the table's own.
-[[noreturn]] void refuse_null_in(const LogTable& table, std::size_t column);
+/// Throws SQLSTATE 23502 (not_null_violation) for the table column at this position.
+[[noreturn]] void reject_null_in(const LogTable& table, std::size_t column);
 
-/// Writes the declared columns of a chunk of rows as JSON objects, or a document as it is.
+/// Writes the declared columns of a chunk of rows as JSON objects. A document is written unchanged.
 class JsonRows {
   public:
     explicit JsonRows(const LogTable& table);
 
-    /// `rows` has the table's own columns in their order, and lives until all rows are written.
+    /// `rows` has the table's own columns in order, and must stay valid until all rows are written.
     void read(duckdb::ClientContext& context, duckdb::DataChunk& rows);
-    /// Raises 23502 if the row has a NULL in a column that is NOT NULL.
+    /// Throws SQLSTATE 23502 if the row has a NULL in a NOT NULL column.
     void check(duckdb::idx_t row) const;
-    /// Appends {"user_id":7,...}; nothing if all columns are NULL.
+    /// Appends an object such as {"user_id":7}, or nothing if all columns are NULL.
     void write(duckdb::idx_t row, std::string& to) const;
 
   private:
     struct Column {
-        std::size_t index = 0;  ///< in the chunk
+        std::size_t index = 0;  ///< the position in the chunk
         bool is_required = false;
         JsonColumn cells;
     };
@@ -51,7 +51,7 @@ class JsonRows {
     std::vector<Column> columns_;
 };
 
-/// Makes the records of chunk after chunk.
+/// Converts rows to records, one chunk at a time.
 class RowRecords {
   public:
     explicit RowRecords(const LogTable& table);
@@ -61,7 +61,7 @@ class RowRecords {
     contract::NewRecord record(duckdb::idx_t row);
 
   private:
-    /// A column of the table that is none of the topic's own.
+    /// A system column such as `_key`, as opposed to a declared column.
     struct Column {
         std::size_t index = 0;
         Source source = Source::kValue;

@@ -5,16 +5,14 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/sqlstate.h"
 #include "duck/errors.h"
-#include "types/literals.h"
-#include "tables/time_travel.h"
 #include "tables/transaction.h"
 
 namespace dlog::duck {
 namespace {
 
 using duckdb::Expression;
-using duckdb::ExpressionClass;
 using duckdb::ExpressionType;
 
 std::int64_t milliseconds_after(std::int64_t microseconds) {
@@ -35,7 +33,8 @@ Bounds* bounds_of(ScanData& data, Source source) {
     }
 }
 
-/// A number that is the same throughout the statement: 5, or now() - INTERVAL 1 HOUR.
+/// Evaluates an expression that is constant within the statement, such as 5 or now() - INTERVAL 1
+/// HOUR.
 std::optional<std::int64_t> constant(duckdb::ClientContext& context, const Expression& expression) {
     if (!expression.IsScalar() || expression.IsVolatile() || expression.HasParameter())
         return std::nullopt;
@@ -54,7 +53,7 @@ std::optional<std::int64_t> constant(duckdb::ClientContext& context, const Expre
     }
 }
 
-/// Narrows the bounds by `column OP value`. False if it is of another form.
+/// Narrows the bounds by `column OP value`. Returns false for any other form of condition.
 bool narrow_bounds(duckdb::ClientContext& context, const duckdb::LogicalGet& get, ScanData& data,
                    const Expression& column, ExpressionType comparison, const Expression& value) {
     if (column.GetExpressionType() != ExpressionType::BOUND_COLUMN_REF) return false;
@@ -90,14 +89,14 @@ bool narrow_bounds(duckdb::ClientContext& context, const duckdb::LogicalGet& get
 
 bool take_filter(duckdb::ClientContext& context, const duckdb::LogicalGet& get, ScanData& data,
                  const Expression& filter) {
-    if (filter.GetExpressionClass() == ExpressionClass::BOUND_BETWEEN) {
+    if (filter.GetExpressionClass() == duckdb::ExpressionClass::BOUND_BETWEEN) {
         const auto& between = filter.Cast<duckdb::BoundBetweenExpression>();
         return narrow_bounds(context, get, data, *between.input, between.LowerComparisonType(),
                              *between.lower) &&
                narrow_bounds(context, get, data, *between.input, between.UpperComparisonType(),
                              *between.upper);
     }
-    if (filter.GetExpressionClass() != ExpressionClass::BOUND_COMPARISON) return false;
+    if (filter.GetExpressionClass() != duckdb::ExpressionClass::BOUND_COMPARISON) return false;
     const auto& comparison = filter.Cast<duckdb::BoundComparisonExpression>();
     const auto type = comparison.GetExpressionType();
     return narrow_bounds(context, get, data, *comparison.left, type, *comparison.right) ||
@@ -105,7 +104,7 @@ bool take_filter(duckdb::ClientContext& context, const duckdb::LogicalGet& get, 
                          duckdb::FlipComparisonExpression(type), *comparison.left);
 }
 
-/// Tells offsets without reading: each of the range has a record.
+/// Generates offsets without reading the log. The range must have no gaps.
 class OffsetCursor : public contract::Cursor {
   public:
     explicit OffsetCursor(const contract::OffsetRange& range) : left_(range) {}
@@ -130,14 +129,14 @@ class OffsetCursor : public contract::Cursor {
 };
 
 std::unique_ptr<contract::Cursor> read_last(contract::Log& log, const ScanData& data,
-                                          const Piece& piece, std::int64_t depth, Needs needs) {
+                                            const Piece& piece, std::int64_t depth, Needs needs) {
     const std::int64_t first = std::max(piece.range.first, piece.range.end - depth);
     return open_piece(log, data, {piece.partition, piece.range.part(first, piece.range.end)},
                       needs);
 }
 
-/// The greatest timestamps or offsets that are to be found in the last `depth` offsets of each
-/// partition, at most `count` of them, in any order.
+/// Returns the greatest timestamps or offsets in the last `depth` offsets of each partition: at
+/// most `data.ends->last` of them, in any order.
 std::vector<std::int64_t> greatest(contract::Log& log, const ScanData& data,
                                    const std::vector<Piece>& partitions, std::int64_t depth) {
     const Ends& ends = *data.ends;
@@ -159,17 +158,17 @@ std::vector<std::int64_t> greatest(contract::Log& log, const ScanData& data,
     return found;
 }
 
-/// Moves the beginning of each range up to the first record that can be among the greatest.
+/// Advances the start of each range to the first record that can be among the greatest.
 void keep_last(duckdb::ClientContext& context, const ScanData& data,
                std::vector<Piece>& partitions) {
     const Ends& ends = *data.ends;
     auto& transaction = LogTransaction::of(context, data.table.ParentCatalog());
-    // The depth is multiplied until it is enough.
+    // The depth grows by multiplication, so it must start above zero.
     DLOG_ASSERT(ends.last > 0);
     std::int64_t longest = 0;
     for (const Piece& piece : partitions)
         longest = std::max(longest, piece.range.end - piece.range.first);
-    // Compaction leaves gaps, so the last offsets may have fewer records than offsets.
+    // Compaction leaves gaps, so a range may have fewer records than offsets.
     for (auto depth = static_cast<std::int64_t>(ends.last); depth < longest; depth *= 16) {
         const auto found = greatest(transaction.log(), data, partitions, depth);
         if (found.size() < ends.last) continue;
@@ -187,7 +186,7 @@ void keep_last(duckdb::ClientContext& context, const ScanData& data,
     }
 }
 
-/// The last offset of each range that has a record, as a range of its own; and the first.
+/// Returns single-offset ranges for the first and the last record of each partition's range.
 std::vector<Piece> outermost(duckdb::ClientContext& context, const ScanData& data,
                              const std::vector<Piece>& partitions) {
     auto& log = LogTransaction::of(context, data.table.ParentCatalog()).log();
@@ -207,18 +206,18 @@ std::vector<Piece> outermost(duckdb::ClientContext& context, const ScanData& dat
             while (const auto records = value_or_raise(cursor->next()))
                 last = records->all().back().offset;
             if (last || depth < length) continue;
-            raise({.sqlstate = "40001",
-                   .message = "records of \"" + data.table.topic()->name +
-                              "\" were removed while the statement read them",
-                   .hint = "Run the statement again."});
+            raise(sqlstate::kSerializationFailure,
+                  "records of \"" + data.table.topic()->name +
+                      "\" were removed while the statement read them",
+                  "Run the statement again.");
         }
         if (*last != first->all().front().offset) one(*last);
     }
     return pieces;
 }
 
-/// Throws if the oldest records of the topic are gone, and none before `ends` is left: an empty
-/// table would look as if nothing had been written by then.
+/// Throws if the topic's oldest records have been deleted and none before `ends` remains. An empty
+/// result would wrongly suggest that nothing had been written by then.
 void check_retained(contract::Log& log, const contract::TopicPtr& topic,
                     const std::vector<contract::OffsetRange>& ranges,
                     const std::vector<std::int64_t>& ends) {
@@ -233,9 +232,9 @@ void check_retained(contract::Log& log, const contract::TopicPtr& topic,
         if (const auto records = value_or_raise(cursor->next()))
             earliest = std::min(earliest, records->all().front().timestamp_ms);
     }
-    refuse_too_early(
+    reject_too_early(
         topic->name, earliest,
-        "The topic's settings retention.ms and retention.bytes say how long they are kept.");
+        "The topic settings retention.ms and retention.bytes control how long history is kept.");
 }
 
 }  // namespace
@@ -256,48 +255,13 @@ std::int64_t milliseconds_before(std::int64_t microseconds) {
     return whole * 1000 > microseconds ? whole - 1 : whole;
 }
 
-std::int64_t PointInTime::offset_in(const contract::Topic& topic, std::int32_t partition) const {
-    if (offsets.empty()) return value;
-    if (std::ssize(offsets) != topic.partition_count)
-        raise({.sqlstate = "22023",
-               .message = "VERSION needs an offset for each of the " +
-                          std::to_string(topic.partition_count) + " partitions of \"" + topic.name +
-                          '"'});
-    return offsets.at(static_cast<std::size_t>(partition));
-}
-
-PointInTime point_of(duckdb::ClientContext& context, const duckdb::BoundAtClause& at) {
-    const bool is_offset = duckdb::StringUtil::CIEquals(at.Unit(), "version");
-    if (!is_offset && !duckdb::StringUtil::CIEquals(at.Unit(), "timestamp"))
-        raise({.sqlstate = "42601", .message = "AT takes TIMESTAMP or VERSION, not " + at.Unit()});
-    if (at.GetValue().IsNull()) raise({.sqlstate = "22004", .message = "AT takes no NULL"});
-    if (is_offset && at.GetValue().type().id() == duckdb::LogicalTypeId::LIST) {
-        PointInTime point{.is_offset = true};
-        const auto list =
-            at.GetValue().DefaultCastAs(duckdb::LogicalType::LIST(duckdb::LogicalType::BIGINT));
-        for (const duckdb::Value& offset : duckdb::ListValue::GetChildren(list)) {
-            if (offset.IsNull()) raise({.sqlstate = "22004", .message = "AT takes no NULL"});
-            point.offsets.push_back(offset.GetValue<std::int64_t>());
-        }
-        if (point.offsets.empty())
-            raise({.sqlstate = "22023", .message = "AT takes no empty list"});
-        return point;
-    }
-    if (is_offset)
-        return {true,
-                at.GetValue().DefaultCastAs(duckdb::LogicalType::BIGINT).GetValue<std::int64_t>()};
-    const duckdb::LogicalType type = duckdb::LogicalType::TIMESTAMP_TZ;
-    const auto time = literal_of(context, at.GetValue(), type).CastAs(context, type);
-    return {false, duckdb::TimestampValue::Get(time).value};
-}
-
-bool is_known_unread(const ScanData& data, const Piece& piece, Needs needs) {
+bool needs_no_records(const ScanData& data, const Piece& piece, Needs needs) {
     return needs == Needs::kOffsets && data.timestamps.has_all() && piece.range.is_dense();
 }
 
 std::unique_ptr<contract::Cursor> open_piece(contract::Log& log, const ScanData& data,
-                                           const Piece& piece, Needs needs) {
-    if (is_known_unread(data, piece, needs)) return std::make_unique<OffsetCursor>(piece.range);
+                                             const Piece& piece, Needs needs) {
+    if (needs_no_records(data, piece, needs)) return std::make_unique<OffsetCursor>(piece.range);
     return log.read({.topic = data.table.topic(),
                      .partition = piece.partition,
                      .range = piece.range,
@@ -305,7 +269,7 @@ std::unique_ptr<contract::Cursor> open_piece(contract::Log& log, const ScanData&
 }
 
 std::int64_t microseconds(std::int64_t timestamp_ms) {
-    // The first moment that DuckDB knows, in 290309 BC.
+    // The earliest timestamp that DuckDB supports, in 290309 BC.
     constexpr std::int64_t kFirst = -9223372022400000;
     constexpr std::int64_t kInfinity = std::numeric_limits<std::int64_t>::max();
     if (timestamp_ms > kInfinity / 1000) return kInfinity;

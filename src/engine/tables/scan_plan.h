@@ -1,4 +1,4 @@
-/// Which records a statement reads of a topic: what the plan says, as ranges of offsets.
+/// Derives from a plan the offset ranges that a statement must read from a topic.
 #pragma once
 
 #include <cstdint>
@@ -7,13 +7,14 @@
 #include <optional>
 #include <vector>
 
+#include "contract/log.h"
 #include "duck/duckdb.h"
 #include "tables/table.h"
-#include "contract/log.h"
+#include "tables/time_travel.h"
 
 namespace dlog::duck {
 
-/// Both ends are in it.
+/// A range that includes both ends.
 struct Bounds {
     std::int64_t from = std::numeric_limits<std::int64_t>::min();
     std::int64_t to = std::numeric_limits<std::int64_t>::max();
@@ -23,25 +24,11 @@ struct Bounds {
     bool operator==(const Bounds&) const = default;
 };
 
-/// AT (...): the topic as it was.
-struct PointInTime {
-    bool is_offset = false;  ///< else microseconds since 1970
-    std::int64_t value = 0;
-    /// In place of `value`, if VERSION is a list: an offset for each partition.
-    std::vector<std::int64_t> offsets = {};
-
-    /// Needs `is_offset`. Throws 22023 if the list does not fit the topic.
-    [[nodiscard]] std::int64_t offset_in(const contract::Topic& topic, std::int32_t partition) const;
-    bool operator==(const PointInTime&) const = default;
-};
-
-PointInTime point_of(duckdb::ClientContext& context, const duckdb::BoundAtClause& at);
-
-/// Set if the statement needs only some records at the ends of partitions.
+/// Describes a scan that needs only the first or last records of the partitions.
 struct Ends {
-    /// The first record of each partition.
+    /// Whether the first record of each partition is needed.
     bool first = false;
-    /// The number of records with the greatest `by`.
+    /// How many records with the greatest values of `by` are needed.
     std::size_t last = 0;
     Source by = Source::kOffset;
     bool operator==(const Ends&) const = default;
@@ -50,7 +37,7 @@ struct Ends {
 /// The name of a topic's scan in plans.
 constexpr const char* kScanName = "dlog_scan";
 
-/// DuckDB's data in a plan for one table that is read.
+/// The bind data of a topic scan.
 struct ScanData : duckdb::TableFunctionData {
     explicit ScanData(LogTable& from) : table(from) {}
 
@@ -64,49 +51,50 @@ struct ScanData : duckdb::TableFunctionData {
     duckdb::unique_ptr<duckdb::FunctionData> Copy() const override {
         return duckdb::make_uniq<ScanData>(*this);
     }
-    /// Whether both give the same rows.
+    /// Whether both scans return the same rows.
     bool Equals(const duckdb::FunctionData& other) const override;
 };
 
-/// Lets DuckDB copy plans with scans.
+/// Registers the scan function, so that DuckDB can copy plans that use it.
 void add_scan_function(duckdb::DatabaseInstance& database);
 
-/// A range of one partition.
+/// An offset range of one partition.
 struct Piece {
     std::int32_t partition = 0;
     contract::OffsetRange range;
 };
 
-/// The parts of a record that a reader looks at.
+/// The parts of each record that a scan needs.
 enum class Needs : std::uint8_t {
-    kOffsets,  ///< nothing else: read only where the log does not know which offsets have a record
+    kOffsets,  ///< offsets only: the log is read only if the range may have gaps
     kRecords,
-    kHeaders,  ///< the records too
+    kHeaders,  ///< records including their headers
 };
-/// Whether the range itself says all that the reader needs, so that nothing is read.
-bool is_known_unread(const ScanData& data, const Piece& piece, Needs needs);
+/// Whether the offset range alone provides all that the scan needs, so that no record is read.
+bool needs_no_records(const ScanData& data, const Piece& piece, Needs needs);
 std::unique_ptr<contract::Cursor> open_piece(contract::Log& log, const ScanData& data,
-                                           const Piece& piece, Needs needs);
+                                             const Piece& piece, Needs needs);
 
-/// Clients may give a record any timestamp: one that DuckDB cannot show is infinite.
+/// Converts milliseconds to microseconds. Clients may set any timestamp, so one outside DuckDB's
+/// range becomes infinite.
 std::int64_t microseconds(std::int64_t timestamp_ms);
-/// The last whole one that is not after the time.
+/// Converts microseconds to milliseconds, rounding down.
 std::int64_t milliseconds_before(std::int64_t microseconds);
-/// The present time, as the timestamps of records count it.
+/// The current time in milliseconds since 1970, like a record timestamp.
 std::int64_t now_ms();
 
-/// The whole range of each partition that may have rows for the plan, in order.
+/// Returns the offset range of each partition that may have rows for the plan, in partition order.
 std::vector<Piece> partitions_to_read(duckdb::ClientContext& context, const ScanData& data);
-/// Like `partitions_to_read`, but only the ends where that is enough.
+/// Like `partitions_to_read`, but narrowed to the first or last records if `data.ends` is set.
 std::vector<Piece> ranges_to_read(duckdb::ClientContext& context, const ScanData& data);
 
-/// Takes comparisons of partition, offset and time with constants out of `filters`: the scan keeps
-/// to them exactly. DuckDB may call it several times for one scan.
+/// Moves comparisons of partition, offset and timestamp with constants from `filters` into the
+/// scan's bounds, which the scan enforces exactly. DuckDB may call it several times for one scan.
 void take_bounds(duckdb::ClientContext& context, duckdb::LogicalGet& get,
                  duckdb::FunctionData* data,
                  duckdb::vector<duckdb::unique_ptr<duckdb::Expression>>& filters);
 
-/// Lets plans read only the ends of partitions where that is enough.
+/// Registers the optimizer pass that limits scans to the first or last records where that suffices.
 void register_shortcuts(duckdb::DBConfig& config);
 
 }  // namespace dlog::duck

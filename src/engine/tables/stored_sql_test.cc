@@ -4,8 +4,8 @@
 #include <memory>
 #include <string>
 
-#include "instance/testing_session.h"
 #include "contract/testing_log.h"
+#include "instance/testing_session.h"
 #include "schema/authors.h"
 
 namespace dlog::contract {

@@ -10,8 +10,14 @@
 ///    and the reader's own statement does not.
 #pragma once
 
-#include "duck/duckdb.h"
+#include <string>
+
+#include <duckdb/main/external_dependencies.hpp>
+
 #include "contract/log.h"
+#include "duck/duckdb.h"
+#include "schema/authors.h"
+#include "translate/postgres_sql.h"
 
 namespace dlog::duck {
 
@@ -19,6 +25,16 @@ namespace dlog::duck {
 /// if parsing it would take too long.
 duckdb::unique_ptr<duckdb::SelectStatement> guarded_query(const contract::Topic& view);
 
-void add_view_function(duckdb::DatabaseInstance& database);
+inline constexpr const char* kViewFunction = "dlog_view";
+
+/// The real query, which is attached to the call under the name `kViewFunction`.
+struct ParsedView : duckdb::DependencyItem {
+    explicit ParsedView(const contract::Topic& view);
+
+    std::string name;
+    schema::Authors authors;
+    PostgresSql sql;
+    duckdb::unique_ptr<duckdb::SelectStatement> query;
+};
 
 }  // namespace dlog::duck

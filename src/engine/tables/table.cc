@@ -8,8 +8,10 @@
 #include <duckdb/parser/constraints/not_null_constraint.hpp>
 
 #include "base/assert.h"
+#include "base/sqlstate.h"
 #include "ddl/column_types.h"
 #include "duck/errors.h"
+#include "duck/plan_expressions.h"
 #include "tables/keyed_table.h"
 #include "tables/table_expressions.h"
 #include "tables/transaction.h"
@@ -22,7 +24,7 @@ using duckdb::LogicalType;
 struct Fixed {
     Source source;
     const char* name;
-    /// Without the underscore; null if there is none.
+    /// The alias without the underscore, or null if there is none.
     const char* plain_name;
     LogicalType type;
 };
@@ -41,7 +43,7 @@ const std::vector<Fixed>& fixed_columns() {
     return columns;
 }
 
-/// The numbers that DuckDB knows columns by that are not a table's own.
+/// The first DuckDB column ids of the virtual columns and of their aliases.
 constexpr duckdb::column_t kFirstHidden = (duckdb::column_t{1} << 63) + 1000;
 constexpr duckdb::column_t kFirstPlain = kFirstHidden + 100;
 
@@ -50,7 +52,7 @@ std::optional<LogicalType> find_declared_type(duckdb::ClientContext& context,
     const std::string type = ddl::engine_type(field.type);
     const auto known = duckdb::DefaultTypeGenerator::GetDefaultType(type);
     using enum duckdb::LogicalTypeId;
-    // The names of these say too little, and DuckDB fails in itself on a type without its details.
+    // These types need parameters, and DuckDB raises an internal error if they are missing.
     constexpr std::array kIncomplete{INVALID, DECIMAL, ENUM,  LIST,   ARRAY,
                                      MAP,     STRUCT,  UNION, VARIANT};
     if (std::ranges::find(kIncomplete, known) == kIncomplete.end()) return known;
@@ -70,15 +72,15 @@ LogicalType type_of(duckdb::ClientContext& context, const contract::Field& field
 void check_column_types(duckdb::ClientContext& context, const contract::Topic& topic) {
     for (const contract::Field& field : topic.fields)
         if (!find_declared_type(context, field))
-            raise({.sqlstate = "42704",
-                   .message = "type \"" + field.type + "\" of column \"" + field.name + "\" of \"" +
-                              topic.name + "\" does not exist",
-                   .hint = "Correct it with dlog topic alter --config schema=..."});
+            raise(sqlstate::kUndefinedObject,
+                  "type \"" + field.type + "\" of column \"" + field.name + "\" of \"" +
+                      topic.name + "\" does not exist",
+                  "Correct it with dlog topic alter --config schema=...");
 }
 
 std::unique_ptr<LogTable> LogTable::make(duckdb::ClientContext& context, duckdb::Catalog& catalog,
-                                         duckdb::SchemaCatalogEntry& schema, contract::TopicPtr topic,
-                                         Columns columns) {
+                                         duckdb::SchemaCatalogEntry& schema,
+                                         contract::TopicPtr topic, Columns columns) {
     duckdb::CreateTableInfo info(schema, topic->name);
     std::vector<Source> sources;
     std::set<std::string> taken;
@@ -135,7 +137,7 @@ duckdb::column_t hidden_column(Source source) {
 
 duckdb::virtual_column_map_t LogTable::GetVirtualColumns() const {
     duckdb::virtual_column_map_t columns;
-    // Without "rowid", DuckDB ends in an internal error before it learns that rows never change.
+    // Without "rowid", UPDATE and DELETE hit a DuckDB internal error before they can be rejected.
     columns.emplace(duckdb::COLUMN_IDENTIFIER_ROW_ID,
                     duckdb::TableColumn("rowid", LogicalType::ROW_TYPE));
     columns.emplace(duckdb::COLUMN_IDENTIFIER_EMPTY, duckdb::TableColumn("", LogicalType::BOOLEAN));

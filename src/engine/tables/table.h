@@ -1,15 +1,15 @@
-/// A topic as DuckDB's table: which columns it has, and where each comes from.
+/// A topic as a DuckDB table: its columns, and the source of each.
 #pragma once
 
 #include <memory>
 #include <vector>
 
-#include "duck/duckdb.h"
 #include "contract/log.h"
+#include "duck/duckdb.h"
 
 namespace dlog::duck {
 
-/// Where the values of a column come from. Those from `kField` on are the topic's declared fields.
+/// The source of a column's values. Values from `kField` upward are the topic's declared columns.
 enum class Source : std::uint32_t {
     kPartition,
     kOffset,
@@ -17,9 +17,9 @@ enum class Source : std::uint32_t {
     kKey,
     kValue,
     kHeaders,
-    kError,  ///< why a declared column is NULL though the value has such a member
-    kRow,    ///< what DuckDB counts rows by
-    kRest,   ///< the members of the value that no column declares; of a `KeyedTable` or a file
+    kError,  ///< why a declared column is NULL although the value has that member
+    kRow,    ///< DuckDB's row id, or the placeholder column for count(*)
+    kRest,   ///< the value's undeclared members; only in a `KeyedTable` or a column file
     kField,
 };
 
@@ -30,16 +30,16 @@ constexpr Source source_of_field(std::size_t index) {
     return static_cast<Source>(static_cast<std::size_t>(Source::kField) + index);
 }
 
-/// Which columns are a table's own, so that SELECT * shows them. The others can be named all the
-/// same, but only an own column can be written.
+/// Selects the table's own columns, which SELECT * returns. The other columns are virtual: they can
+/// be read by name, but not written.
 enum class Columns : std::uint8_t {
     kDeclared,  ///< the declared fields; if there are none, `partition`, `offset` and so on
-    kAll,       ///< `_partition`, `_offset` and so on, then the declared fields: what INSERT needs
+    kAll,       ///< `_partition`, `_offset` and so on, then the declared fields; used by INSERT
 };
 
 class LogTable : public duckdb::TableCatalogEntry {
   public:
-    /// A `KeyedTable` if the topic has a PRIMARY KEY and only declared columns are wanted.
+    /// Returns a `KeyedTable` if the topic has a PRIMARY KEY and `columns` is `kDeclared`.
     static std::unique_ptr<LogTable> make(duckdb::ClientContext& context, duckdb::Catalog& catalog,
                                           duckdb::SchemaCatalogEntry& schema,
                                           contract::TopicPtr topic, Columns columns);
@@ -49,7 +49,7 @@ class LogTable : public duckdb::TableCatalogEntry {
     const contract::TopicPtr& topic() const { return topic_; }
     /// The sources of the table's own columns, in their order.
     const std::vector<Source>& sources() const { return sources_; }
-    /// Also for columns that are not its own.
+    /// Returns the source of any column, including a virtual one.
     Source source(duckdb::column_t column) const;
 
     duckdb::virtual_column_map_t GetVirtualColumns() const override;
@@ -73,12 +73,12 @@ class LogTable : public duckdb::TableCatalogEntry {
     bool has_plain_names_ = false;
 };
 
-/// Throws 42704 if the setting `schema` has an invalid type.
+/// Throws SQLSTATE 42704 if the topic's `schema` setting has an invalid type.
 void check_column_types(duckdb::ClientContext& context, const contract::Topic& topic);
-/// Returns text for an invalid type, so that one topic cannot break listings of all tables.
+/// Returns VARCHAR for an invalid type, so that one topic cannot break listings of all tables.
 duckdb::LogicalType type_of(duckdb::ClientContext& context, const contract::Field& field);
 
-/// The number by which DuckDB knows a column that is not a table's own; `source` turns it back.
+/// Returns DuckDB's column id for a virtual column. `LogTable::source` is the inverse.
 duckdb::column_t hidden_column(Source source);
 
 }  // namespace dlog::duck

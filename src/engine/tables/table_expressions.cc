@@ -17,17 +17,17 @@
 #include <duckdb/planner/binder.hpp>
 
 #include "base/ascii.h"
+#include "base/sqlstate.h"
 #include "cypher/translator/translator.h"
 #include "ddl/syntax.h"
-#include "tables/authors.h"
-#include "functions/builtin.h"
 #include "duck/errors.h"
 #include "duck/plain_select.h"
-#include "session/postgres_names.h"
-#include "translate/postgres_sql.h"
 #include "duck/sql_trees.h"
+#include "functions/builtin.h"
+#include "tables/authors.h"
 #include "tables/table.h"
-#include "schema/foreign_sql.h"
+#include "translate/parsing.h"
+#include "translate/postgres_sql.h"
 
 namespace dlog::duck {
 namespace {
@@ -35,7 +35,7 @@ namespace {
 using duckdb::ExpressionClass;
 using duckdb::ParsedExpression;
 
-/// Functions that tell the time, or who writes.
+/// Functions that return the current time or user.
 constexpr std::array kCircumstances = {"now",
                                        "today",
                                        "current_date",
@@ -45,18 +45,18 @@ constexpr std::array kCircumstances = {"now",
                                        "statement_timestamp",
                                        "clock_timestamp",
                                        "current_user"};
-/// Functions that give each row another value.
+/// Functions that return a different value for each row.
 constexpr std::array kGenerators = {"nextval", "random", "gen_random_uuid", "uuid_generate_v4",
                                     "uuid",    "uuidv4", "uuidv7"};
-/// The names of functions that read the catalog or the session begin so.
+/// Name prefixes of the functions that read the catalog or session state.
 constexpr std::array kCatalogReaders = {
     "pg_",         "dlog_",         "has_",        "to_reg",          "current_",
     "format_type", "inet_",         "getvariable", "obj_description", "col_description",
     "shobj_",      "in_search_path"};
-/// Macros call macros no deeper than this.
-constexpr int kMacrosMost = 16;
+/// The maximum nesting depth of macros.
+constexpr int kMacrosMax = 16;
 
-/// Whether one of PostgreSQL's functions that DLog has built in does more than compute.
+/// Whether this is one of DLog's built-in PostgreSQL functions and is volatile.
 bool acts(const std::string& name) {
     const Builtin* const builtin = find_builtin(name);
     return builtin != nullptr && (builtin->traits & Builtin::kVolatile) != 0;
@@ -78,17 +78,17 @@ class Judge {
     Judge(duckdb::ClientContext& context, bool is_default)
         : context_(context), is_default_(is_default) {}
 
-    /// `macros` counts the macros of the server that the expression stands in.
+    /// `macros` is the number of built-in macros that the expression is nested in.
     void check(const ParsedExpression& expression, int macros = 0) {
         switch (expression.GetExpressionClass()) {
             case ExpressionClass::FUNCTION:
                 check_function(expression.Cast<duckdb::FunctionExpression>(), macros);
                 break;
             case ExpressionClass::CAST:
-                // Such a cast looks a name up.
+                // A cast to `regclass` or a similar type performs a catalog lookup.
                 if (lower_ascii(expression.Cast<duckdb::CastExpression>().cast_type.ToString())
                         .contains("reg"))
-                    refuse_part("a cast to a name of the catalog");
+                    reject_part("a cast to an object identifier type");
                 break;
             case ExpressionClass::BETWEEN:
             case ExpressionClass::CASE:
@@ -103,7 +103,7 @@ class Judge {
             case ExpressionClass::SUBQUERY:
                 return check_list_search(expression.Cast<duckdb::SubqueryExpression>(), macros);
             default:
-                refuse_part(expression.ToString());
+                reject_part(expression.ToString());
         }
         duckdb::ParsedExpressionIterator::EnumerateChildren(
             expression, [&](const ParsedExpression& child) { check(child, macros); });
@@ -111,9 +111,9 @@ class Judge {
 
     [[nodiscard]] const std::vector<std::string>& sequences() const { return sequences_; }
 
-    [[noreturn]] void refuse_part(const std::string& part) const {
-        refuse(std::string(is_default_ ? "a default" : "a constraint") + " cannot have " + part,
-               "Other users compute it with their rights, so it may read nothing but its row.");
+    [[noreturn]] void reject_part(const std::string& part) const {
+        reject(std::string(is_default_ ? "a default" : "a constraint") + " cannot have " + part,
+               "Other users evaluate it with their own privileges, so it may read only its row.");
     }
 
   private:
@@ -125,9 +125,9 @@ class Judge {
             select->from_table->type == duckdb::TableReferenceType::EMPTY_FROM &&
             !select->where_clause && select->modifiers.empty() &&
             select->select_list[0]->GetExpressionClass() == ExpressionClass::FUNCTION;
-        if (!is_one_value) refuse_part("a subquery");
+        if (!is_one_value) reject_part("a subquery");
         const auto& call = select->select_list[0]->Cast<duckdb::FunctionExpression>();
-        if (!equal_ignoring_case(call.function_name, "unnest")) refuse_part("a subquery");
+        if (!equal_ignoring_case(call.function_name, "unnest")) reject_part("a subquery");
         check(*search.child, macros);
         duckdb::ParsedExpressionIterator::EnumerateChildren(
             call, [&](const ParsedExpression& child) { check(child, macros); });
@@ -135,7 +135,7 @@ class Judge {
 
     void add_sequence(const duckdb::FunctionExpression& call) {
         const ParsedExpression* name = call.children.size() == 1 ? call.children[0].get() : nullptr;
-        if (name == nullptr || !is_constant(*name)) refuse_part("nextval of a computed name");
+        if (name == nullptr || !is_constant(*name)) reject_part("nextval of a computed name");
         const std::string text = name->Cast<duckdb::ConstantExpression>().value.ToString();
         SqlReader reader(text);
         sequences_.push_back(value_or_raise(ddl::read_relation(reader)));
@@ -150,10 +150,9 @@ class Judge {
         if (is_default_ && std::ranges::any_of(kGenerators, is_name)) return;
         const bool reads_catalog = std::ranges::any_of(
             kCatalogReaders, [&](const char* start) { return name.starts_with(start); });
-        if (reads_catalog || acts(name) || macros > kMacrosMost)
-            refuse_part("the function " + name);
+        if (reads_catalog || acts(name) || macros > kMacrosMax) reject_part("the function " + name);
         const auto entry = find_system_function(context_, written);
-        if (!entry) raise({.sqlstate = "42883", .message = "function " + name + " does not exist"});
+        if (!entry) raise(sqlstate::kUndefinedFunction, "function " + name + " does not exist");
         if (entry->type == duckdb::CatalogType::MACRO_ENTRY) {
             for (const auto& macro : entry->Cast<duckdb::ScalarMacroCatalogEntry>().macros)
                 check(*macro->Cast<duckdb::ScalarMacroFunction>().expression, macros + 1);
@@ -165,7 +164,7 @@ class Judge {
         if (entry->type != duckdb::CatalogType::SCALAR_FUNCTION_ENTRY ||
             !std::ranges::all_of(
                 entry->Cast<duckdb::ScalarFunctionCatalogEntry>().functions.functions, is_pure))
-            refuse_part("the function " + name);
+            reject_part("the function " + name);
     }
 
     duckdb::ClientContext& context_;
@@ -176,12 +175,12 @@ class Judge {
 duckdb::unique_ptr<ParsedExpression> read_checked(duckdb::ClientContext& context,
                                                   std::string_view sql, Judge& judge) {
     check_parse_cost(sql);
-    // The text later stands within statements, so it must not close a bracket that it finds open.
-    // The parser sees to that, since it gets the text without any.
+    // The text is later embedded in statements, so it must not close an enclosing parenthesis.
+    // Parsing it here without any parentheses ensures that.
     duckdb::Parser parser(context.GetParserOptions());
     const std::string query = "SELECT " + std::string(sql) + "\nAS checked";
     const PostgresSql written(query);
-    parse_with_free_words(parser, written.for_parser());
+    parse_with_keyword_retry(parser, written.for_parser());
     auto* const statement = parser.statements.size() == 1 ? parser.statements[0].get() : nullptr;
     const bool is_select = statement && statement->type == duckdb::StatementType::SELECT_STATEMENT;
     const duckdb::SelectNode* const select =
@@ -190,7 +189,7 @@ duckdb::unique_ptr<ParsedExpression> read_checked(duckdb::ClientContext& context
         !select->modifiers.empty() ||
         select->from_table->type != duckdb::TableReferenceType::EMPTY_FROM ||
         select->select_list[0]->GetAlias() != "checked")
-        raise({.sqlstate = "42601", .message = "this is not one expression: " + std::string(sql)});
+        raise(sqlstate::kSyntaxError, "expected a single expression: " + std::string(sql));
     auto expression = select->select_list[0]->Copy();
     expression->ClearAlias();
     PostgresSql(written.located_text(*statement)).translate(expression);
@@ -200,7 +199,7 @@ duckdb::unique_ptr<ParsedExpression> read_checked(duckdb::ClientContext& context
 
 /// Macros need no check: the binder resolves each function in their bodies.
 bool has_side_effects(const duckdb::CatalogEntry& entry, const std::string& name) {
-    // Its SQL may be computed, so the tables that it reads are unknown.
+    // query() takes computed SQL, so the tables that it reads are unknown.
     if (entry.type == duckdb::CatalogType::TABLE_FUNCTION_ENTRY) return name == "query";
     if (entry.type != duckdb::CatalogType::SCALAR_FUNCTION_ENTRY) return false;
     const auto is_name = [&](const char* other) { return name == other; };
@@ -215,7 +214,7 @@ bool has_side_effects(const duckdb::CatalogEntry& entry, const std::string& name
     return !is_harmless && (acts(name) || std::ranges::any_of(overloads, is_volatile));
 }
 
-/// A row of NULL with the table's columns. Unlike the table, it needs no privilege.
+/// Returns a row of NULLs with the table's columns. Unlike the table, it needs no privilege.
 TableTree null_row(duckdb::ClientContext& context, const contract::Topic& table) {
     SelectTree row = select_of("SELECT 1");
     for (const contract::Field& field : table.fields) {
@@ -237,16 +236,16 @@ void bind_checked(duckdb::ClientContext& context, std::string_view sql, Judge& j
         const std::string name = lower_ascii(plain_name(entry.name));
         const bool is_relation = entry.type == TABLE_ENTRY || entry.type == VIEW_ENTRY;
         if (is_relation || (entry.temporary && !entry.internal))
-            judge.refuse_part("a reference to " + name);
+            judge.reject_part("a reference to " + name);
         if (name == "nextval" ? judge.sequences().empty() : has_side_effects(entry, name))
-            judge.refuse_part("the function " + name);
+            judge.reject_part("the function " + name);
     });
     const duckdb::unique_ptr<duckdb::SQLStatement> statement = statement_of(std::move(select));
     binder->Bind(*statement);
 }
 
-/// Saves a session from checking an expression at each write. The log returns a new `Topic` after
-/// each change of settings or access rules.
+/// Caches passed checks, so that a session does not repeat them at each write. The log returns a
+/// new `Topic` after each change of settings or ACLs, which invalidates the entry.
 class PassedChecks : public duckdb::ClientContextState {
   public:
     static void run_once(duckdb::ClientContext& context, const contract::TopicPtr& table,
@@ -266,19 +265,13 @@ class PassedChecks : public duckdb::ClientContextState {
 
 }  // namespace
 
-void check_parse_cost(std::string_view sql) {
-    if (!schema::is_quick_to_parse(sql))
-        raise({.sqlstate = "54001", .message = "the expression is nested too deeply"});
-}
-
 void forbid_side_effects(duckdb::Binder& binder, const std::string& subject) {
     binder.SetCatalogLookupCallback(
         [subject, outer = binder.EntryRetriever().GetCallback()](duckdb::CatalogEntry& entry) {
             const std::string name = lower_ascii(plain_name(entry.name));
             if (has_side_effects(entry, name))
-                raise({.sqlstate = "42501",
-                       .message = subject + " may not call " + name,
-                       .hint = "It runs with the privileges of its reader, so it may only read."});
+                raise(sqlstate::kInsufficientPrivilege, subject + " may not call " + name,
+                      "It runs with the privileges of the querying user, so it must be read-only.");
             if (outer) outer(entry);
         });
 }

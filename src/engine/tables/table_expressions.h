@@ -1,31 +1,27 @@
-/// The SQL in a table's definition: defaults, checks and the keys of unique indexes. One user
-/// writes it, and others compute it with their rights. So it may read nothing but its row and the
-/// time. Each expression is checked twice:
+/// Checks the SQL in a table's definition: defaults, CHECK constraints and unique index keys. One
+/// user writes it, and others evaluate it with their own privileges, so it may read only its row
+/// and the current time. Each expression is checked twice:
 ///
 /// 1. Its parse tree is checked before DuckDB sees it, because binding evaluates constants.
-/// 2. It is bound by itself before a write uses it. That finds what its names really resolve to.
+/// 2. It is bound on its own before a write uses it, to find what its names really resolve to.
 #pragma once
 
 #include <string>
-#include <string_view>
 
-#include "duck/duckdb.h"
 #include "contract/log.h"
+#include "duck/duckdb.h"
 
 namespace dlog::duck {
 
-/// Throws 0A000 unless other users can safely compute this check or index key on the table's rows.
-/// Needs a transaction.
+/// Throws SQLSTATE 0A000 unless other users can safely evaluate this CHECK constraint or index key
+/// on the table's rows. Requires an active transaction.
 void check_row_expression(duckdb::ClientContext& context, const contract::TopicPtr& table,
                           const std::string& sql);
 
-/// Like `check_row_expression`, but a default may also take random numbers, and values of the
-/// sequences that its authors may use.
+/// Like `check_row_expression`, but a default may also use random numbers, and the sequences that
+/// its authors may use.
 void check_default(duckdb::ClientContext& context, const contract::TopicPtr& table,
                    const contract::Field& column);
-
-/// Throws 54001 unless `schema::is_quick_to_parse` accepts the stored SQL.
-void check_parse_cost(std::string_view sql);
 
 /// Makes the binder and its future children throw 42501 when they resolve a function that may have
 /// side effects. `subject` names the SQL in the error message.

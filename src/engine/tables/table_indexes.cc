@@ -7,10 +7,9 @@
 
 namespace dlog::duck {
 
-using duckdb::LogicalType;
 using duckdb::LogicalTypeId;
 
-bool is_sortable(const LogicalType& type) {
+bool is_sortable(const duckdb::LogicalType& type) {
     switch (type.id()) {
         case LogicalTypeId::VARCHAR:
             return !holds_json(type) && duckdb::StringType::GetCollation(type).empty();
@@ -58,7 +57,7 @@ std::vector<TableIndex> usable_indexes(const KeyedTable& table) {
         }
     }
     std::erase_if(all, [&](const TableIndex& index) {
-        return index.columns.empty() || index.columns.size() > schema::kIndexColumnsMost ||
+        return index.columns.empty() || index.columns.size() > schema::kIndexColumnsMax ||
                !std::ranges::all_of(index.columns, [&](const SortColumn& part) {
                    return is_sortable(table.GetColumn(duckdb::LogicalIndex(part.column)).Type());
                });

@@ -1,17 +1,17 @@
-/// Which indexes a table has: its PRIMARY KEY, and those of its topic's setting `indexes`.
+/// Lists a table's indexes: its PRIMARY KEY, and those in the topic setting `indexes`.
 #pragma once
 
 #include <string>
 #include <vector>
 
 #include "duck/duckdb.h"
-#include "tables/keyed_table.h"
 #include "schema/indexes.h"
+#include "tables/keyed_table.h"
 
 namespace dlog::duck {
 
 struct SortColumn {
-    duckdb::idx_t column = 0;  ///< among the table's own
+    duckdb::idx_t column = 0;  ///< a position among the table's own columns
     bool is_descending = false;
 };
 
@@ -19,14 +19,14 @@ struct SortColumn {
 struct TableIndex {
     std::string name;
     std::vector<SortColumn> columns = {};
-    /// False for the PRIMARY KEY, which has an index although nobody has asked for it.
+    /// False for the implicit index of the PRIMARY KEY.
     bool is_declared = true;
 };
 
 /// Whether an index can keep values of this type in order.
 [[nodiscard]] bool is_sortable(const duckdb::LogicalType& type);
 
-/// The lines of the setting, with those that name a column which does not exist.
+/// Parses the topic setting `indexes`, including entries that name a nonexistent column.
 [[nodiscard]] std::vector<schema::Index> declared_indexes(const contract::Topic& topic);
 /// The name of the index of the PRIMARY KEY, as in PostgreSQL.
 [[nodiscard]] std::string key_index_name(const contract::Topic& topic);

@@ -1,12 +1,12 @@
-/// Topics as tables: their columns, what is read of them, what is not.
+/// Topics as tables: their columns, and which data is read.
 #include <doctest/doctest.h>
 
 #include <functional>
 #include <map>
 
-#include "instance/testing_session.h"
 #include "contract/parquet_import.h"
 #include "contract/topic_name.h"
+#include "instance/testing_session.h"
 
 namespace dlog::contract {
 namespace {
@@ -45,13 +45,13 @@ TEST_CASE("a name also finds the only topic that is the same but for case") {
     CHECK(sql("SELECT id FROM ODDQ") == "1\n");
     CHECK(sql("CREATE TABLE oddq (id BIGINT)").substr(0, 5) == "42P07");
     CHECK(sql("CREATE TABLE ODDQ AS SELECT 2 AS id").substr(0, 5) == "42P07");
-    // Other clients may make several.
+    // Other clients may create several topics whose names differ only in case.
     log->add_topic({.name = "ODDQ"});
     CHECK(sql("SELECT id FROM OddQ") == "1\n");
     CHECK(sql("SELECT count(*) FROM ODDQ") == "0\n");
     CHECK(sql("SELECT id FROM oddq").substr(0, 5) == "42P01");
 
-    // A topic that the user may not know of does not make the name mean two.
+    // A topic that is hidden from the user does not make the name ambiguous.
     const std::map<std::string, int, std::less<>> topics = {{"Ab", 1}, {"aB", 2}};
     const auto is_known = [](std::string_view name) { return name != "aB"; };
     CHECK(name_of_topic(topics, "AB", is_known) == "Ab");
@@ -99,10 +99,10 @@ TEST_CASE("_error says why a column is NULL") {
     log->append("events", 1, "[1]");
     TestingSession sql(log);
     CHECK(sql("SELECT _offset, _error FROM events WHERE _partition = 0") ==
-          "0|NULL\n1|user_id: \"eight\" is no BIGINT\n");
+          "0|NULL\n1|user_id: \"eight\" is not a valid BIGINT\n");
     CHECK(
         sql("SELECT action, _error FROM events WHERE _error LIKE 'the value%' ORDER BY _offset") ==
-        "NULL|the value is no JSON: invalid literal\nNULL|the value is no JSON object\n");
+        "NULL|the value is not valid JSON: invalid literal\nNULL|the value is not a JSON object\n");
 }
 
 TEST_CASE("_error names the first column that does not fit, whatever else is read") {
@@ -112,7 +112,8 @@ TEST_CASE("_error names the first column that does not fit, whatever else is rea
     TestingSession sql(log);
     for (const std::string columns : {"", "a, ", "b, ", "c, ", "c, b, ", "_value, c, "}) {
         CAPTURE(columns);
-        CHECK(sql("SELECT " + columns + "_error FROM t").ends_with("b: \"x\" is no BIGINT\n"));
+        CHECK(sql("SELECT " + columns + "_error FROM t")
+                  .ends_with("b: \"x\" is not a valid BIGINT\n"));
     }
 }
 
@@ -154,7 +155,7 @@ TEST_CASE("every type that a column can have is read from JSON") {
           "12|true|1.25|2|1000000|{1,NULL,3}|{\"x\":5}|{\"y\":\"z\"}|"
           "00000000-0000-0000-0000-000000000001|text\n");
     CHECK(sql("SELECT a, c, f, _error FROM t WHERE _offset = 1") ==
-          "NULL|NULL|NULL|a: 40000 is no SMALLINT\n");
+          "NULL|NULL|NULL|a: 40000 is not a valid SMALLINT\n");
 }
 
 TEST_CASE("the catalog lists topics, not those of the nodes") {
@@ -181,7 +182,7 @@ TEST_CASE("a STRUCT ignores undeclared members and reads absent ones as NULL, at
     CHECK(sql("SELECT s.a, s.b.c, s.b.d, l[3].a, m['k'].a, _error FROM t WHERE _offset = 0") ==
           "NULL|NULL|1.50|2|3|NULL\n");
     CHECK(sql("SELECT s, l, _error FROM t WHERE _offset = 1")
-              .starts_with(R"(NULL|NULL|s: {"a":1.5,"x":1} is no STRUCT)"));
+              .starts_with(R"(NULL|NULL|s: {"a":1.5,"x":1} is not a valid STRUCT)"));
 }
 
 TEST_CASE("an UPDATE keeps the undeclared members of a STRUCT that it does not change") {
@@ -203,7 +204,7 @@ TEST_CASE("a table copy does not mistake a column for the record part of the sam
     TestingSession sql(std::make_shared<TestingLog>());
     REQUIRE(sql("CREATE TABLE a AS SELECT 1 AS id, 'x' AS _value") == "");
     for (const std::string change : {"RENAME TO c", "ADD PRIMARY KEY (id)"})
-        CHECK(sql("ALTER TABLE a " + change).contains("hides that part"));
+        CHECK(sql("ALTER TABLE a " + change).contains("shadows the system column"));
     REQUIRE(sql("CREATE TABLE b AS SELECT 1 AS id, 'x' AS _Timestamp, 2 AS _headers") == "");
     CHECK(sql("ALTER TABLE b RENAME TO c") == "");
     CHECK(sql("FROM c") == "1|x|2\n");

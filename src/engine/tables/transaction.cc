@@ -7,12 +7,12 @@
 #include <tuple>
 
 #include "base/assert.h"
-#include "tables/catalog.h"
+#include "base/sqlstate.h"
+#include "contract/staged_log.h"
 #include "duck/errors.h"
+#include "tables/catalog.h"
 #include "tables/read_validation.h"
 #include "tables/table.h"
-#include "session/transaction_block.h"
-#include "contract/staged_log.h"
 
 namespace dlog::duck {
 
@@ -20,7 +20,8 @@ using contract::TopicPtr;
 
 namespace {
 
-/// The author of a fact is in the record's value. A record that removes a fact has no value.
+/// The author of an RDF triple is in the record's value. A tombstone has no value, so it gets a
+/// header.
 void name_author(std::vector<contract::NewRecord>& records, duckdb::ClientContext& context) {
     const std::string& user = SessionState::of(context)->user;
     for (contract::NewRecord& record : records)
@@ -29,8 +30,8 @@ void name_author(std::vector<contract::NewRecord>& records, duckdb::ClientContex
 
 /// Takes one snapshot of both lists. Tables that are dropped meanwhile are removed from `others`.
 contract::Result<void> take_common_snapshot(contract::StagedLog& log, contract::Log& shared_log,
-                                          const std::vector<TopicPtr>& wanted,
-                                          std::vector<TopicPtr>& others) {
+                                            const std::vector<TopicPtr>& wanted,
+                                            std::vector<TopicPtr>& others) {
     while (true) {
         std::vector<TopicPtr> all = others;
         std::ranges::copy(wanted, std::back_inserter(all));
@@ -51,8 +52,8 @@ contract::Result<void> take_common_snapshot(contract::StagedLog& log, contract::
 KeyedTable& bound_table(duckdb::ClientContext& context, const char* function) {
     const auto session = SessionState::of(context);
     if (!session || session->bound_table == nullptr)
-        raise({.sqlstate = "42883",
-               .message = std::string("function ") + function + "() does not exist"});
+        raise(sqlstate::kUndefinedFunction,
+              std::string("function ") + function + "() does not exist");
     return *session->bound_table;
 }
 
@@ -62,14 +63,10 @@ contract::Log& log_of(duckdb::ClientContext& context) {
 }
 
 struct LogTransaction::State {
-    /// A topic's id and the number of a partition.
+    /// A topic id and a partition number.
     using Partition = std::pair<std::string, std::int32_t>;
 
     explicit State(const std::shared_ptr<contract::Log>& from) : shared_log(*from), log(from) {}
-
-    void discard_views() {
-        for (const auto& [partition, own] : std::exchange(own_views, {})) own.second->discard();
-    }
 
     /// Records that these tables are not in the snapshot.
     void exclude(const std::vector<TopicPtr>& topics, contract::Error cause) {
@@ -80,33 +77,32 @@ struct LogTransaction::State {
     /// A later snapshot of an excluded table could show half of another transaction.
     void check_included(const contract::Topic& topic) const {
         if (!excluded.contains(topic.id)) return;
-        raise({.sqlstate = exclusion_cause.sqlstate == "42P01" ? "40001" : exclusion_cause.sqlstate,
-               .message = "could not include table \"" + topic.name +
-                          "\" in the transaction's snapshot: " + exclusion_cause.message,
-               .hint = "Retry the transaction, or read all its tables in its first statement."});
+        raise(exclusion_cause.sqlstate == sqlstate::kUndefinedTable
+                  ? sqlstate::kSerializationFailure
+                  : exclusion_cause.sqlstate,
+              "could not include table \"" + topic.name +
+                  "\" in the transaction's snapshot: " + exclusion_cause.message,
+              "Retry the transaction, or read all its tables in its first statement.");
     }
 
     contract::Log& shared_log;
     contract::StagedLog log;
-    ReadChecks checks;
+    ReadValidation checks;
     std::mutex mutex;
-    /// The topics that statements are going to read, and that may have no snapshot yet.
+    /// The topics that statements will read, and that may have no snapshot yet.
     std::vector<TopicPtr> unread;
     bool has_read = false;
-    /// Topic ids. Not empty only if the snapshot of all tables has failed.
+    /// The ids of the tables left out because the snapshot of all tables failed.
     std::set<std::string> excluded;
     contract::Error exclusion_cause;
-    /// By the topic, the time and the log's version.
+    /// Keyed by topic, timestamp and the staged log's version.
     std::map<std::tuple<TopicPtr, std::int64_t, std::uint64_t>, std::vector<std::int64_t>> first_at;
     std::set<std::shared_ptr<LogTable>> tables;
-    /// By the topic's id and its SELECT.
+    /// Keyed by topic id and view definition.
     std::map<std::pair<std::string, std::string>, std::unique_ptr<duckdb::CatalogEntry>> views;
-    // Used while statements are bound and where their writes end: by one thread at a time.
-    // A table that is altered has a view for each set of columns.
-    std::multimap<Partition, std::pair<TopicPtr, std::shared_ptr<TableView>>> own_views;
-    std::multimap<Partition, std::pair<TopicPtr, ViewState>> seen;
+    /// The ranges fetched by `pin_partition`. Used by one thread at a time.
     std::map<Partition, contract::OffsetRange> lone_ranges;
-    /// By the topic's id.
+    /// The write sets, keyed by topic id.
     std::map<std::string, std::pair<TopicPtr, Changes>> changes;
     std::mutex changes_mutex;
     bool has_committed = false;
@@ -137,7 +133,8 @@ contract::Log& LogTransaction::log() const {
 }
 
 contract::StagedLog& LogTransaction::staged() const {
-    // Connections that DuckDB opens for itself have no log, and `find` returns them no topics.
+    // DuckDB's internal connections have no log. They never get here, because `find` returns no
+    // topics for them.
     DLOG_ASSERT(state_ != nullptr);
     return state_->log;
 }
@@ -146,7 +143,7 @@ bool LogTransaction::is_staged(const contract::Topic& topic) const {
     return contract::StagedTopic::is_new(topic);
 }
 
-ReadChecks& LogTransaction::checks() const {
+ReadValidation& LogTransaction::checks() const {
     return state_->checks;
 }
 
@@ -166,7 +163,8 @@ void LogTransaction::will_read(const TopicPtr& topic) {
     if (std::ranges::none_of(state_->unread, is_same)) state_->unread.push_back(topic);
 }
 
-/// Between BEGIN and COMMIT: nobody knows yet which of them later statements will name.
+/// In a transaction block, returns the other readable keyed tables: later statements may use any of
+/// them.
 std::vector<TopicPtr> LogTransaction::other_tables() const {
     const auto client = context.lock();
     if (!client || client->transaction.IsAutoCommit()) return {};
@@ -186,12 +184,16 @@ const std::vector<contract::OffsetRange>& LogTransaction::snapshot(const TopicPt
         const std::lock_guard lock(state_->mutex);
         state_->check_included(*topic);
         std::vector<TopicPtr> others = state_->has_read ? std::vector<TopicPtr>() : other_tables();
-        // A topic that the user may not read must not fail the statements after a savepoint.
+        // Clear the list first, so that an unreadable topic does not also fail statements after
+        // ROLLBACK TO SAVEPOINT.
         const std::vector<TopicPtr> wanted = std::exchange(state_->unread, {});
+        for (const TopicPtr& one : wanted)
+            DLOG_ASSERT(!state_->excluded.contains(one->id), one->name);
         if (auto taken = take_common_snapshot(log, state_->shared_log, wanted, others); !taken) {
             if (others.empty()) raise(taken.error());
-            // One unavailable table must not stop transactions that need no further table.
+            // One unavailable table must not fail transactions that do not need it.
             value_or_raise(log.take_snapshot(wanted));
+            DLOG_ASSERT(!state_->has_read, topic->name);
             state_->exclude(others, std::move(taken).error());
         }
         state_->has_read = true;
@@ -205,7 +207,8 @@ const std::vector<contract::OffsetRange>& LogTransaction::ranges(const TopicPtr&
     return found;
 }
 
-void LogTransaction::ask_alone(const TopicPtr& topic, std::int32_t partition) {
+void LogTransaction::pin_partition(const TopicPtr& topic, std::int32_t partition) {
+    DLOG_ASSERT(context.lock()->transaction.IsAutoCommit(), topic->name);
     State::Partition place(topic->id, partition);
     if (staged().has_snapshot(*topic) || is_staged(*topic) || state_->lone_ranges.contains(place))
         return;
@@ -241,36 +244,13 @@ duckdb::CatalogEntry* LogTransaction::view(
     return known->second.get();
 }
 
-std::shared_ptr<TableView> LogTransaction::rows_of(duckdb::ClientContext& client,
-                                                   const KeyedTable& table,
-                                                   std::int32_t partition) {
-    const TopicPtr& topic = table.topic();
-    TableViews& views = *SessionState::of(client)->views;
-    const TopicPtr committed = staged().committed(topic);
-    if (committed && have_same_rows(*committed, *topic)) return views.of(client, table, partition);
-    const State::Partition place(topic->id, partition);
-    for (auto [at, end] = state_->own_views.equal_range(place); at != end; ++at) {
-        const auto& [known, view] = at->second;
-        if (have_same_rows(*known, *topic) && !view->is_broken()) return view;
-    }
-    auto view = views.make_unshared(client, table, partition);
-    state_->own_views.emplace(place, std::pair(topic, view));
-    return view;
-}
-
-const ViewState* LogTransaction::seen(const contract::Topic& topic, std::int32_t partition) const {
-    for (auto [at, end] = state_->seen.equal_range({topic.id, partition}); at != end; ++at)
-        if (have_same_rows(*at->second.first, topic)) return &at->second.second;
-    return nullptr;
-}
-
-void LogTransaction::remember(const TopicPtr& topic, const ViewState& state) {
-    DLOG_ASSERT(seen(*topic, state.partition) == nullptr, topic->name);
-    state_->seen.emplace(State::Partition(topic->id, state.partition), std::pair(topic, state));
+std::pair<TopicPtr, Changes>* LogTransaction::find_changes(const std::string& topic_id) {
+    const auto found = state_->changes.find(topic_id);
+    return found == state_->changes.end() ? nullptr : &found->second;
 }
 
 Changes& LogTransaction::changes(const TopicPtr& topic) {
-    // `nextval` asks from any thread of a statement.
+    // `nextval` can call this from any thread of a statement.
     const std::lock_guard lock(state_->changes_mutex);
     auto& [known, changes] = state_->changes[topic->id];
     known = topic;
@@ -307,22 +287,23 @@ void LogTransaction::commit() {
         });
     if (has_changes) {
         write_changes(*client);
-    } else if (const TransactionBlock* const block = SessionState::of(*client)->block;
+    } else if (const TransactionControl* const block = SessionState::of(*client)->block;
                block != nullptr && block->is_open()) {
         state_->checks.check_reader(state_->log, state_->shared_log, block->is_serializable());
     }
     try {
-        state_->discard_views();
-        if (has_changes) update_views(*SessionState::of(*client)->views);
+        discard_stores();
+        if (has_changes) update_stores(*SessionState::of(*client)->views);
     } catch (const std::bad_alloc&) {
-        // The commit stands, and the views will read its records from the log.
+        // Ignore the allocation failure: the commit has succeeded, and the row stores will read its
+        // records from the log.
         return;
     }
 }
 
 void LogTransaction::write_changes(duckdb::ClientContext& client) {
-    const TransactionBlock* const block = SessionState::of(client)->block;
-    ReadChecks& checks = state_->checks;
+    const TransactionControl* const block = SessionState::of(client)->block;
+    ReadValidation& checks = state_->checks;
     const auto is_written = [&](const contract::Topic& topic, const std::string& key) {
         const auto changed = state_->changes.find(topic.id);
         const RowChange* const change =
@@ -349,27 +330,17 @@ void LogTransaction::write_changes(duckdb::ClientContext& client) {
          .unchanged = checks.unchanged_topics(is_serializable, is_written),
          .was_read = [&](const contract::Topic& topic) { return checks.was_read(topic); },
          .checks_constraints = block != nullptr && block->is_open()}));
-}
-
-void LogTransaction::update_views(TableViews& views) {
-    for (const TopicPtr& topic : state_->log.dropped()) views.forget(*topic);
-    for (const contract::Appended& place : state_->log.appended()) {
-        const auto changed = state_->changes.find(place.topic_id);
-        if (changed == state_->changes.end()) continue;
-        auto& [topic, changes] = changed->second;
-        if (const auto view = views.find(*topic, place.partition))
-            view->add_written({.place = place, .records = changes.take_written()});
-    }
+    DLOG_ASSERT(next == state_->changes.end() && locked.empty(), locked.size());
 }
 
 void LogTransaction::roll_back() {
     if (!state_) return;
     state_->log.roll_back();
-    state_->discard_views();
+    discard_stores();
 }
 
 duckdb::Transaction& LogTransactionManager::StartTransaction(duckdb::ClientContext& context) {
-    auto transaction = std::make_unique<LogTransaction>(*this, context);
+    auto transaction = make_transaction(context);
     auto& started = *transaction;
     std::lock_guard lock(mutex_);
     open_.emplace(&started, std::move(transaction));
@@ -384,7 +355,7 @@ duckdb::ErrorData LogTransactionManager::CommitTransaction(duckdb::ClientContext
     } catch (const std::exception& error) {
         own->roll_back();
         const duckdb::ErrorData reason(error);
-        // DuckDB tells the statement its words only.
+        // DuckDB passes on only the message text, so keep the full error.
         if (const auto session = SessionState::of(context)) session->commit_error = reason;
         return reason;
     }

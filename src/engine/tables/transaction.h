@@ -1,4 +1,29 @@
-/// The log as a statement, or all statements from BEGIN to COMMIT, see it and write to it.
+/// Optimistic transactions: one autocommit statement, or everything from BEGIN to COMMIT. No
+/// statement waits for a row lock. Conflicts are detected at COMMIT, and fail with SQLSTATE 40001.
+///
+/// 1. Snapshot. The first read fixes the offset ranges of the statement's topics. In a transaction
+///    block it also fixes those of all other readable keyed tables; if that fails, these tables
+///    are excluded, and reading one fails. Other topics get their snapshot when first read.
+/// 2. Read. Statements see the snapshot plus the transaction's own writes. `ReadValidation` records
+///    the tables and keys that they read, and the tables and rows that they lock.
+/// 3. Write. Changes to a keyed table go into its write set (`Changes`): each key's new value, and
+///    the offset of the row that it replaces. Other records and DDL go into the `StagedLog`.
+///    Changes and locks carry their savepoint step, so that ROLLBACK TO SAVEPOINT can undo them.
+/// 4. Validate and commit, in one log transaction (staged_commit.cc). The log accepts a record only
+///    if its key is still at the expected offset. Locked rows are rewritten unchanged, under the
+///    same condition. Locked tables must have no new records. Under SERIALIZABLE, neither may a
+///    table that was read, unless every key read from it is also written. A read-only transaction
+///    block writes nothing, and only validates (`ReadValidation::check_reader`).
+/// 5. Pass the committed records to the row stores, which then need not read them from the log.
+///
+/// Invariants:
+/// - A topic's snapshot never changes. Only the first snapshot can exclude tables, and an excluded
+///   table never joins a later one, which could show half of another transaction.
+/// - Only an autocommit statement may read one partition without a full snapshot (`pin_partition`).
+/// - A write set has one change per key, which keeps the expected offset of the key's first change.
+/// - Savepoint steps only increase, so each undo log is ordered by step.
+/// - A successful commit has passed on all write sets and row locks. No other session sees the
+///   transaction's rows before that.
 #pragma once
 
 #include <functional>
@@ -6,18 +31,18 @@
 #include <memory>
 #include <mutex>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "tables/write_set.h"
-#include "duck/duckdb.h"
-#include "tables/catalog_cache.h"
-#include "rowstore/row_stores.h"
-#include "operators/upserts.h"
 #include "contract/engine.h"
 #include "contract/log.h"
+#include "ddl/database.h"
+#include "duck/duckdb.h"
+#include "duck/transaction_hooks.h"
+#include "tables/catalog_cache.h"
+#include "tables/write_set.h"
+#include "types/session_client.h"
 
 namespace dlog::contract {
 class StagedLog;
@@ -26,59 +51,74 @@ class StagedLog;
 namespace dlog::duck {
 
 class ColumnStore;
-class ReadChecks;
-class TransactionBlock;
+class KeyedTable;
+class ReadValidation;
+class RowStore;
+class RowStores;
 
-/// The session of a statement, as DuckDB's callbacks need it.
-struct SessionState : duckdb::ClientContextState {
+using TemporarySequences = std::map<std::string, std::pair<schema::Sequence, ddl::SequenceValue>>;
+
+struct ConflictClause {
+    /// THROW if the statement has no such clause.
+    duckdb::OnConflictAction action = duckdb::OnConflictAction::THROW;
+    /// The conflict target. Empty means all unique keys.
+    std::vector<std::string> columns = {};
+
+    bool is_upsert() const {
+        return action == duckdb::OnConflictAction::UPDATE ||
+               action == duckdb::OnConflictAction::REPLACE;
+    }
+};
+
+/// The session state that DuckDB's callbacks need.
+struct SessionState : ClientState {
     /// The log outside of any transaction. Statements use `log_of`.
     std::shared_ptr<contract::Log> log;
     /// Null once the session is being closed.
-    TransactionBlock* block = nullptr;
-    contract::Client* client = nullptr;  ///< null unless it speaks PostgreSQL's protocol
-    std::string user;                  ///< what `current_user` says
-    /// Whether `key` means `_key`, and so on. Statements are first bound without: names that a
-    /// statement defines by itself come before these.
+    TransactionControl* block = nullptr;
+    std::string user;  ///< the value of `current_user`
+    /// Whether `key` is an alias of `_key`, and so on. Statements are first bound without the
+    /// aliases, so that names defined in the statement take precedence.
     bool has_plain_names = false;
-    /// The rows of keyed tables.
-    std::shared_ptr<TableViews> views;
+    /// The row stores of keyed tables.
+    std::shared_ptr<RowStores> views;
     /// Null if the engine has no column files.
     std::shared_ptr<ColumnStore> columns;
-    /// The statement is only to be described: it needs no rows.
+    /// True if the statement is only being described, and so needs no rows.
     bool is_describing = false;
-    /// The clause of the running statement.
+    /// The ON CONFLICT clause of the running statement.
     ConflictClause on_conflict;
-    /// The log has refused what the statement wrote when it ran first.
+    /// True if the statement is being retried because the log rejected its writes.
     bool is_rerun = false;
-    /// The views that the statement has read.
-    std::vector<std::shared_ptr<TableView>> read_views;
+    /// The row stores that the statement has read.
+    std::vector<std::shared_ptr<RowStore>> read_stores;
     /// Why the last commit failed.
     std::optional<duckdb::ErrorData> commit_error;
-    /// The table whose rows are being put into a plan.
+    /// The keyed table whose placeholder scan is being replaced.
     KeyedTable* bound_table = nullptr;
-    /// The tables that its statements have named. They are the session's, as the names of types
-    /// are.
-    KeptTables tables;
+    /// The tables that the session has used. The cache is per session, because type names are.
+    CatalogCache tables;
+    /// Keyed by name. The sequence functions guard it with their own mutex.
+    TemporarySequences temporary_sequences;
 
-    static constexpr const char* kName = "dlog_session";
-    /// Null for connections that DuckDB opens for itself.
+    /// Returns null for DuckDB's internal connections.
     static duckdb::shared_ptr<SessionState> of(duckdb::ClientContext& context) {
         return context.registered_state->Get<SessionState>(kName);
     }
 };
 
-/// Returns `SessionState::bound_table`. Throws 42883 if there is none: then a statement has named
-/// the function, which is only for the engine's own SQL.
+/// Returns `SessionState::bound_table`. Throws SQLSTATE 42883 if it is null, which means that a
+/// user's statement called an internal function.
 KeyedTable& bound_table(duckdb::ClientContext& context, const char* function);
 
-/// The log as the session's next statement sees it: with the changes of its transaction, if BEGIN
-/// has opened one.
+/// Returns the log as the session's next statement sees it, including the uncommitted changes of an
+/// open transaction block.
 contract::Log& log_of(duckdb::ClientContext& context);
 
-/// Lives from BEGIN to COMMIT, or for one statement. The ranges of a topic are asked for at the
-/// first statement that reads it, for all topics of that statement at once, and are the same from
-/// then on. Between BEGIN and COMMIT the first statement asks for all keyed tables, so that they
-/// are seen as of one moment.
+/// Lives from BEGIN to COMMIT, or for one autocommit statement. A topic's snapshot is taken by the
+/// first statement that reads it, together with that statement's other topics, and then stays
+/// fixed. In a transaction block, the first snapshot covers all keyed tables, so that they are
+/// mutually consistent.
 class LogTransaction : public duckdb::Transaction {
   public:
     LogTransaction(duckdb::TransactionManager& manager, duckdb::ClientContext& context);
@@ -88,73 +128,77 @@ class LogTransaction : public duckdb::Transaction {
         return duckdb::Transaction::Get(context, catalog).Cast<LogTransaction>();
     }
     static LogTransaction& of(duckdb::ClientContext& context);
-    /// Null if no statement of the transaction has used the log.
+    /// Returns null if no statement of the transaction has used the log.
     static LogTransaction* if_begun(duckdb::ClientContext& context);
 
-    /// Its changes of topics take effect at COMMIT. Until then only this transaction sees them.
+    /// Changes made through this log take effect at COMMIT. Until then only this transaction sees
+    /// them.
     contract::Log& log() const;
     contract::StagedLog& staged() const;
     /// Whether this transaction creates the topic.
     bool is_staged(const contract::Topic& topic) const;
-    ReadChecks& checks() const;
+    ReadValidation& checks() const;
 
-    /// Null if there is no such topic. PostgreSQL's clients write names in small letters.
+    /// Returns null if there is no such topic. Tolerates case, since PostgreSQL clients lowercase
+    /// names.
     contract::TopicPtr find(const std::string& name);
-    /// After a change of the topic outside of the transaction: `find` asks the log again.
+    /// Drops the cached metadata of a topic that changed outside the transaction, so `find` reloads
+    /// it.
     void forget(const std::string& name);
 
-    /// A statement is going to read the topic.
+    /// Registers a topic that a statement will read, so that the next snapshot includes it.
     void will_read(const contract::TopicPtr& topic);
-    /// One for each partition. The first call of a statement asks for all topics that it reads.
+    /// Returns the snapshot's offset range for each partition, and adds the topic to the read set.
+    /// A statement's first call takes the snapshot of all topics that it reads.
     const std::vector<contract::OffsetRange>& ranges(const contract::TopicPtr& topic);
-    /// Like `ranges`, for a caller that tells `checks` itself which rows it reads.
+    /// Like `ranges`, but the caller must record the rows that it reads in `checks()`.
     const std::vector<contract::OffsetRange>& snapshot(const contract::TopicPtr& topic);
-    /// For a statement that is a transaction by itself and wants one key: if it has no `snapshot`
-    /// yet, only this partition is asked for its range.
-    void ask_alone(const contract::TopicPtr& topic, std::int32_t partition);
-    /// The partition's range in `snapshot`, or that which `ask_alone` has got.
+    /// For an autocommit statement that reads one key: fetches only this partition's range, unless
+    /// the topic already has a snapshot.
+    void pin_partition(const contract::TopicPtr& topic, std::int32_t partition);
+    /// Returns the partition's range from `pin_partition`, or else from `snapshot`.
     contract::OffsetRange range_of(const contract::TopicPtr& topic, std::int32_t partition);
-    /// As `Log::first_at`, which is asked once for each time.
+    /// Calls `Log::first_at`, and caches the result for each timestamp.
     std::vector<std::int64_t> first_at(const contract::TopicPtr& topic, std::int64_t timestamp_ms);
 
-    /// Keeps a table for as long as the transaction lives, since plans point at it.
+    /// Keeps a table alive until the transaction ends, because plans point to it.
     LogTable& keep(std::shared_ptr<LogTable> table);
-    /// The view that a topic is. `make` gives it when it is first asked for: DuckDB knows a view
-    /// that reads itself by the object.
+    /// Returns the catalog entry of the view stored in `topic`, and calls `make` only the first
+    /// time, because DuckDB detects a recursive view by object identity.
     duckdb::CatalogEntry* view(const contract::Topic& topic,
                                const std::function<std::unique_ptr<duckdb::CatalogEntry>()>& make);
 
-    /// The rows in one partition of a keyed table. If only this transaction has the table with
-    /// these columns, the view is its own, and has no file.
-    std::shared_ptr<TableView> rows_of(duckdb::ClientContext& context, const KeyedTable& table,
-                                       std::int32_t partition);
-    /// As the transaction sees the partition from its first look on: DuckDB's transaction on the
-    /// view's database began then. Null before.
-    const ViewState* seen(const contract::Topic& topic, std::int32_t partition) const;
-    void remember(const contract::TopicPtr& topic, const ViewState& state);
-    /// The transaction's own changes of a keyed table.
+    /// Returns the transaction's write set for a keyed table.
     Changes& changes(const contract::TopicPtr& topic);
 
-    /// From several threads, as `commit` is not. Later statements read the records.
+    /// Stages records, which later statements can read. Unlike `commit`, it is thread-safe.
     void write(std::vector<contract::NewRecord> records);
-    /// Does nothing if it was called before.
+    /// Does nothing if it was already called.
     void commit();
     void roll_back();
 
-    /// Returns the number by which `roll_back_to` knows the savepoint.
+    /// Returns the savepoint's step number, for `roll_back_to`.
     std::uint64_t set_savepoint();
     void roll_back_to(std::uint64_t step);
     void release_savepoints();
 
+  protected:
+    /// Returns null if the transaction has not called `changes` for the topic.
+    std::pair<contract::TopicPtr, Changes>* find_changes(const std::string& topic_id);
+
   private:
     struct State;
 
+    /// Discards the row stores that are private to this transaction.
+    virtual void discard_stores() = 0;
+    /// Passes the committed records to their row stores, so that they need not be read back from
+    /// the log.
+    virtual void update_stores(RowStores& stores) = 0;
+
     std::vector<contract::TopicPtr> other_tables() const;
     void write_changes(duckdb::ClientContext& client);
-    /// After a commit: its records go to the tails of their tables.
-    void update_views(TableViews& views);
 
-    /// Null for connections that DuckDB opens for itself.
+    /// Null for DuckDB's internal connections.
     const std::unique_ptr<State> state_;
 };
 
@@ -169,6 +213,7 @@ class LogTransactionManager : public duckdb::TransactionManager {
     void Checkpoint(duckdb::ClientContext&, bool) override {}
 
   private:
+    virtual std::unique_ptr<LogTransaction> make_transaction(duckdb::ClientContext& context) = 0;
     std::unique_ptr<LogTransaction> take(duckdb::Transaction& transaction);
 
     std::mutex mutex_;

@@ -8,7 +8,7 @@ namespace dlog::duck {
 
 namespace {
 
-/// The row was made and deleted in the same transaction.
+/// True if the row was inserted and deleted in the same transaction.
 bool needs_no_record(const RowChange& change) {
     return change.expected == contract::kNoRecord && !change.value;
 }
@@ -20,9 +20,12 @@ void Changes::add(std::vector<RowChange> changes) {
     if (step_ > 0 && (undos_.empty() || undos_.back().step != step_))
         undos_.push_back({.step = step_, .size = changes_.size()});
     for (RowChange& change : changes) {
-        if (change.stray) {
+        // Grow first: a failed allocation must not leave an index entry without its change.
+        if (changes_.size() == changes_.capacity()) changes_.reserve(2 * changes_.size() + 1);
+        if (change.misplaced) {
             DLOG_ASSERT(!change.value);
-            if (stray_places_.try_emplace({*change.stray, change.key}, changes_.size()).second)
+            if (misplaced_places_.try_emplace({*change.misplaced, change.key}, changes_.size())
+                    .second)
                 changes_.push_back(std::move(change));
             continue;
         }
@@ -39,6 +42,7 @@ void Changes::add(std::vector<RowChange> changes) {
 }
 
 void Changes::set_step(std::uint64_t step) {
+    DLOG_ASSERT(step == 0 || step >= step_, step, step_);
     step_ = step;
     if (step == 0) undos_.clear();
 }
@@ -48,18 +52,19 @@ void Changes::roll_back_to(std::uint64_t step) {
         for (auto& [place, value] : undos_.back().values) changes_[place].value = std::move(value);
         for (; changes_.size() > undos_.back().size; changes_.pop_back()) {
             const RowChange& last = changes_.back();
-            if (last.stray)
-                stray_places_.erase({*last.stray, last.key});
+            if (last.misplaced)
+                misplaced_places_.erase({*last.misplaced, last.key});
             else
                 places_.erase(last.key);
         }
     }
 }
 
-const RowChange* Changes::find(const std::string& key, std::optional<std::int32_t> stray) const {
-    if (stray) {
-        const auto place = stray_places_.find({*stray, key});
-        return place == stray_places_.end() ? nullptr : &changes_[place->second];
+const RowChange* Changes::find(const std::string& key,
+                               std::optional<std::int32_t> misplaced) const {
+    if (misplaced) {
+        const auto place = misplaced_places_.find({*misplaced, key});
+        return place == misplaced_places_.end() ? nullptr : &changes_[place->second];
     }
     const auto place = places_.find(key);
     return place == places_.end() ? nullptr : &changes_[place->second];
@@ -72,7 +77,7 @@ std::vector<contract::NewRecord> Changes::take(const contract::TopicPtr& topic) 
         const RowChange& change = changes_[taken_];
         if (needs_no_record(change)) continue;
         records.push_back({.topic = topic,
-                           .partition = change.stray,
+                           .partition = change.misplaced,
                            .key = change.key,
                            .value = change.value,
                            .expected = change.expected});
@@ -83,7 +88,7 @@ std::vector<contract::NewRecord> Changes::take(const contract::TopicPtr& topic) 
 std::vector<RowChange> Changes::take_written() {
     DLOG_ASSERT(taken_ == changes_.size(), taken_, changes_.size());
     places_.clear();
-    stray_places_.clear();
+    misplaced_places_.clear();
     std::erase_if(changes_, needs_no_record);
     return std::exchange(changes_, {});
 }

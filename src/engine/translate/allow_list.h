@@ -1,5 +1,5 @@
-/// The names of DuckDB's functions and settings that statements may use. All others are refused, so
-/// that a new version's are reviewed first (`allow_list_test.cc` names the refused ones).
+/// The DuckDB functions and settings that statements may use. All others are denied, so additions
+/// in a new DuckDB version must be reviewed first (`allow_list_test.cc` lists the denied ones).
 #pragma once
 
 #include <span>
@@ -7,10 +7,10 @@
 
 namespace dlog::duck {
 
-/// Names with a blank between them, by subject.
+/// Space-separated names, one string per category.
 using Names = std::span<const std::string_view>;
 
-/// `name` is written as in the table.
+/// The comparison is case-sensitive.
 constexpr bool is_listed(Names names, std::string_view name) {
     if (name.empty() || name.contains(' ')) return false;
     for (const std::string_view text : names) {
@@ -23,8 +23,8 @@ constexpr bool is_listed(Names names, std::string_view name) {
     return false;
 }
 
-/// Settings, all of which a session has for itself. `integer_division` is absent because it would
-/// change the meaning of stored defaults and constraints.
+/// All of these settings are per session. `integer_division` is absent because it would change the
+/// meaning of stored defaults and constraints.
 inline constexpr std::string_view kSettings[] = {
     "as_of calendar default_null_order default_order default_transaction_read_only "
     "ieee_floating_point_ops null_order scalar_subquery_error_on_multiple_rows "
@@ -41,20 +41,20 @@ inline constexpr std::string_view kTableFunctions[] = {
     // Values
     "generate_series histogram histogram_values json_each json_tree range repeat repeat_row "
     "summary unnest",
-    // Tables by a text. The tables in it are judged as if the statement named them.
+    // These take a table name or query as a string. Access checks treat its tables like any others.
     "pragma_show pragma_table_info query query_table",
-    // The session's own catalog: DuckDB leaves out the engine's internal databases.
+    // The session's own catalog. DuckDB omits the engine's internal databases.
     "duckdb_columns duckdb_constraints duckdb_databases duckdb_dependencies duckdb_functions "
     "duckdb_indexes duckdb_keywords duckdb_optimizers duckdb_prepared_statements duckdb_schemas "
     "duckdb_sequences duckdb_tables duckdb_types duckdb_variables duckdb_views "
     "icu_calendar_names pg_timezone_names pragma_collations pragma_version",
-    // No statement can call it: DuckDB looks it up when it copies plans.
+    // Not callable from SQL, but DuckDB looks it up when it copies a plan.
     "seq_scan",
 };
 
-/// Functions with one value for a row or a group. Collations have one each, which are not listed.
+/// Scalar, aggregate and window functions. The per-collation functions are not listed.
 inline constexpr std::string_view kFunctions[] = {
-    // Signs
+    // Operators
     "!__postfix !~~ !~~* % & && * ** + - ->> / // <-> << <=> <@ >> @ @> ^ ^@ | || ~ ~~ ~~* "
     "~~~",
     // Numbers
@@ -64,7 +64,7 @@ inline constexpr std::string_view kFunctions[] = {
     "isinf isnan lcm least least_common_multiple lgamma ln log log10 log2 mod multiply "
     "nextafter pi pow power radians random round round_even roundbankers set_bit setseed sign "
     "signbit sin sinh sqrt subtract tan tanh trunc xor",
-    // Texts and bytes
+    // Strings and binary strings
     "ascii bar base64 bin bit_length char_length character_length chr concat concat_ws "
     "contains damerau_levenshtein decode editdist3 encode ends_with error format "
     "formatReadableDecimalSize formatReadableSize format_bytes from_base64 from_binary "

@@ -1,5 +1,5 @@
-/// Asks DuckDB itself, without the engine, what it has: sessions have none of what a new version
-/// brings until it stands in `allow_list.h`, or here.
+/// Lists the functions and settings of a plain DuckDB instance. Anything that a new version adds
+/// must be classified, either in `allow_list.h` or in the deny lists here.
 #include "translate/allow_list.h"
 
 #include <doctest/doctest.h>
@@ -11,20 +11,20 @@
 namespace dlog::duck {
 namespace {
 
-/// They bind plans, run SQL or read bytes that only DuckDB should write; the rest tells of other
-/// sessions or of the server. `txid_current` knows DuckDB's own tables only. The engine has its own
+/// These bind plans, run SQL, parse DuckDB's internal formats, or reveal other sessions or server
+/// details. `txid_current` covers only DuckDB's own tables. The engine has its own
 /// `current_setting`, `nextval` and `currval`.
-constexpr std::string_view kRefusedFunctions[] = {
+constexpr std::string_view kRejectedFunctions[] = {
     "combine current_setting currval nextval "
     "finalize get_block_size json_deserialize_sql json_serialize_plan "
     "json_serialize_sql parse_duckdb_log_message stats txid_current variant_bytes_to_variant "
     "variant_normalize variant_to_parquet_variant vector_type write_log",
 };
-/// DuckDB's optimizer calls these without their names.
+/// DuckDB's optimizer calls these without a catalog lookup.
 constexpr std::string_view kInternalPrefix = "__internal_";
 
-/// They read files, or tell of the server, its memory and its logs.
-constexpr std::string_view kRefusedTableFunctions[] = {
+/// These read files, or reveal details of the server, its memory and its logs.
+constexpr std::string_view kRejectedTableFunctions[] = {
     "arrow_scan arrow_scan_dumb check_peg_parser checkpoint disable_logging "
     "disable_peg_parser disable_profiling duckdb_approx_database_count "
     "duckdb_connection_count duckdb_coordinate_systems duckdb_extensions "
@@ -41,8 +41,8 @@ constexpr std::string_view kRefusedTableFunctions[] = {
     "which_secret",
 };
 
-/// They change what all sessions share, or write files.
-constexpr std::string_view kRefusedPragmas[] = {
+/// These change state that all sessions share, or write files.
+constexpr std::string_view kRejectedPragmas[] = {
     "add_parquet_key all_profiling_output copy_database database_size "
     "disable_checkpoint_on_shutdown disable_object_cache disable_optimizer "
     "disable_print_progress_bar disable_profile disable_profiling disable_progress_bar "
@@ -56,7 +56,7 @@ constexpr std::string_view kRefusedPragmas[] = {
 };
 
 /// These belong to the server, tune DuckDB, or would change the meaning of stored SQL.
-constexpr std::string_view kRefusedSettings[] = {
+constexpr std::string_view kRejectedSettings[] = {
     "__delta_only_variant_encoding_enabled access_mode allocator_background_threads "
     "allocator_bulk_deallocation_flush_threshold allocator_flush_threshold "
     "allow_community_extensions allow_extensions_metadata_mismatch "
@@ -122,7 +122,7 @@ std::vector<std::string> query_plain_duckdb(const char* query) {
     return names;
 }
 
-/// Each name is allowed or refused, and not both.
+/// Each name must be either allowed or denied, but not both.
 void check_judged(const std::vector<std::string>& names, Names allowed, Names refused) {
     REQUIRE(!names.empty());
     for (const std::string& name : names)
@@ -136,18 +136,18 @@ TEST_CASE("each function of DuckDB has been judged") {
     std::erase_if(names, [](const std::string& name) {
         return name.starts_with(kCollationPrefix) || name.starts_with(kInternalPrefix);
     });
-    check_judged(names, kFunctions, kRefusedFunctions);
+    check_judged(names, kFunctions, kRejectedFunctions);
     check_judged(query_plain_duckdb("SELECT DISTINCT function_name FROM duckdb_functions() "
                                     "WHERE function_type IN ('table', 'table_macro')"),
-                 kTableFunctions, kRefusedTableFunctions);
+                 kTableFunctions, kRejectedTableFunctions);
 }
 
 TEST_CASE("each pragma and setting of DuckDB has been judged") {
     check_judged(query_plain_duckdb("SELECT DISTINCT function_name FROM duckdb_functions() "
                                     "WHERE function_type = 'pragma'"),
-                 kPragmas, kRefusedPragmas);
+                 kPragmas, kRejectedPragmas);
     check_judged(query_plain_duckdb("SELECT lower(name) FROM duckdb_settings()"), kSettings,
-                 kRefusedSettings);
+                 kRejectedSettings);
 }
 
 TEST_CASE("a name is found as a whole") {

@@ -20,7 +20,6 @@
 #include <duckdb/parser/query_node/set_operation_node.hpp>
 
 #include "functions/builtin.h"
-#include "tables/declared_types.h"
 #include "translate/type_modifiers.h"
 
 namespace dlog::duck {
@@ -33,15 +32,15 @@ using duckdb::ParsedExpression;
 
 constexpr const char* kNameless = "?column?";
 
-/// A type names a column only where nothing in the expression does (FigureColname in PostgreSQL's
-/// parse_target.c).
+/// A type name is weak: it names the column only if nothing else in the expression does
+/// (FigureColname in PostgreSQL's parse_target.c).
 struct Name {
     std::string text;
     bool is_weak = false;
 };
 using OptionalName = std::optional<Name>;
 
-/// Functions whose name here is not the one that the client wrote or that PostgreSQL gives.
+/// Functions that DuckDB names differently from the client's SQL or from PostgreSQL.
 constexpr std::array<std::pair<std::string_view, std::string_view>, 3> kFunctionColumnNames = {{
     {"count_star", "count"},
     {"list_value", "array"},
@@ -79,7 +78,7 @@ OptionalName name_of_function(const duckdb::FunctionExpression& function) {
     const std::string name(plain_name(function.function_name));
     if (is_part_of_cast(name) && !function.children.empty())
         return column_name_of(*function.children[0]);
-    // The parser names the schema of what has a syntax of its own.
+    // The parser schema-qualifies functions that have special syntax, such as EXTRACT.
     if (name == "date_part" && !function.schema.empty()) return Name{"extract"};
     return Name{look_up(kFunctionColumnNames, name).value_or(name)};
 }
@@ -104,7 +103,7 @@ OptionalName name_of_operator(const duckdb::OperatorExpression& expression) {
 
 OptionalName name_of_cast(const duckdb::CastExpression& expression) {
     if (auto name = column_name_of(*expression.child); name && !name->is_weak) return name;
-    // Not bound yet, many types are only a name, in quotes.
+    // Before binding, many types are only a quoted name.
     std::string name = duckdb::StringUtil::Lower(expression.cast_type.ToString());
     std::erase(name, '"');
     name.resize(std::min(name.find('('), name.size()));  // DECIMAL(9, 2)
@@ -157,7 +156,8 @@ OptionalName column_name_of(const ParsedExpression& expression) {
     }
 }
 
-/// It may stand for several columns: *, COLUMNS('a.*'), unnest(...) of a struct.
+/// Returns whether the expression may expand to several columns: *, COLUMNS('a.*'), or unnest(...)
+/// of a struct.
 bool is_open(const ParsedExpression& expression) {
     if (expression.GetExpressionClass() == ExpressionClass::STAR) return true;
     bool found = false;
@@ -166,15 +166,15 @@ bool is_open(const ParsedExpression& expression) {
     return found;
 }
 
-/// `CAST($1 AS ...)` is how a parameter gets the type that its client has declared.
+/// A parameter with a client-declared type has been rewritten as `CAST($1 AS ...)`.
 bool is_typed_parameter(const duckdb::SQLStatement& statement, const ParsedExpression& expression) {
     const duckdb::optional_idx at = expression.GetQueryLocation();
     return at.IsValid() && at.GetIndex() < statement.query.size() &&
            std::string_view(statement.query).substr(at.GetIndex()).starts_with("CAST($");
 }
 
-/// An alias without quotes has small letters in PostgreSQL. DuckDB's parser forgets the quotes, so
-/// an alias keeps its capitals if the statement has it in quotes anywhere.
+/// PostgreSQL lowercases an unquoted alias. DuckDB's parser drops the quotes, so an alias keeps its
+/// case if it appears in quotes anywhere in the statement.
 bool is_bare_alias(std::string_view text, const std::string& alias) {
     return text.contains(alias) && !text.contains('"' + alias + '"') &&
            !text.contains('\'' + alias + '\'');
@@ -196,7 +196,8 @@ std::vector<const ParsedExpression*> column_expressions(const duckdb::SQLStateme
     const bool has_open =
         std::ranges::any_of(list, [](const auto& expression) { return is_open(*expression); });
     if (!has_open && list.size() != count) return result;
-    // From both ends up to what stands for an unknown number of columns.
+    // Match from both ends, up to the first expression that expands to an unknown number of
+    // columns.
     std::size_t first = 0;
     for (; first < list.size() && first < count && !is_open(*list[first]); ++first)
         result[first] = list[first].get();
@@ -214,7 +215,7 @@ std::string_view cast_type_text(const duckdb::SQLStatement& statement,
     const duckdb::LogicalType& type = expression->Cast<duckdb::CastExpression>().cast_type;
     if (type.id() != LogicalTypeId::UNBOUND) return {};
     const ParsedExpression* named = duckdb::UnboundType::GetTypeExpression(type).get();
-    // The type of a list has that of its elements as its first argument.
+    // A list type has its element type as its first argument.
     while (named->GetExpressionClass() == ExpressionClass::TYPE) {
         const auto& each = named->Cast<duckdb::TypeExpression>();
         if (each.GetChildren().empty() || !duckdb::StringUtil::CIEquals(each.GetTypeName(), "list"))
@@ -238,7 +239,7 @@ std::vector<std::string> column_names(const duckdb::SQLStatement& statement,
                 result[i] = duckdb::StringUtil::Lower(result[i]);
             continue;
         }
-        // DuckDB's name of a column is as the table spells it.
+        // DuckDB already names a column reference as the table spells it.
         if (expression->GetExpressionClass() == ExpressionClass::COLUMN_REF) continue;
         const auto name = column_name_of(*expression);
         result[i] = name && !is_typed_parameter(statement, *expression) ? name->text : kNameless;

@@ -1,4 +1,4 @@
-/// Names of columns that a SELECT gives none, as PostgreSQL chooses them.
+/// Chooses names for unaliased result columns as PostgreSQL does.
 #pragma once
 
 #include <string>
@@ -9,22 +9,22 @@
 
 namespace dlog::duck {
 
-/// `names` are DuckDB's, of the columns that the statement returns: `count_star()` becomes `count`,
-/// `(a + 1)` becomes `?column?`.
+/// Converts DuckDB's result column `names` to PostgreSQL's: `count_star()` becomes `count`, and `(a
+/// + 1)` becomes `?column?`.
 std::vector<std::string> column_names(const duckdb::SQLStatement& statement,
                                       const duckdb::vector<std::string>& names);
 
-/// For each of the `count` columns that a statement returns, its expression in the statement; null
-/// where that is not known, as for the columns of `*`.
+/// Returns the expression for each of the statement's `count` result columns. An entry is null if
+/// the expression is unknown, as for the columns of `*`.
 std::vector<const duckdb::ParsedExpression*> column_expressions(
     const duckdb::SQLStatement& statement, std::size_t count);
 
-/// The statement's text from the type of a cast on, since DuckDB's parser gives several types one
-/// name. It is empty for any other expression, and for null.
+/// Returns the statement text starting at a cast's type name, since DuckDB's parser maps several
+/// types to one name. Returns an empty string if `expression` is null or not a cast.
 std::string_view cast_type_text(const duckdb::SQLStatement& statement,
                                 const duckdb::ParsedExpression* expression);
 
-/// Returns an empty text if nothing in the expression names its column.
+/// Returns an empty string if the expression implies no column name.
 std::string column_name(const duckdb::ParsedExpression& expression);
 
 }  // namespace dlog::duck

@@ -15,13 +15,12 @@
 #include "base/sql_reader.h"
 #include "ddl/syntax.h"
 #include "duck/errors.h"
-#include "session/postgres_names.h"
-#include "translate/postgres_sql.h"
 #include "duck/sql_trees.h"
 #include "duck/statement_walk.h"
-#include "tables/table_expressions.h"
 #include "live/definition.h"
 #include "schema/live.h"
+#include "translate/parsing.h"
+#include "translate/postgres_sql.h"
 
 namespace dlog::duck {
 namespace {
@@ -32,8 +31,8 @@ using duckdb::ParsedExpression;
 duckdb::unique_ptr<duckdb::SQLStatement> parse_stored(const PostgresSql& sql) {
     check_parse_cost(sql.for_parser());
     duckdb::Parser parser;
-    parse_with_free_words(parser, sql.for_parser());
-    if (parser.statements.size() != 1) refuse("stored SQL must be one statement");
+    parse_with_keyword_retry(parser, sql.for_parser());
+    if (parser.statements.size() != 1) reject("stored SQL must be one statement");
     return std::move(parser.statements[0]);
 }
 
@@ -88,7 +87,7 @@ std::map<std::size_t, std::size_t> locate_column(duckdb::SQLStatement& statement
 constexpr std::array kTableReaders = {"query_table", "histogram", "histogram_values", "cypher",
                                       "sparql"};
 
-/// Returns the table that such a function reads, and an empty name for other parts of FROM.
+/// Returns the table that a `kTableReaders` call reads, or an empty string for other FROM items.
 std::string table_argument(const duckdb::TableRef& from) {
     if (from.type != duckdb::TableReferenceType::TABLE_FUNCTION) return {};
     const ParsedExpression& function = *from.Cast<duckdb::TableFunctionRef>().function;
@@ -100,12 +99,12 @@ std::string table_argument(const duckdb::TableRef& from) {
     if (first.GetExpressionClass() == ExpressionClass::COLUMN_REF && !first.HasAlias())
         return first.Cast<duckdb::ColumnRefExpression>().GetColumnName();
     if (!is_constant(first) || first.HasAlias())
-        refuse("in a view, the first argument of " + name + " must be the name of one table");
+        reject("in a view, the first argument of " + name + " must be the name of one table");
     const std::string text = first.Cast<duckdb::ConstantExpression>().value.ToString();
     return name == "cypher" || name == "sparql" ? text : duckdb::QualifiedName::Parse(text).name;
 }
 
-/// Collects how a query refers to one table, and to columns of one name.
+/// Collects a query's references to one table and to one column name.
 struct ViewReferences {
     void add(const duckdb::TableRef& from, const StatementWalk& walk) {
         if (from.type == duckdb::TableReferenceType::JOIN)
@@ -121,7 +120,7 @@ struct ViewReferences {
         const auto& base = from.Cast<duckdb::BaseTableRef>();
         const bool is_table = equal_ignoring_case(base.table_name, table) &&
                               !equal_ignoring_case(base.schema_name, "information_schema");
-        auto& aliases = walk.is_of_with(base) ? derived : is_table ? own : unrelated;
+        auto& aliases = walk.is_cte_reference(base) ? derived : is_table ? own : unrelated;
         aliases.insert(base.alias.empty() ? base.table_name : base.alias);
     }
 
@@ -140,7 +139,7 @@ struct ViewReferences {
                 qualifiers.insert(i == 0 ? "" : names[i - 1]);
     }
 
-    /// `is_indirect`: the table is read through a view, which may pass the column on.
+    /// `is_indirect` means that the table is read through a view, which may expose the column.
     [[nodiscard]] bool has_column(bool is_indirect) const {
         return std::ranges::any_of(qualifiers, [&](const std::string& name) {
             return name.empty() || own.contains(name) || derived.contains(name) ||
@@ -165,7 +164,7 @@ std::set<std::size_t> column_tokens(std::string_view sql, const std::string& tab
     const PostgresSql query("SELECT " + std::string(sql));
     const auto statement = parse_stored(query);
     const auto starts = locate_column(*statement, table, column);
-    // Quoting of keywords may have moved the tokens, but has not changed their number.
+    // Quoting keywords may have shifted the byte offsets, but not the number of tokens.
     const std::string text = query.located_text(*statement);
     std::set<std::size_t> tokens;
     SqlReader reader(text);
@@ -177,7 +176,7 @@ std::set<std::size_t> column_tokens(std::string_view sql, const std::string& tab
             tokens.insert(number + 2 * at->second);
     }
     if (tokens.size() != starts.size())
-        refuse("cannot locate column \"" + column + "\" in the expression " + std::string(sql),
+        reject("cannot locate column \"" + column + "\" in the expression " + std::string(sql),
                "Drop its constraint or index first.");
     return tokens;
 }

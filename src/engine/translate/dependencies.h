@@ -7,16 +7,17 @@
 #include <string>
 #include <string_view>
 
-#include "duck/duckdb.h"
 #include "contract/log.h"
+#include "duck/duckdb.h"
 
 namespace dlog::duck {
 
 std::set<std::size_t> column_tokens(std::string_view sql, const std::string& table,
                                     const std::string& column);
 
-/// An unqualified column name counts for each table that the view reads.
-bool view_refers_to(const contract::Topic& view, const std::string& table, const std::string& column);
+/// An unqualified column name is assumed to refer to every table that the view reads.
+bool view_refers_to(const contract::Topic& view, const std::string& table,
+                    const std::string& column);
 
 /// Throws 0A000 if a view computes the name of a table, which would hide the dependency.
 void check_tables_named(duckdb::SQLStatement& view);

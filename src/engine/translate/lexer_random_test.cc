@@ -11,8 +11,8 @@
 #include "base/random.h"
 #include "base/sql_normal_form.h"
 #include "base/sql_reader.h"
-#include "instance/testing_session.h"
 #include "contract/testing_log.h"
+#include "instance/testing_session.h"
 
 namespace dlog::contract {
 namespace {

@@ -20,18 +20,15 @@
 #include <duckdb/planner/operator/logical_projection.hpp>
 
 #include "base/assert.h"
+#include "duck/plan_expressions.h"
 #include "functions/builtin.h"
 #include "functions/numeric_aggregates.h"
-#include "duck/plan_expressions.h"
-#include "rowstore/scan_conditions.h"
-#include "translate/type_modifiers.h"
 
 namespace dlog::duck {
 namespace {
 
 using duckdb::BoundColumnRefExpression;
 using duckdb::BoundConstantExpression;
-using duckdb::Expression;
 using duckdb::ExpressionClass;
 using duckdb::ExpressionType;
 using duckdb::idx_t;
@@ -44,31 +41,6 @@ using EnclosingJoins = std::span<duckdb::LogicalDependentJoin* const>;
 /// A column that is NULL exactly where an outer join found no row of a table. Empty if no outer
 /// join can fill that table's columns with NULL.
 using MatchMarker = std::optional<duckdb::ColumnBinding>;
-
-BoundArguments* call_arguments(Expression& expression, const char* name) {
-    if (expression.GetExpressionClass() != ExpressionClass::BOUND_FUNCTION) return nullptr;
-    auto& call = expression.Cast<duckdb::BoundFunctionExpression>();
-    return call.function.name == name ? &call.children : nullptr;
-}
-
-/// Returns null unless the field is a column that the binder has added, perhaps with padding.
-const BoundColumnRefExpression* generated_column(Expression& field) {
-    static const std::string pad = builtin_name(kPadFunction);
-    if (const BoundArguments* const padded = call_arguments(field, pad.c_str()))
-        return generated_column(*padded->front());
-    const bool is_generated = field.GetExpressionClass() == ExpressionClass::BOUND_COLUMN_REF &&
-                              !field.GetQueryLocation().IsValid();
-    return is_generated ? &field.Cast<BoundColumnRefExpression>() : nullptr;
-}
-
-/// Returns null unless the expression is a whole-row reference.
-BoundArguments* whole_row_columns(Expression& expression) {
-    BoundArguments* const columns = call_arguments(expression, "struct_pack");
-    const auto is_generated = [](const BoundPtr& field) {
-        return generated_column(*field) != nullptr;
-    };
-    return columns != nullptr && std::ranges::all_of(*columns, is_generated) ? columns : nullptr;
-}
 
 /// Applies IS NULL or IS NOT NULL to each field, and combines the results with AND.
 BoundPtr test_all_fields(BoundArguments fields, ExpressionType type) {
@@ -104,7 +76,7 @@ bool outputs_column(LogicalOperator& plan, const duckdb::ColumnBinding& column) 
 /// grouped by its sort key, DuckDB outputs `first(column)`.
 const BoundColumnRefExpression* grouped_column(duckdb::LogicalAggregate& aggregate,
                                                const duckdb::ColumnBinding& output) {
-    const Expression* source = nullptr;
+    const duckdb::Expression* source = nullptr;
     if (output.table_index == aggregate.group_index) {
         source = aggregate.groups.at(output.column_index).get();
     } else if (output.table_index == aggregate.aggregate_index) {
@@ -117,7 +89,7 @@ const BoundColumnRefExpression* grouped_column(duckdb::LogicalAggregate& aggrega
                : nullptr;
 }
 
-/// ANY of a NULL array has the same result as ANY of `{NULL}`.
+/// Replaces a NULL array by `{NULL}`, for which ANY gives the required NULL result.
 void replace_null_array(LogicalOperator& subquery) {
     BoundPtr* const list = unnested_list(subquery);
     if (list == nullptr || subquery.expressions.at(0)->GetQueryLocation().IsValid()) return;
@@ -140,7 +112,8 @@ class NullRewriter {
     explicit NullRewriter(duckdb::Binder& binder) : binder_(binder) {}
 
     void visit(LogicalOperator& plan) {
-        // Its plan was rewritten when it was bound, and has been optimized since.
+        // A prepared statement's plan was rewritten when it was bound, and has been optimized
+        // since.
         if (plan.type == Operator::LOGICAL_EXECUTE) return;
         for (idx_t i = 0; i < plan.children.size(); ++i) {
             const bool is_subquery = plan.type == Operator::LOGICAL_DEPENDENT_JOIN && i == 1;
@@ -198,14 +171,16 @@ class NullRewriter {
         return duckdb::make_uniq<BoundColumnRefExpression>(LogicalType::BOOLEAN, marker, depth);
     }
 
-    /// Makes the marker of the column's table visible wherever the column is in `plan`.
+    /// Returns the `MatchMarker` of the column's table, and makes it available wherever the column
+    /// is in `plan`.
     MatchMarker find_marker(LogicalOperator& plan, const BoundColumnRefExpression& column,
                             EnclosingJoins enclosing) {
         return column.depth == 0 ? input_marker(plan, column.binding, enclosing)
                                  : correlated_marker(column.binding, enclosing);
     }
 
-    /// The marker belongs to the lowest nullable join input through which the column passes.
+    /// Takes the `MatchMarker` from the lowest NULL-extended outer join input through which the
+    /// column passes.
     MatchMarker input_marker(LogicalOperator& plan, duckdb::ColumnBinding column,
                              EnclosingJoins enclosing) {
         for (idx_t i = 0; i < plan.children.size(); ++i) {
@@ -220,7 +195,7 @@ class NullRewriter {
         return std::nullopt;
     }
 
-    /// A group is matched if any of its rows is.
+    /// A group counts as matched by the outer join if any of its rows was matched.
     MatchMarker group_marker(duckdb::LogicalAggregate& aggregate, duckdb::ColumnBinding output,
                              EnclosingJoins enclosing) {
         const BoundColumnRefExpression* const column = grouped_column(aggregate, output);
@@ -234,7 +209,7 @@ class NullRewriter {
         return duckdb::ColumnBinding(aggregate.aggregate_index, aggregate.expressions.size() - 1);
     }
 
-    /// Each join between the column's query and the subquery has to pass the marker on.
+    /// Each join between the column's query and the subquery must forward the `MatchMarker` column.
     MatchMarker correlated_marker(duckdb::ColumnBinding column, EnclosingJoins enclosing) {
         if (enclosing.empty()) return std::nullopt;
         duckdb::LogicalDependentJoin& join = *enclosing.back();
@@ -251,7 +226,8 @@ class NullRewriter {
         return marker;
     }
 
-    /// Adds a constant column to the input.
+    /// Adds a constant column to the join input. It is NULL exactly where the outer join finds no
+    /// match.
     MatchMarker match_marker(JoinInput& input) {
         const auto [marker, is_new] = markers_.try_emplace(&input);
         if (is_new) {
@@ -268,16 +244,12 @@ class NullRewriter {
     }
 
     duckdb::Binder& binder_;
-    /// The joins in whose subqueries the visited operator lies, outermost first.
+    /// The joins whose subqueries enclose the current operator, outermost first.
     std::vector<duckdb::LogicalDependentJoin*> enclosing_;
     std::map<const JoinInput*, idx_t> markers_;
 };
 
 }  // namespace
-
-bool is_whole_row(duckdb::Expression& expression) {
-    return whole_row_columns(expression) != nullptr;
-}
 
 void correct_nested_nulls(duckdb::Binder& binder, duckdb::LogicalOperator& plan) {
     NullRewriter(binder).visit(plan);

@@ -1,4 +1,4 @@
-/// PostgreSQL's rules for NULL in rows and arrays that need a bound plan.
+/// Applies PostgreSQL's NULL semantics for rows and arrays, where this needs a bound plan.
 #pragma once
 
 #include "duck/duckdb.h"
@@ -11,8 +11,5 @@ namespace dlog::duck {
 /// - A whole-row reference to the unmatched side of an outer join is NULL.
 /// - ANY and ALL of a NULL array are NULL (§9.24.3).
 void correct_nested_nulls(duckdb::Binder& binder, duckdb::LogicalOperator& plan);
-
-/// Whether the expression is the name of a table, used as a value.
-bool is_whole_row(duckdb::Expression& expression);
 
 }  // namespace dlog::duck

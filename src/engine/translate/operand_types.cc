@@ -11,9 +11,9 @@
 #include <duckdb/parser/statement/delete_statement.hpp>
 #include <duckdb/parser/statement/update_statement.hpp>
 
+#include "duck/sql_trees.h"
 #include "functions/builtin.h"
 #include "functions/builtin_operators.h"
-#include "duck/sql_trees.h"
 
 namespace dlog::duck {
 namespace {
@@ -45,7 +45,7 @@ ExpressionTree text_model() {
     return duckdb::make_uniq<duckdb::ConstantExpression>(Value(""));
 }
 
-/// An expression of the operand's type that has no parameters; null if there is none.
+/// Returns a parameter-free expression with the operand's type, or null if there is none.
 ExpressionTree model_of(const ParsedExpression& operand) {
     if (!operand.HasParameter()) return operand.Copy();
     if (operand.GetExpressionClass() == ExpressionClass::CAST)
@@ -58,14 +58,14 @@ ExpressionTree model_of(const ParsedExpression& operand) {
     return first ? std::move(first) : model_of(*function->children[1]);
 }
 
-/// Returns null if the expression is no call of this function.
+/// Returns null unless the expression is a call of this function.
 duckdb::vector<ExpressionTree>* arguments_of(ParsedExpression& expression, std::string_view name) {
     if (expression.GetExpressionClass() != ExpressionClass::FUNCTION) return nullptr;
     auto& function = expression.Cast<duckdb::FunctionExpression>();
     return function.function_name == name ? &function.children : nullptr;
 }
 
-/// If the expression compares rows, calls `each` with each field and the one it is compared with.
+/// If the expression compares rows, calls `each` with every field and its counterpart.
 void for_compared_fields(ParsedExpression& expression,
                          const std::function<void(ExpressionTree&, ParsedExpression&)>& each) {
     const auto compare = [&](ParsedExpression& left, ParsedExpression& right) {
@@ -94,7 +94,8 @@ bool is_text_or_null(const ExpressionTree& expression) {
     return value.IsNull() || value.type().id() == duckdb::LogicalTypeId::VARCHAR;
 }
 
-/// Writes `x IN ('5', '7')` for `x = ANY (['5', '7'])`: there DuckDB gives texts the type of `x`.
+/// Rewrites `x = ANY (['5', '7'])` to `x IN ('5', '7')`, where DuckDB casts the strings to x's
+/// type.
 void write_any_as_in(ExpressionTree& expression) {
     ExpressionTree* const list = list_of_any(*expression);
     auto* const elements = list == nullptr ? nullptr : arguments_of(**list, "list_value");
@@ -110,7 +111,7 @@ void write_any_as_in(ExpressionTree& expression) {
     expression = std::move(in);
 }
 
-/// Calls `change` with every expression of a statement, and after that with the parts of it.
+/// Calls `change` for every expression of a statement, in pre-order.
 class Visitor {
   public:
     explicit Visitor(std::function<void(ExpressionTree&)> change) : change_(std::move(change)) {}
@@ -210,7 +211,7 @@ class Operands {
         if (!model && !has_step)
             model = duckdb::make_uniq<duckdb::ConstantExpression>(Value::INTEGER(0));
         if (!model) return;
-        // The step of a series of timestamps has another type than its bounds.
+        // In a timestamp series, the step has a different type from the bounds.
         const bool is_integer = is_constant(*model) &&
                                 model->Cast<duckdb::ConstantExpression>().value.type().IsIntegral();
         if (has_step && !is_integer) return;
@@ -249,14 +250,14 @@ ExpressionTree* list_of_any(ParsedExpression& expression) {
     return arguments != nullptr && arguments->size() == 1 ? &arguments->front() : nullptr;
 }
 
-std::set<std::string> give_parameters_types(duckdb::SQLStatement& statement,
+std::set<std::string> infer_parameter_types(duckdb::SQLStatement& statement,
                                             const std::set<std::string>& texts) {
     Operands operands(texts);
     Visitor([&](ExpressionTree& expression) { operands.type(expression); }).visit(statement);
     return std::move(operands.names);
 }
 
-void give_literals_types(duckdb::SQLStatement& statement) {
+void infer_literal_types(duckdb::SQLStatement& statement) {
     Visitor([](ExpressionTree& expression) {
         write_any_as_in(expression);
         for_compared_fields(*expression, [](ExpressionTree& field, ParsedExpression& other) {
@@ -272,7 +273,7 @@ const ParsedExpression* numeric_parameter(const ParsedExpression& expression) {
     if (expression.GetExpressionClass() != ExpressionClass::CAST) return nullptr;
     const auto& cast = expression.Cast<duckdb::CastExpression>();
     if (cast.try_cast || !is_parameter(*cast.child)) return nullptr;
-    // Not bound yet, the type is only a name, in quotes. With digits it is no default type.
+    // Before binding, the type is only a quoted name. With a precision, it matches no default type.
     std::string type = cast.cast_type.ToString();
     std::erase(type, '"');
     return duckdb::DefaultTypeGenerator::GetDefaultType(type) == duckdb::LogicalTypeId::DECIMAL

@@ -1,4 +1,4 @@
-/// The types of parameters, as PostgreSQL finds them: by what stands around them.
+/// Infers the types of parameters from their context, as PostgreSQL does.
 #pragma once
 
 #include <set>
@@ -8,29 +8,28 @@
 
 namespace dlog::duck {
 
-/// In `n + $1`, DuckDB does not know the type of `$1`. In PostgreSQL it is the type of `n`
-/// (PostgreSQL 15 §10.2). So this function writes `n + CASE WHEN true THEN $1 ELSE n END`, and
-/// returns the names of all parameters that it has given a type so. One within a cast has the
-/// cast's type, whatever that value is cast to next. Those in `texts` are texts where nothing else
-/// says their type. The changed statement must not run, since it may round values to the decimals
-/// of `n`: it only tells the types.
-std::set<std::string> give_parameters_types(duckdb::SQLStatement& statement,
+/// In `n + $1`, DuckDB cannot infer the type of `$1`. PostgreSQL uses the type of `n` (PostgreSQL
+/// 15 §10.2). This function rewrites the expression to `n + CASE WHEN true THEN $1 ELSE n END`, and
+/// returns the names of the parameters that it typed this way. A parameter inside a cast gets the
+/// innermost cast's type. Parameters in `texts` default to text. Use the rewritten statement only
+/// for type inference: running it could round values to the scale of `n`.
+std::set<std::string> infer_parameter_types(duckdb::SQLStatement& statement,
                                             const std::set<std::string>& texts);
 
-/// In PostgreSQL a quoted literal has the type of what it is compared with. DuckDB takes it for a
-/// text in `(day, id) > ('2021-01-01', 5)` and in `id = ANY (['5', '7'])`, so these are rewritten.
-void give_literals_types(duckdb::SQLStatement& statement);
+/// In PostgreSQL, a quoted literal takes the type of the value it is compared with. DuckDB treats
+/// it as text in `(day, id) > ('2021-01-01', 5)` and `id = ANY (['5', '7'])`, so these are
+/// rewritten.
+void infer_literal_types(duckdb::SQLStatement& statement);
 
-/// Returns the list of `x = ANY (list)`, or null. DuckDB's parser has made a subquery of it:
-/// `SELECT unnest(list)`. It writes ALL with NOT and ANY.
+/// Returns the list in `x = ANY (list)`, or null. DuckDB's parser turns it into the subquery
+/// `SELECT unnest(list)`, and expresses ALL with NOT and ANY.
 duckdb::unique_ptr<duckdb::ParsedExpression>* list_of_any(duckdb::ParsedExpression& expression);
 
-/// The parameter in `CAST($1 AS NUMERIC)`, null for any other expression.
+/// Returns the parameter in `CAST($1 AS NUMERIC)`, or null for any other expression.
 const duckdb::ParsedExpression* numeric_parameter(const duckdb::ParsedExpression& expression);
 
-/// Writes `$1` for `CAST($1 AS NUMERIC)`: a parameter's value already is a decimal, with the digits
-/// that the client has sent, and NUMERIC may have room for fewer of them. `decimals` names the
-/// parameters with such values.
+/// Replaces `CAST($1 AS NUMERIC)` with `$1` for the parameters named in `decimals`. Their values
+/// are already decimals with all the digits that the client sent, and NUMERIC may hold fewer.
 void keep_digits(duckdb::SQLStatement& statement, const std::set<std::string>& decimals);
 
 }  // namespace dlog::duck

@@ -1,4 +1,4 @@
-/// Parameters whose types are said by what stands around them.
+/// Parameter types that are inferred from their context.
 #include <doctest/doctest.h>
 
 #include "instance/testing_session.h"
@@ -20,7 +20,7 @@ TEST_CASE("a parameter is what the other operand is (PostgreSQL 15 §10.2)") {
         return found;
     };
     const std::vector<Type> numbers = {Type::kInt32, Type::kInt64};
-    // The first has a plan, the second needs none.
+    // The first statement uses the planner, and the second bypasses it.
     CHECK(types("UPDATE goods SET n = n + $1 WHERE id = $2 AND true") == numbers);
     CHECK(types("UPDATE goods SET n = n + $1 WHERE id = $2") == numbers);
     CHECK(types("SELECT price * $1 FROM goods") == std::vector<Type>{Type::kNumeric});

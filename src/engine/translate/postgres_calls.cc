@@ -9,7 +9,8 @@
 #include "base/ascii.h"
 #include "base/hex.h"
 #include "base/sql_reader.h"
-#include "builtins/spelling.h"
+#include "base/sqlstate.h"
+#include "builtins/operator_syntax.h"
 #include "builtins/time_units.h"
 #include "functions/builtin.h"
 #include "functions/builtin_operators.h"
@@ -24,7 +25,7 @@ using duckdb::FunctionExpression;
 using duckdb::ParsedExpression;
 using duckdb::Value;
 
-/// A function that is other SQL, in which $1 is the first argument.
+/// A function that expands to an SQL expression, in which $1 is the first argument.
 struct Formula {
     std::string_view name;
     std::size_t argument_count;
@@ -32,7 +33,7 @@ struct Formula {
 };
 
 constexpr Formula kFormulas[] = {
-    // By default, DuckDB trims all of Unicode's spaces.
+    // By default, DuckDB trims all Unicode space characters.
     {"trim", 1, "trim($1, ' ')"},
     {"ltrim", 1, "ltrim($1, ' ')"},
     {"rtrim", 1, "rtrim($1, ' ')"},
@@ -42,7 +43,7 @@ constexpr Formula kFormulas[] = {
     {"rpad", 2, "rpad($1, $2, ' ')"},
     {"initcap", 1, R"("pg:initcap"(upper($1), lower($1)))"},
     {"mod", 2, R"("pg:%"($1, $2))"},
-    // DuckDB's results are BIGINT, whose sum would divide as a `numeric`.
+    // DuckDB returns BIGINT, whose sum is a `numeric` and would not use integer division.
     {"length", 1, R"("pg:length"($1)::INTEGER)"},
     {"char_length", 1, "length($1)::INTEGER"},
     {"character_length", 1, "length($1)::INTEGER"},
@@ -54,7 +55,7 @@ constexpr Formula kFormulas[] = {
     {"|/", 1, "sqrt($1)"},
     {"||/", 1, "cbrt($1)"},
     {"#", 2, "xor($1, $2)"},
-    {"age", 1, "age(current_date::TIMESTAMP, $1)"},  // DuckDB takes the date in UTC.
+    {"age", 1, "age(current_date::TIMESTAMP, $1)"},  // DuckDB would use the UTC date.
     {"timeofday", 0,
      R"("pg:to_char"("pg:clock_timestamp"(), 'Dy Mon DD HH24:MI:SS.US YYYY ') || )"
      R"(coalesce("pg:zone_abbreviation"(now()), "pg:to_char"(now(), 'OF')))"},
@@ -74,14 +75,14 @@ constexpr Formula kFormulas[] = {
     {"overlaps", 4, R"("pg:overlaps"($1, "pg:period_end"($1, $2), $3, "pg:period_end"($3, $4)))"},
 };
 
-/// Returns the most times that one argument is used.
+/// Returns the maximum number of times that any one argument is used.
 std::size_t apply_formula(ParsedPtr& result, const std::string& sql, ParsedArguments arguments) {
     std::vector<std::vector<ParsedPtr*>> places(arguments.size());
     const std::function<void(ParsedPtr&)> find = [&](ParsedPtr& part) {
         if (part->GetExpressionClass() == ExpressionClass::PARAMETER)
             places.at(std::stoul(part->Cast<duckdb::ParameterExpression>().identifier) - 1)
                 .push_back(&part);
-        // A position in the formula is none in the user's statement.
+        // Positions in the formula would be wrong in the user's statement.
         part->SetQueryLocation({});
         duckdb::ParsedExpressionIterator::EnumerateChildren(*part, find);
     };
@@ -120,18 +121,19 @@ ParsedPtr negated(ParsedPtr condition) {
 
 // ---- Operators
 
-/// `x LIKE ANY (patterns)`, whose operator is translated already.
+/// Expands `x LIKE ANY (patterns)`. The operator has already been translated.
 std::size_t quantify(ParsedPtr& expression, std::string_view text) {
     auto& match = expression->Cast<FunctionExpression>();
     auto* const stand_in =
         match.children.size() == 2 ? as_postgres_call(*match.children[1], text) : nullptr;
-    if (stand_in == nullptr || stand_in->function_name != builtins::kQuantifierStandIn ||
+    if (stand_in == nullptr || stand_in->function_name != builtins::kQuantifierPlaceholder ||
         stand_in->children.size() != 1)
         return 1;
     const bool wants_all = builtins::is_word_at(text, location_of(*stand_in), "all");
     const std::string matches = "list_transform($2::TEXT[], lambda dlog_pattern: \"" +
                                 match.function_name + "\"($1, dlog_pattern))";
-    // One match decides ANY, and one mismatch ALL. Else a NULL among them makes the result NULL.
+    // One match decides ANY, and one mismatch decides ALL. Otherwise any NULL makes the result
+    // NULL.
     const std::string sql = "list_reduce(" + matches + ", lambda dlog_one, dlog_other: dlog_one " +
                             (wants_all ? "AND dlog_other, true)" : "OR dlog_other, false)");
     match.children[1] = std::move(stand_in->children[0]);
@@ -140,7 +142,7 @@ std::size_t quantify(ParsedPtr& expression, std::string_view text) {
     return growth;
 }
 
-/// DuckDB's parser writes regexp_full_match() for `~`, and NOT around it for `!~`.
+/// DuckDB's parser emits regexp_full_match() for `~`, and wraps it in NOT for `!~`.
 std::size_t translate_match(ParsedPtr& expression, std::string_view text) {
     const std::string_view sign = builtins::operator_at(text, location_of(*expression));
     if (sign != "~" && sign != "!~") return 0;
@@ -155,7 +157,7 @@ std::size_t translate_match(ParsedPtr& expression, std::string_view text) {
     return quantify(expression, text);
 }
 
-/// LIKE, with or without ESCAPE, or SIMILAR TO in the place of which it stands.
+/// Translates LIKE, with or without ESCAPE, and SIMILAR TO, which is parsed as LIKE.
 std::size_t translate_like(ParsedPtr& expression, std::string_view text) {
     auto& call = expression->Cast<FunctionExpression>();
     const std::string name = call.function_name;
@@ -202,7 +204,7 @@ std::size_t translate_subscripts(duckdb::OperatorExpression& access) {
     if (access.children.size() > 3) return 0;
     if (access.GetExpressionType() == duckdb::ExpressionType::ARRAY_SLICE &&
         access.children[0]->GetExpressionType() == duckdb::ExpressionType::ARRAY_SLICE)
-        refuse("an array can be sliced in one dimension only",
+        reject("an array can be sliced in one dimension only",
                "Use list_transform(a[1:2], lambda x: x[1:2]).");
     std::size_t copy_count = 0;
     for (std::size_t i = 1; i < access.children.size(); ++i) {
@@ -218,7 +220,7 @@ std::size_t translate_subscripts(duckdb::OperatorExpression& access) {
 
 // ---- Times
 
-/// `extract` gives a numeric whose scale depends on the unit, and `date_part` a float.
+/// `extract` returns a numeric whose scale depends on the unit, and `date_part` returns a float.
 std::string date_part_formula(const ParsedExpression& unit_name, bool is_extract) {
     using builtins::TimeUnit;
     const Value* const given = constant_in(unit_name);
@@ -235,7 +237,7 @@ std::string date_part_formula(const ParsedExpression& unit_name, bool is_extract
     return field + "::DECIMAL(18,0)";
 }
 
-/// make_interval(days => 3)
+/// Converts named arguments, as in make_interval(days => 3), to positional ones.
 void order_interval_parts(ParsedArguments& arguments) {
     constexpr std::array<std::string_view, 7> kNames = {"years", "months", "weeks", "days",
                                                         "hours", "mins",   "secs"};
@@ -245,9 +247,9 @@ void order_interval_parts(ParsedArguments& arguments) {
         const auto named =
             static_cast<std::size_t>(std::ranges::find(kNames, name) - kNames.begin());
         if (!name.empty() && (named == kNames.size() || ordered[named]))
-            raise({.sqlstate = "42883",
-                   .message = "make_interval() takes years, months, weeks, days, hours, mins and "
-                              "secs, each once"});
+            raise(sqlstate::kUndefinedFunction,
+                  "make_interval() accepts years, months, weeks, days, hours, mins and secs, each "
+                  "at most once");
         arguments[i]->ClearAlias();
         ordered[name.empty() ? i : named] = std::move(arguments[i]);
     }
@@ -271,7 +273,7 @@ std::size_t widen_arguments(FunctionExpression& call) {
     if (call.function_name != "quantile_cont" || call.children.size() != 1 || !call.order_bys ||
         call.order_bys->orders.size() != 1)
         return 0;
-    // Unlike a cast, a product also takes intervals.
+    // Unlike a cast to DOUBLE, multiplication also works for intervals.
     wrap_in_formula(call.order_bys->orders[0].expression, "$1 * 1::DOUBLE");
     return 1;
 }
@@ -299,7 +301,7 @@ std::size_t widen_arguments(duckdb::WindowExpression& call) {
     return 2;
 }
 
-/// Those that make JSON collect their rows in a list, of which a function makes the result.
+/// JSON aggregates become list(), followed by a scalar function that builds the JSON.
 template <class Aggregate>
 std::size_t translate_aggregate(ParsedPtr& expression) {
     auto& call = expression->Cast<Aggregate>();
@@ -308,7 +310,7 @@ std::size_t translate_aggregate(ParsedPtr& expression) {
         call.function_name = "bool_and";
         return 1;
     }
-    // Without variance, DuckDB's result is NaN.
+    // If the variance is zero, DuckDB returns NaN instead of NULL.
     if (name == "corr" || name == "regr_slope") {
         wrap_in_formula(expression, "nullif($1, 'NaN')");
         return 2;
@@ -325,7 +327,8 @@ std::size_t translate_aggregate(ParsedPtr& expression) {
     if (!name.starts_with("json") || !name.ends_with("_agg") || find_builtin(name) == nullptr)
         return 0;
     if (call.children.size() != (name.contains("object") ? 2 : 1))
-        raise({.sqlstate = "42883", .message = "wrong number of arguments for " + name + "()"},
+        raise({.sqlstate = sqlstate::kUndefinedFunction,
+               .message = "wrong number of arguments for " + name + "()"},
               call.GetQueryLocation());
     if (call.children.size() == 2) {
         auto pair = duckdb::make_uniq<FunctionExpression>("row", std::exchange(call.children, {}));
@@ -359,9 +362,9 @@ void replace_star_by_row(ParsedPtr& operand) {
     if (!table.empty()) operand = duckdb::make_uniq<duckdb::ColumnRefExpression>(table);
 }
 
-/// In `row_to_json(t.*)` the star is the whole row. DuckDB would make a call for each column.
+/// In `row_to_json(t.*)`, the star is the whole row. DuckDB would generate one call per column.
 void take_whole_rows(FunctionExpression& call, std::string_view text) {
-    // The parser leaves out a star that is the only argument, as it does for count(*).
+    // The parser drops a star that is the only argument, as it does for count(*).
     if (call.children.empty()) {
         SqlReader reader(text.substr(std::min(location_of(call), text.size())));
         const bool is_call = reader.take_name() && reader.take_sign('(');
@@ -380,15 +383,16 @@ std::size_t translate_call(ParsedPtr& expression, std::string_view text) {
         take_whole_rows(call, text);
     const std::size_t count = call.children.size();
     if (name == "unnest") translate_unnest(call);
-    if (name == builtins::kOperatorStandIn &&
+    if (name == builtins::kOperatorPlaceholder &&
         builtins::is_word_at(text, location_of(call), "variadic"))
-        refuse("VARIADIC is not supported", "Pass the elements as separate arguments.");
-    if (name == builtins::kOperatorStandIn) name = builtins::operator_at(text, location_of(call));
+        reject("VARIADIC is not supported", "Pass the elements as separate arguments.");
+    if (name == builtins::kOperatorPlaceholder)
+        name = builtins::operator_at(text, location_of(call));
     if (name == "@?" || name == "@@")
-        raise({.sqlstate = "42883",
+        raise({.sqlstate = sqlstate::kUndefinedFunction,
                .message = "operator does not exist: " + name,
-               .hint = "jsonpath_exists(document, path) takes the paths of RFC 9535. There is no "
-                       "full-text search."},
+               .hint = "Use jsonpath_exists(document, path) with an RFC 9535 path. Full-text "
+                       "search is not supported."},
               call.GetQueryLocation());
     if (name == "regexp_full_match") return translate_match(expression, text);
     if (count >= 2 && (name.ends_with("like_escape") || name.contains("~~")) && name != "~~~")
@@ -406,7 +410,7 @@ std::size_t translate_call(ParsedPtr& expression, std::string_view text) {
         if (formula.name == name && formula.argument_count == count)
             return apply_formula(expression, formula.sql, std::move(call.children));
     if (is_division(name) && count == 2) {
-        // The parser writes // for each /. An explicit // stays DuckDB's integer division.
+        // The parser emits // for every /. An explicit // remains DuckDB's integer division.
         if (name == "//" && builtins::operator_at(text, location_of(call)) != name) name = "/";
     } else if (const Builtin* const builtin = find_builtin(name);
                builtin == nullptr || (builtin->traits & Builtin::kSet) != 0 ||
@@ -423,7 +427,7 @@ std::size_t translate_call(ParsedPtr& expression, std::string_view text) {
 FunctionExpression* as_postgres_call(ParsedExpression& expression, std::string_view text) {
     if (expression.GetExpressionClass() != ExpressionClass::FUNCTION) return nullptr;
     auto& call = expression.Cast<FunctionExpression>();
-    // The parser names DuckDB's schema for what has a syntax of its own, as EXTRACT has.
+    // The parser adds DuckDB's default schema to functions with special syntax, such as EXTRACT.
     const bool is_by_parser = call.schema == DEFAULT_SCHEMA &&
                               !builtins::is_word_at(text, location_of(call), DEFAULT_SCHEMA);
     const bool is_plain = call.schema.empty() || equal_ignoring_case(call.schema, "pg_catalog");
@@ -450,8 +454,8 @@ std::size_t translate_expression(ParsedPtr& expression, std::string_view text) {
 }
 
 void translate_unnest(FunctionExpression& call) {
-    // A call without a location is part of ANY, whose form `list_of_any` relies on. COPY passes a
-    // column of arrays as one parameter.
+    // Skip a call without a location: the parser generated it for ANY, and `list_of_any` relies on
+    // its form. Skip a parameter too, because COPY passes a whole column of arrays as one.
     if (call.children.size() != 1 || !call.GetQueryLocation().IsValid() || call.HasParameter())
         return;
     call.children[0] = make_call(builtin_name("unnest_input"), std::move(call.children[0]));
@@ -463,13 +467,14 @@ void translate_bit_string(duckdb::ConstantExpression& constant, std::string_view
     if (start != "b'" && start != "x'") return;
     const std::string written = constant.value.ToString();
     if (!written.starts_with(start[0])) return;
-    if (written.size() == 1) refuse("empty bit strings are not supported");
+    if (written.size() == 1) reject("empty bit strings are not supported");
     const int width = start[0] == 'x' ? 4 : 1;
     std::string bits;
     for (const char c : written.substr(1)) {
         const int digit = hex_value(c);
         if (digit < 0 || digit >= 1 << width)
-            raise({.sqlstate = "22P02", .message = "invalid digit in a bit string"},
+            raise({.sqlstate = sqlstate::kInvalidTextRepresentation,
+                   .message = "invalid digit in a bit string"},
                   constant.GetQueryLocation());
         for (int bit = width - 1; bit >= 0; --bit) bits += (digit >> bit & 1) != 0 ? '1' : '0';
     }
@@ -477,13 +482,13 @@ void translate_bit_string(duckdb::ConstantExpression& constant, std::string_view
 }
 
 void expect_growth(std::size_t growth) {
-    // Formulas that use an argument twice double it, and may be nested.
+    // A formula that uses an argument twice doubles its size, and formulas can be nested.
     constexpr std::size_t kGrowthMax = 64;
     if (growth > kGrowthMax)
-        raise({.sqlstate = "54001", .message = "the expression is nested too deeply"});
+        raise(sqlstate::kStatementTooComplex, "the expression is nested too deeply");
 }
 
-bool has_formula(std::string_view name) {
+bool has_sql_expansion(std::string_view name) {
     return name == "every" ||
            std::ranges::find(kFormulas, name, &Formula::name) != std::end(kFormulas);
 }

@@ -1,5 +1,5 @@
-/// One call or operator of a parsed statement, and what takes its place to mean what it does in
-/// PostgreSQL. `postgres_sql` walks the statement, and has translated the arguments before.
+/// Rewrites a single call or operator in a parse tree to give it PostgreSQL's semantics.
+/// `postgres_sql` walks the statement, and translates the arguments first.
 #pragma once
 
 #include <string>
@@ -23,24 +23,24 @@ ParsedPtr make_call(const std::string& name, Arguments... arguments) {
     return duckdb::make_uniq<duckdb::FunctionExpression>(name, std::move(all));
 }
 
-/// Returns null if the expression is no call, or one that names a schema of DuckDB's.
+/// Returns null if the expression is not a call, or is qualified with a DuckDB schema.
 duckdb::FunctionExpression* as_postgres_call(duckdb::ParsedExpression& expression,
                                              std::string_view text);
 
-/// `text` is the user's statement. Returns how many times as large the arguments may have become,
-/// since some are copied; 0 if the expression stays as it is.
+/// `text` is the user's statement. Returns the growth factor, an upper bound on how often an
+/// argument was duplicated, or 0 if the expression is unchanged.
 std::size_t translate_expression(ParsedPtr& expression, std::string_view text);
 
 /// Makes a call of unnest() return the elements of all dimensions.
 void translate_unnest(duckdb::FunctionExpression& call);
 
-/// DuckDB's parser reads B'101' and X'1f' as the texts "b101" and "x1f".
+/// DuckDB's parser reads B'101' and X'1f' as the strings "b101" and "x1f".
 void translate_bit_string(duckdb::ConstantExpression& constant, std::string_view text);
 
-/// Throws if an expression would grow by too large a factor.
+/// Throws 54001 if rewriting would grow an expression by too large a factor.
 void expect_growth(std::size_t growth);
 
-/// Whether the name is that of a function which becomes other SQL.
-bool has_formula(std::string_view name);
+/// Returns whether calls of this function are expanded to another SQL expression.
+bool has_sql_expansion(std::string_view name);
 
 }  // namespace dlog::duck

@@ -14,15 +14,15 @@
 #include <duckdb/parser/statement/list.hpp>
 #include <duckdb/parser/tableref/list.hpp>
 
-#include "builtins/spelling.h"
+#include "builtins/operator_syntax.h"
+#include "duck/sql_trees.h"
 #include "functions/builtin.h"
 #include "translate/column_names.h"
-#include "types/decimals.h"
-#include "types/literals.h"
 #include "translate/postgres_calls.h"
 #include "translate/row_constructors.h"
 #include "translate/set_functions.h"
-#include "duck/sql_trees.h"
+#include "types/decimals.h"
+#include "types/literals.h"
 
 namespace dlog::duck {
 namespace {
@@ -32,7 +32,7 @@ using duckdb::QueryNodeType;
 using duckdb::StatementType;
 using duckdb::TableReferenceType;
 
-/// Visits all expressions of a statement, the inner ones first.
+/// Translates all expressions of a statement, innermost first.
 class Translator {
   public:
     explicit Translator(std::string_view text) : text_(text) {}
@@ -90,7 +90,7 @@ class Translator {
         const std::size_t beside = std::exchange(growth_, 1);
         if (expression->GetExpressionClass() == ExpressionClass::SUBQUERY)
             visit_correlated(*expression->Cast<duckdb::SubqueryExpression>().subquery->node);
-        const Place inner = place_within(*expression, place);
+        const Place inner = child_context(*expression, place);
         const ParsedPtr* const filter =
             expression->GetExpressionClass() == ExpressionClass::FUNCTION
                 ? &expression->Cast<duckdb::FunctionExpression>().filter
@@ -101,8 +101,9 @@ class Translator {
         const std::string alias = expression->GetAlias();
         std::size_t growth = translate_row_comparison(expression, place == Place::kFilter);
         if (growth == 0)
-            growth =
-                spread_set(expression, place, text_) ? 1 : translate_expression(expression, text_);
+            growth = unnest_set_function(expression, place, text_)
+                         ? 1
+                         : translate_expression(expression, text_);
         if (growth > 0) ++change_count_;
         if (growth > 0 && !alias.empty()) expression->SetAlias(alias);
         growth_ = std::max(beside, growth_ * std::max<std::size_t>(growth, 1));
@@ -117,7 +118,7 @@ class Translator {
         for (ParsedPtr& expression : expressions) visit(expression);
     }
 
-    /// A column keeps the name of the function that the user wrote.
+    /// A result column keeps the name of the function as the user wrote it.
     void visit_outputs(ParsedArguments& outputs, ColumnAliases* aliases = nullptr) {
         for (ParsedPtr& output : outputs) {
             const bool is_plain = output->HasAlias() ||
@@ -160,7 +161,7 @@ class Translator {
         });
     }
 
-    /// Whether an output may stand for several columns.
+    /// Returns whether an output may expand to several columns.
     static bool may_expand(const duckdb::ParsedExpression& output) {
         return has_part(output, [](const duckdb::ParsedExpression& part) {
             return part.GetExpressionClass() == ExpressionClass::STAR ||
@@ -169,8 +170,8 @@ class Translator {
         });
     }
 
-    /// Names the last of these outputs by its position. Returns false if that is unknown, because
-    /// an earlier one may stand for several columns.
+    /// Names the last of these outputs through the positional `aliases`. Returns false if its
+    /// position is unknown, because an output may expand to several columns.
     static bool name_last(std::span<const ParsedPtr> outputs, const std::string& name,
                           ColumnAliases& aliases) {
         for (const ParsedPtr& output : outputs)
@@ -223,7 +224,7 @@ class Translator {
         });
     }
 
-    /// In `FROM jsonb_array_elements(x) AS e`, `e` stands for `e.value`.
+    /// After `FROM jsonb_array_elements(x) AS e`, a reference to `e` means `e.value`.
     void name_value(duckdb::ColumnRefExpression& column) const {
         const auto is_it = [&](const std::string& table) {
             return duckdb::StringUtil::CIEquals(table, column.column_names[0]);
@@ -348,16 +349,17 @@ class Translator {
     }
 
     std::string_view text_;
-    /// The aliases in sight that stand for their column `value`.
+    /// The table aliases in scope that also refer to their column `value`.
     std::vector<std::string> value_tables_;
     std::size_t change_count_ = 0;
     bool may_be_correlated_ = false;
-    /// How many times as large the expressions visited so far at this level have become, at most.
+    /// The largest factor by which rewriting has enlarged an expression visited so far at this
+    /// level.
     std::size_t growth_ = 1;
 };
 
-/// If the parser has refused a name, it may have got it again in quotes. Returns the user's text
-/// with the same quotes, so that positions fit.
+/// `parse_with_keyword_retry` may have quoted keywords in `parsed`. Returns the user's text with
+/// the same quotes added, so that positions match.
 std::string with_quotes_of(std::string_view parsed, std::string_view text) {
     std::string quoted;
     for (const char c : parsed) {
@@ -371,7 +373,7 @@ std::string with_quotes_of(std::string_view parsed, std::string_view text) {
 }  // namespace
 
 PostgresSql::PostgresSql(const std::string& text)
-    : text_(normalized(text)), spelt_(builtins::with_stand_ins(text_)) {}
+    : text_(normalized(text)), spelt_(builtins::with_placeholders(text_)) {}
 
 std::string PostgresSql::located_text(const duckdb::SQLStatement& statement) const {
     return statement.query.size() > text_.size() ? with_quotes_of(statement.query, text_) : text_;
@@ -400,7 +402,8 @@ void PostgresSql::translate(ParsedPtr& expression) const {
 }
 
 bool is_postgres_function(const std::string& name) {
-    return find_builtin(name) != nullptr || has_formula(name) || builtins::makes_records(name);
+    return find_builtin(name) != nullptr || has_sql_expansion(name) ||
+           builtins::makes_records(name);
 }
 
 }  // namespace dlog::duck

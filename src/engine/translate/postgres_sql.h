@@ -1,5 +1,5 @@
-/// A user's SQL, with the meaning that its operators and functions have in PostgreSQL. DuckDB's own
-/// function of a name is still there as `main.name(...)`.
+/// Translates user SQL so that operators and functions have PostgreSQL's semantics. DuckDB's
+/// function of the same name remains available as `main.name(...)`.
 #pragma once
 
 #include <optional>
@@ -15,14 +15,14 @@ class PostgresSql {
     /// Throws if the text has a malformed token.
     explicit PostgresSql(const std::string& text);
 
-    /// Returns the input for DuckDB's parser, which has the length of the normalized text.
+    /// Returns the input for DuckDB's parser. It has the same length as the normalized text.
     [[nodiscard]] const std::string& for_parser() const { return spelt_ ? *spelt_ : text_; }
-    /// Changes what the parser has made of `for_parser`. Throws.
+    /// Rewrites the parse tree of `for_parser()` in place. May throw.
     void translate(duckdb::SQLStatement& statement) const;
     void translate(duckdb::unique_ptr<duckdb::ParsedExpression>& expression) const;
-    /// The user's text, spelled so that the positions in the parsed statement point into it.
+    /// Returns the user's SQL, adjusted so that the positions in `statement` are valid in it.
     [[nodiscard]] std::string located_text(const duckdb::SQLStatement& statement) const;
-    /// The statements that the parser has found, as the user wrote them.
+    /// Returns the user's original text for each parsed statement.
     [[nodiscard]] std::vector<std::string> texts_of(
         const duckdb::vector<duckdb::unique_ptr<duckdb::SQLStatement>>& statements) const;
 
@@ -31,7 +31,7 @@ class PostgresSql {
     std::optional<std::string> spelt_;
 };
 
-/// Whether calls of this name, which is in small letters, are translated.
+/// Returns whether calls of this function are translated. `name` must be lowercase.
 bool is_postgres_function(const std::string& name);
 
 }  // namespace dlog::duck

@@ -20,8 +20,8 @@ using duckdb::ExpressionClass;
 using duckdb::LogicalType;
 using duckdb::StructType;
 
-/// Returns the call if the expression is `row(...)`, perhaps cast to another row without names.
-/// A statement whose parameters have no values yet is left alone: it is bound again when it runs.
+/// Returns the call if the expression is `row(...)`, possibly cast to another unnamed row type.
+/// Rows with unbound parameters are skipped, because the statement is bound again when it runs.
 BoundFunctionExpression* row_in(duckdb::Expression& expression) {
     const LogicalType& type = expression.return_type;
     if (type.id() != duckdb::LogicalTypeId::STRUCT || !StructType::IsUnnamed(type)) return nullptr;
@@ -38,7 +38,7 @@ BoundFunctionExpression* row_in(duckdb::Expression& expression) {
     return is_row && !call.HasParameter() ? &call : nullptr;
 }
 
-/// Makes a row of the type out of the fields of `row`, which it takes.
+/// Builds a row of `type` by casting each field of `row`. The fields are moved out of `row`.
 BoundPtr cast_fields(duckdb::ClientContext& context, BoundFunctionExpression& row,
                      const LogicalType& type) {
     DLOG_ASSERT(row.children.size() == StructType::GetChildCount(type), row.children.size());
@@ -51,7 +51,7 @@ BoundPtr cast_fields(duckdb::ClientContext& context, BoundFunctionExpression& ro
     return made;
 }
 
-/// DuckDB's common type of two rows may have fewer decimals than it compares single numbers with.
+/// DuckDB's common type for two rows may have a smaller scale than it uses for single numbers.
 void compare_pairs(duckdb::ClientContext& context, BoundComparisonExpression& comparison) {
     auto* const left = row_in(*comparison.left);
     auto* const right = row_in(*comparison.right);

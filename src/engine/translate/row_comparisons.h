@@ -5,9 +5,9 @@
 
 namespace dlog::duck {
 
-/// Has each pair of fields compared as it would be alone, by casts of the fields.
+/// Casts the fields individually, so that each pair compares as it would on its own.
 ///
-/// DuckDB casts a whole row instead. Its optimizer then moves that cast to the constant on the
+/// DuckDB casts the whole row instead. Its optimizer then moves that cast to the constant on the
 /// other side, even if this rounds the constant: `(a, b) < (1.4, 7)` becomes `(a, b) < (1, 7)`.
 void cast_row_fields(duckdb::ClientContext& context, duckdb::LogicalOperator& plan);
 

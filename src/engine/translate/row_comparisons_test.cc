@@ -1,4 +1,4 @@
-/// Rows that are compared with constants of other types, with an index and without.
+/// Compares rows with constants of other types, with and without an index.
 #include <doctest/doctest.h>
 
 #include "instance/testing_session.h"
@@ -27,7 +27,7 @@ void fill_tables(TestingSession& sql) {
         REQUIRE(sql(text) == "");
 }
 
-/// Checks a comparison of rows against single comparisons that mean the same.
+/// Checks a row comparison against the equivalent scalar comparisons.
 void check_row_comparison(TestingSession& sql, const Pair& first, const Pair& second,
                           const std::string& sign) {
     const auto alone = [](const Pair& pair, const std::string& by) {

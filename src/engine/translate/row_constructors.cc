@@ -6,6 +6,7 @@
 #include <duckdb/parser/expression/list.hpp>
 
 #include "base/assert.h"
+#include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "translate/postgres_calls.h"
 
@@ -17,7 +18,7 @@ using duckdb::ExpressionType;
 
 /// Each field of an inequality adds two levels to the expression.
 constexpr std::size_t kOrderedFieldsMax = 64;
-/// A filter searches a longer IN list with a hash join.
+/// In a filter, a longer IN list is left to a hash join instead of being expanded.
 constexpr std::size_t kExpandedRowsMax = 8;
 
 /// Returns null unless the expression is a row constructor with a known number of fields.
@@ -31,7 +32,7 @@ const ExpressionTrees* constructor_fields(const ExpressionTree& expression) {
     return &call.children;
 }
 
-/// `conditions OR condition`, where the first may be null.
+/// Sets `conditions` to `conditions OR condition`. `conditions` may be null.
 void add_alternative(ExpressionTree& conditions, ExpressionTree condition) {
     if (!conditions)
         conditions = std::move(condition);
@@ -53,7 +54,7 @@ ExpressionTree compare_fields(const ExpressionTrees& left, ExpressionType type,
                               const ExpressionTrees& right) {
     DLOG_ASSERT(!left.empty());
     if (left.size() != right.size())
-        raise({.sqlstate = "42601", .message = "unequal number of entries in row expressions"});
+        raise(sqlstate::kSyntaxError, "unequal number of entries in row expressions");
     const auto pair = [&](std::size_t i, ExpressionType by) -> ExpressionTree {
         return duckdb::make_uniq<duckdb::ComparisonExpression>(by, copy_of(*left[i]),
                                                                copy_of(*right[i]));
@@ -67,9 +68,8 @@ ExpressionTree compare_fields(const ExpressionTrees& left, ExpressionType type,
         return pairs;
     }
     if (left.size() > kOrderedFieldsMax)
-        raise({.sqlstate = "54011",
-               .message = "rows in an inequality can have at most " +
-                          std::to_string(kOrderedFieldsMax) + " fields"});
+        raise(sqlstate::kTooManyColumns, "rows in an inequality can have at most " +
+                                             std::to_string(kOrderedFieldsMax) + " fields");
     ExpressionTree result = pair(left.size() - 1, type);
     for (std::size_t i = left.size() - 1; i-- > 0;) {
         ExpressionTree tie = pair(i, ExpressionType::COMPARE_EQUAL);
@@ -80,7 +80,7 @@ ExpressionTree compare_fields(const ExpressionTrees& left, ExpressionType type,
     return result;
 }
 
-/// Avoids IS NULL, which would look into a field that is a row itself.
+/// Avoids IS NULL, which would test the fields of a nested row.
 ExpressionTree has_null_field(const ExpressionTrees& fields) {
     ExpressionTree result;
     for (const ExpressionTree& field : fields)
@@ -116,7 +116,7 @@ bool has_single_output(const duckdb::QueryNode& query) {
     return outputs.size() == 1 && outputs[0]->GetExpressionClass() != ExpressionClass::STAR;
 }
 
-/// Whether the call would belong to a subquery that it is moved into.
+/// Returns whether moving this call into a subquery would change the rows that it is computed over.
 bool is_bound_to_query(const duckdb::ParsedExpression& part) {
     if (part.GetExpressionClass() == ExpressionClass::WINDOW) return true;
     if (part.GetExpressionClass() != ExpressionClass::FUNCTION) return false;
@@ -133,7 +133,7 @@ void reject_row_subquery(const ExpressionTree& operand) {
     if (subquery.subquery_type == duckdb::SubqueryType::SCALAR &&
         query.type == duckdb::QueryNodeType::SELECT_NODE &&
         query.Cast<duckdb::SelectNode>().select_list.size() > 1)
-        refuse(
+        reject(
             "comparing a row with a subquery of several columns is not supported",
             "Write (a, b) = ANY (SELECT x, y ...), or compare each column with its own subquery.");
 }
@@ -146,7 +146,7 @@ std::size_t translate_row_subquery(ExpressionTree& expression, bool is_filter) {
     const bool is_in = any.comparison_type == ExpressionType::COMPARE_EQUAL;
     if (left == nullptr || (is_in && is_filter) || has_single_output(*any.subquery->node)) return 0;
     if (has_part(*any.child, is_bound_to_query))
-        refuse(
+        reject(
             "a row that contains count(*) or a window function cannot be compared with a subquery "
             "here",
             "Compute the value in a derived table, and compare its column in the outer query.");
@@ -163,7 +163,8 @@ std::size_t translate_row_subquery(ExpressionTree& expression, bool is_filter) {
         test->subquery = statement_of(std::move(select));
         return test;
     };
-    // One subquery for each side, so that only rows with a NULL enter a nested loop.
+    // Use one subquery for each side of the comparison, so that only rows with a NULL need a nested
+    // loop join.
     const auto is_unknown = [&](const ExpressionTrees& side) {
         return exists(
             expression_of("$1 AND $2 IS NULL", {has_null_field(side).get(), comparison.get()}));

@@ -13,11 +13,12 @@
 #include <duckdb/parser/tableref/table_function_ref.hpp>
 #include <duckdb/planner/expression/bound_cast_expression.hpp>
 
-#include "builtins/spelling.h"
-#include "functions/builtin.h"
-#include "functions/builtin_operators.h"
+#include "base/sqlstate.h"
+#include "builtins/operator_syntax.h"
 #include "duck/plan_expressions.h"
 #include "duck/sql_trees.h"
+#include "functions/builtin.h"
+#include "functions/builtin_operators.h"
 
 namespace dlog::duck {
 namespace {
@@ -36,7 +37,7 @@ const Builtin* find_set(const std::string& name) {
     return builtin != nullptr && (builtin->traits & Builtin::kSet) != 0 ? builtin : nullptr;
 }
 
-/// DuckDB's json_each() also takes a path, and then has other columns.
+/// DuckDB's json_each() also accepts a path, and then returns different columns.
 bool is_set(const FunctionExpression& call) {
     return find_set(call.function_name) != nullptr &&
            (call.function_name != "json_each" || call.children.size() == 1);
@@ -61,7 +62,7 @@ ParsedPtr with_alias(ParsedPtr expression, const std::string& name) {
     return expression;
 }
 
-/// Puts `(SELECT outputs FROM source)` in the place of the table, under its names.
+/// Replaces the table with `(SELECT outputs FROM source)`, and keeps its aliases.
 void replace_by_select(TableTree& table, ParsedArguments outputs, TableTree source) {
     auto select = duckdb::make_uniq<duckdb::SelectNode>();
     select->select_list = std::move(outputs);
@@ -74,7 +75,7 @@ void replace_by_select(TableTree& table, ParsedArguments outputs, TableTree sour
     table = std::move(subquery);
 }
 
-/// The table's function returns a list. `outputs` make columns of each element, named `kRow`.
+/// Unnests the list that the table's function returns. `outputs` refer to each element as `kRow`.
 void select_from_list(TableTree& table, ParsedArguments outputs) {
     auto& given = table->Cast<TableFunctionRef>();
     auto rows = duckdb::make_uniq<TableFunctionRef>();
@@ -93,7 +94,7 @@ void select_from_list(TableTree& table, ParsedPtr output) {
     select_from_list(table, std::move(outputs));
 }
 
-/// jsonb_to_record(x) AS t(a int, b text), and its like.
+/// Translates jsonb_to_record(x) AS t(a int, b text) and similar functions.
 void select_records(TableTree& table, std::string_view text) {
     ParsedPtr& function = table->Cast<TableFunctionRef>().function;
     auto& call = function->Cast<FunctionExpression>();
@@ -102,7 +103,7 @@ void select_records(TableTree& table, std::string_view text) {
         builtins::declared_types_at(text, at.IsValid() ? at.GetIndex() : text.size());
     if (types.empty() || types.size() != table->column_name_alias.size() ||
         std::ranges::any_of(types, &std::string_view::empty))
-        raise({.sqlstate = "42601",
+        raise({.sqlstate = sqlstate::kSyntaxError,
                .message = "a column definition list is required for functions returning \"record\"",
                .hint = "Write " + call.function_name + "(...) AS t(a int, b text)."},
               at);
@@ -110,7 +111,9 @@ void select_records(TableTree& table, std::string_view text) {
     for (std::size_t i = 0; i < types.size(); ++i) {
         auto parsed = duckdb::Parser::ParseExpressionList("NULL::" + std::string(types[i]));
         if (parsed.size() != 1 || parsed[0]->GetExpressionClass() != ExpressionClass::CAST)
-            raise({.sqlstate = "42601", .message = std::string(types[i]) + " is no type"}, at);
+            raise({.sqlstate = sqlstate::kSyntaxError,
+                   .message = std::string(types[i]) + " is not a valid type"},
+                  at);
         ParsedPtr model = parsed[0]->Copy();
         parsed[0]->Cast<duckdb::CastExpression>().child = make_call(
             builtin_name("json_record_field"), column_reference(kRow),
@@ -156,7 +159,7 @@ BoundPtr bind_integer_list(duckdb::FunctionBindExpressionInput& input) {
         LogicalType::LIST(LogicalType::INTEGER));
 }
 
-/// Adds a copy of each BIGINT overload that takes INTEGER, and is changed by `adapt`.
+/// Adds an INTEGER copy of each BIGINT overload, modified by `adapt`.
 template <class Overloads, class Adapt>
 void add_integer_overloads(Overloads& overloads, const Adapt& adapt) {
     for (auto function : Overloads(overloads).functions) {
@@ -177,7 +180,7 @@ void add_integer_series(duckdb::ClientContext& context) {
     });
 }
 
-Place place_within(const duckdb::ParsedExpression& expression, Place place) {
+Place child_context(const duckdb::ParsedExpression& expression, Place place) {
     const ExpressionClass kind = expression.GetExpressionClass();
     if (place == Place::kFilter)
         return kind == ExpressionClass::CONJUNCTION ? place : Place::kElsewhere;
@@ -187,7 +190,7 @@ Place place_within(const duckdb::ParsedExpression& expression, Place place) {
                    ? Place::kElsewhere
                    : place;
     if (kind != ExpressionClass::FUNCTION) return Place::kElsewhere;
-    // DuckDB's functions for lists take a series as one.
+    // As an argument of DuckDB's list functions, a series remains a list.
     constexpr std::array kOfLists = {"len",   "length", "unnest", "flatten",  "contains",
                                      "apply", "filter", "reduce", "aggregate"};
     const std::string& name = expression.Cast<FunctionExpression>().function_name;
@@ -198,7 +201,7 @@ Place place_within(const duckdb::ParsedExpression& expression, Place place) {
     return takes_list ? Place::kElsewhere : place;
 }
 
-bool spread_set(ParsedPtr& expression, Place place, std::string_view text) {
+bool unnest_set_function(ParsedPtr& expression, Place place, std::string_view text) {
     FunctionExpression* const call = as_postgres_call(*expression, text);
     if (call == nullptr) return false;
     const std::string name = call->function_name;
@@ -221,7 +224,7 @@ bool translate_table_function(TableTree& table, std::string_view text) {
         return false;
     }
     const bool is_scalar =
-        find_set(name) == nullptr && (find_builtin(name) != nullptr || has_formula(name));
+        find_set(name) == nullptr && (find_builtin(name) != nullptr || has_sql_expansion(name));
     if (!is_scalar && !is_set(*call) && !builtins::makes_records(name)) return false;
     if (table->alias.empty()) table->alias = name;
     if (builtins::makes_records(name)) {

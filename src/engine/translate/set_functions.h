@@ -1,5 +1,5 @@
-/// Functions that return sets of rows, where PostgreSQL allows them (PostgreSQL 15 §7.2.1.4,
-/// §38.5.9). Here they return lists, and `unnest` makes the rows.
+/// Set-returning functions, wherever PostgreSQL allows them (PostgreSQL 15 §7.2.1.4, §38.5.9). They
+/// are implemented as functions that return lists, which `unnest` expands to rows.
 #pragma once
 
 #include <cstdint>
@@ -9,23 +9,23 @@
 
 namespace dlog::duck {
 
-/// Makes generate_series() of INTEGER arguments return INTEGER. Within a transaction.
+/// Makes generate_series() return INTEGER for INTEGER arguments. Needs a transaction.
 void add_integer_series(duckdb::ClientContext& context);
 
-/// Where an expression stands. Only among the outputs of a SELECT does a set give rows. Elsewhere
-/// generate_series() is DuckDB's list, and regexp_matches() its condition.
-/// In a filter, NULL has the same effect as FALSE.
+/// The context of an expression. A set expands to rows only in the select list. Elsewhere,
+/// generate_series() returns a list and regexp_matches() a boolean, as in DuckDB. In a filter, NULL
+/// has the same effect as FALSE.
 enum class Place : std::uint8_t { kOutput, kFilter, kElsewhere };
 
-/// The place of the parts of an expression.
-Place place_within(const duckdb::ParsedExpression& expression, Place place);
+/// Returns the context for the children of an expression.
+Place child_context(const duckdb::ParsedExpression& expression, Place place);
 
-/// Puts `unnest` around a function that returns a set. Returns false for any other expression.
+/// Wraps a call of a set-returning function in `unnest`. Returns false for any other expression.
 /// `text` is the user's statement.
-bool spread_set(ParsedPtr& expression, Place place, std::string_view text);
+bool unnest_set_function(ParsedPtr& expression, Place place, std::string_view text);
 
-/// Translates a function behind FROM. In `FROM generate_series(1, 3) AS i`, the column is named `i`
-/// too. Returns true if the column is named `value`, and the alias is to stand for it.
+/// Translates a function in FROM. In `FROM generate_series(1, 3) AS i`, the column is also named
+/// `i`. Returns true if the column is named `value` and the table alias should refer to it.
 bool translate_table_function(duckdb::unique_ptr<duckdb::TableRef>& table, std::string_view text);
 
 }  // namespace dlog::duck

@@ -1,4 +1,4 @@
-/// Statements with the answers of PostgreSQL 15.
+/// The expected results are PostgreSQL 15's.
 #include <doctest/doctest.h>
 
 #include "instance/testing_session.h"

@@ -3,12 +3,12 @@
 #include <algorithm>
 
 #include <duckdb/catalog/catalog_entry/type_catalog_entry.hpp>
-#include <duckdb/parser/parsed_data/pragma_info.hpp>
 #include <duckdb/parser/statement/alter_statement.hpp>
 #include <duckdb/parser/statement/multi_statement.hpp>
 
-#include "translate/allow_list.h"
+#include "base/sqlstate.h"
 #include "duck/errors.h"
+#include "translate/allow_list.h"
 #include "types/numeric.h"
 #include "types/postgres_types.h"
 
@@ -24,8 +24,8 @@ void check_setting(duckdb::SetStatement& set) {
     if (set.scope == duckdb::SetScope::VARIABLE) return;
     if (set.scope == duckdb::SetScope::GLOBAL) forbid("SET GLOBAL");
     if (!is_listed(kSettings, StringUtil::Lower(set.name)))
-        raise({.sqlstate = "42704",
-               .message = "unrecognized configuration parameter \"" + set.name + '"'});
+        raise(sqlstate::kUndefinedObject,
+              "unrecognized configuration parameter \"" + set.name + '"');
     set.scope = duckdb::SetScope::SESSION;
 }
 
@@ -54,7 +54,7 @@ void check_altered(const duckdb::AlterInfo& info) {
             return;
         case AlterType::SET_COMMENT:
         case AlterType::SET_COLUMN_COMMENT:
-            refuse("COMMENT ON is possible only as a statement by itself");
+            reject("COMMENT ON is supported only as a standalone statement");
         case AlterType::ALTER_DATABASE:
             forbid("ALTER DATABASE");
         case AlterType::CHANGE_OWNERSHIP:
@@ -63,25 +63,25 @@ void check_altered(const duckdb::AlterInfo& info) {
         case AlterType::INVALID:
             break;
     }
-    forbid("this ALTER");
+    forbid("this form of ALTER");
 }
 
-/// EXPLAIN ANALYZE runs the statement, and only a `TransactionBlock` may begin or end one.
+/// EXPLAIN ANALYZE runs the statement, and only `TransactionBlock` may begin or end a transaction.
 void check_explained(duckdb::SQLStatement& statement) {
     if (statement.type == StatementType::TRANSACTION_STATEMENT)
-        refuse("BEGIN, COMMIT and ROLLBACK cannot be explained");
+        reject("BEGIN, COMMIT and ROLLBACK cannot be explained");
     check_kind(statement);
 }
 
-/// DuckDB makes several statements of some.
-[[noreturn]] void refuse_several(const duckdb::MultiStatement& statement) {
+/// DuckDB expands some statements into several.
+[[noreturn]] void reject_several(const duckdb::MultiStatement& statement) {
     const bool is_alter = std::ranges::any_of(statement.statements, [](const auto& each) {
         return each->type == StatementType::ALTER_STATEMENT;
     });
     if (is_alter)
-        refuse("a column that is added cannot have a default that differs between rows",
+        reject("an added column cannot have a default that differs between rows",
                "Add the column without DEFAULT, then UPDATE the rows.");
-    refuse("PIVOT is possible only with the values named",
+    reject("PIVOT requires an explicit IN list of values",
            "PIVOT t ON column IN ('a', 'b') USING sum(x)");
 }
 
@@ -100,7 +100,7 @@ bool is_allowed(const duckdb::CatalogEntry& function) {
 
 }  // namespace
 
-/// Without a default: the compiler names the kinds that a new DuckDB brings.
+/// The switch has no default, so the compiler reports statement types that a new DuckDB adds.
 void check_kind(duckdb::SQLStatement& statement) {
     switch (statement.type) {
         case StatementType::SELECT_STATEMENT:
@@ -130,12 +130,11 @@ void check_kind(duckdb::SQLStatement& statement) {
         case StatementType::PREPARE_STATEMENT:
             return check_kind(*statement.Cast<duckdb::PrepareStatement>().statement);
         case StatementType::MULTI_STATEMENT:
-            refuse_several(statement.Cast<duckdb::MultiStatement>());
+            reject_several(statement.Cast<duckdb::MultiStatement>());
         case StatementType::COPY_STATEMENT:
-            forbid(
-                "COPY with a file of the server",
-                "COPY ... TO STDOUT and COPY ... FROM STDIN exchange rows with the client, which "
-                "can have files.");
+            forbid("COPY with a server-side file",
+                   "Use COPY ... TO STDOUT or COPY ... FROM STDIN to transfer rows through the "
+                   "client.");
         case StatementType::ANALYZE_STATEMENT:
         case StatementType::ATTACH_STATEMENT:
         case StatementType::COPY_DATABASE_STATEMENT:
@@ -158,16 +157,16 @@ void check_kind(duckdb::SQLStatement& statement) {
 void define_types(duckdb::ClientContext& context, const std::string& catalog) {
     context.RunFunctionInTransaction([&] {
         define_numeric(context, catalog);
-        allow_precisions(context, catalog);
+        allow_time_precisions(context, catalog);
         duckdb::Catalog::GetEntry<duckdb::TypeCatalogEntry>(context, catalog, DEFAULT_SCHEMA,
                                                             "variant")
             .bind_function = [](duckdb::BindLogicalTypeInput&) -> duckdb::LogicalType {
-            refuse("there is no type VARIANT", "JSON holds any value.");
+            reject("type VARIANT is not supported", "Use JSON, which can hold any value.");
         };
     });
 }
 
-void remove_other_functions(duckdb::DatabaseInstance& database) {
+void drop_denied_functions(duckdb::DatabaseInstance& database) {
     duckdb::DBConfig::GetConfig(database).replacement_scans.clear();
     duckdb::Connection connection(database);
     auto& context = *connection.context;
@@ -183,7 +182,7 @@ void remove_other_functions(duckdb::DatabaseInstance& database) {
             drop.name = function.name;
             drop.allow_drop_internal = true;
         };
-        // Scalar functions, aggregates and macros are one set.
+        // Scalar functions, aggregates and macros share one catalog set.
         for (auto& schema : catalog.GetSchemas(context))
             for (const auto type :
                  {CatalogType::SCALAR_FUNCTION_ENTRY, CatalogType::TABLE_FUNCTION_ENTRY,

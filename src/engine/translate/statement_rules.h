@@ -1,5 +1,5 @@
-/// Which kinds of statements sessions have, and which functions: those that read the log, change it
-/// as their user may, and keep entries of the session's own. `plan_privileges` judges what they touch.
+/// Restricts sessions to the statements and functions that read the log, change it with the user's
+/// privileges, or manage session-local objects. `plan_privileges` checks the objects they access.
 #pragma once
 
 #include <string>
@@ -8,17 +8,16 @@
 
 namespace dlog::duck {
 
-/// Throws 42501, 42704 or 0A000 unless sessions have this kind of statement. A SET becomes one of
-/// the session alone: DuckDB would change some settings for all.
+/// Throws 42501, 42704 or 0A000 unless this kind of statement is allowed. Forces SET to session
+/// scope, because DuckDB would apply some settings globally.
 void check_kind(duckdb::SQLStatement& statement);
 
-/// Gives the names of types their meaning in one of DuckDB's catalogs, each of which has its own.
-/// Each session needs it for TEMP_CATALOG. NUMERIC is as in
-/// `numeric.h`. VARIANT is refused: to make one of JSON, DuckDB calls itself for each level, until
-/// the stack is full and the process ends.
+/// Redefines type names in one DuckDB catalog; each catalog has its own. Every session must call it
+/// for TEMP_CATALOG. NUMERIC is defined as in `numeric.h`. VARIANT is rejected: DuckDB converts
+/// JSON to it recursively, so deep nesting would overflow the stack and crash the process.
 void define_types(duckdb::ClientContext& context, const std::string& catalog);
 
-/// Leaves DuckDB the functions of `allow_list.h`, and nothing that finds files by their names.
-void remove_other_functions(duckdb::DatabaseInstance& database);
+/// Drops all functions that are not in `allow_list.h`, and the replacement scans that read files.
+void drop_denied_functions(duckdb::DatabaseInstance& database);
 
 }  // namespace dlog::duck

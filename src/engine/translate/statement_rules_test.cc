@@ -10,7 +10,7 @@ namespace {
 
 using SqlTexts = std::vector<std::string>;
 
-/// A log whose user may know nothing of some names, whether topics have them or not.
+/// A log that hides from its user whether certain topics exist.
 class GuardedLog : public TestingLog {
   public:
     void hide(const std::string& name) { hidden_.insert(name); }
@@ -185,7 +185,7 @@ TEST_CASE("the engine's own SQL means the same whatever a session has defined") 
         const auto answer = sql.run(text);
         REQUIRE_MESSAGE(answer.error, text);
         CHECK_MESSAGE(answer.error->sqlstate.starts_with("42"), answer.text());
-        CHECK_MESSAGE(answer.error->message.starts_with("the server has \""), answer.text());
+        CHECK_MESSAGE(answer.error->message.starts_with("a built-in object"), answer.text());
     }
     CHECK(sql("CREATE TEMP MACRO twice(a) AS 2 * a") == "");
     CHECK(sql("SELECT twice(n) FROM open") == "2\n");
@@ -244,12 +244,12 @@ TEST_CASE("what is refused says what to do instead") {
         return answer.error->message + " / " + answer.error->hint;
     };
     for (const auto& [text, words] :
-         {std::pair("CREATE VIEW big WITH (security_barrier) AS FROM open", "no options"),
+         {std::pair("CREATE VIEW big WITH (security_barrier) AS FROM open", "view options"),
           std::pair("PIVOT open ON n USING count(*)", "IN ('a', 'b')"),
           std::pair("SELECT * FROM read_parquet('x.parquet')", "COPY ... FROM STDIN"),
           std::pair("SELECT * FROM 'x.parquet'", "does not exist"),
           std::pair("CREATE INDEX i ON open (_offset)", "need no index"),
-          std::pair("CREATE TABLE a (a BIGINT DEFAULT (SELECT 1))", "nothing but its row"),
+          std::pair("CREATE TABLE a (a BIGINT DEFAULT (SELECT 1))", "only its row"),
           std::pair("COPY open TO 'open.csv'", "TO STDOUT"),
           std::pair("SELECT * FROM sparql('nope', 'SELECT ?a {?a ?b ?c}')", "CREATE FACTS nope")}) {
         const std::string said = hint(text);

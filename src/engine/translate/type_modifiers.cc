@@ -8,15 +8,19 @@
 #include <duckdb/parser/expression/type_expression.hpp>
 
 #include "base/ascii.h"
+#include "base/sql_lexer.h"
 #include "base/sql_reader.h"
+#include "base/sqlstate.h"
 #include "base/utf8.h"
 #include "ddl/column_types.h"
-#include "functions/builtin.h"
-#include "types/json_values.h"
 #include "duck/memory_limit.h"
-#include "translate/postgres_calls.h"
 #include "duck/vectors.h"
+#include "functions/builtin.h"
 #include "pgtypes/calendar.h"
+#include "pgtypes/fields.h"
+#include "translate/postgres_calls.h"
+#include "types/json_values.h"
+#include "types/postgres_text.h"
 
 namespace dlog::duck {
 namespace {
@@ -26,7 +30,7 @@ using duckdb::Value;
 
 std::size_t length_modifier(std::int64_t modifier) {
     if (modifier < 1)
-        raise({.sqlstate = "22023", .message = "the length of a type must be at least 1"});
+        raise(sqlstate::kInvalidParameterValue, "the length of a type must be at least 1");
     return static_cast<std::size_t>(modifier);
 }
 
@@ -46,7 +50,7 @@ Value fitted_bits(const Value& value, const Call& call) {
 }
 
 Value fit_bits(Call& call) {
-    expect_room_for_value(length_modifier(call.integer(1)));
+    check_value_size(length_modifier(call.integer(1)));
     return fitted_bits(call.value(0), call);
 }
 
@@ -55,7 +59,7 @@ Value fit_bit_array(Call& call) {
     if (array.type().id() != LogicalTypeId::LIST)
         array = array.CastAs(call.context(), call.result_type());
     duckdb::vector<Value> elements = duckdb::ListValue::GetChildren(array);
-    expect_room_for_value(elements.size() * length_modifier(call.integer(1)));
+    check_value_size(elements.size() * length_modifier(call.integer(1)));
     for (Value& element : elements) element = fitted_bits(element, call);
     return call.list(std::move(elements));
 }
@@ -74,12 +78,12 @@ void check_bit_lengths(duckdb::Vector& flat, std::size_t count, std::size_t leng
         const std::size_t given =
             duckdb::Bit::BitLength(duckdb::FlatVector::GetData<duckdb::string_t>(flat)[row]);
         if (is_varying && given > length)
-            raise({.sqlstate = "22001",
-                   .message = "bit string too long for type bit varying" + modifier});
+            raise(sqlstate::kStringDataRightTruncation,
+                  "bit string too long for type bit varying" + modifier);
         if (!is_varying && given != length)
-            raise({.sqlstate = "22026",
-                   .message = "bit string length " + std::to_string(given) +
-                              " does not match type bit" + modifier});
+            raise(sqlstate::kStringDataLengthMismatch, "bit string length " +
+                                                           std::to_string(given) +
+                                                           " does not match type bit" + modifier);
     }
 }
 
@@ -89,7 +93,7 @@ Value first_byte(Call& call) {
     std::int64_t byte = call.type(0).IsIntegral() ? call.integer(0) : text.empty() ? 0 : text[0];
     if (text.size() == 4 && text[0] == '\\' && text.find_first_not_of("01234567", 1) == text.npos)
         byte = std::stoi(std::string(text.substr(1)), nullptr, 8);
-    if (byte < 0 || byte > 127) refuse(R"(the type "char" has only ASCII)", "Cast to char(1).");
+    if (byte < 0 || byte > 127) reject(R"(the type "char" has only ASCII)", "Cast to char(1).");
     return Value(std::string(byte == 0 ? 0 : 1, static_cast<char>(byte)));
 }
 
@@ -100,7 +104,7 @@ void change_cells(duckdb::Vector& flat, std::size_t count, const Change& change)
         if (!duckdb::FlatVector::IsNull(flat, row)) cells[row] = change(cells[row]);
 }
 
-/// `change` gets the vector that owns the text too. Lists have their elements changed.
+/// Applies `change` to each string, including list elements. It also receives the owning vector.
 template <class Change>
 void change_texts(duckdb::Vector& flat, std::size_t count, const Change& change) {
     if (flat.GetType().id() == LogicalTypeId::LIST)
@@ -121,7 +125,7 @@ void copy_padded(const duckdb::Vector& source, duckdb::Vector& result, std::size
     change_texts(result, count, [&](std::string_view text, duckdb::Vector& owner) {
         const std::size_t missing = length - std::min(length, count_characters(text));
         if (missing == 0) return text;
-        expect_room_for_value(missing);
+        check_value_size(missing);
         padded = duckdb::StringVector::EmptyString(owner, text.size() + missing);
         std::fill_n(std::ranges::copy(text, padded.GetDataWriteable()).out, missing, ' ');
         return std::string_view(padded.GetData(), padded.GetSize());
@@ -138,7 +142,7 @@ void fit_cells(duckdb::Vector& flat, std::size_t count, std::int64_t modifier) {
                              duckdb::ListVector::GetListSize(flat), modifier);
         case LogicalTypeId::VARCHAR:
             return change_texts(flat, count, [&](std::string_view text, duckdb::Vector& /*owner*/) {
-                return text.substr(0, place_of_character(text, length_modifier(modifier)));
+                return text.substr(0, character_position(text, length_modifier(modifier)));
             });
         case LogicalTypeId::TIMESTAMP:
         case LogicalTypeId::TIMESTAMP_TZ:
@@ -164,7 +168,7 @@ void fit_cells(duckdb::Vector& flat, std::size_t count, std::int64_t modifier) {
     }
 }
 
-/// Runs `kCopy` on the first argument. The others are constants.
+/// Runs `kCopy` on the first argument. The other arguments are constants.
 template <void (*kCopy)(const duckdb::Vector&, duckdb::Vector&, std::size_t, const Call&)>
 void copy_chunk(duckdb::DataChunk& input, duckdb::ExpressionState& state, duckdb::Vector& result) {
     if (input.size() == 0) return;
@@ -252,7 +256,7 @@ constexpr Builtin kModifierBuiltins[] = {
     {kPadFunction, "array int -> array", nullptr, 0, nullptr, copy_chunk<run_pad>},
 };
 
-/// Returns the type within all brackets, whose number it adds to `dimension_count`. May be null.
+/// Returns the innermost element type, or null. Adds the array dimensions to `dimension_count`.
 const duckdb::TypeExpression* written_element_type(const duckdb::ParsedExpression& written,
                                                    std::size_t& dimension_count) {
     if (written.GetExpressionClass() != duckdb::ExpressionClass::TYPE) return nullptr;
@@ -262,12 +266,12 @@ const duckdb::TypeExpression* written_element_type(const duckdb::ParsedExpressio
     return written_element_type(*type.GetChildren()[0], ++dimension_count);
 }
 
-/// The target type of a cast, without its brackets.
+/// The target type of a cast. For an array, this describes the element type.
 struct CastTarget {
-    std::string name;  ///< DuckDB's, in lower case
+    std::string name;  ///< DuckDB's name, in lowercase
     std::size_t dimension_count = 0;
     std::optional<Value> modifier = {};
-    /// The user's text from the type's name on: the parser calls all text types VARCHAR.
+    /// The user's SQL from the type name onward, since the parser maps all string types to VARCHAR.
     std::string_view written = {};
 
     [[nodiscard]] bool is_written_as(std::string_view word) const {
@@ -295,7 +299,8 @@ std::optional<CastTarget> cast_target(const duckdb::CastExpression& cast, std::s
     if (type == nullptr) return std::nullopt;
     target.name = lower_ascii(type->GetTypeName());
     target.written = text_from(type->GetQueryLocation(), text);
-    // A qualified name has no location.
+    // A schema-qualified type name has no location in the parse tree, so find it from the cast's
+    // location.
     constexpr std::string_view kQualified = "::pg_catalog.";
     if (const auto rest = text_from(cast.GetQueryLocation(), text); rest.starts_with(kQualified))
         target.written = rest.substr(kQualified.size());
@@ -333,7 +338,8 @@ bool translate_text_cast(duckdb::CastExpression& cast, const CastTarget& target)
         return false;
     }
     if (!target.modifier && !target.is_padded() && !is_byte) {
-        // Trailing spaces of an untyped literal would not count against a `char(n)`.
+        // A literal with trailing spaces must keep its cast: left untyped, it would be trimmed when
+        // compared with a `char(n)`.
         if (target.dimension_count > 0 || is_parameter || (is_constant && !literal.ends_with(' ')))
             return false;
         wrap_operand(cast, "nested_text", Value(target.is_written_as("text") ? "TEXT" : "VARCHAR"));
@@ -349,7 +355,7 @@ bool translate_text_cast(duckdb::CastExpression& cast, const CastTarget& target)
 
 void translate_bit_cast(duckdb::CastExpression& cast, const CastTarget& target) {
     if (target.dimension_count > 1)
-        refuse("a cast to bit(n) with several dimensions is not supported", "Cast to varbit[][].");
+        reject("a cast to bit(n) with several dimensions is not supported", "Cast to varbit[][].");
     if (cast.try_cast || is_operand(cast, duckdb::ExpressionClass::PARAMETER))
         cast_operand(cast, cast.cast_type);
     wrap_operand(cast, target.dimension_count == 0 ? kModifierFunction : "fit_bit_array",
@@ -357,12 +363,12 @@ void translate_bit_cast(duckdb::CastExpression& cast, const CastTarget& target) 
 }
 
 void translate_time_cast(duckdb::CastExpression& cast, const CastTarget& target) {
-    // The grammar makes a modifier of the fields in INTERVAL DAY.
+    // The grammar turns the fields in INTERVAL DAY into a modifier.
     SqlReader reader(target.written);
     if (target.name == "interval" && reader.take({"interval"}) && !reader.take_sign('('))
-        refuse("a cast to INTERVAL with fields is not supported", "Use date_trunc().");
+        reject("a cast to INTERVAL with fields is not supported", "Use date_trunc().");
     if (target.modifier->GetValue<double>() >= builtins::kMicrosDigits) return;
-    // DuckDB's TIMESTAMP(p) would round once before.
+    // Cast to plain TIMESTAMP, because DuckDB's TIMESTAMP(p) would cause double rounding.
     duckdb::LogicalType exact = LogicalTypeId::TIMESTAMP;
     for (std::size_t i = 0; i < target.dimension_count; ++i)
         exact = duckdb::LogicalType::LIST(exact);
@@ -408,11 +414,11 @@ void copy_fitted(const duckdb::Vector& source, duckdb::Vector& result, std::size
     change_texts(result, count, [&](std::string_view text, duckdb::Vector& /*owner*/) {
         if (is_padded) text = without_padding(text);
         if (text.size() <= length) return text;
-        const std::size_t end = place_of_character(text, length);
+        const std::size_t end = character_position(text, length);
         if (without_padding(text).size() > end)
-            raise({.sqlstate = "22001",
-                   .message = std::string("value too long for type character") +
-                              (is_padded ? "(" : " varying(") + std::to_string(length) + ')'});
+            raise(sqlstate::kStringDataRightTruncation,
+                  std::string("value too long for type character") +
+                      (is_padded ? "(" : " varying(") + std::to_string(length) + ')');
         return text.substr(0, end);
     });
 }
@@ -430,6 +436,40 @@ void pad_columns(duckdb::DataChunk& rows, std::span<const std::size_t> lengths) 
         copy_padded(rows.data[i], padded, rows.size(), lengths[i]);
         rows.data[i].Reference(padded);
     }
+}
+
+DeclaredType parse_declared_type(std::string_view text) {
+    SqlLexer lexer(text);
+    const SqlToken word = lexer.next();
+    SqlToken next = lexer.next();
+    const bool is_varying = next.is("varying");
+    if (is_varying) next = lexer.next();
+    DeclaredType declared;
+    std::string name = word.value();
+    if (word.is("char") || word.is("character")) name = is_varying ? "varchar" : "bpchar";
+    if (word.is("bit") && is_varying) name = "varbit";
+    if (word.is("decimal") || word.is("dec")) name = "numeric";
+    // A CHAR column has unlimited length. In a cast, CHAR means CHAR(1), which is visible in the
+    // plan.
+    if (word.is("bit") && !is_varying) declared.first = 1;
+    const auto take_number = [&] {
+        const auto number = pgtypes::number_in<std::uint32_t>(lexer.next().text).value_or(0);
+        next = lexer.next();
+        return static_cast<std::int32_t>(std::min(number, 1U << 24));
+    };
+    if (next.is_sign('(')) {
+        declared.first = take_number();
+        if (next.is_sign(',')) declared.second = take_number();
+        next = lexer.next();
+    }
+    if ((word.is("time") || word.is("timestamp")) && next.is("with")) name += "tz";
+    declared.type = pgtypes::find_type(name);
+    return declared;
+}
+
+std::string_view postgres_name(std::string_view declared) {
+    const pgtypes::PgType* const type = parse_declared_type(declared).type;
+    return type == nullptr ? std::string_view() : type->name;
 }
 
 }  // namespace dlog::duck

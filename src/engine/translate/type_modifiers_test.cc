@@ -98,6 +98,7 @@ TEST_CASE("a query that would lose the padding of a result is rejected") {
              "SELECT coalesce(c, d) FROM t GROUP BY ROLLUP (coalesce(c, d))",
              "SELECT lag(coalesce(c, d)) OVER () FROM t",
              "SELECT mode(coalesce(c, d)) FROM t",
+             "SELECT row(max(coalesce(c, d), 2)) FROM t",
              "SELECT ((w).r).c = 'a ' FROM (SELECT u AS w FROM (SELECT t AS r FROM t) u) v",
              "SELECT to_json(r) FROM (SELECT row(c) AS r FROM t UNION SELECT row(d) FROM t) u",
              "SELECT to_json(r), count(*) OVER (PARTITION BY r) FROM (SELECT t AS r FROM t) u",

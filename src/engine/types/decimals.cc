@@ -10,14 +10,15 @@
 #include <duckdb/common/vector_operations/unary_executor.hpp>
 #include <duckdb/function/cast/cast_function_set.hpp>
 
-#include "functions/builtin_signature.h"
+#include "base/ascii.h"
+#include "base/sqlstate.h"
 #include "duck/errors.h"
-#include "functions/float_errors.h"
+#include "duck/scaled_integers.h"
+#include "duck/vectors.h"
 #include "types/jsonb_type.h"
 #include "types/literals.h"
 #include "types/numeric.h"
-#include "duck/vectors.h"
-#include "duck/scaled_integers.h"
+#include "types/type_names.h"
 
 namespace dlog::duck {
 namespace {
@@ -30,10 +31,10 @@ using duckdb::Vector;
 constexpr std::string_view kSpaces = " \t\n\v\f\r";
 
 bool are_digits(std::string_view text) {
-    return std::ranges::all_of(text, [](char c) { return c >= '0' && c <= '9'; });
+    return std::ranges::all_of(text, is_digit);
 }
 
-/// PostgreSQL's float8_numeric and float4_numeric write the digits that the type is sure to have.
+/// Like PostgreSQL's float8_numeric and float4_numeric, prints only the type's guaranteed digits.
 template <class T>
 void write_floats(Vector& numbers, Vector& texts, idx_t count) {
     duckdb::UnifiedVectorFormat cells;
@@ -53,8 +54,7 @@ void write_floats(Vector& numbers, Vector& texts, idx_t count) {
     }
 }
 
-/// Writes the values as texts that DuckDB casts to DECIMAL without a loss that PostgreSQL would not
-/// have.
+/// Prints the values as strings, from which DuckDB's DECIMAL cast is as precise as PostgreSQL's.
 void write_numbers(Vector& source, Vector& texts, idx_t count) {
     if (source.GetType().id() == LogicalTypeId::DOUBLE)
         return write_floats<double>(source, texts, count);
@@ -74,11 +74,11 @@ bool cast_to_decimal(Vector& source, Vector& result, idx_t count,
     for (idx_t row = 0; row < count; ++row) {
         const auto text = cells.at(row);
         const std::string number = text ? without_exponent(*text) : "";
-        // The digits of a floating-point number are not what somebody wrote.
+        // A floating-point source is already inexact, so it may be rounded.
         const bool is_lost =
             is_exact && !source.GetType().IsFloating() && text && has_too_many_decimals(number);
-        // TRY_CAST gives NULL for it.
-        if (is_lost && parameters.error_message == nullptr) refuse_decimals(number);
+        // A cast throws, and TRY_CAST returns NULL.
+        if (is_lost && parameters.error_message == nullptr) reject_decimals(number);
         if (is_lost) *parameters.error_message = "too many decimal places for NUMERIC";
         is_good = is_good && !is_lost;
         if (text && !is_lost)
@@ -150,14 +150,14 @@ bool cast_text_to_float(Vector& source, Vector& result, idx_t count,
                 duckdb::UnifiedVectorFormat::GetData<Float>(cells)[cells.sel->get_index(row)]))
             continue;
         if (const auto text = texts.at(row); text && text->find_first_of("iI") == text->npos)
-            raise({.sqlstate = "22003",
-                   .message = '"' + std::string(*text) + "\" is out of range for type " +
-                              postgres_name(result.GetType())});
+            raise(sqlstate::kNumericValueOutOfRange, '"' + std::string(*text) +
+                                                         "\" is out of range for type " +
+                                                         postgres_name(result.GetType()));
     }
     return fits;
 }
 
-/// Returns null where DuckDB's own cast is right.
+/// Returns null where DuckDB's own cast is correct.
 duckdb::BoundCastInfo bind_number_cast(duckdb::BindCastInput& /*input*/, const LogicalType& from,
                                        const LogicalType& to) {
     if (to.IsFloating() && from.id() == LogicalTypeId::VARCHAR)
@@ -173,8 +173,8 @@ duckdb::BoundCastInfo bind_number_cast(duckdb::BindCastInput& /*input*/, const L
 }  // namespace
 
 std::string without_exponent(std::string_view text) {
-    // The greatest DOUBLE has 309 digits.
-    constexpr int kExponentMost = 1000;
+    // The largest DOUBLE has 309 digits.
+    constexpr int kExponentMax = 1000;
     const std::size_t mark = text.find_first_of("eE");
     if (mark == std::string_view::npos) return std::string(text);
     const std::size_t start = std::min(text.find_first_not_of(kSpaces), mark);
@@ -190,10 +190,10 @@ std::string without_exponent(std::string_view text) {
     std::string digits(mantissa.substr(0, point));
     digits += mantissa.substr(std::min(point + 1, mantissa.size()));
     const bool is_number = failed == std::errc() && end == power.data() + power.size() &&
-                           exponent >= -kExponentMost && exponent <= kExponentMost &&
+                           exponent >= -kExponentMax && exponent <= kExponentMax &&
                            !digits.empty() && are_digits(digits);
     if (!is_number) return std::string(text);
-    // At least one digit stands before the point.
+    // Keep at least one digit before the decimal point.
     int whole = static_cast<int>(point) + exponent;
     if (whole < 1) digits.insert(0, static_cast<std::size_t>(1 - whole), '0');
     whole = std::max(whole, 1);
@@ -213,10 +213,10 @@ std::optional<duckdb::Value> decimal_of(std::string_view text) {
     if (whole.size() + fraction.size() == 0 || !are_digits(whole) || !are_digits(fraction))
         return std::nullopt;
     whole.remove_prefix(std::min(whole.find_first_not_of('0'), whole.size()));
-    constexpr std::size_t kDigitsMost = duckdb::Decimal::MAX_WIDTH_DECIMAL;
-    if (whole.size() + fraction.size() > kDigitsMost) return std::nullopt;
+    constexpr std::size_t kDigitsMax = duckdb::Decimal::MAX_WIDTH_DECIMAL;
+    if (whole.size() + fraction.size() > kDigitsMax) return std::nullopt;
     const std::size_t width =
-        std::min(std::max<std::size_t>(whole.size(), 1) + fraction.size(), kDigitsMost);
+        std::min(std::max<std::size_t>(whole.size(), 1) + fraction.size(), kDigitsMax);
     const auto type = LogicalType::DECIMAL(static_cast<std::uint8_t>(width),
                                            static_cast<std::uint8_t>(fraction.size()));
     duckdb::Value value;

@@ -8,10 +8,10 @@
 #include "base/json_text.h"
 #include "builtins/json_parts.h"
 #include "duck/errors.h"
+#include "duck/vectors.h"
 #include "types/json_values.h"
 #include "types/jsonb_type.h"
 #include "types/numeric.h"
-#include "duck/vectors.h"
 
 namespace dlog::duck {
 namespace {
@@ -21,7 +21,7 @@ using duckdb::LogicalType;
 using duckdb::LogicalTypeId;
 using duckdb::UnifiedVectorFormat;
 
-/// A JSON number of more digits would lose some in most readers.
+/// Most JSON parsers would lose precision on a number with more digits.
 constexpr std::size_t kExactDigits = 15;
 
 template <class T>
@@ -60,7 +60,7 @@ bool contains_json_type(const LogicalType& type) {
     return duckdb::TypeVisitor::Contains(type, [](const auto& part) { return part.IsJSONType(); });
 }
 
-/// Copies `json`, and replaces the strings at which `type` has JSON by the documents they contain.
+/// Copies `json`. Wherever `type` has JSON, replaces the string with the document that it contains.
 void append_unwrapped(std::string_view json, const LogicalType& type, std::string& to) {
     if (json == "null" || !contains_json_type(type)) {
         to += json;
@@ -68,8 +68,8 @@ void append_unwrapped(std::string_view json, const LogicalType& type, std::strin
         const std::string document = builtins::string_in(json);
         expect_valid_json(document);
         if (builtins::kind_of(document) == builtins::JsonKind::kNull)
-            refuse("the json value null cannot be stored within an array or a STRUCT",
-                   "It would be read as SQL's NULL. Use jsonb, which keeps the two apart.");
+            reject("the json value null cannot be stored within an array or a STRUCT",
+                   "It would be read back as SQL NULL. Use jsonb, which distinguishes the two.");
         to += document;
     } else {
         to += json.front();
@@ -196,7 +196,8 @@ void JsonColumn::write(idx_t row, std::string& to) const {
 }
 
 void JsonColumn::write_float(std::string_view text, std::string& to) {
-    // As in answers. DuckDB writes "nan", "-nan", "inf" and "-inf"; no number has an n.
+    // Same spelling as in query results. DuckDB prints "nan", "-nan", "inf" and "-inf"; no finite
+    // number contains an n.
     if (text.ends_with("nan"))
         to += "\"NaN\"";
     else if (text.contains('n'))
@@ -206,10 +207,10 @@ void JsonColumn::write_float(std::string_view text, std::string& to) {
 }
 
 void JsonColumn::write_decimal(std::string_view text, std::string& to) const {
-    if (is_numeric_) text = without_zeros(text);
+    if (is_numeric_) text = trim_fraction_zeros(text);
     if (text.size() > kExactDigits) return append_json_string(to, text);
-    if (lacks_zero(text))
-        to += with_zero(text);
+    if (lacks_leading_zero(text))
+        to += with_leading_zero(text);
     else
         to += text;
 }

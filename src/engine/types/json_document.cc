@@ -10,7 +10,7 @@ JsonDocument JsonReader::read(std::string_view json, yyjson_read_err& error,
                               yyjson_read_flag flags) {
     yyjson_alc pool;
     yyjson_alc_pool_init(&pool, pool_.data(), pool_.size());
-    // Not written to, since the flag for reading in place is not set.
+    // yyjson does not modify the input, since the in-situ flag is not set.
     auto* const text =
         const_cast<char*>(json.data());  // NOLINT(cppcoreguidelines-pro-type-const-cast)
     JsonDocument document(yyjson_read_opts(text, json.size(), flags, &pool, &error),

@@ -1,4 +1,4 @@
-/// JSON texts as DuckDB's yyjson reads and writes them.
+/// Parses and serializes JSON with DuckDB's bundled yyjson.
 #pragma once
 
 #include <array>
@@ -12,12 +12,12 @@ namespace dlog::duck {
 using JsonDocument =
     std::unique_ptr<duckdb_yyjson::yyjson_doc, decltype(&duckdb_yyjson::yyjson_doc_free)>;
 
-/// Reads one document after another, small ones without asking for memory. For one thread.
+/// Parses one document at a time, small ones without heap allocation. Not thread-safe.
 class JsonReader {
   public:
-    /// Null if the text is no JSON, and then `error` says why. A document is gone before the next
-    /// is read. Numbers that fit no 64 bits are left as they are written; with the flag
-    /// NUMBER_AS_RAW, all are.
+    /// Returns null and sets `error` if the JSON is invalid. Destroy each document before reading
+    /// the next. Numbers that exceed 64 bits are kept as raw text; with NUMBER_AS_RAW, all numbers
+    /// are.
     JsonDocument read(
         std::string_view json, duckdb_yyjson::yyjson_read_err& error,
         duckdb_yyjson::yyjson_read_flag flags = duckdb_yyjson::YYJSON_READ_BIGNUM_AS_RAW);
@@ -26,7 +26,7 @@ class JsonReader {
     std::array<char, std::size_t{16} * 1024> pool_;
 };
 
-/// The text of a value, on one line.
+/// A JSON value serialized on one line.
 class JsonText {
   public:
     explicit JsonText(const duckdb_yyjson::yyjson_val* value);

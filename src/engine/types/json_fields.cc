@@ -13,16 +13,15 @@
 
 #include "base/ascii.h"
 #include "base/json_text.h"
-#include "builtins/characters.h"
 #include "ddl/column_types.h"
+#include "duck/scaled_integers.h"
+#include "schema/text_cast.h"
 #include "types/decimals.h"
 #include "types/json_values.h"
 #include "types/jsonb_type.h"
 #include "types/literals.h"
 #include "types/numeric.h"
-#include "translate/type_modifiers.h"
-#include "duck/scaled_integers.h"
-#include "schema/text_cast.h"
+#include "types/postgres_text.h"
 
 namespace dlog::duck {
 namespace {
@@ -38,18 +37,18 @@ std::string written(yyjson_val* value) {
     return std::string(JsonText(value).view());
 }
 
-/// "100" for "1e2" and "100.0"; nothing if the number has a fraction.
+/// Returns "100" for "1e2" and "100.0", and nullopt if the number has a fraction.
 std::optional<std::string> whole_number(std::string_view text) {
     std::string number = without_exponent(text);
     const std::size_t point = std::min(number.find('.'), number.size());
     if (number.find_first_not_of(".0", point) != std::string::npos) return std::nullopt;
     number.resize(point);
-    // Types without a sign have a zero all the same.
+    // Unsigned types must accept "-0" too.
     if (number == "-0") number = "0";
     return number;
 }
 
-/// False if the text is no number of this type, or one that the type has no room for.
+/// Returns false if the string is not a number of this type, or is out of range.
 template <class T>
 bool parse_exact_number(std::string_view text, T& number) {
     const char* const end = text.data() + text.size();
@@ -71,15 +70,15 @@ bool store_float(std::string_view text, Vector& vector, std::size_t row) {
     return parse_exact_number(text, to) && std::isfinite(to);
 }
 
-/// From 10^0 to 10^38, which is the first number that no DECIMAL has room for.
+/// 10^0 to 10^38, the smallest number that no DECIMAL can hold.
 constexpr auto kPowers = [] {
     std::array<Units, 39> powers{1};
     for (std::size_t i = 1; i < powers.size(); ++i) powers[i] = powers[i - 1] * 10;
     return powers;
 }();
 
-/// Digits of a plain decimal number as a whole number of 10^-scale; nothing for more digits than
-/// are certain to fit, and for what would have to be rounded.
+/// Parses a plain decimal number into an integer in units of 10^-scale. Returns nullopt if it might
+/// overflow or would need rounding.
 std::optional<Units> scaled(std::string_view text, std::uint8_t scale) {
     const bool is_negative = text.starts_with('-');
     if (is_negative) text.remove_prefix(1);
@@ -96,7 +95,7 @@ std::optional<Units> scaled(std::string_view text, std::uint8_t scale) {
     return is_negative ? -number : number;
 }
 
-/// Most decimals, a hundred times as fast as by a cast. False for the others.
+/// A fast path for most decimals, 100 times faster than a cast. Returns false for the others.
 bool store_plain_decimal(std::string_view text, const LogicalType& type, Vector& vector,
                          std::size_t row) {
     const auto number = scaled(text, duckdb::DecimalType::GetScale(type));
@@ -123,7 +122,7 @@ void store_text(std::string_view text, Vector& vector, std::size_t row) {
         duckdb::StringVector::AddString(vector, text.data(), text.size());
 }
 
-/// As SQL casts a text to the type, but never rounds what PostgreSQL would refuse.
+/// Casts a string as SQL does, but never rounds a value that PostgreSQL would reject.
 bool store_cast(std::string text, const LogicalType& type, Vector& vector, std::size_t row) {
     if (type.IsIntegral() && has_fraction(text)) return false;
     if (type.id() == LogicalTypeId::DECIMAL) text = without_exponent(text);
@@ -139,12 +138,12 @@ bool starts_with_iso_date(std::string_view text) {
     constexpr std::string_view kShape = "0000-00-00";
     if (text.size() < kShape.size()) return false;
     for (std::size_t i = 0; i < kShape.size(); ++i)
-        if (kShape[i] == '-' ? text[i] != '-' : !builtins::is_digit(text[i])) return false;
+        if (kShape[i] == '-' ? text[i] != '-' : !is_digit(text[i])) return false;
     return true;
 }
 
-/// Whether DuckDB's cast would ignore a part of the text, or take 24-01-02 for a date in the year
-/// 24. The usual ISO forms are left to that cast, so that they are parsed only once.
+/// Returns whether DuckDB's cast would ignore part of the string, or read 24-01-02 as the year 24.
+/// The usual ISO forms are left to that cast, so that they are parsed only once.
 bool is_inexact_time(std::string_view text, const LogicalType& type) {
     constexpr std::size_t kDateBytes = 10;
     switch (type.id()) {
@@ -175,8 +174,8 @@ bool store_time(duckdb::string_t text, Vector& vector, std::size_t row) {
     return duckdb::TryCast::Operation(text, FlatVector::GetData<T>(vector)[row], false);
 }
 
-/// Does for times and UUIDs what `store_cast` does, but without a `duckdb::Value` before and after
-/// the cast, which costs more than the cast itself. Returns false for all else.
+/// A fast path of `store_cast` for times and UUIDs. It avoids the two `duckdb::Value` objects,
+/// which cost more than the cast itself. Returns false for anything else.
 bool store_directly(std::string_view text, const LogicalType& type, Vector& vector,
                     std::size_t row) {
     const duckdb::string_t view(text.data(), static_cast<std::uint32_t>(text.size()));
@@ -195,7 +194,7 @@ bool store_directly(std::string_view text, const LogicalType& type, Vector& vect
     }
 }
 
-/// Types take numbers as PostgreSQL reads them from the record's text.
+/// Stores a JSON number as PostgreSQL would parse its text for this type.
 bool store_number(std::string_view text, const LogicalType& type, Vector& vector, std::size_t row) {
     switch (type.id()) {
         case LogicalTypeId::TINYINT:
@@ -227,7 +226,7 @@ bool store_number(std::string_view text, const LogicalType& type, Vector& vector
             return store_plain_decimal(text, type, vector, row) ||
                    store_cast(std::string(text), type, vector, row);
         default:
-            // JSON has a zero with a sign, and BOOLEAN has none.
+            // JSON allows -0, but the cast to BOOLEAN does not.
             return store_cast(text == "-0" ? "0" : std::string(text), type, vector, row);
     }
 }
@@ -340,7 +339,7 @@ struct CastInput {
     }
 };
 
-/// Lists and structs as DuckDB reads them from JSON.
+/// Stores a list or struct, using DuckDB's cast from JSON.
 Fit store_nested(duckdb::ClientContext& context, yyjson_val* value,
                  const JsonFields::Target& target, std::size_t row) {
     if (yyjson_is_str(value)) return Fit::kMisfit;
@@ -352,8 +351,8 @@ Fit store_nested(duckdb::ClientContext& context, yyjson_val* value,
     from.Reinterpret(LogicalType::JSON());
     duckdb::Value to;
     std::string reason;
-    // From JSON, DuckDB would take the escapes in the text of a BLOB for its bytes, and round the
-    // numbers of nested documents. It cannot read a BIT.
+    // When casting from JSON, DuckDB would not unescape a BLOB, would round the numbers of nested
+    // documents, and cannot read a BIT. These types are read as strings first.
     const auto is_read_as_text = [](const LogicalType& part) {
         return part.id() == LogicalTypeId::BLOB || part.id() == LogicalTypeId::BIT ||
                holds_json(part);
@@ -393,7 +392,7 @@ bool store_scalar(yyjson_val* value, const JsonFields::Target& to, std::size_t r
            store_cast(std::string(text_of(value)), to.type, vector, row);
 }
 
-/// Some of DuckDB's casts throw although they were asked to try, such as those of a MAP's keys.
+/// Some DuckDB casts throw even in try mode, such as those of a MAP's keys.
 Fit try_store(duckdb::ClientContext& context, yyjson_val* value, const JsonFields::Target& to,
               std::size_t row) {
     try {
@@ -409,10 +408,10 @@ Fit try_store(duckdb::ClientContext& context, yyjson_val* value, const JsonField
 }
 
 std::string misfit(const JsonFields::Target& to, yyjson_val* value) {
-    return to.name + ": " + shortened(written(value)) + " is no " + to.type.ToString();
+    return to.name + ": " + shortened(written(value)) + " is not a valid " + to.type.ToString();
 }
 
-/// The members of an object that have none of these names, as an object.
+/// Returns a JSON object with the members of `object` that are not in `names`.
 std::string other_members(yyjson_val* object, const std::vector<std::string_view>& names) {
     std::string others;
     yyjson_obj_iter members = yyjson_obj_iter_with(object);
@@ -458,8 +457,8 @@ void JsonFields::read(std::string_view json, std::vector<Target>& targets, std::
     if (has_value) document = reader_.read(json, reason, YYJSON_READ_NUMBER_AS_RAW);
     yyjson_val* const root = yyjson_doc_get_root(document.get());
     if (error != nullptr && has_value && !yyjson_is_obj(root))
-        *error = root == nullptr ? std::string("the value is no JSON: ") + reason.msg
-                                 : "the value is no JSON object";
+        *error = root == nullptr ? std::string("the value is not valid JSON: ") + reason.msg
+                                 : "the value is not a JSON object";
     taken_.clear();
     for (Target& target : targets) {
         yyjson_val* const value = yyjson_obj_getn(root, target.name.data(), target.name.size());

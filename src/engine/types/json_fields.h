@@ -1,4 +1,4 @@
-/// Reads declared columns out of records whose value is a JSON object.
+/// Extracts declared columns from records whose value is a JSON object.
 #pragma once
 
 #include <cstdint>
@@ -11,22 +11,23 @@
 
 namespace dlog::duck {
 
-/// At most the first 100 bytes of a text, for messages.
+/// Truncates a string to at most 100 bytes, for use in messages.
 std::string shortened(std::string text);
 
-/// Changes when the same record gives another value in a column of this type. Stored rows include
-/// it in their version, so that an upgrade rebuilds only the affected ones.
+/// Returns a tag that changes whenever the decoding of this column type changes. Stored rows
+/// include it in their version, so that an upgrade rebuilds only the affected ones.
 std::string decoding_revision(std::string_view type);
 
 /// Whether the value has a member, at any depth, that a STRUCT in `type` does not declare.
 bool has_undeclared_members(duckdb_yyjson::yyjson_val* value, const duckdb::LogicalType& type);
 
-/// For one thread.
+/// Not thread-safe.
 class JsonFields {
   public:
     /// kPartial: the value has nested members that its STRUCT does not declare.
     enum class Fit : std::uint8_t { kComplete, kPartial, kMisfit };
-    /// When `rest` has a target's member too. Each includes the ones before it.
+    /// Specifies when a target's member is also copied to `rest`. Each level includes the earlier
+    /// ones.
     enum class InRest : std::uint8_t { kIfPartial, kIfMisfit, kAlways };
 
     struct Target {
@@ -39,20 +40,20 @@ class JsonFields {
 
     explicit JsonFields(duckdb::ClientContext& context) : context_(context) {}
 
-    /// Fills one row of every target. A member that is absent or does not fit its type becomes
-    /// NULL; `error`, if given, says why for the first that does not fit. `rest`, if given, becomes
-    /// an object of the members that are no target's; empty if there are none.
+    /// Fills one row of every target. A member that is absent or invalid for its type becomes NULL.
+    /// If given, `error` describes the first invalid member, and `rest` receives a JSON object with
+    /// the members that have no target, or an empty string if there are none.
     void read(std::string_view json, std::vector<Target>& targets, std::size_t row,
               std::string* error, std::string* rest = nullptr);
 
   private:
-    /// Sets the error if the value neither fits nor is absent or null.
+    /// Sets `error` if the value is present, not null, and invalid for the target's type.
     Fit fill(const Target& target, duckdb_yyjson::yyjson_val* value, std::size_t row,
              std::string* error);
 
     duckdb::ClientContext& context_;
     JsonReader reader_;
-    std::vector<std::string_view> taken_;  ///< the members that stay out of `rest`
+    std::vector<std::string_view> taken_;  ///< the members to exclude from `rest`
 };
 
 }  // namespace dlog::duck

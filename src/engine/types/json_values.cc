@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/sqlstate.h"
 #include "duck/errors.h"
 #include "types/json_document.h"
 
@@ -21,7 +22,7 @@ bool is_valid_json(std::string_view text) {
 
 void expect_valid_json(std::string_view text) {
     if (!is_valid_json(text))
-        raise({.sqlstate = "22P02", .message = "invalid input syntax for type json"});
+        raise(sqlstate::kInvalidTextRepresentation, "invalid input syntax for type json");
 }
 
 std::optional<std::string> quote_infinite(std::string_view json) {

@@ -1,5 +1,6 @@
 #include "types/jsonb_type.h"
 
+#include <algorithm>
 #include <utility>
 
 #include <duckdb/common/type_visitor.hpp>
@@ -11,8 +12,8 @@
 
 #include "base/text.h"
 #include "builtins/jsonb.h"
-#include "functions/builtin.h"
 #include "duck/errors.h"
+#include "duck/plan_expressions.h"
 #include "duck/vectors.h"
 
 namespace dlog::duck {
@@ -38,7 +39,7 @@ bool cast_text(Vector& source, Vector& result, duckdb::idx_t count,
             set_text(result, row, *jsonb);
             continue;
         }
-        // Only a cast that is merely tried has room for the reason.
+        // `error_message` is set only for TRY_CAST.
         if (parameters.error_message == nullptr) raise(jsonb.error(), parameters.query_location);
         *parameters.error_message = jsonb.error().message;
         fits = false;
@@ -47,7 +48,7 @@ bool cast_text(Vector& source, Vector& result, duckdb::idx_t count,
     return fits;
 }
 
-/// DuckDB writes the JSON of values that are no texts.
+/// Non-string values are first converted by DuckDB's cast to JSON.
 struct JsonCast : duckdb::BoundCastData {
     explicit JsonCast(duckdb::BoundCastInfo cast) : to_json(std::move(cast)) {}
     [[nodiscard]] duckdb::unique_ptr<duckdb::BoundCastData> Copy() const override {
@@ -80,10 +81,10 @@ void add_casts(duckdb::CastFunctionSet& casts) {
     const LogicalType jsonb = jsonb_type();
     casts.RegisterCastFunction(LogicalType::VARCHAR, jsonb, cast_text);
     casts.RegisterCastFunction(LogicalType::JSON(), jsonb, cast_text);
-    // Without a cast that is written, so that DuckDB's functions for JSON take it.
+    // This cast is implicit, so that DuckDB's JSON functions accept JSONB.
     casts.RegisterCastFunction(jsonb, LogicalType::JSON(), duckdb::DefaultCasts::ReinterpretCast,
                                1);
-    // Without a cast of their own, other types would give their text, which is no JSON.
+    // Without a dedicated cast, other types would produce their text form, which is not JSON.
     for (LogicalType type : LogicalType::AllTypes()) {
         const LogicalType any = LogicalType::ANY;
         if (type.id() == LogicalTypeId::VARCHAR || type.id() == LogicalTypeId::SQLNULL) continue;
@@ -96,10 +97,11 @@ void add_casts(duckdb::CastFunctionSet& casts) {
     }
 }
 
-/// DuckDB calls this for each operand of a comparison, and for what it sorts or groups by.
+/// DuckDB calls this for each comparison operand, sort key and grouping key.
 bool compare_by_key(duckdb::ClientContext& context, duckdb::unique_ptr<duckdb::Expression>& operand,
                     const LogicalType& type, duckdb::CollationType wanted) {
-    if (!contains_jsonb(type) || wanted != duckdb::CollationType::ALL_COLLATIONS) return false;
+    if (!needs_sort_key(type) || wanted != duckdb::CollationType::ALL_COLLATIONS) return false;
+    if (type == LogicalType::INTERVAL) return false;  // DuckDB calls normalized_interval().
     operand = bind_jsonb_sort_key(
         context, duckdb::BoundCastExpression::AddCastToType(context, std::move(operand), type));
     return true;
@@ -121,11 +123,11 @@ void append_sort_key(std::string& key, const duckdb::Value& value) {
         key += '\0';
         return;
     }
-    // No sort key of DuckDB is a prefix of another.
+    // No DuckDB sort key is a prefix of another, so they can be concatenated.
     Vector scalar(is_jsonb(type)
                       ? Value::BLOB_RAW(builtins::sort_key(duckdb::StringValue::Get(value)))
                   : type == LogicalType::INTERVAL
-                      ? Value::INTERVAL(duckdb::IntervalValue::Get(value).Normalize())
+                      ? Value::INTERVAL(normalized(duckdb::IntervalValue::Get(value)))
                       : value);
     Vector bytes(LogicalType::BLOB, 1);
     duckdb::CreateSortKeyHelpers::CreateSortKey(
@@ -170,6 +172,21 @@ bool contains_jsonb(const LogicalType& type) {
     return duckdb::TypeVisitor::Contains(type, is_jsonb);
 }
 
+duckdb::interval_t normalized(duckdb::interval_t interval) {
+    constexpr std::int64_t kDay = duckdb::Interval::MICROS_PER_DAY;
+    __int128_t rest = (__int128_t{interval.months} * 30 + interval.days) * kDay + interval.micros;
+    const auto take = [&](std::int64_t unit) {
+        const __int128_t count = std::clamp<__int128_t>(rest / unit, INT32_MIN, INT32_MAX);
+        rest -= count * unit;
+        return static_cast<std::int32_t>(count);
+    };
+    return {take(30 * kDay), take(kDay), static_cast<std::int64_t>(rest)};
+}
+
+bool needs_sort_key(const LogicalType& type) {
+    return contains_jsonb(type) || duckdb::TypeVisitor::Contains(type, LogicalTypeId::INTERVAL);
+}
+
 std::string jsonb_sort_key(const duckdb::Value& value) {
     if (is_jsonb(value.type())) return builtins::sort_key(duckdb::StringValue::Get(value));
     std::string key;
@@ -185,7 +202,7 @@ duckdb::unique_ptr<duckdb::Expression> bind_jsonb_sort_key(
 }
 
 duckdb::Value comparable_value(duckdb::Value value) {
-    if (value.IsNull() || !contains_jsonb(value.type())) return value;
+    if (value.IsNull() || !needs_sort_key(value.type())) return value;
     return duckdb::Value::BLOB_RAW(jsonb_sort_key(value));
 }
 
@@ -213,7 +230,7 @@ bool is_canonical_key(const duckdb::Value& value) {
 
 void expect_canonical_key(const duckdb::Value& value) {
     if (!is_canonical_key(value))
-        refuse("a jsonb number with trailing zeros in its fraction is not supported in a key",
+        reject("a jsonb number with trailing zeros in its fraction is not supported in a key",
                "Write 1 for 1.0, and 1.5 for 1.50.");
 }
 

@@ -8,11 +8,12 @@
 
 #include "base/ascii.h"
 #include "base/sql_normal_form.h"
-#include "types/decimals.h"
+#include "base/sqlstate.h"
 #include "duck/errors.h"
+#include "duck/plan_expressions.h"
+#include "types/decimals.h"
 #include "types/json_values.h"
 #include "types/numeric.h"
-#include "duck/plan_expressions.h"
 #include "types/postgres_casts.h"
 #include "types/postgres_text.h"
 #include "types/values.h"
@@ -26,7 +27,7 @@ using duckdb::Value;
 
 Value decimal_literal(const std::string& text, const duckdb::LogicalType& type) {
     std::string number = without_exponent(text);
-    if (is_numeric(type) && has_too_many_decimals(number)) refuse_decimals(number);
+    if (is_numeric(type) && has_too_many_decimals(number)) reject_decimals(number);
     return Value(std::move(number));
 }
 
@@ -50,16 +51,16 @@ bool has_fraction(std::string_view text) {
 
 void reject_fraction(std::string_view text, const duckdb::LogicalType& type) {
     if (has_fraction(text))
-        raise({.sqlstate = "22P02",
-               .message = "invalid input syntax for type " + lower_ascii(type.ToString()) + ": \"" +
-                          std::string(text.substr(0, 100)) + '"'});
+        raise(sqlstate::kInvalidTextRepresentation, "invalid input syntax for type " +
+                                                        lower_ascii(type.ToString()) + ": \"" +
+                                                        std::string(text.substr(0, 100)) + '"');
 }
 
 Value literal_of(duckdb::ClientContext& context, const Value& text,
                  const duckdb::LogicalType& type) {
     if (text.IsNull() || text.type() != duckdb::LogicalType::VARCHAR) return text;
     const std::string& characters = duckdb::StringValue::Get(text);
-    // DuckDB has a cast of its own to JSON[], which does not read PostgreSQL's arrays.
+    // DuckDB's own cast to JSON[] does not accept PostgreSQL's array syntax.
     if (type.id() == LogicalTypeId::LIST && duckdb::ListType::GetChildType(type).IsJSONType() &&
         is_array_text(characters))
         return parameter_of(context, characters, type);
@@ -78,15 +79,15 @@ void read_literals(duckdb::ClientContext& context, duckdb::LogicalOperator& plan
     for_each_expression(plan, [&](BoundPtr& expression) { read_literal(context, expression); });
 }
 
-void refuse_long_numbers(const std::string& statement) {
+void reject_long_numbers(const std::string& statement) {
     constexpr std::string_view kParts = "0123456789._";
-    constexpr std::size_t kDigitsMost = duckdb::Decimal::MAX_WIDTH_DECIMAL;
+    constexpr std::size_t kDigitsMax = duckdb::Decimal::MAX_WIDTH_DECIMAL;
     std::size_t length = 0;
     const auto is_long = [&](char c) {
         length = kParts.contains(c) ? length + 1 : 0;
-        return length > kDigitsMost;
+        return length > kDigitsMax;
     };
-    // Spares nearly all statements a second look.
+    // This check avoids tokenizing nearly all statements.
     if (std::ranges::none_of(statement, is_long)) return;
     for (const auto& token : duckdb::Parser::Tokenize(statement)) {
         if (token.type != duckdb::SimplifiedTokenType::SIMPLIFIED_TOKEN_NUMERIC_CONSTANT) continue;
@@ -97,20 +98,19 @@ void refuse_long_numbers(const std::string& statement) {
         Value whole;
         std::string reason;
         const bool is_kept =
-            has_exponent || number.size() <= kDigitsMost + (number.contains('.') ? 1 : 0) ||
+            has_exponent || number.size() <= kDigitsMax + (number.contains('.') ? 1 : 0) ||
             Value(number).DefaultTryCastAs(duckdb::LogicalType::UHUGEINT, whole, &reason, true);
         if (!is_kept)
-            raise({.sqlstate = "22003",
-                   .message = "a number has at most 38 digits",
-                   .hint = "In quotes it is rounded to what its column has room for."});
+            raise(sqlstate::kNumericValueOutOfRange, "a numeric literal can have at most 38 digits",
+                  "Put it in quotes to round it to the precision of its column.");
     }
 }
 
 std::string normalized(std::string_view statement) {
     auto normal = normalize_sql(statement);
-    if (!normal) raise({.sqlstate = "42601", .message = std::move(normal).error()});
+    if (!normal) raise(sqlstate::kSyntaxError, std::move(normal).error());
     if (std::string changed; duckdb::Parser::StripUnicodeSpaces(*normal, changed))
-        refuse("a literal with non-ASCII whitespace cannot follow an unquoted name with \"$\"",
+        reject("a literal with non-ASCII whitespace cannot follow an unquoted name with \"$\"",
                "Put that name in double quotes.");
     return *std::move(normal);
 }

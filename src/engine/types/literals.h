@@ -1,4 +1,4 @@
-/// Texts that stand for values of other types, where DuckDB reads them otherwise than PostgreSQL.
+/// Parses string literals of other types as PostgreSQL does, where DuckDB differs.
 #pragma once
 
 #include <string>
@@ -8,24 +8,25 @@
 
 namespace dlog::duck {
 
-/// Whether the text is a number with a point or an exponent, which PostgreSQL takes for no integer
-/// and DuckDB rounds to one.
+/// Returns whether the string is a number with a decimal point or exponent. PostgreSQL rejects that
+/// as integer input, and DuckDB rounds it.
 bool has_fraction(std::string_view text);
-/// Raises 22P02 for such a text as input of an integer type.
+/// Throws 22P02 for the integer type if `has_fraction(text)`.
 void reject_fraction(std::string_view text, const duckdb::LogicalType& type);
 
-/// Returns what DuckDB has to cast to `type` so that it gets the value that PostgreSQL would: most
-/// often `text` itself. Throws if PostgreSQL refuses the text and DuckDB does not.
+/// Returns a value whose DuckDB cast to `type` gives PostgreSQL's result, usually `text` itself.
+/// Throws if PostgreSQL rejects the string and DuckDB would not.
 duckdb::Value literal_of(duckdb::ClientContext& context, const duckdb::Value& text,
                          const duckdb::LogicalType& type);
 
-/// Applies `literal_of` to each constant text that a plan casts to another type.
+/// Applies `literal_of` to each string constant that a plan casts to another type.
 void read_literals(duckdb::ClientContext& context, duckdb::LogicalOperator& plan);
 
-/// Throws 22003 for a number of more digits than DuckDB keeps: it would take it for a DOUBLE.
-void refuse_long_numbers(const std::string& statement);
+/// Throws 22003 for a numeric literal with so many digits that DuckDB would read it as a DOUBLE.
+void reject_long_numbers(const std::string& statement);
 
-/// Applies `normalize_sql`, as is required for all user text that DuckDB parses. Throws.
+/// Applies `normalize_sql`, as required for all user SQL that DuckDB parses. Throws on invalid
+/// input.
 std::string normalized(std::string_view statement);
 
 }  // namespace dlog::duck

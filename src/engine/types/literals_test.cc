@@ -1,4 +1,4 @@
-/// Texts that stand for values of other types.
+/// String literals that are cast to other types.
 #include <doctest/doctest.h>
 
 #include "instance/testing_session.h"
@@ -10,7 +10,7 @@ TEST_CASE("a text with a fraction is no integer") {
     TestingSession sql(std::make_shared<TestingLog>());
     REQUIRE(sql("CREATE TABLE t (id BIGINT PRIMARY KEY, n SMALLINT)") == "");
     REQUIRE(sql("INSERT INTO t VALUES (1, '1'), (2, ' 2 ')") == "");
-    // With the whole key there is no plan, otherwise there is one.
+    // A condition on the whole key bypasses the planner, and other conditions use it.
     CHECK(sql("DELETE FROM t WHERE id = '1.5'") ==
           "22P02 invalid input syntax for type bigint: \"1.5\"");
     CHECK(sql("DELETE FROM t WHERE id = '1.5' AND true") ==
@@ -31,7 +31,7 @@ TEST_CASE("bytes are read in the form that PostgreSQL writes") {
     CHECK(sql("SELECT b FROM t ORDER BY id") == "abc\nabc\n\njk\nab\naz\n");
     CHECK(sql(R"(SELECT id FROM t WHERE b = '\x6a6b')") == "4\n");
     CHECK(sql(R"(SELECT '\x6162', '\x6162'::bytea)") == "\\x6162|ab\n");
-    // For its name, the first one is taken for a CALL until it is parsed.
+    // Because of its alias, the first statement looks like a CALL until it is parsed.
     CHECK(sql(R"(SELECT '\x'::bytea AS calls)") == "\n");
     CHECK(sql(R"(SELECT '\x'::bytea AS cypher_key)") == "\n");
 }

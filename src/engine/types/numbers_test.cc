@@ -1,4 +1,4 @@
-/// Numbers keep the digits that somebody wrote, or there is an error.
+/// Numbers keep all digits of the input, or the statement fails.
 #include <doctest/doctest.h>
 
 #include "instance/testing_session.h"
@@ -26,7 +26,7 @@ TEST_CASE("decimals of JSON numbers come from the record's text") {
     CHECK(sql("SELECT amount, price, _error FROM amounts WHERE _offset > 0") ==
           "99999999999999.99|10.05|NULL\n-1.000000000000000001|0.10|NULL\n"
           "-99999999999999999999.999999999999999999|NULL|NULL\n"
-          "NULL|NULL|amount: 100000000000000000000 is no DECIMAL(38,18)\n");
+          "NULL|NULL|amount: 100000000000000000000 is not a valid DECIMAL(38,18)\n");
     CHECK(sql("SELECT jsonpath(_value, '$.amount') FROM amounts LIMIT 1") == '[' + number + "]\n");
 }
 
@@ -43,7 +43,7 @@ TEST_CASE("integers take whole numbers in any writing, and no others") {
               std::string("NULL|NULL|NULL\nNULL|NULL|NULL\nNULL|NULL|NULL\nNULL|NULL|NULL\n") +
               "NULL|NULL|NULL\n");
     CHECK(sql("SELECT _error FROM t WHERE _offset IN (3, 7)") ==
-          "n: 1.5 is no BIGINT\nf: 1e300 is no FLOAT\n");
+          "n: 1.5 is not a valid BIGINT\nf: 1e300 is not a valid FLOAT\n");
 }
 
 TEST_CASE("what no column declares keeps its digits when the row changes") {
@@ -55,7 +55,7 @@ TEST_CASE("what no column declares keeps its digits when the row changes") {
     CHECK(*log->records("t")[1].value == R"({"id":1,"n":2,"by":0.1234567890123456789})");
 }
 
-TEST_CASE("NUMERIC without digits has 18 behind the point, and never fewer than were written") {
+TEST_CASE("NUMERIC without a precision has 18 decimal places, and never drops input digits") {
     const auto log = std::make_shared<TestingLog>();
     TestingSession sql(log);
     CHECK(sql("CREATE TABLE rates (id INT PRIMARY KEY, rate NUMERIC, old NUMERIC(9,2))") == "");
@@ -67,7 +67,7 @@ TEST_CASE("NUMERIC without digits has 18 behind the point, and never fewer than 
     CHECK(*log->records("rates")[0].value == R"({"id":1,"rate":1.23456,"old":1.01})");
     CHECK(sql("SELECT numeric_precision, numeric_scale FROM information_schema.columns "
               "WHERE table_name = 'rates' ORDER BY ordinal_position") == "32|0\nNULL|NULL\n9|2\n");
-    // With a plan and without one, as a literal, as a text and as a parameter.
+    // With and without the planner, as a numeric literal, a string and a parameter.
     const std::string small = "0.0000000000000000001";
     for (const std::string& value : {small, '\'' + small + '\'', '\'' + small + "'::VARCHAR"}) {
         CAPTURE(value);
@@ -81,7 +81,7 @@ TEST_CASE("NUMERIC without digits has 18 behind the point, and never fewer than 
           "0.5\nNULL\n");
     log->append("rates", 0, {{.key = "5", .value = "{\"rate\":" + small + "}"}});
     CHECK(sql("SELECT rate, _error FROM rates WHERE id = 5") ==
-          "NULL|rate: " + small + " is no DECIMAL(38,18)\n");
+          "NULL|rate: " + small + " is not a valid DECIMAL(38,18)\n");
 }
 
 TEST_CASE("casts and parameters have the digits of a literal") {
@@ -92,7 +92,7 @@ TEST_CASE("casts and parameters have the digits of a literal") {
     CHECK(sql("SELECT 0.5::NUMERIC::TEXT, 'n ' || 20::NUMERIC, 1.50::DECIMAL(4,2)::TEXT") ==
           "0.5|n 20|1.50\n");
     CHECK(sql("SELECT x FROM (VALUES (1.24)) t(x) WHERE x = $1", {"1.239"}) == "");
-    // As PostgreSQL rounds: a text with an exponent, too, and the 15 digits that a double has.
+    // Rounding follows PostgreSQL, also for a string with an exponent and for a double's 15 digits.
     CHECK(sql("SELECT '125e-2'::DECIMAL(3,1), 1.15::DOUBLE::DECIMAL(3,1)") == "1.3|1.2\n");
     CHECK(sql("SELECT 123456789.123::DOUBLE::NUMERIC, (1 / 3::DOUBLE)::NUMERIC") ==
           "123456789.123|0.333333333333333\n");
@@ -111,7 +111,7 @@ TEST_CASE("a product with a NUMERIC is one") {
     CHECK(sql("SELECT price * 3, 1.5 * price, price * $1 FROM sales LIMIT 1", {"0.5"}) ==
           "59999999.97|29999999.985|9999999.995\n");
     CHECK(sql("SELECT price * price * price * price FROM sales LIMIT 1").substr(0, 5) == "22003");
-    // Half of the last digit is rounded away from zero.
+    // Ties are rounded away from zero.
     CHECK(sql("SELECT 0.000000001::NUMERIC * 0.0000000005, 0.000000001::NUMERIC * -0.0000000004") ==
           "0.000000000000000001|0\n");
     CHECK(sql("SELECT 1.5 * 2.25, 2 * 3") == "3.375|6\n");

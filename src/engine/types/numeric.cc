@@ -10,6 +10,7 @@
 #include <duckdb/planner/expression/bound_comparison_expression.hpp>
 
 #include "base/assert.h"
+#include "base/sqlstate.h"
 #include "duck/errors.h"
 
 namespace dlog::duck {
@@ -61,25 +62,25 @@ bool has_too_many_decimals(std::string_view number) {
            last > point + kScale;
 }
 
-void refuse_decimals(std::string_view number) {
-    raise({.sqlstate = "22003",
-           .message = "NUMERIC has 18 digits behind the point, and \"" +
-                      std::string(number.substr(0, 100)) + "\" has more",
-           .hint = "Say how many there may be, as in NUMERIC(38,30): then others are rounded."});
+void reject_decimals(std::string_view number) {
+    raise(sqlstate::kNumericValueOutOfRange,
+          "NUMERIC allows 18 decimal places, but \"" + std::string(number.substr(0, 100)) +
+              "\" has more",
+          "Specify a scale, as in NUMERIC(38,30). Additional digits are then rounded.");
 }
 
-std::string_view without_zeros(std::string_view number) {
+std::string_view trim_fraction_zeros(std::string_view number) {
     if (!number.contains('.')) return number;
     number = number.substr(0, number.find_last_not_of('0') + 1);
     if (number.ends_with('.')) number.remove_suffix(1);
     return number;
 }
 
-bool lacks_zero(std::string_view number) {
+bool lacks_leading_zero(std::string_view number) {
     return number.starts_with('.') || number.starts_with("-.");
 }
 
-std::string with_zero(std::string_view number) {
+std::string with_leading_zero(std::string_view number) {
     std::string whole(number);
     return whole.insert(whole.find('.'), 1, '0');
 }
@@ -108,13 +109,14 @@ std::string with_zero(std::string_view number) {
         "_ZN6duckdb11LogicalType29TryGetMaxLogicalTypeUncheckedERKS0_S2_RS0_");
     LogicalType common;  // `result` may alias an operand
     if (!original(left, right, common)) return false;
-    // Only the other entry point recurses into nested types through its interposed symbol.
+    // Use `ForceMaxLogicalType` for decimals, because only it applies our override inside nested
+    // types too.
     const bool has_decimal = TypeVisitor::Contains(common, LogicalTypeId::DECIMAL);
     result = has_decimal ? ForceMaxLogicalType(left, right) : std::move(common);
     return true;
 }
 
-/// PostgreSQL compares a REAL with another type of number as DOUBLE, except in an IN list.
+/// PostgreSQL compares a REAL with another numeric type as DOUBLE, except in an IN list.
 [[gnu::visibility("default")]] bool duckdb::BoundComparisonExpression::TryBindComparison(
     ClientContext& context, const LogicalType& left, const LogicalType& right, LogicalType& result,
     ExpressionType comparison) {

@@ -1,8 +1,9 @@
-/// NUMERIC and DECIMAL without digits. PostgreSQL keeps any number of them, DuckDB has at most 38.
+/// NUMERIC and DECIMAL without a precision. PostgreSQL's is unlimited; DuckDB has at most 38
+/// digits.
 ///
-/// Here it is DECIMAL(38,18): 20 digits before the point are enough for an unsigned integer of 64
-/// bits, and 18 behind it for the smallest part of a coin. SPARQL's xsd:decimal has as many. A
-/// value with more digits behind the point is refused and not rounded.
+/// DLog uses DECIMAL(38,18): 20 integer digits hold an unsigned 64-bit integer, and 18 fractional
+/// digits hold the smallest unit of a cryptocurrency. SPARQL's xsd:decimal has the same scale. A
+/// value with more fractional digits is rejected, not rounded.
 #pragma once
 
 #include <string>
@@ -15,20 +16,20 @@ namespace dlog::duck {
 duckdb::LogicalType numeric_type();
 bool is_numeric(const duckdb::LogicalType& type);
 
-/// Gives the names NUMERIC, DECIMAL and DEC this meaning in one of DuckDB's own catalogs. A session
-/// looks for types in `TEMP_CATALOG`, which is its own, and then in `SYSTEM_CATALOG`.
+/// Binds the names NUMERIC, DECIMAL and DEC to this type in one DuckDB catalog. A session looks up
+/// types in its own `TEMP_CATALOG`, and then in `SYSTEM_CATALOG`.
 void define_numeric(duckdb::ClientContext& context, const std::string& catalog);
 
-/// Whether the number has more digits behind its point than a NUMERIC. It has no exponent.
+/// Returns whether the number has more decimal places than NUMERIC. It must have no exponent.
 bool has_too_many_decimals(std::string_view number);
-/// Raises 22003 for such a number.
-[[noreturn]] void refuse_decimals(std::string_view number);
+/// Throws 22003 for a number with too many decimal places.
+[[noreturn]] void reject_decimals(std::string_view number);
 
-/// "12.5" for "12.500000000000000000", the text that DuckDB gives a NUMERIC.
-std::string_view without_zeros(std::string_view number);
-/// Whether the number begins with its point, as ".5" and "-.5" do: DuckDB writes a DECIMAL(1,1) so.
-bool lacks_zero(std::string_view number);
-/// "0.5" for ".5"
-std::string with_zero(std::string_view number);
+/// Returns "12.5" for "12.500000000000000000", which is how DuckDB prints a NUMERIC.
+std::string_view trim_fraction_zeros(std::string_view number);
+/// Returns whether the leading zero is missing, as in ".5" and "-.5" from a DuckDB DECIMAL(1,1).
+bool lacks_leading_zero(std::string_view number);
+/// Returns "0.5" for ".5".
+std::string with_leading_zero(std::string_view number);
 
 }  // namespace dlog::duck

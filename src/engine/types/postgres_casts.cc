@@ -12,15 +12,18 @@
 #include <duckdb/function/cast_rules.hpp>
 #include <duckdb/planner/expression/bound_cast_expression.hpp>
 
-#include "functions/builtin.h"
-#include "functions/builtin_signature.h"
-#include "session/client_functions.h"
+#include "base/result.h"
+#include "base/sqlstate.h"
+#include "builtins/result.h"
+#include "builtins/times.h"
+#include "duck/errors.h"
 #include "duck/plan_expressions.h"
-#include "types/time_zones.h"
-#include "translate/type_modifiers.h"
 #include "pgtypes/binary.h"
 #include "pgtypes/time_input.h"
 #include "pgtypes/zones.h"
+#include "types/session_client.h"
+#include "types/time_zones.h"
+#include "types/type_names.h"
 
 namespace dlog::duck {
 namespace {
@@ -29,14 +32,14 @@ using duckdb::idx_t;
 using duckdb::LogicalType;
 using duckdb::LogicalTypeId;
 using duckdb::Vector;
-using pgtypes::TimeFault;
+using pgtypes::TimeError;
 
 template <class T>
-using Converted = std::expected<T, TimeFault>;
-constexpr auto kInvalidInput = std::unexpected(TimeFault::kSyntax);
-constexpr auto kInputOutOfRange = std::unexpected(TimeFault::kRange);
+using Converted = std::expected<T, TimeError>;
+constexpr auto kInvalidInput = std::unexpected(TimeError::kSyntax);
+constexpr auto kInputOutOfRange = std::unexpected(TimeError::kRange);
 
-/// A bound cast lives within a statement of its session.
+/// A bound cast never outlives its session's statement, so the reference stays valid.
 struct SessionCastData : duckdb::BoundCastData {
     explicit SessionCastData(duckdb::ClientContext& of) : context(of) {}
     duckdb::unique_ptr<BoundCastData> Copy() const override {
@@ -53,7 +56,7 @@ bool is_time_type(const LogicalType& type) {
     return type.IsTemporal() || type.id() == LogicalTypeId::INTERVAL;
 }
 
-/// Converts the texts of one chunk.
+/// Parses the strings of one chunk.
 class InputReader {
   public:
     InputReader(duckdb::ClientContext& context, Vector& result)
@@ -111,7 +114,7 @@ class InputReader {
         return duckdb::UUID::FromBlob(bytes->data());
     }
 
-    /// Also takes the format of records, as in '\x61\x62' and 'a\xFF', which PostgreSQL rejects.
+    /// Also accepts the record format, as in '\x61\x62' and 'a\xFF', which PostgreSQL rejects.
     Converted<duckdb::string_t> bytes(std::string_view text) {
         if (const auto given = pgtypes::parse_bytes(text))
             return duckdb::StringVector::AddStringOrBlob(result_, *given);
@@ -126,7 +129,8 @@ class InputReader {
     }
 
   private:
-    /// Types without a zone also reject an unknown one, which is how trailing junk is parsed.
+    /// Rejects an unknown zone even for types without one, because trailing junk parses as a zone
+    /// name.
     Converted<pgtypes::Moment> moment(std::string_view text) {
         const auto given = pgtypes::parse_moment(text, style_.order);
         if (given && !given->zone.empty() && zones_.find(given->zone) == nullptr)
@@ -142,11 +146,12 @@ class InputReader {
     Vector& result_;
 };
 
-contract::Error input_error(TimeFault fault, const LogicalType& type, std::string_view text) {
-    if (fault == TimeFault::kRange)
-        return {.sqlstate = "22008",
+contract::Error input_error(TimeError fault, const LogicalType& type, std::string_view text) {
+    if (fault == TimeError::kRange)
+        return {.sqlstate = sqlstate::kDatetimeFieldOverflow,
                 .message = "date/time field value out of range: " + builtins::cited(text)};
-    return {.sqlstate = is_time_type(type) ? "22007" : "22P02",
+    return {.sqlstate = is_time_type(type) ? sqlstate::kInvalidDatetimeFormat
+                                           : sqlstate::kInvalidTextRepresentation,
             .message = "invalid input syntax for type " + postgres_name(type) + ": " +
                        builtins::cited(text)};
 }
@@ -180,7 +185,8 @@ bool cast_coarse_timestamp(Vector& source, Vector& result, idx_t count,
     return is_valid;
 }
 
-/// Strict casts read the nested members of records, where '\xFFAB' is three bytes.
+/// A strict cast decodes nested members of records, so it keeps DuckDB's format, in which '\xFFAB'
+/// is three bytes.
 bool cast_bytes(Vector& source, Vector& result, idx_t count, duckdb::CastParameters& parameters) {
     if (!parameters.strict)
         return cast_input<&InputReader::bytes>(source, result, count, parameters);
@@ -285,7 +291,8 @@ void correct_text_casts(duckdb::ClientContext& context, duckdb::LogicalOperator&
         if (expression->return_type != VARCHAR) return;
         BoundPtr& source = expression->Cast<duckdb::BoundCastExpression>().child;
         if (std::ranges::count(kSources, source->return_type.id()) == 0) return;
-        // Unlike a replaced cast function, a call survives when the optimizer copies the plan.
+        // Use a function call, because a replaced cast callback would be lost when the optimizer
+        // copies the plan.
         BoundArguments arguments;
         arguments.push_back(std::move(source));
         expression = bind_function(context, builtin_name("output_text"), std::move(arguments));

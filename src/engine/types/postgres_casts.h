@@ -6,7 +6,7 @@
 
 namespace dlog::duck {
 
-/// Registers the casts from text, and those between times that need the session's zone. The first
+/// Registers the casts from text, and the time casts that need the session time zone. The first
 /// registration of a cast wins, so this must run before the ICU extension is loaded.
 void add_postgres_casts(duckdb::DatabaseInstance& database);
 

@@ -62,6 +62,17 @@ TEST_CASE("times are computed as in PostgreSQL") {
         {"'2024-11-03 05:30Z'::timestamptz + '1 day -25 hours'::interval",
          "2024-11-03 01:30:00-04"},
         {"greatest('1 day'::interval, '36 hours')", "36:00:00"},
+        {"'-1 day 23:59:59'::interval = '-1 second'", "true"},
+        {"'1 day -1 hour'::interval BETWEEN '22:30' AND '23:30'", "true"},
+        {"ARRAY['1 mon -1 day'::interval] = ARRAY['29 days'::interval]", "true"},
+        {"greatest('1 day -1 hour'::interval, '23:30')", "23:30:00"},
+        {"SELECT concat_ws('|', min(a), max(a), count(DISTINCT a), median(a)) FROM (VALUES ('1 day "
+         "-2 hours'::interval), ('1 day -1 hour'), ('23:00'), ('23:30')) t(a)",
+         "1 day -02:00:00|23:30:00|3|23:00:00"},
+        {"SELECT a FROM (VALUES ('1 day -1 hour'::interval), ('23:30')) t(a) ORDER BY a DESC LIMIT "
+         "1",
+         "23:30:00"},
+        {"(xpath('2 > true()', '<a/>'))[1]", "true"},
         {"extract(year FROM '0044-03-15 BC'::date)", "-44"},
         {"SELECT date_part(u, to_timestamp(1.5)) FROM (VALUES ('epoch')) t(u)", "1.5"},
         {"date_trunc('c', '2000-06-01'::timestamp)", "1901-01-01 00:00:00"},

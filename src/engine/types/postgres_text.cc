@@ -1,20 +1,20 @@
 #include "types/postgres_text.h"
 
 #include "duck/memory_limit.h"
-#include "types/numeric.h"
-#include "types/time_zones.h"
 #include "pgtypes/arrays.h"
 #include "pgtypes/binary.h"
 #include "pgtypes/calendar.h"
 #include "pgtypes/fields.h"
 #include "pgtypes/numbers.h"
+#include "types/numeric.h"
+#include "types/time_zones.h"
 
 namespace dlog::duck {
 namespace {
 
 using duckdb::LogicalTypeId;
 
-/// Lists within it are its further dimensions, even if their lengths differ.
+/// Nested lists are printed as further dimensions, even if their lengths differ.
 std::string array_text(duckdb::ClientContext& context, const duckdb::Value& list,
                        decltype(&postgres_text) element_text) {
     const duckdb::LogicalType* element_type = &list.type();
@@ -44,8 +44,8 @@ std::string postgres_text(duckdb::ClientContext& context, const duckdb::Value& v
             return array_text(context, value, postgres_text);
         case LogicalTypeId::INTERVAL: {
             const auto interval = value.GetValue<duckdb::interval_t>();
-            return {text,
-                    pgtypes::print_interval(text, {interval.months, interval.days, interval.micros})};
+            return {text, pgtypes::print_interval(
+                              text, {interval.months, interval.days, interval.micros})};
         }
         case LogicalTypeId::DATE:
             return {text, pgtypes::print_date(text, value.GetValueUnsafe<std::int32_t>())};
@@ -54,7 +54,7 @@ std::string postgres_text(duckdb::ClientContext& context, const duckdb::Value& v
                     pgtypes::print_timestamp(text, value.GetValueUnsafe<std::int64_t>(), false)};
         case LogicalTypeId::TIMESTAMP_TZ:
             return {text, pgtypes::print_timestamp(text, value.GetValueUnsafe<std::int64_t>(), true,
-                                                 {.zone = zone_of(context)})};
+                                                   {.zone = zone_of(context)})};
         case LogicalTypeId::BOOLEAN:
             return value.GetValue<bool>() ? "t" : "f";
         case LogicalTypeId::FLOAT:
@@ -63,8 +63,9 @@ std::string postgres_text(duckdb::ClientContext& context, const duckdb::Value& v
             return {text, pgtypes::print_float(text, value.GetValue<double>())};
         case LogicalTypeId::DECIMAL: {
             const std::string digits = value.ToString();
-            const std::string number(is_numeric(value.type()) ? without_zeros(digits) : digits);
-            return lacks_zero(number) ? with_zero(number) : number;
+            const std::string number(is_numeric(value.type()) ? trim_fraction_zeros(digits)
+                                                              : digits);
+            return lacks_leading_zero(number) ? with_leading_zero(number) : number;
         }
         case LogicalTypeId::BLOB:
             return pgtypes::bytes_text(duckdb::StringValue::Get(value));
@@ -86,7 +87,7 @@ std::string composite_text(duckdb::ClientContext& context, const duckdb::Value& 
         text += text.empty() ? '(' : ',';
         if (field.IsNull()) continue;
         const std::string part = composite_text(context, field);
-        expect_room_for_value(text.size() + 2 * part.size());
+        check_value_size(text.size() + 2 * part.size());
         const bool is_quoted =
             part.empty() || part.find_first_of("\"\\(), \t\n\v\f\r") != part.npos;
         if (is_quoted) text += '"';
@@ -98,9 +99,9 @@ std::string composite_text(duckdb::ClientContext& context, const duckdb::Value& 
 
 bool is_array_text(std::string_view text) {
     pgtypes::Scanner scanner(text);
-    scanner.skip_blanks();
+    scanner.skip_whitespace();
     scanner.take_while([](char c) { return std::string_view("[]:-0123456789").contains(c); });
-    return scanner.rest().starts_with("={") || trim(text, pgtypes::kBlanks).starts_with('{');
+    return scanner.rest().starts_with("={") || trim(text, pgtypes::kWhitespace).starts_with('{');
 }
 
 }  // namespace dlog::duck

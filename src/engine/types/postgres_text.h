@@ -1,4 +1,4 @@
-/// Values as PostgreSQL writes and reads them where DuckDB does it otherwise: arrays, times, bytes.
+/// PostgreSQL's text format for the types where DuckDB's differs: arrays, times and bytea.
 #pragma once
 
 #include <string>
@@ -8,13 +8,17 @@
 
 namespace dlog::duck {
 
-/// The text of a value that is not null, in PostgreSQL's default style and the session's zone.
+/// Formats a non-NULL value in PostgreSQL's default style and the session time zone.
 std::string postgres_text(duckdb::ClientContext& context, const duckdb::Value& value);
 
-/// Whether the text begins as PostgreSQL's arrays do, and not as DuckDB's lists.
+/// Returns whether the string starts like a PostgreSQL array rather than a DuckDB list.
 bool is_array_text(std::string_view text);
 
 /// Like `postgres_text`, but also prints a named STRUCT as a row (PostgreSQL 15 §8.16.6).
 std::string composite_text(duckdb::ClientContext& context, const duckdb::Value& value);
+
+inline std::string_view without_padding(std::string_view text) {
+    return text.substr(0, text.find_last_not_of(' ') + 1);
+}
 
 }  // namespace dlog::duck

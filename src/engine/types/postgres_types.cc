@@ -10,15 +10,16 @@
 #include <duckdb/parser/parsed_data/create_type_info.hpp>
 
 #include "base/ascii.h"
+#include "base/sqlstate.h"
 #include "base/utf8.h"
-#include "session/client_functions.h"
 #include "duck/errors.h"
-#include "types/numeric.h"
-#include "types/postgres_text.h"
-#include "types/time_zones.h"
-#include "types/values.h"
 #include "duck/vectors.h"
 #include "pgtypes/binary.h"
+#include "types/numeric.h"
+#include "types/postgres_text.h"
+#include "types/session_client.h"
+#include "types/time_zones.h"
+#include "types/values.h"
 
 namespace dlog::duck {
 namespace {
@@ -36,10 +37,10 @@ LogicalType text_named(std::string_view name) {
 
 std::string no_value(const PgType& type, std::string_view text) {
     return "invalid input syntax for type " + std::string(type.name) + ": \"" +
-           std::string(text.substr(0, place_of_character(text, 100))) + '"';
+           std::string(text.substr(0, character_position(text, 100))) + '"';
 }
 
-/// Only times in a range depend on the session.
+/// Only ranges of dates and timestamps depend on session settings.
 pgtypes::Style style_for(duckdb::optional_ptr<duckdb::ClientContext> context, const PgType& type) {
     if (!context || type.form < pgtypes::Form::kRange) return {};
     pgtypes::Style style = style_of(*context);
@@ -47,7 +48,7 @@ pgtypes::Style style_for(duckdb::optional_ptr<duckdb::ClientContext> context, co
     return style;
 }
 
-/// A cast lives within a statement of its session.
+/// A bound cast never outlives its session's statement, so `context` stays valid.
 struct CastData : duckdb::BoundCastData {
     CastData(duckdb::optional_ptr<duckdb::ClientContext> of, duckdb::BoundCastInfo usual)
         : context(of), duckdbs(std::move(usual)) {}
@@ -86,7 +87,7 @@ duckdb::BoundCastInfo bind_kept(duckdb::BindCastInput& input, const LogicalType&
 
 // ---- Arrays
 
-/// DuckDB reads the texts in its own form, `[1, 2]`.
+/// Parses PostgreSQL array literals. Strings in DuckDB's syntax, `[1, 2]`, use DuckDB's cast.
 bool cast_to_list(Vector& source, Vector& result, idx_t count, duckdb::CastParameters& parameters) {
     auto& data = parameters.cast_data->Cast<CastData>();
     const auto cast_as_duckdb = [&](Vector& texts, Vector& lists, idx_t rows) {
@@ -104,7 +105,8 @@ bool cast_to_list(Vector& source, Vector& result, idx_t count, duckdb::CastParam
     Vector others(LogicalType::VARCHAR, rows);
     duckdb::VectorOperations::Copy(source, others, rows, 0, 0);
     for (const idx_t row : arrays) duckdb::FlatVector::SetNull(others, row, true);
-    // No elements can be added to what DuckDB's cast makes: it may have no room behind them.
+    // The vector from DuckDB's cast may have no spare capacity, so elements cannot be appended to
+    // it.
     Vector lists(result.GetType(), rows);
     bool all_fit = cast_as_duckdb(others, lists, rows);
     result.SetVectorType(duckdb::VectorType::FLAT_VECTOR);
@@ -114,7 +116,7 @@ bool cast_to_list(Vector& source, Vector& result, idx_t count, duckdb::CastParam
             result.SetValue(
                 row, parameter_of(*data.context, std::string(*texts.at(row)), result.GetType()));
         } catch (const std::exception& thrown) {
-            // TRY_CAST wants NULL for it.
+            // A cast throws, and TRY_CAST returns NULL.
             if (parameters.error_message == nullptr) throw;
             duckdb::HandleCastError::AssignError(duckdb::ErrorData(thrown).RawMessage(),
                                                  parameters);
@@ -139,7 +141,7 @@ duckdb::BoundCastInfo bind_list(duckdb::BindCastInput& input, const LogicalType&
 
 // ---- Ranges
 
-/// int4range(1, 5, '[]') and its like, and int4multirange(range, ...).
+/// Implements range constructors such as int4range(1, 5, '[]') and int4multirange(range, ...).
 void make_ranges(duckdb::DataChunk& input, duckdb::ExpressionState& state, Vector& result) {
     auto& context = state.GetContext();
     const PgType& type = *pgtypes::find_type(result.GetType().GetAlias());
@@ -155,12 +157,11 @@ void make_ranges(duckdb::DataChunk& input, duckdb::ExpressionState& state, Vecto
             text = '{' + text + '}';
         } else {
             text = input.ColumnCount() > 2 ? part(2, row) : "[)";
-            if (text.size() != 2)
-                raise({.sqlstate = "42601", .message = "invalid range bound flags"});
+            if (text.size() != 2) raise(sqlstate::kSyntaxError, "invalid range bound flags");
             text.insert(1, part(0, row) + ',' + part(1, row));
         }
         const auto normal = normal_text(type, text);
-        if (!normal) raise({.sqlstate = "22000", .message = no_value(type, text)});
+        if (!normal) raise(sqlstate::kDataException, no_value(type, text));
         set_text(result, row, *normal);
         return true;
     });
@@ -224,7 +225,7 @@ void add_postgres_types(duckdb::DatabaseInstance& database) {
     casts.RegisterCastFunction(text_named("cidr"), text_named("inet"), bind_kept, kCostFromText);
 }
 
-void allow_precisions(duckdb::ClientContext& context, const std::string& catalog) {
+void allow_time_precisions(duckdb::ClientContext& context, const std::string& catalog) {
     for (const char* const name :
          {"time", "time with time zone", "timestamp with time zone", "interval"})
         duckdb::Catalog::GetEntry<duckdb::TypeCatalogEntry>(context, catalog, DEFAULT_SCHEMA, name)

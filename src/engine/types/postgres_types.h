@@ -1,5 +1,6 @@
-/// Types and casts that PostgreSQL has and DuckDB lacks. Addresses, shapes and ranges are texts
-/// with the name of their type. A cast checks them and gives equal values the same text.
+/// PostgreSQL types and casts that DuckDB lacks. Network address, geometric and range types are
+/// stored as aliased VARCHAR. A cast validates and normalizes them, so equal values have equal
+/// text.
 #pragma once
 
 #include <string>
@@ -8,11 +9,11 @@
 
 namespace dlog::duck {
 
-/// Adds these types, the functions that make ranges, and the cast of `'{1,2}'` to a list.
+/// Registers these types, the range constructor functions, and the cast of `'{1,2}'` to a list.
 void add_postgres_types(duckdb::DatabaseInstance& database);
 
-/// Lets the types of times have a precision in one of DuckDB's catalogs, as in `time(6)`. Their
-/// values keep their microseconds.
-void allow_precisions(duckdb::ClientContext& context, const std::string& catalog);
+/// Lets time types accept a precision, as in `time(6)`, in one DuckDB catalog. The types still
+/// store microseconds.
+void allow_time_precisions(duckdb::ClientContext& context, const std::string& catalog);
 
 }  // namespace dlog::duck

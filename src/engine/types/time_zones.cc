@@ -13,6 +13,7 @@
 
 #include "base/ascii.h"
 #include "base/calendar.h"
+#include "base/sqlstate.h"
 #include "builtins/times.h"
 #include "duck/errors.h"
 #include "pgtypes/calendar.h"
@@ -50,7 +51,7 @@ void set_zone(ClientContext& context, Value name) {
 /// cast owns its calendar, and copies it for each call.
 class IcuZone final : public contract::TimeZone {
   public:
-    /// The zone of that session.
+    /// Uses the session's current time zone.
     explicit IcuZone(ClientContext& context) : name_(zone_setting(context)), cast_(nullptr) {
         duckdb::GetCastFunctionInput input(context);
         cast_ = duckdb::CastFunctionSet::Get(context).GetCastFunction(
@@ -61,12 +62,13 @@ class IcuZone final : public contract::TimeZone {
 
     /// No zone has two transitions in a day, so most days have one offset, which is cached.
     std::int32_t offset_s(std::int64_t utc_us) override {
-        constexpr std::int64_t kMax = std::numeric_limits<std::int64_t>::max() - 4 * pgtypes::kDayUs;
+        constexpr std::int64_t kMax =
+            std::numeric_limits<std::int64_t>::max() - 4 * pgtypes::kDayUs;
         constexpr std::size_t kCachedDays = 8192;
         constexpr std::size_t kZoneStride = 769;  // spreads the same day of different zones
         thread_local std::vector<Day> days(kCachedDays);
         utc_us = std::clamp(utc_us, -kMax, kMax);
-        const std::int64_t number = builtins::floor_divide(utc_us, pgtypes::kDayUs);
+        const std::int64_t number = floor_divide(utc_us, pgtypes::kDayUs);
         Day& day = days[(static_cast<std::size_t>(number) + id_ * kZoneStride) % kCachedDays];
         if (day.zone_id != id_ || day.number != number)
             day = {id_, number, compute(number * pgtypes::kDayUs),
@@ -89,7 +91,7 @@ class IcuZone final : public contract::TimeZone {
         try {
             cast_.function(utc, local, 1, parameters);
         } catch (const std::exception&) {
-            return 0;  // The time is beyond the calendar, and is shown in UTC.
+            return 0;  // Out of the calendar's range: use UTC.
         }
         const std::int64_t local_us = local.GetValue(0).GetValue<duckdb::timestamp_t>().value;
         return static_cast<std::int32_t>((local_us - utc_us) / pgtypes::kSecondUs);
@@ -129,7 +131,7 @@ ZonePtr load_zone(ClientContext& context, const std::string& name) {
     return std::make_shared<IcuZone>(*other.context);
 }
 
-/// Unknown names are cached too, since ICU compares each with all of its own.
+/// Unknown names are cached too, since ICU compares each one with all the names that it knows.
 ZonePtr cached_zone(ClientContext& context, const std::string& name) {
     constexpr std::size_t kZonesMax = 1024;
     static std::mutex mutex;
@@ -143,8 +145,8 @@ ZonePtr cached_zone(ClientContext& context, const std::string& name) {
     return zones[name] = zone;
 }
 
-/// Takes only names of the IANA database. ICU also has Java's, in which BST is Bangladesh, and
-/// reads "GMT+3" with the opposite sign to POSIX.
+/// Accepts only IANA names. ICU also has Java's, in which BST is Bangladesh, and reads "GMT+3" with
+/// the opposite sign to POSIX.
 ZonePtr find_iana_zone(ClientContext& context, std::string_view name) {
     constexpr std::size_t kNameBytesMax = 64;
     constexpr std::string_view kShortNames = "CET EET EST GMT HST MET MST PRC ROC ROK UCT UTC WET";
@@ -209,9 +211,9 @@ contract::TimeZone* ZoneLookup::find(std::string_view name) {
 
 contract::TimeZone& ZoneLookup::named(std::string_view name) {
     if (contract::TimeZone* const zone = find(name)) return *zone;
-    raise({.sqlstate = "22023",
-           .message = "time zone " + builtins::cited(name) + " not recognized",
-           .hint = "pg_timezone_names and pg_timezone_abbrevs list the known ones."});
+    raise(sqlstate::kInvalidParameterValue,
+          "time zone " + builtins::cited(name) + " not recognized",
+          "pg_timezone_names and pg_timezone_abbrevs list the known ones.");
 }
 
 std::int32_t ZoneLookup::current_offset_s(contract::TimeZone& zone) const {

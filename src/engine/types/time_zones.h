@@ -1,4 +1,4 @@
-/// Time zones by PostgreSQL's names, with the rules of DuckDB's ICU. Any thread may use a zone.
+/// Time zones with PostgreSQL's names and the rules of DuckDB's ICU. Zone objects are thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -6,17 +6,17 @@
 #include <string>
 #include <string_view>
 
-#include "duck/duckdb.h"
 #include "contract/time_zone.h"
+#include "duck/duckdb.h"
 
 namespace dlog::duck {
 
-/// The session's current zone.
+/// Returns the session's current time zone.
 std::shared_ptr<contract::TimeZone> zone_of(duckdb::ClientContext& context);
-/// Lets a client change it.
+/// Returns the interface through which a client changes the session time zone.
 std::unique_ptr<contract::TimeZones> session_zones(duckdb::ClientContext& context);
 
-/// Looks zones up for the rows of one chunk, which mostly need the same one.
+/// Looks up time zones for one chunk. It caches the last one, since most rows use the same.
 class ZoneLookup {
   public:
     explicit ZoneLookup(duckdb::ClientContext& context) : context_(context) {}
@@ -27,7 +27,7 @@ class ZoneLookup {
     contract::TimeZone* find(std::string_view name);
     /// Like `find`, but throws 22023 for an unknown name.
     contract::TimeZone& named(std::string_view name);
-    /// The offset for a time without a date: that at the start of the transaction.
+    /// Returns the offset for a time without a date, which is the offset at transaction start.
     std::int32_t current_offset_s(contract::TimeZone& zone) const;
 
   private:
@@ -41,7 +41,7 @@ inline bool is_finite_time(std::int64_t micros) {
     return duckdb::Timestamp::IsFinite(duckdb::timestamp_t(micros));
 }
 
-/// Convert microseconds since 1970. They keep infinities, and throw 22008 on overflow.
+/// Convert microseconds since 1970. Infinities are unchanged, and overflow throws 22008.
 std::int64_t to_local(contract::TimeZone& zone, std::int64_t utc_us);
 std::int64_t to_utc(contract::TimeZone& zone, std::int64_t local_us);
 

@@ -4,31 +4,32 @@
 #include <charconv>
 #include <system_error>
 
-#include "syscatalog/catalog_types.h"
-#include "types/decimals.h"
+#include "base/sqlstate.h"
 #include "duck/errors.h"
+#include "pgtypes/arrays.h"
+#include "pgtypes/binary.h"
+#include "pgtypes/types.h"
+#include "types/decimals.h"
 #include "types/json_values.h"
 #include "types/literals.h"
 #include "types/numeric.h"
 #include "types/postgres_text.h"
-#include "pgtypes/arrays.h"
-#include "pgtypes/binary.h"
-#include "pgtypes/types.h"
+#include "types/type_names.h"
 
 namespace dlog::duck {
 namespace {
 
+using contract::Type;
 using duckdb::LogicalType;
 using duckdb::LogicalTypeId;
-using contract::Type;
 
-/// Where a value of the door's type lies, and what DuckDB casts to for it.
+/// A `contract` type, and the DuckDB type that has its memory layout.
 struct Shape {
     Type type = Type::kText;
     LogicalType stored = LogicalType::VARCHAR;
 };
 
-/// Returns null unless it is a text with the name of one of PostgreSQL's types.
+/// Returns null unless the type is a VARCHAR aliased to a PostgreSQL type name.
 const pgtypes::PgType* named_type(const LogicalType& type) {
     if (type.id() != LogicalTypeId::VARCHAR || !type.HasAlias()) return nullptr;
     const pgtypes::PgType* const named = pgtypes::find_type(type.GetAlias());
@@ -37,7 +38,7 @@ const pgtypes::PgType* named_type(const LogicalType& type) {
     return is_text ? named : nullptr;
 }
 
-/// As `Column::oid`.
+/// Returns the value for `Column::oid`.
 std::int32_t oid_of(const LogicalType& type) {
     if (type.id() == LogicalTypeId::TIME_TZ) return pgtypes::find_type("timetz")->oid;
     if (type.id() == LogicalTypeId::BIGINT && type.GetAlias() == "oid") return pgcatalog::kOid;
@@ -48,7 +49,7 @@ std::int32_t oid_of(const LogicalType& type) {
 
 Shape shape_of(const LogicalType& type) {
     if (type.IsJSONType()) return {Type::kJson, type};
-    if (is_shown_as_text(type)) return {};
+    if (is_output_as_text(type)) return {};
     if (const pgtypes::PgType* const named = named_type(type)) return {named->stored, type};
     switch (type.id()) {
         case LogicalTypeId::BOOLEAN:
@@ -104,9 +105,9 @@ Shape shape_of(const LogicalType& type) {
     }
 }
 
-/// The type of the elements, if the type is shown as an array. Other lists are shown as JSON.
+/// Returns the element type if the type is output as an array, else null. Other lists become JSON.
 const LogicalType* shown_element_type(const LogicalType& type, DeepLists deep_lists) {
-    if (is_shown_as_text(type)) return nullptr;
+    if (is_output_as_text(type)) return nullptr;
     const LogicalType* element = &type;
     std::size_t depth = 0;
     for (; element->id() == LogicalTypeId::LIST; ++depth)
@@ -120,7 +121,7 @@ bool is_json_list(const LogicalType& type) {
     return type.id() == LogicalTypeId::LIST && duckdb::ListType::GetChildType(type).IsJSONType();
 }
 
-/// DuckDB's cast of such a list writes NULL in capitals, which is no JSON.
+/// DuckDB's cast of a JSON list prints NULL in uppercase, which is not valid JSON.
 std::string array_as_json(const duckdb::Value& list) {
     std::string text = "[";
     for (const duckdb::Value& element : duckdb::ListValue::GetChildren(list)) {
@@ -131,13 +132,11 @@ std::string array_as_json(const duckdb::Value& list) {
 }
 
 [[noreturn]] void raise_malformed(std::string_view what, const std::string& text) {
-    raise(
-        {.sqlstate = "22P02",
-         .message = "malformed " + std::string(what) + " literal: \"" + text.substr(0, 100) + '"'});
+    raise(sqlstate::kInvalidTextRepresentation,
+          "malformed " + std::string(what) + " literal: \"" + text.substr(0, 100) + '"');
 }
 
-/// Binds the cast only once.
-/// False if one of them does not fit.
+/// Casts all values with a single bind of the cast. Returns false if any value is invalid.
 bool cast_together(duckdb::ClientContext& context,
                    const std::vector<std::optional<std::string>>& texts, const LogicalType& type,
                    duckdb::vector<duckdb::Value>& values) {
@@ -168,21 +167,21 @@ duckdb::Value parse_list(duckdb::ClientContext& context, const std::string& text
     const std::string_view bounds = std::string_view(text).substr(0, text.find('{'));
     for (std::size_t at = bounds.find(':'); at != bounds.npos; at = bounds.find(':', at + 1))
         if (!bounds.substr(0, at).ends_with("[1"))
-            refuse("the lower bound of an array must be 1", "Remove the bounds before the braces.");
+            reject("the lower bound of an array must be 1", "Remove the bounds before the braces.");
     // The types of the elements in each dimension.
     std::vector<const LogicalType*> levels = {element};
     while (levels.size() < array->sizes.size()) {
         if (element->id() != LogicalTypeId::LIST)
-            raise({.sqlstate = "22P02",
-                   .message = "the array has more dimensions than the type " + type.ToString(),
-                   .hint = "Write [] for each dimension, as in integer[][]."});
+            raise(sqlstate::kInvalidTextRepresentation,
+                  "the array has more dimensions than the type " + type.ToString(),
+                  "Write [] for each dimension, as in integer[][].");
         element = levels.emplace_back(&duckdb::ListType::GetChildType(*element));
     }
     duckdb::vector<duckdb::Value> values;
-    // The strict cast to BLOB reads the format of records, and that to JSON accepts NaN.
+    // The strict cast to BLOB expects the record format, and the one to JSON accepts NaN.
     if (element->id() == LogicalTypeId::BLOB || element->IsJSONType() || array->elements.empty() ||
         !cast_together(context, array->elements, *element, values)) {
-        // Casting one by one shows which value does not fit.
+        // Casting one value at a time identifies the invalid one.
         values.clear();
         for (const auto& each : array->elements)
             values.push_back(parameter_of(context, each, *element));
@@ -197,7 +196,7 @@ duckdb::Value parse_list(duckdb::ClientContext& context, const std::string& text
     return duckdb::Value::LIST(*levels[0], std::move(values));
 }
 
-/// 70000 is no SMALLINT because it is too large, x because it is no number.
+/// Distinguishes an out-of-range number (70000 as SMALLINT) from invalid syntax (x).
 bool is_number(const std::string& text, const LogicalType& type) {
     const LogicalType widest = type.IsIntegral() ? LogicalType::HUGEINT : LogicalType::DOUBLE;
     duckdb::Value number;
@@ -205,7 +204,7 @@ bool is_number(const std::string& text, const LogicalType& type) {
     return type.IsNumeric() && duckdb::Value(text).DefaultTryCastAs(widest, number, &reason, true);
 }
 
-/// Returns nothing unless the text is plain digits, perhaps after a minus, and fits.
+/// Returns nullopt unless the string is an optional minus sign and digits, and is in range.
 template <class T>
 std::optional<duckdb::Value> integer_in(const std::string& text) {
     T number = 0;
@@ -214,7 +213,7 @@ std::optional<duckdb::Value> integer_in(const std::string& text) {
     return duckdb::Value::CreateValue(number);
 }
 
-/// Reads the most common parameters without a cast, which takes a tenth of a short statement.
+/// Parses the most common parameters without a cast, which costs a tenth of a short statement.
 std::optional<duckdb::Value> plain_integer(const std::string& text, const LogicalType& type) {
     if (type == LogicalType::BIGINT) return integer_in<std::int64_t>(text);
     if (type == LogicalType::INTEGER) return integer_in<std::int32_t>(text);
@@ -222,10 +221,11 @@ std::optional<duckdb::Value> plain_integer(const std::string& text, const Logica
     return std::nullopt;
 }
 
-/// Returns the text of a decimal number or of JSON as clients have to get it. It may lie in `room`.
+/// Corrects DuckDB's text of a decimal or JSON value for clients. The result may point into `room`.
 std::string_view corrected(std::string_view text, const LogicalType& type, std::string& room) {
-    if (is_numeric(type)) text = without_zeros(text);
-    if (type.id() == LogicalTypeId::DECIMAL && lacks_zero(text)) return room = with_zero(text);
+    if (is_numeric(type)) text = trim_fraction_zeros(text);
+    if (type.id() == LogicalTypeId::DECIMAL && lacks_leading_zero(text))
+        return room = with_leading_zero(text);
     if (type.id() == LogicalTypeId::DECIMAL) return text;
     auto quoted = quote_infinite(text);
     if (!quoted) return text;
@@ -258,7 +258,8 @@ duckdb::Value parameter_of(duckdb::ClientContext& context, const std::optional<s
     const bool fits = literal_of(context, duckdb::Value(*text), type)
                           .TryCastAs(context, type, value, &reason, true);
     if (!fits || (value.IsNull() && type.id() != LogicalTypeId::SQLNULL))
-        raise({.sqlstate = is_number(*text, type) ? "22003" : "22P02",
+        raise({.sqlstate = is_number(*text, type) ? sqlstate::kNumericValueOutOfRange
+                                                  : sqlstate::kInvalidTextRepresentation,
                .message = "invalid value for a parameter of type " + type.ToString() + ": \"" +
                           text->substr(0, 100) + '"',
                .detail = reason});
@@ -267,9 +268,8 @@ duckdb::Value parameter_of(duckdb::ClientContext& context, const std::optional<s
 
 void check_value_count(std::size_t parameters, std::size_t values) {
     if (values != parameters)
-        raise({.sqlstate = "08P01",
-               .message = "the statement takes " + std::to_string(parameters) +
-                          " parameters, not " + std::to_string(values)});
+        raise(sqlstate::kProtocolViolation, "the statement takes " + std::to_string(parameters) +
+                                                " parameters, not " + std::to_string(values));
 }
 
 ChunkView::ChunkView(duckdb::vector<LogicalType> types, DeepLists deep_lists)
@@ -286,7 +286,7 @@ ChunkView::ChunkView(duckdb::vector<LogicalType> types, DeepLists deep_lists)
 }
 
 const contract::Chunk& ChunkView::show(duckdb::ClientContext& context,
-                                     duckdb::unique_ptr<duckdb::DataChunk> rows) {
+                                       duckdb::unique_ptr<duckdb::DataChunk> rows) {
     rows_ = std::move(rows);
     chunk_.row_count = rows_->size();
     for (std::size_t i = 0; i < columns_.size(); ++i)

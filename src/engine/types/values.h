@@ -1,4 +1,5 @@
-/// Between DuckDB's vectors and the door's: types, chunks of rows, and parameters as text.
+/// Converts between DuckDB and the `contract` interface: types, chunks of rows, and text
+/// parameters.
 #pragma once
 
 #include <array>
@@ -8,37 +9,37 @@
 #include <string>
 #include <vector>
 
-#include "duck/duckdb.h"
 #include "contract/engine.h"
+#include "duck/duckdb.h"
 
 namespace dlog::duck {
 
-/// How lists of lists and lists of JSON are shown. Other lists are always arrays.
+/// The output format for lists of lists and lists of JSON. Other lists are always arrays.
 enum class DeepLists : std::uint8_t { kJson, kArrays };
 
-/// A column of this type, as the door describes it.
+/// Returns the `contract::Column` that describes a result column of this type.
 contract::Column column_of(const std::string& name, const duckdb::LogicalType& type,
-                         DeepLists deep_lists = DeepLists::kJson);
+                           DeepLists deep_lists = DeepLists::kJson);
 
-/// A parameter that PostgreSQL's text form gives.
+/// Parses a parameter value in PostgreSQL's text format.
 duckdb::Value parameter_of(duckdb::ClientContext& context, const std::optional<std::string>& text,
                            const duckdb::LogicalType& type);
 
-/// Throws 08P01 if a statement gets more or fewer values than it has parameters.
+/// Throws 08P01 if the number of values differs from the number of parameters.
 void check_value_count(std::size_t parameters, std::size_t values);
 
-/// Shows DuckDB's chunks as the door's. The last chunk shown lives until the next one.
+/// Presents DuckDB chunks as `contract::Chunk`. Each result is valid until the next call of `show`.
 class ChunkView {
   public:
     explicit ChunkView(duckdb::vector<duckdb::LogicalType> types,
                        DeepLists deep_lists = DeepLists::kJson);
 
     const contract::Chunk& show(duckdb::ClientContext& context,
-                              duckdb::unique_ptr<duckdb::DataChunk> rows);
+                                duckdb::unique_ptr<duckdb::DataChunk> rows);
 
   private:
     struct Column {
-        /// The type in memory that stands for the interface's type; DuckDB casts to it.
+        /// The DuckDB type to cast to, whose memory layout matches the `contract` type.
         duckdb::LogicalType stored;
         bool is_text = false;
         bool is_list = false;

@@ -1,4 +1,4 @@
-/// The codecs' names and the compressing side.
+/// Codec names and compression.
 #include "codec/compression.h"
 
 #include <lz4frame.h>
@@ -19,7 +19,7 @@ namespace {
 
 constexpr std::string_view kNames[kCompressionCount] = {"none", "gzip", "snappy", "lz4", "zstd"};
 
-/// The 32 KiB blocks of xerial's frame, which every client reads.
+/// Writes xerial-framed blocks of 32 KiB, which every client can read.
 void compress_snappy(ByteView plain, std::vector<std::uint8_t>& out) {
     constexpr std::size_t kBlock = 32 * 1024;
     while (!plain.empty()) {
@@ -51,7 +51,7 @@ struct Compressor::Stream {
 
     Compression compression = Compression::kNone;
     std::optional<int> level;
-    ByteView rest;  ///< The input after the current piece.
+    ByteView rest;  ///< The input that follows the piece being compressed.
     bool is_first = true;
     z_stream gzip{};
     LZ4F_cctx* lz4 = nullptr;
@@ -70,7 +70,7 @@ Result<void> Compressor::Stream::add_gzip(ByteView piece, std::vector<std::uint8
     gzip.next_in = const_cast<Bytef*>(piece.data());
     gzip.avail_in = static_cast<uInt>(piece.size());
     int outcome = Z_OK;
-    // The bound does not cover input that earlier pieces left in the library's buffer.
+    // The library's output size bound excludes input that it buffered from earlier pieces.
     do {
         const std::size_t start = out.size();
         out.resize(start + deflateBound(&gzip, piece.size()));
@@ -83,7 +83,7 @@ Result<void> Compressor::Stream::add_gzip(ByteView piece, std::vector<std::uint8
     return {};
 }
 
-/// Independent blocks of 64 KiB: Kafka's Java client refuses dependent ones.
+/// Writes independent 64 KiB blocks, because Kafka's Java client rejects dependent blocks.
 Result<void> Compressor::Stream::add_lz4(ByteView piece, std::vector<std::uint8_t>& out) {
     constexpr int kKafkaDefaultLevel = 9;
     LZ4F_preferences_t preferences{};
@@ -113,7 +113,7 @@ Result<void> Compressor::Stream::add_lz4(ByteView piece, std::vector<std::uint8_
 }
 
 Result<void> Compressor::Stream::add_zstd(ByteView piece, std::vector<std::uint8_t>& out) {
-    // The "ultra" levels keep the 8 MiB window of level 19: their own takes up to 800 MB.
+    // The "ultra" levels use level 19's 8 MiB window, because their default needs up to 800 MB.
     constexpr int kFirstUltraLevel = 20;
     constexpr int kWindowLogMax = 23;
     if (is_first) {

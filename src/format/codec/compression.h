@@ -1,5 +1,5 @@
-/// Kafka's five codecs with the framings that its clients use: gzip members, snappy both in
-/// xerial's frame and bare, LZ4 frames, zstd frames.
+/// Kafka's five compression types, with the framings that its clients use: gzip members, snappy
+/// (xerial-framed or raw), LZ4 frames and zstd frames.
 #pragma once
 
 #include <cstddef>
@@ -18,18 +18,19 @@ namespace dlog::codec {
 enum class Compression : std::uint8_t { kNone = 0, kGzip = 1, kSnappy = 2, kLz4 = 3, kZstd = 4 };
 inline constexpr int kCompressionCount = 5;
 
-/// The names of `compression.type`: "none", "gzip", "snappy", "lz4", "zstd" ("uncompressed" is read
-/// as none too).
+/// The values of `compression.type`: "none", "gzip", "snappy", "lz4", "zstd" ("uncompressed" is
+/// accepted as an alias of "none").
 [[nodiscard]] std::string_view compression_name(Compression compression);
 [[nodiscard]] std::optional<Compression> compression_named(std::string_view name);
 [[nodiscard]] std::optional<Compression> compression_of_id(unsigned id);
 
-/// Decompresses one stream at a time into windows that the caller provides. Owned by one core and
-/// used again for every stream: the libraries' contexts are made at first use and kept while they
-/// are below 4 MiB. Working memory, whatever the input says: gzip 48 KiB; LZ4 9 MiB (64 KiB blocks,
-/// which clients write, take 0.2); snappy one block, at most 22 times its compressed bytes and
-/// never above `output_bytes_max`; zstd its frame's window, at most 128 MiB as in Kafka's Java
-/// client, of which only what the output has reached is touched.
+/// Decompresses one stream at a time into buffers that the caller provides. Owned by one core and
+/// reused across streams: library contexts are created on first use and kept while they are below 4
+/// MiB. Working memory is bounded for any input:
+/// - gzip: 48 KiB.
+/// - LZ4: 9 MiB (0.2 MiB for the 64 KiB blocks that clients write).
+/// - snappy: one block, at most 22 times its compressed size and at most `output_bytes_max`.
+/// - zstd: the frame's window, at most 128 MiB as in Kafka's Java client, touched only as needed.
 class Decompressor {
   public:
     Decompressor();
@@ -37,13 +38,13 @@ class Decompressor {
     Decompressor(Decompressor&&) noexcept;
     Decompressor& operator=(Decompressor&&) noexcept;
 
-    /// Begins a stream; `compressed` must outlive it. More output than `output_bytes_max` is
-    /// kTooLarge.
+    /// Starts a stream, which `compressed` must outlive. Output beyond `output_bytes_max` fails
+    /// with kTooLarge.
     [[nodiscard]] Result<void> start(Compression compression, ByteView compressed,
                                      std::size_t output_bytes_max);
-    /// Fills `window`, which is not empty, as far as the stream goes and returns how many bytes it
-    /// wrote: fewer than the window holds only at the stream's end, 0 after it. After an error only
-    /// `start` may follow.
+    /// Fills `window`, which must not be empty, and returns the number of bytes written. A short
+    /// read means the end of the stream; later reads return 0. After an error, only `start` may be
+    /// called.
     [[nodiscard]] Result<std::size_t> read(MutableBytes window);
 
   private:
@@ -51,15 +52,15 @@ class Decompressor {
     std::unique_ptr<Impl> impl_;
 };
 
-/// The whole decompressed stream, at the front of `storage`, which grows as it must and stays as
-/// large for the next. From 64 KiB on LZ4's usual blocks are not copied on their way there.
+/// Decompresses the whole stream into the start of `storage`, which grows as needed and never
+/// shrinks. If it has at least 64 KiB, default-size LZ4 blocks need no intermediate copy.
 [[nodiscard]] Result<ByteView> decompress_all(Decompressor& decompressor, Compression compression,
                                               ByteView compressed, std::size_t output_bytes_max,
                                               std::vector<std::uint8_t>& storage);
 
-/// Appends `plain` to `out` in the framing that Kafka's Java client uses. `level` without a value
-/// is Kafka's default (gzip 6, LZ4 9 of its own scale which means the fast mode, zstd 3); it is
-/// clamped to the codec's range.
+/// Compresses `plain` and appends it to `out` in the framing of Kafka's Java client. `level` is
+/// clamped to the codec's range. It defaults to Kafka's level: gzip 6, zstd 3, and LZ4 9, which in
+/// Kafka selects the fast mode.
 [[nodiscard]] Result<void> compress(Compression compression, ByteView plain,
                                     std::optional<int> level, std::vector<std::uint8_t>& out);
 

@@ -49,7 +49,7 @@ Bytes random_bytes(std::size_t size, Random& random) {
     return bytes;
 }
 
-/// The stream read through windows of that size.
+/// Reads the whole stream with the given window size.
 Result<Bytes> read_by(Decompressor& decompressor, Compression codec, ByteView compressed,
                       std::size_t window_bytes, std::size_t limit = kNoLimit) {
     DLOG_TRY(decompressor.start(codec, compressed, limit));
@@ -116,7 +116,7 @@ TEST_CASE("every codec gives back what it compressed, at every level") {
             for (const std::optional<int> level :
                  {std::optional<int>{}, std::optional<int>{1}, std::optional<int>{9},
                   std::optional<int>{100}, std::optional<int>{-5}}) {
-                if (level == 100 && size > 100'000) continue;  // slow for what it shows
+                if (level == 100 && size > 100'000) continue;  // too slow
                 const Bytes compressed = compressed_by(codec, plain, level);
                 const Result<Bytes> out = read_by(decompressor, codec, compressed, 1000);
                 REQUIRE(out);
@@ -140,7 +140,7 @@ TEST_CASE("no truncation of a stream is taken for the whole") {
             Bytes out;
             const auto done = decompress_all(decompressor, codec,
                                              ByteView(compressed).first(length), kNoLimit, out);
-            // A snappy stream may end behind any block: the record count then tells.
+            // A snappy stream may end after any block; only the record count reveals that.
             if (done) CHECK((codec == Compression::kSnappy && done->size() < plain.size()));
         }
     }
@@ -153,25 +153,25 @@ TEST_CASE("damaged streams give errors or other bytes, and never more than the l
     for (const Compression codec : kAll) {
         Bytes compressed = compressed_by(codec, plain);
         for (int round = 0; round < 2000; ++round) {
-            Bytes damaged = compressed;
+            Bytes corrupt = compressed;
             const std::uint64_t flips = 1 + random.below(3);
             for (std::uint64_t flip = 0; flip < flips; ++flip) {
-                damaged[random.below(damaged.size())] ^=
+                corrupt[random.below(corrupt.size())] ^=
                     static_cast<std::uint8_t>(1U << random.below(8));
             }
             Bytes out;
-            const auto done = decompress_all(decompressor, codec, damaged, 20'000, out);
+            const auto done = decompress_all(decompressor, codec, corrupt, 20'000, out);
             CHECK(out.capacity() <= 64 * 1024);
             if (done) CHECK(done->size() <= 20'000);
         }
-        // The decompressor is as good as new after all that.
+        // The decompressor still works after these errors.
         const Result<Bytes> out = read_by(decompressor, codec, compressed, 500);
         REQUIRE(out);
         CHECK(*out == plain);
     }
 }
 
-/// As Python's lz4 writes it: several blocks, and the content's size in the header.
+/// A frame like those of Python's lz4: several blocks, and the content size in the header.
 Bytes sized_lz4(const Bytes& plain) {
     LZ4F_preferences_t preferences{};
     preferences.frameInfo.blockSizeID = LZ4F_max64KB;
@@ -225,7 +225,7 @@ TEST_CASE("a bomb stops at the limit") {
 
 TEST_CASE(
     "a snappy block that claims more than its bytes can hold is refused before memory is taken") {
-    // A length of 2^32 - 1 over 10 bytes.
+    // Declares a length of 2^32 - 1 in only 10 bytes.
     const Bytes lie = {0xff, 0xff, 0xff, 0xff, 0x0f, 0, 0, 0, 0, 0};
     Decompressor decompressor;
     Bytes out;
@@ -242,7 +242,7 @@ TEST_CASE("a zstd frame may not ask for a window beyond 128 MiB") {
 }
 
 TEST_CASE("a zstd frame that gives less than its header promises is corrupt, in any window") {
-    // 680 bytes promised, and one last block of none.
+    // Declares 680 bytes, but has only an empty last block.
     const Bytes frame{0x28, 0xb5, 0x2f, 0xfd, 0x60, 0xa8, 0x01, 0x01, 0x00, 0x00};
     Decompressor decompressor;
     Bytes out;
@@ -266,7 +266,7 @@ TEST_CASE("bytes behind the end of a stream are refused") {
         Bytes out;
         CHECK_FALSE(decompress_all(decompressor, codec, compressed, kNoLimit, out));
     }
-    // A skippable frame is no LZ4 frame that a Kafka client reads.
+    // Kafka clients do not accept skippable LZ4 frames.
     const Bytes skippable = {0x50, 0x2A, 0x4D, 0x18, 0, 0, 0, 0};
     Bytes out;
     CHECK(decompress_all(decompressor, Compression::kLz4, skippable, kNoLimit, out).error() ==

@@ -1,4 +1,4 @@
-/// Compression in steps, for inputs and levels that take too long for one call.
+/// Incremental compression, for inputs and levels that would take too long in one call.
 #pragma once
 
 #include <cstddef>
@@ -13,10 +13,10 @@
 
 namespace dlog::codec {
 
-/// Writes one stream, with the framing and levels of `compress`. For one thread at a time.
+/// Writes one stream, with the framing and levels of `compress`. Not thread-safe.
 class Compressor {
   public:
-    /// `plain` must outlive it.
+    /// `plain` must outlive the compressor.
     Compressor(Compression compression, ByteView plain, std::optional<int> level);
     ~Compressor();
 

@@ -1,4 +1,4 @@
-/// CRC-32C by ISA-L, whose crc32_iscsi leaves both inversions to the caller.
+/// CRC-32C using ISA-L, whose crc32_iscsi leaves the initial and final inversion to the caller.
 #include "codec/crc32c.h"
 
 #include <isa-l/crc.h>
@@ -13,7 +13,7 @@ std::uint32_t crc32c(ByteView bytes) {
 }
 
 std::uint32_t extend_crc32c(std::uint32_t crc, ByteView bytes) {
-    constexpr std::size_t kPiece = std::size_t{1} << 30;  // the library counts in int
+    constexpr std::size_t kPiece = std::size_t{1} << 30;  // ISA-L takes the length as an int
     std::uint32_t state = ~crc;
     while (!bytes.empty()) {
         const std::size_t length = std::min(bytes.size(), kPiece);

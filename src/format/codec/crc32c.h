@@ -11,7 +11,7 @@ namespace dlog::codec {
 /// The checksum of `bytes`: crc32c("123456789") is 0xE3069283.
 [[nodiscard]] std::uint32_t crc32c(ByteView bytes);
 
-/// The checksum of the bytes that `crc` covers followed by `bytes`; `crc` is 0 for none.
+/// Extends the checksum `crc` with `bytes`. Pass 0 to start a new checksum.
 [[nodiscard]] std::uint32_t extend_crc32c(std::uint32_t crc, ByteView bytes);
 
 }  // namespace dlog::codec

@@ -20,7 +20,7 @@ TEST_CASE("the vectors of RFC 3720 appendix B.4 hold") {
     CHECK(crc32c(bytes) == 0x46DD794E);
 }
 
-/// The definition, bit by bit.
+/// A bit-by-bit reference implementation.
 std::uint32_t slow_crc32c(ByteView bytes) {
     std::uint32_t crc = ~0U;
     for (const std::uint8_t byte : bytes) {

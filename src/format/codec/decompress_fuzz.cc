@@ -1,5 +1,5 @@
-/// Any bytes through any codec: no crash, no output beyond the limit, the same output through any
-/// window.
+/// Fuzzes every codec: no crash, no output above the limit, and the same output for any window
+/// size.
 #include <cstddef>
 #include <cstdint>
 #include <vector>
@@ -13,7 +13,7 @@ namespace {
 constexpr std::size_t kLimit = std::size_t{128} << 10;
 }
 
-/// The first byte chooses the codec and the window, the rest is the stream.
+/// The first byte selects the codec and the window size; the rest is the stream.
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     static dlog::codec::Decompressor decompressor;
     if (size < 1) return 0;

@@ -1,4 +1,4 @@
-/// The decompressing side: one bounded pull reader over four libraries.
+/// Decompression: one memory-bounded streaming reader over four libraries.
 #include <lz4frame.h>
 #include <snappy.h>
 #include <zlib.h>
@@ -17,14 +17,14 @@ namespace dlog::codec {
 
 namespace {
 
-/// A context or block above this is given back after its stream.
+/// A context or block larger than this is freed at the end of its stream.
 constexpr std::size_t kKeptBytesMax = std::size_t{4} << 20;
-/// As Kafka's Java client reads: level 22 writes frames with this window.
+/// The same limit as in Kafka's Java client. Level 22 writes frames with this window size.
 constexpr int kZstdWindowLogMax = 27;
 /// A snappy element of 3 bytes copies at most 64 (its format description, section 2.2).
 constexpr std::size_t kSnappyRatioMax = 22;
 constexpr std::uint32_t kLz4FrameMagic = 0x184D2204;
-/// The frame descriptor's block size id for 256 KiB; larger ids make large contexts.
+/// The frame descriptor's block size id for 256 KiB. Larger ids need large contexts.
 constexpr unsigned kLz4BlockIdKeptMax = 5;
 
 }  // namespace
@@ -32,7 +32,7 @@ constexpr unsigned kLz4BlockIdKeptMax = 5;
 struct Decompressor::Impl {
     Compression codec = Compression::kNone;
     bool is_running = false;
-    /// The stream has been read to its end, or there was none.
+    /// True if the last stream was read to its end, or if no stream has been started.
     bool is_clean = true;
     ByteView rest;
     std::size_t output_bytes = 0;
@@ -45,7 +45,7 @@ struct Decompressor::Impl {
     LZ4F_dctx* lz4 = nullptr;
     bool lz4_is_large = false;
     ZSTD_DCtx* zstd = nullptr;
-    // Of the zstd frame: how much its header promises, if it does, and how much it has given.
+    // The zstd frame's declared content size, if any, and the bytes it has produced so far.
     unsigned long long frame_content = ZSTD_CONTENTSIZE_UNKNOWN;
     std::uint64_t frame_output = 0;
     bool is_frame_new = false;
@@ -83,8 +83,8 @@ Decompressor& Decompressor::operator=(Decompressor&&) noexcept = default;
 Result<void> Decompressor::start(Compression compression, ByteView compressed,
                                  std::size_t output_bytes_max) {
     DLOG_ASSERT(impl_ != nullptr);
-    // A library's context may keep something of a stream that did not end well over its reset: LZ4
-    // 1.9 keeps the content size, and then refuses what others wrote.
+    // After a failed stream, state can survive a context reset: LZ4 1.9 keeps the content size, and
+    // then rejects valid streams from other producers.
     if (!impl_->is_clean) impl_ = std::make_unique<Impl>();
     impl_->is_clean = false;
     impl_->codec = compression;
@@ -140,7 +140,7 @@ Result<std::size_t> Decompressor::Impl::read_window(MutableBytes window) {
     DLOG_UNREACHABLE();
 }
 
-/// Gives back what the stream, which is over, made larger than is worth keeping.
+/// At the end of a stream, frees contexts and buffers that grew too large to keep.
 void Decompressor::Impl::release_large() {
     if (lz4_is_large) {
         LZ4F_freeDecompressionContext(lz4);
@@ -221,8 +221,7 @@ Result<std::size_t> Decompressor::Impl::read_none(MutableBytes window) {
     return length;
 }
 
-/// One member after the other, as Java's GZIPInputStream reads them; other bytes after a member are
-/// refused.
+/// Reads concatenated members, like Java's GZIPInputStream. Rejects any other trailing bytes.
 Result<std::size_t> Decompressor::Impl::read_gzip(MutableBytes window) {
     std::size_t filled = 0;
     while (filled < window.size()) {
@@ -253,7 +252,7 @@ Result<std::size_t> Decompressor::Impl::read_gzip(MutableBytes window) {
     return filled;
 }
 
-/// One frame; its header and content checksums are the library's to check.
+/// Reads a single frame. The library verifies the header and content checksums.
 Result<std::size_t> Decompressor::Impl::read_lz4(MutableBytes window) {
     std::size_t filled = 0;
     while (filled < window.size() && in_frame) {
@@ -274,7 +273,7 @@ Result<std::size_t> Decompressor::Impl::read_lz4(MutableBytes window) {
     return filled;
 }
 
-/// One frame after the other.
+/// Reads concatenated frames.
 Result<std::size_t> Decompressor::Impl::read_zstd(MutableBytes window) {
     ZSTD_outBuffer out{window.data(), window.size(), 0};
     while (out.pos < out.size) {
@@ -300,7 +299,7 @@ Result<std::size_t> Decompressor::Impl::read_zstd(MutableBytes window) {
         in_frame = hint != 0;
         is_frame_new = !in_frame;
         frame_output += out.pos - written_before;
-        // The library looks at this only where the last block is not empty.
+        // The library checks the content size only if the last block is not empty.
         const bool is_known = frame_content < ZSTD_CONTENTSIZE_ERROR;
         if (!in_frame && is_known && frame_output != frame_content) {
             return unexpected(Error::kCorrupt);
@@ -312,7 +311,7 @@ Result<std::size_t> Decompressor::Impl::read_zstd(MutableBytes window) {
     return out.pos;
 }
 
-/// The compressed bytes of the next block; nothing at the end. A bare stream is one block.
+/// Returns the next compressed block, or an empty view at the end. A raw stream is one block.
 Result<ByteView> Decompressor::Impl::next_snappy_block() {
     if (!snappy_is_framed) {
         if (!in_frame) return ByteView{};
@@ -320,7 +319,7 @@ Result<ByteView> Decompressor::Impl::next_snappy_block() {
         if (rest.empty()) return unexpected(Error::kTruncated);
         return std::exchange(rest, {});
     }
-    // Frames may be joined: a header may stand wherever a block may (snappy-java's
+    // Frames may be concatenated, so a header may precede any block (snappy-java's
     // SnappyInputStream).
     while (rest.size() >= sizeof kSnappyFrameHeader &&
            std::memcmp(rest.data(), kSnappyFrameHeader, kSnappyMagicBytes) == 0) {

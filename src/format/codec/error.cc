@@ -1,4 +1,4 @@
-/// The words for this room's errors.
+/// Error messages of this module.
 #include "codec/error.h"
 
 #include "base/assert.h"
@@ -10,11 +10,11 @@ std::string_view error_text(Error error) {
         case Error::kUnknownCodec:
             return "unknown compression codec";
         case Error::kTruncated:
-            return "the compressed bytes end too early";
+            return "the compressed data is truncated";
         case Error::kCorrupt:
-            return "the compressed bytes are corrupt";
+            return "the compressed data is corrupt";
         case Error::kTooLarge:
-            return "the decompressed bytes exceed their limit";
+            return "the decompressed data exceeds the size limit";
         case Error::kNoMemory:
             return "no memory for the decompressor";
     }

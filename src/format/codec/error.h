@@ -1,4 +1,4 @@
-/// Errors that bytes from outside can cause in this room.
+/// Errors that external input can cause in this module.
 #pragma once
 
 #include <cstdint>
@@ -11,8 +11,8 @@ namespace dlog::codec {
 
 enum class Error : std::uint8_t {
     kUnknownCodec,  ///< a compression id that Kafka does not define
-    kTruncated,     ///< the compressed bytes end too early
-    kCorrupt,       ///< the compressed bytes break their format or fail its checksum
+    kTruncated,     ///< the compressed data is truncated
+    kCorrupt,       ///< the compressed data is malformed or fails its checksum
     kTooLarge,      ///< more output, or a larger window, than the caller allows
     kNoMemory,      ///< a compression library could not allocate its bounded working memory
 };

@@ -14,8 +14,8 @@ constexpr unsigned kLz4ContentSize = 1U << 3;
 constexpr unsigned kLz4BlockChecksums = 1U << 4;
 constexpr unsigned kLz4IndependentBlocks = 1U << 5;
 
-/// Kafka's Lz4BlockInputStream: independent blocks, no dictionary, and no block without output,
-/// where its reader takes the stream to have ended.
+/// Kafka's Lz4BlockInputStream requires independent blocks, no dictionary, and no block with empty
+/// output, which it would treat as the end of the stream.
 bool is_plain_lz4(ByteView frame) {
     constexpr std::size_t kFlagsAt = 4;
     constexpr std::size_t kHeaderBytes = 7;
@@ -32,7 +32,7 @@ bool is_plain_lz4(ByteView frame) {
         at += sizeof word;
         const std::size_t size = word & ~kIsStored;
         if (size == 0 || size > frame.size() - at) return false;
-        // One token that copies nothing is the only compressed block without output.
+        // The only compressed block with empty output is a single zero token.
         if (word == 1 && frame[at] == 0) return false;
         at += size + trailer_bytes;
     }

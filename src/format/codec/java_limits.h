@@ -1,4 +1,4 @@
-/// Limits of Kafka's Java clients: blocks that they refuse although the libraries here read them.
+/// Detects compressed data that our libraries accept but Kafka's Java clients reject.
 #pragma once
 
 #include "base/bytes.h"
@@ -6,8 +6,8 @@
 
 namespace dlog::codec {
 
-/// Whether Java's consumers read `compressed`, a stream that a Decompressor has read to its end. A
-/// consumer that meets one it refuses cannot get past it.
+/// Returns true if Java consumers can read `compressed`, which a Decompressor must already have
+/// read to its end. An unreadable batch would block a consumer permanently.
 [[nodiscard]] bool is_readable_by_java(Compression compression, ByteView compressed);
 
 }  // namespace dlog::codec

@@ -4,14 +4,13 @@
 #include <lz4frame.h>
 
 #include <string>
-#include <vector>
 
 #include "codec/testing_bytes.h"
 
 namespace dlog::codec {
 namespace {
 
-/// More than a block of text.
+/// Compresses more than one block of text.
 Bytes frame_of(const LZ4F_frameInfo_t& info) {
     LZ4F_preferences_t preferences{};
     preferences.frameInfo = info;
@@ -26,7 +25,7 @@ Bytes frame_of(const LZ4F_frameInfo_t& info) {
 bool is_readable(const Bytes& frame) {
     Decompressor decompressor;
     Bytes storage;
-    // Otherwise nothing is said about Java.
+    // is_readable_by_java is defined only for valid streams.
     REQUIRE(decompress_all(decompressor, Compression::kLz4, frame, 1 << 20, storage));
     return is_readable_by_java(Compression::kLz4, frame);
 }
@@ -38,7 +37,7 @@ TEST_CASE("Java reads LZ4 frames of independent blocks, whatever else their head
     CHECK(is_readable(frame_of(info)));
     info.blockChecksumFlag = LZ4F_blockChecksumEnabled;
     CHECK(is_readable(frame_of(info)));
-    info.contentSize = 1;  // The library puts in the true one.
+    info.contentSize = 1;  // The library fills in the real size.
     CHECK(is_readable(frame_of(info)));
     info.blockSizeID = LZ4F_max4MB;
     CHECK(is_readable(frame_of(info)));

@@ -1,5 +1,5 @@
-/// The frame that the Java library snappy-java ("xerial") puts around snappy blocks: a header of 16
-/// bytes, then blocks, each behind its big-endian 32-bit length.
+/// The snappy-java ("xerial") framing: a 16-byte header, then snappy blocks, each prefixed with its
+/// big-endian 32-bit length.
 #pragma once
 
 #include <cstddef>

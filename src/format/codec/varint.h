@@ -18,9 +18,9 @@ struct ReadGroups {
     T value;
 };
 
-/// The loop behind the fast paths. `T` is unsigned; a value that does not fit it is refused. The
-/// result comes back in registers: through a reference it would cost the callers of the fast paths
-/// a trip to memory.
+/// The general decoding loop. `T` is unsigned, and a value that overflows it is rejected. The
+/// result is returned in registers, because an output reference would force a memory access on the
+/// callers' fast paths.
 template <class T>
 [[nodiscard, gnu::noinline]] constexpr ReadGroups<T> read_groups(const std::uint8_t* at,
                                                                  const std::uint8_t* end) {
@@ -36,7 +36,7 @@ template <class T>
     return {nullptr, 0};
 }
 
-/// Numbers of one and two bytes, which most are, without a loop.
+/// Decodes the common one- and two-byte numbers without a loop.
 template <class T>
 [[nodiscard, gnu::always_inline]] constexpr const std::uint8_t* read_short_or_groups(
     const std::uint8_t* at, const std::uint8_t* end, T& value) {
@@ -79,9 +79,9 @@ template <class T>
     return static_cast<std::int64_t>((bits >> 1) ^ (~(bits & 1) + 1));
 }
 
-// Readers: `value` from [at, end). They return the position after it, or nullptr (and leave
-// `value`) when the bytes end inside the number, when it has more than 5 (10) bytes, or when it
-// does not fit. Padded encodings that do fit are taken, as Kafka takes them.
+// The read functions decode `value` from [at, end) and return the position after it. They return
+// nullptr and leave `value` unchanged if the number is truncated, is longer than 5 (10) bytes, or
+// overflows. Padded encodings are accepted, as in Kafka.
 
 [[nodiscard, gnu::always_inline]] constexpr const std::uint8_t* read_unsigned_varint(
     const std::uint8_t* at, const std::uint8_t* end, std::uint32_t& value) {
@@ -107,8 +107,8 @@ template <class T>
     return after;
 }
 
-// Writers: they need as many bytes at `at` as the size functions below say and return the position
-// after the number.
+// The write functions return the position after the number. The size functions below give the space
+// that they need at `at`.
 
 [[nodiscard]] constexpr std::uint8_t* write_unsigned_varint(std::uint8_t* at, std::uint32_t value) {
     return detail::write_groups(at, value);

@@ -1,7 +1,7 @@
-/// The messages between an engine and the column builder, the process that writes its files.
+/// Messages between a SQL engine and the column builder, the process that writes its column files.
 ///
-/// They use the calls that copy files between engines: the request takes the place of a table's
-/// version, the response is the first piece of the copy, and the file's bytes follow.
+/// They reuse the RPCs that copy files between engines: the request is sent in the table version
+/// field, the response is the first chunk of the copy, and the file content follows.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +14,7 @@
 
 namespace dlog::columnar {
 
-/// Stands for the builder where an engine has the name of its set of privileges.
+/// The column builder's name in RPCs. Other SQL engines are named after their privilege set.
 inline constexpr const char* kBuilderName = "column-builder";
 
 struct BuildRequest {
@@ -30,7 +30,7 @@ struct BuildRequest {
 
 /// The records of one partition that a keyed table's file was built from.
 struct SourceRange {
-    Stretch offsets;
+    OffsetSpan offsets;
     std::int32_t epoch = 0;
 
     bool operator==(const SourceRange&) const = default;
@@ -39,14 +39,14 @@ struct SourceRange {
 struct BuildResponse {
     FileName name;
     std::int64_t row_count = 0;
-    /// By partition; only for a keyed table.
+    /// Indexed by partition. Set only for a keyed table.
     std::vector<SourceRange> sources = {};
 
     [[nodiscard]] std::string text() const;
     bool operator==(const BuildResponse&) const = default;
 };
 
-// These return nothing for any text that `text()` does not write.
+// The parsers return nothing for any string that `text()` cannot produce.
 [[nodiscard]] std::optional<BuildRequest> parse_build_request(std::string_view text);
 [[nodiscard]] std::optional<BuildResponse> parse_build_response(std::string_view text);
 

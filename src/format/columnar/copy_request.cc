@@ -6,7 +6,7 @@
 namespace dlog::columnar {
 namespace {
 
-/// Takes the number behind the next slash. Leaves `number` as it is if there is none.
+/// Parses the number after the next slash. Leaves `number` unchanged if there is none.
 template <class Number>
 void take_after_slash(std::string_view& text, Number& number) {
     const std::size_t slash = text.find('/');

@@ -1,5 +1,5 @@
-/// How an engine asks another for a column file. The calls are those that copy the files of tables,
-/// and the request takes the place of a table's version.
+/// A request from one SQL engine to another for a column file. It reuses the RPCs that copy table
+/// files, and is sent in the table version field.
 #pragma once
 
 #include <cstdint>
@@ -14,18 +14,18 @@ namespace dlog::columnar {
 /// `columns/<partition>/<offset>/<columns>`
 struct CopyRequest {
     std::int32_t partition = 0;
-    /// The file must have this offset.
+    /// An offset that the file must contain.
     std::int64_t offset = 0;
-    /// As `FileName::columns`.
+    /// A hash of the topic's declared columns; see `FileName::columns`.
     std::uint32_t columns = 0;
 
-    /// A sorted copy never fits: each engine makes its own.
+    /// Returns true if the file matches. Sorted copies never match: each engine builds its own.
     [[nodiscard]] bool fits(const FileName& name) const;
     [[nodiscard]] std::string text() const;
     bool operator==(const CopyRequest&) const = default;
 };
 
-/// Returns nothing for any text that `CopyRequest::text` does not write.
+/// Returns nothing for any string that `CopyRequest::text` cannot produce.
 [[nodiscard]] std::optional<CopyRequest> parse_copy_request(std::string_view text);
 
 }  // namespace dlog::columnar

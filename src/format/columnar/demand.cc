@@ -9,14 +9,14 @@
 namespace dlog::columnar {
 namespace {
 
-constexpr std::size_t kStepsMost = 256;
-/// Counting stops here, so that the many reads of a growing partition leave few steps.
-constexpr int kCountMost = 8;
+constexpr std::size_t kStepsMax = 256;
+/// Counts saturate here, so that repeated reads of a growing partition leave few map entries.
+constexpr int kCountMax = 8;
 
 }  // namespace
 
 template <class Change>
-void Demand::change(Stretch offsets, const Change& changed) {
+void Demand::change(OffsetSpan offsets, const Change& changed) {
     if (offsets.is_empty()) return;
     for (const std::int64_t at : {offsets.first, offsets.end}) {
         const auto behind = counts_.upper_bound(at);
@@ -24,7 +24,7 @@ void Demand::change(Stretch offsets, const Change& changed) {
     }
     for (auto step = counts_.find(offsets.first); step->first < offsets.end; ++step)
         step->second = changed(step->second);
-    while (counts_.size() > kStepsMost) counts_.erase(counts_.begin());
+    while (counts_.size() > kStepsMax) counts_.erase(counts_.begin());
     int before = 0;
     for (auto step = counts_.begin(); step != counts_.end();) {
         const int count = step->second;
@@ -34,17 +34,17 @@ void Demand::change(Stretch offsets, const Change& changed) {
     DLOG_ASSERT(before == 0, before);
 }
 
-void Demand::add_read(Stretch read) {
-    change(read, [](int count) { return std::min(count + 1, kCountMost); });
+void Demand::add_read(OffsetSpan read) {
+    change(read, [](int count) { return std::min(count + 1, kCountMax); });
 }
 
-void Demand::forget(Stretch offsets) {
+void Demand::forget(OffsetSpan offsets) {
     change(offsets, [](int) { return 0; });
 }
 
-std::vector<Stretch> Demand::read_at_least(int times) const {
-    DLOG_ASSERT(times >= 1 && times <= kCountMost, times);
-    std::vector<Stretch> found;
+std::vector<OffsetSpan> Demand::read_at_least(int times) const {
+    DLOG_ASSERT(times >= 1 && times <= kCountMax, times);
+    std::vector<OffsetSpan> found;
     for (auto step = counts_.begin(); step != counts_.end(); ++step) {
         if (step->second < times) continue;
         if (found.empty() || found.back().end != step->first)

@@ -1,4 +1,4 @@
-/// How often statements have read each stretch of a partition from its records.
+/// Counts how often statements have read each offset range of a partition from the log.
 #pragma once
 
 #include <cstdint>
@@ -9,21 +9,21 @@
 
 namespace dlog::columnar {
 
-/// Its memory is bounded: it forgets the lowest offsets first.
+/// Read counts by offset range. Memory use is bounded: the lowest offsets are evicted first.
 class Demand {
   public:
-    void add_read(Stretch read);
-    /// These offsets have a file now, or no records any more.
-    void forget(Stretch offsets);
-    /// The offsets that were read at least so often, in order. No two stretches touch.
-    [[nodiscard]] std::vector<Stretch> read_at_least(int times) const;
+    void add_read(OffsetSpan read);
+    /// Resets the counts of offsets that now have a column file or were deleted from the log.
+    void forget(OffsetSpan offsets);
+    /// Returns the ranges that were read at least `times` times, sorted and non-adjacent.
+    [[nodiscard]] std::vector<OffsetSpan> read_at_least(int times) const;
     [[nodiscard]] bool is_empty() const { return counts_.empty(); }
 
   private:
     template <class Change>
-    void change(Stretch offsets, const Change& changed);
+    void change(OffsetSpan offsets, const Change& changed);
 
-    /// The count of the offsets from this one to the next. Neighbours differ, and the last is 0.
+    /// Maps the start of each range to its read count. Adjacent counts differ; the last is 0.
     std::map<std::int64_t, int> counts_;
 };
 

@@ -1,4 +1,4 @@
-/// How much of the disk column files leave to the log.
+/// The disk space that column files leave free for the log.
 #pragma once
 
 #include <algorithm>
@@ -6,7 +6,7 @@
 
 namespace dlog::columnar {
 
-/// If a disk of this capacity has fewer bytes free, files go. New files leave twice as much free.
+/// Column files are evicted when free space drops below this. A new file must leave twice as much.
 [[nodiscard]] constexpr std::int64_t disk_reserve(std::int64_t capacity) {
     return std::min(capacity / 20, std::int64_t{1} << 30);
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "base/ascii.h"
 #include "base/hex.h"
 
 namespace dlog::columnar {
@@ -10,7 +11,7 @@ namespace {
 
 constexpr std::string_view kSortedBy = "by-";
 
-/// Takes a number and the sign behind it. Leaves `number` as it is if there is none.
+/// Consumes a number and the separator after it. Leaves `number` unchanged if there is none.
 template <class Number>
 void take_number(std::string_view& text, Number& number, int base = 10) {
     const char* const end = std::from_chars(text.begin(), text.end(), number, base).ptr;
@@ -19,8 +20,7 @@ void take_number(std::string_view& text, Number& number, int base = 10) {
 
 bool is_topic_id(std::string_view text) {
     return !text.empty() && std::ranges::all_of(text, [](char c) {
-        return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
-               c == '-' || c == '_';
+        return is_alphanumeric(c) || c == '-' || c == '_';
     });
 }
 
@@ -56,7 +56,7 @@ std::optional<FileName> parse_file_name(std::string_view text) {
     const bool is_possible = is_topic_id(name.topic_id) && name.partition >= 0 &&
                              name.offsets.first >= 0 && !name.offsets.is_empty() &&
                              name.epoch >= 0 && name.sorted_by >= 0 && name.generation >= 0;
-    // This also checks the signs between the numbers.
+    // The round trip also validates the separators.
     if (!is_possible || name.text() != text) return std::nullopt;
     return name;
 }

@@ -1,5 +1,5 @@
-/// The names of column files. A name says everything about its file, so there is no list that could
-/// be wrong.
+/// Column file names. The name holds all metadata of the file, so there is no separate manifest to
+/// keep consistent.
 #pragma once
 
 #include <cstdint>
@@ -11,24 +11,25 @@
 
 namespace dlog::columnar {
 
-/// In the name of a file that is still being written. The next process removes such files.
+/// Marks the name of a file that is still being written. Such files are removed after a restart.
 inline constexpr char kUnfinishedMark = '~';
 
-/// `<topic id>.<partition>.<first>-<end>.<epoch>.<columns>.<checksum>.parquet`, or for a sorted
-/// copy `by-<field id>.sorted` in the place of `parquet`. `-<generation>` follows the epoch unless
-/// it is 0.
+/// `<topic id>.<partition>.<first>-<end>.<epoch>.<columns>.<checksum>.parquet`. A sorted copy ends
+/// in `by-<field id>.sorted` instead of `parquet`. A nonzero generation is appended to the epoch as
+/// `-<generation>`.
 struct FileName {
     std::string topic_id;
     std::int32_t partition = 0;
-    /// The file has a row for each committed record of these offsets. Never empty.
-    Stretch offsets;
-    /// With `offsets.end`, the `contract::ReadMark` of the file.
+    /// The file has one row for each committed record in this range. Never empty.
+    OffsetSpan offsets;
+    /// With `offsets.end`, this leader epoch detects log truncation (see `contract::ReadMark`).
     std::int32_t epoch = 0;
     /// A hash of the columns that the topic declared when the file was made.
     std::uint32_t columns = 0;
-    /// CRC-32C of all its bytes.
+    /// CRC-32C of the whole file.
     std::uint32_t checksum = 0;
-    /// If it is not 0, the file is a sorted copy of the column with this field id.
+    /// If it is not 0, the file is a copy of one column, sorted by value, and this is the column's
+    /// field id.
     std::int32_t sorted_by = 0;
     /// The `contract::Topic::cleanup_generation` in which the records were read.
     std::int64_t generation = 0;
@@ -37,7 +38,7 @@ struct FileName {
     bool operator==(const FileName&) const = default;
 };
 
-/// Returns nothing for any text that `FileName::text` does not write.
+/// Returns nothing for any string that `FileName::text` cannot produce.
 [[nodiscard]] std::optional<FileName> parse_file_name(std::string_view text);
 
 }  // namespace dlog::columnar

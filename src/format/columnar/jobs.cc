@@ -8,10 +8,10 @@
 namespace dlog::columnar {
 namespace {
 
-/// So many neighbours become one file.
+/// The number of adjacent files that one merge combines.
 constexpr std::size_t kMergeWidth = 8;
 
-/// No record may live on in a file after the log has dropped it.
+/// A record must not remain in a column file after it is deleted from the log.
 std::optional<Job> next_trim(const Partition& partition) {
     if (partition.files.empty()) return std::nullopt;
     const KnownFile& oldest = partition.files.front();
@@ -21,24 +21,24 @@ std::optional<Job> next_trim(const Partition& partition) {
 }
 
 std::optional<Job> next_make(const Partition& partition, const Sizes& sizes) {
-    for (Stretch gap : find_gaps(partition)) {
+    for (OffsetSpan gap : find_gaps(partition)) {
         bool is_closed = false;
         for (const KnownFile& file : partition.files) {
-            // An outdated file is replaced from its beginning, or a gap would open before it.
+            // Replace an outdated file from its first offset, to avoid leaving a gap.
             if (file.offsets.overlaps(gap)) gap.first = std::min(gap.first, file.offsets.first);
             is_closed = is_closed || file.offsets.overlaps({gap.first, gap.end + 1});
         }
         if (!is_closed && gap.size() < partition.least) continue;
-        gap.end = std::min(gap.end, gap.first + sizes.made_most());
+        gap.end = std::min(gap.end, gap.first + sizes.made_max());
         return Job{Job::Kind::kMake, gap.within(partition.log)};
     }
     return std::nullopt;
 }
 
-/// Merges the first of these files with its neighbours if each of them grows enough by that. So a
-/// record is written only a few times, however the sizes fall.
+/// Merges the first file with the following ones if the result is sufficiently larger than each
+/// input. This bounds write amplification for any distribution of file sizes.
 std::optional<Job> merge_from(std::span<const KnownFile> files, const Sizes& sizes) {
-    Stretch merged{files.front().offsets.first, files.front().offsets.first};
+    OffsetSpan merged{files.front().offsets.first, files.front().offsets.first};
     std::int64_t bytes = 0;
     std::int64_t largest = 0;
     const auto merge_if_grown = [&](std::int64_t factor) -> std::optional<Job> {
@@ -48,8 +48,8 @@ std::optional<Job> merge_from(std::span<const KnownFile> files, const Sizes& siz
     std::size_t count = 0;
     for (const KnownFile& file : files) {
         if (!file.is_current || file.offsets.first != merged.end) return std::nullopt;
-        const bool is_full = merged.size() + file.offsets.size() > sizes.merged_most() ||
-                             bytes + file.bytes > sizes.merged_bytes_most;
+        const bool is_full = merged.size() + file.offsets.size() > sizes.merged_max() ||
+                             bytes + file.bytes > sizes.merged_bytes_max;
         if (is_full) return merge_if_grown(2);
         merged.end = file.offsets.end;
         bytes += file.bytes;
@@ -61,10 +61,10 @@ std::optional<Job> merge_from(std::span<const KnownFile> files, const Sizes& siz
 
 }  // namespace
 
-std::vector<Stretch> find_gaps(const Partition& partition) {
-    std::vector<Stretch> gaps;
-    for (const Stretch wanted : partition.wanted) {
-        Stretch left = wanted.within(partition.log);
+std::vector<OffsetSpan> find_gaps(const Partition& partition) {
+    std::vector<OffsetSpan> gaps;
+    for (const OffsetSpan wanted : partition.wanted) {
+        OffsetSpan left = wanted.within(partition.log);
         for (const KnownFile& file : partition.files) {
             if (!file.is_current || !file.offsets.overlaps(left)) continue;
             if (left.first < file.offsets.first) gaps.push_back({left.first, file.offsets.first});

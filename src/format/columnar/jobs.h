@@ -1,4 +1,4 @@
-/// Which column file of a partition to write next.
+/// Chooses the next column file to write for a partition.
 #pragma once
 
 #include <cstdint>
@@ -10,55 +10,56 @@
 
 namespace dlog::columnar {
 
-/// The sizes of files, in offsets unless they say otherwise.
+/// File size limits, in offsets unless the name says otherwise.
 struct Sizes {
-    /// So many new offsets get a file at once. It is also the size of a row group.
+    /// A file is written as soon as this many new offsets exist. Also the row group size.
     std::int64_t group = 122'880;
-    /// Merging makes no larger file.
-    std::int64_t merged_bytes_most = std::int64_t{512} << 20;
+    /// The maximum size of a merged file.
+    std::int64_t merged_bytes_max = std::int64_t{512} << 20;
 
-    /// Fewer records are read from the log as cheaply as from a file.
+    /// Below this record count, reading the log is as cheap as reading a file.
     [[nodiscard]] std::int64_t least() const { return group / 60 + 1; }
-    /// Bounds the time until statements can use the first file.
-    [[nodiscard]] std::int64_t made_most() const { return 8 * group; }
-    [[nodiscard]] std::int64_t merged_most() const { return 32 * group; }
+    /// The maximum offset count of a file built from the log. It bounds the wait for the first
+    /// file.
+    [[nodiscard]] std::int64_t made_max() const { return 8 * group; }
+    [[nodiscard]] std::int64_t merged_max() const { return 32 * group; }
 };
 
 struct KnownFile {
-    Stretch offsets;
+    OffsetSpan offsets;
     std::int64_t bytes = 0;
-    /// It was made for the columns that the topic has now.
+    /// True if the file was written for the topic's current columns.
     bool is_current = true;
 };
 
 struct Partition {
-    /// The committed offsets.
-    Stretch log;
-    /// In order. None overlaps another, and each overlaps `log`.
+    /// The partition's committed offset range.
+    OffsetSpan log;
+    /// Sorted by offset. The files do not overlap each other, and each overlaps `log`.
     std::span<const KnownFile> files;
-    /// The offsets that should be in current files, in order.
-    std::span<const Stretch> wanted;
-    /// A new file has at least so many offsets, unless another file follows it. The caller lowers
-    /// it for a partition that grows slowly.
+    /// The sorted offset ranges that current files should cover.
+    std::span<const OffsetSpan> wanted;
+    /// The minimum offset count of a new file, unless another file follows it. The caller lowers it
+    /// for a partition that grows slowly.
     std::int64_t least = 1;
 };
 
 struct Job {
     enum class Kind : std::uint8_t {
-        kMake,   ///< from records; it replaces the files that it overlaps
-        kMerge,  ///< from the current files that it overlaps, which may be one that is too long
+        kMake,   ///< builds from log records, and replaces overlapping files
+        kMerge,  ///< merges the overlapping current files, or trims a single file
     };
     Kind kind = Kind::kMake;
-    Stretch offsets;
+    OffsetSpan offsets;
 
     bool operator==(const Job&) const = default;
 };
 
-/// The wanted offsets that are in no current file, in order.
-[[nodiscard]] std::vector<Stretch> find_gaps(const Partition& partition);
+/// Returns the wanted offset ranges that no current file covers, in order.
+[[nodiscard]] std::vector<OffsetSpan> find_gaps(const Partition& partition);
 
-/// First comes a file with records that the log has dropped, then the oldest gap, then a merge.
-/// Returns nothing if there is nothing to do.
+/// Priority: first a file with records that the log has deleted, then the oldest gap, then a merge.
+/// Returns nothing if there is no work.
 [[nodiscard]] std::optional<Job> next_job(const Partition& partition, const Sizes& sizes);
 
 }  // namespace dlog::columnar

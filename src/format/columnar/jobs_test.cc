@@ -11,7 +11,7 @@ namespace {
 
 constexpr Sizes kSizes{.group = 1000};
 
-std::optional<Job> job_for(Stretch log, const std::vector<KnownFile>& files,
+std::optional<Job> job_for(OffsetSpan log, const std::vector<KnownFile>& files,
                            std::int64_t least = 1000) {
     return next_job({.log = log, .files = files, .wanted = {&log, 1}, .least = least}, kSizes);
 }
@@ -32,13 +32,13 @@ TEST_CASE("a file for other columns is made again, and one that the log has cut 
 }
 
 TEST_CASE("however a partition grows, it has few files, and a record is written a few times") {
-    for (const std::int64_t step_most : {40, 1000, 5000}) {
+    for (const std::int64_t step_max : {40, 1000, 5000}) {
         Random random(1);
         std::vector<KnownFile> files;
         std::int64_t written = 0;
-        Stretch log;
+        OffsetSpan log;
         while (log.end < 1'000'000) {
-            log.end += random.between(step_most / 2, step_most);
+            log.end += random.between(step_max / 2, step_max);
             while (const auto job = job_for(log, files, 1)) {
                 std::erase_if(files, [&](const KnownFile& file) {
                     return file.offsets.overlaps(job->offsets);
@@ -48,12 +48,12 @@ TEST_CASE("however a partition grows, it has few files, and a record is written 
                                  [](const KnownFile& file) { return file.offsets.first; }),
                              {job->offsets});
                 written += job->offsets.size();
-                REQUIRE(job->offsets.size() <= kSizes.merged_most());
+                REQUIRE(job->offsets.size() <= kSizes.merged_max());
             }
         }
-        CAPTURE(step_most);
+        CAPTURE(step_max);
         CHECK(files.size() < 120);
-        CHECK(written <= (step_most < kSizes.group ? 6 : 3) * log.end);
+        CHECK(written <= (step_max < kSizes.group ? 6 : 3) * log.end);
     }
 }
 

@@ -6,19 +6,19 @@
 
 namespace dlog::columnar {
 
-/// The offsets from `first` on and before `end`.
-struct Stretch {
+/// The half-open offset range [first, end).
+struct OffsetSpan {
     std::int64_t first = 0;
     std::int64_t end = 0;
 
     [[nodiscard]] std::int64_t size() const { return std::max<std::int64_t>(end - first, 0); }
     [[nodiscard]] bool is_empty() const { return end <= first; }
-    /// The offsets that are in both; it may be empty.
-    [[nodiscard]] Stretch within(Stretch other) const {
+    /// Returns the intersection, which may be empty.
+    [[nodiscard]] OffsetSpan within(OffsetSpan other) const {
         return {std::max(first, other.first), std::min(end, other.end)};
     }
-    [[nodiscard]] bool overlaps(Stretch other) const { return !within(other).is_empty(); }
-    bool operator==(const Stretch&) const = default;
+    [[nodiscard]] bool overlaps(OffsetSpan other) const { return !within(other).is_empty(); }
+    bool operator==(const OffsetSpan&) const = default;
 };
 
 }  // namespace dlog::columnar

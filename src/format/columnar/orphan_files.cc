@@ -19,7 +19,7 @@ std::string_view topic_id_in(std::string_view name) {
     return name.substr(0, name.find('.'));
 }
 
-std::vector<std::string> find_leftovers(std::span<const std::string> names, const LogStarts& kept) {
+std::vector<std::string> find_orphans(std::span<const std::string> names, const LogStarts& kept) {
     std::vector<std::string> leftovers;
     std::vector<std::string_view> of_other_kinds;
     std::set<std::string_view> shortened;

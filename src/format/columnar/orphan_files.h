@@ -1,4 +1,4 @@
-/// Which files must leave the folder of an engine that does not run.
+/// Finds the files to delete from the directory of a SQL engine that is not running.
 #pragma once
 
 #include <cstdint>
@@ -11,17 +11,17 @@
 
 namespace dlog::columnar {
 
-/// The topics that may have files, by id, with the offset at which each partition's log starts.
-/// A topic has no offsets if they are not known.
+/// Maps the id of each topic that may have files to the log start offsets of its partitions. The
+/// vector is empty if the offsets are unknown.
 using LogStarts = std::map<std::string, std::vector<std::int64_t>, std::less<>>;
 
-/// All files of a topic are named `<topic id>.<anything>`, also those that are no column files.
+/// Every file of a topic, not only its column files, is named `<topic id>.<anything>`.
 [[nodiscard]] std::string_view topic_id_in(std::string_view name);
 
-/// Returns the files of other topics than `kept`, unfinished files, and files with offsets before
-/// their log's start. If a topic loses a column file, its files of other kinds go too: they may
-/// name that file, or repeat its values.
-[[nodiscard]] std::vector<std::string> find_leftovers(std::span<const std::string> names,
-                                                      const LogStarts& kept);
+/// Returns the files of topics not in `kept`, unfinished files, and files with offsets below the
+/// log start offset. If a topic loses a column file, its other kinds of files are returned too,
+/// because they may reference that file or contain its values.
+[[nodiscard]] std::vector<std::string> find_orphans(std::span<const std::string> names,
+                                                    const LogStarts& kept);
 
 }  // namespace dlog::columnar

@@ -1,4 +1,4 @@
-/// Bytes as text: base64 and its form for URLs (RFC 4648 §4, §5).
+/// Base64 and base64url encoding (RFC 4648 §4, §5).
 #pragma once
 
 #include <optional>
@@ -10,14 +10,14 @@
 
 namespace dlog::digest {
 
-/// With padding.
+/// Encodes with padding.
 [[nodiscard]] std::string to_base64(ByteView bytes);
-/// Returns nothing for text that `to_base64` never writes: no padding, white space, stray bits.
+/// Returns nothing for non-canonical input: missing padding, whitespace or nonzero trailing bits.
 [[nodiscard]] std::optional<Bytes> from_base64(std::string_view text);
 
-/// Without padding, as JSON Web Tokens have it (RFC 7515 §2).
+/// Encodes without padding, as in JSON Web Tokens (RFC 7515 §2).
 [[nodiscard]] std::string to_base64url(ByteView bytes);
-/// Returns nothing for what `to_base64url` would not write.
+/// Returns nothing for input that `to_base64url` cannot produce.
 [[nodiscard]] std::optional<Bytes> from_base64url(std::string_view text);
 
 }  // namespace dlog::digest

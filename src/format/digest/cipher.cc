@@ -17,7 +17,7 @@ void check_sizes(const Cipher::Terms& terms, std::size_t plain, std::size_t seal
     DLOG_ASSERT(sealed <= INT_MAX && terms.head.size() <= INT_MAX, sealed, terms.head.size());
 }
 
-/// Encrypts or decrypts `from`, as the context was made to do. Leaves the tag to the caller.
+/// Encrypts or decrypts `from`, depending on the context. The caller handles the tag.
 bool transform(EVP_CIPHER_CTX* context, const Cipher::Terms& terms, ByteView from,
                std::uint8_t* to) {
     int size = 0;
@@ -25,7 +25,7 @@ bool transform(EVP_CIPHER_CTX* context, const Cipher::Terms& terms, ByteView fro
                                             terms.nonce.data(), -1) == 1 &&
                           EVP_CipherUpdate(context, nullptr, &size, terms.head.data(),
                                            static_cast<int>(terms.head.size())) == 1;
-    // An empty message may have a null pointer, which OpenSSL would take for more of the head.
+    // An empty message may have a null pointer, which OpenSSL would treat as associated data.
     return has_head && (from.empty() || EVP_CipherUpdate(context, to, &size, from.data(),
                                                          static_cast<int>(from.size())) == 1);
 }

@@ -1,4 +1,4 @@
-/// Encryption that notices changes: AES-256 in Galois/Counter Mode (NIST SP 800-38D).
+/// Authenticated encryption: AES-256 in Galois/Counter Mode (NIST SP 800-38D).
 #pragma once
 
 #include <cstddef>
@@ -10,26 +10,26 @@ struct evp_cipher_ctx_st;
 
 namespace dlog::digest {
 
-/// Keeps memory of OpenSSL's from one message to the next. For one thread at a time.
+/// Reuses its OpenSSL contexts across messages. Not thread-safe.
 class Cipher {
   public:
     static constexpr std::size_t kKeyBytes = 32;
     static constexpr std::size_t kNonceBytes = 12;
     static constexpr std::size_t kTagBytes = 16;
 
-    /// The key and the other inputs of a message's encryption, which decryption needs too.
+    /// The parameters of one message. Encryption and decryption must use the same values.
     struct Terms {
-        ByteView key;    ///< kKeyBytes.
-        ByteView nonce;  ///< kNonceBytes, which no other message of the key has.
-        ByteView head;   ///< Not encrypted, but nobody can change it unnoticed.
+        ByteView key;    ///< kKeyBytes long.
+        ByteView nonce;  ///< kNonceBytes long. Must be unique for each message under a key.
+        ByteView head;   ///< Associated data: authenticated, but not encrypted.
     };
 
     Cipher();
 
-    /// `sealed` is longer than `plain` by kTagBytes, and lies elsewhere.
+    /// Encrypts. `sealed` must be kTagBytes longer than `plain` and must not overlap it.
     void seal(const Terms& terms, ByteView plain, MutableBytes sealed);
-    /// Returns false if the message was not sealed on these terms; then `plain` means nothing. It
-    /// is shorter than `sealed` by kTagBytes, and lies elsewhere.
+    /// Decrypts. Returns false if authentication fails, and `plain` is then undefined. `plain` must
+    /// be kTagBytes shorter than `sealed` and must not overlap it.
     [[nodiscard]] bool open(const Terms& terms, ByteView sealed, MutableBytes plain);
 
   private:

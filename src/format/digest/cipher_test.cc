@@ -3,7 +3,6 @@
 #include <doctest/doctest.h>
 
 #include <string>
-#include <vector>
 
 #include "base/testing_hex.h"
 #include "digest/hash.h"

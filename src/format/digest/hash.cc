@@ -31,7 +31,7 @@ Bytes hmac(Hash hash, ByteView key, ByteView bytes) {
     DLOG_ASSERT(key.size() <= INT_MAX, key.size());
     Bytes result(size_of(hash));
     unsigned size = 0;
-    // OpenSSL takes a null key as "the key from before", which there is not.
+    // OpenSSL treats a null key as "reuse the previous key", and there is none here.
     const std::uint8_t none = 0;
     const auto* const done =
         HMAC(algorithm(hash), key.empty() ? &none : key.data(), static_cast<int>(key.size()),

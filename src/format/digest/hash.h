@@ -1,4 +1,4 @@
-/// Hashes (FIPS 180-4), keyed hashes (RFC 2104) and slow hashes of passwords (RFC 8018 §5.2).
+/// Hashes (FIPS 180-4), HMAC (RFC 2104) and password key derivation (RFC 8018 §5.2).
 #pragma once
 
 #include <cstddef>
@@ -13,7 +13,7 @@ using Bytes = std::vector<std::uint8_t>;
 
 enum class Hash : std::uint8_t { kSha256, kSha512 };
 
-/// In bytes.
+/// The digest size in bytes.
 [[nodiscard]] constexpr std::size_t size_of(Hash hash) {
     return hash == Hash::kSha256 ? 32 : 64;
 }
@@ -24,7 +24,7 @@ enum class Hash : std::uint8_t { kSha256, kSha512 };
 /// PBKDF2 over HMAC, with a result as long as the hash. 4,096 iterations take some milliseconds.
 [[nodiscard]] Bytes pbkdf2(Hash hash, ByteView password, ByteView salt, std::uint32_t iterations);
 
-/// Takes as long for any two values of the same size. Sizes are no secret.
+/// The running time depends only on the sizes, which are not treated as secret.
 [[nodiscard]] bool equal_in_constant_time(ByteView left, ByteView right);
 
 }  // namespace dlog::digest

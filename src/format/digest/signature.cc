@@ -19,7 +19,7 @@ namespace dlog::digest {
 namespace {
 
 constexpr int kRsaBitsMin = 2'048;
-/// Checking a signature takes time by the square of this.
+/// Verification time grows quadratically with the key size.
 constexpr int kRsaBitsMax = 8'192;
 constexpr std::size_t kRsaExponentBytesMax = 8;
 
@@ -39,7 +39,7 @@ Owned<BIGNUM> number_of(ByteView bytes) {
     return Owned<BIGNUM>(BN_bin2bn(bytes.data(), static_cast<int>(bytes.size()), nullptr));
 }
 
-/// Null if the parameters are no key of that kind, such as a point beside the curve.
+/// Returns null if the parameters are not a valid key, such as a point that is not on the curve.
 std::shared_ptr<EVP_PKEY> make_key(const char* kind, OSSL_PARAM_BLD& builder) {
     const Owned<OSSL_PARAM> parameters(OSSL_PARAM_BLD_to_param(&builder));
     const Owned<EVP_PKEY_CTX> context(EVP_PKEY_CTX_new_from_name(nullptr, kind, nullptr));
@@ -63,12 +63,12 @@ const EVP_MD* hash_for(SignatureKind kind) {
         case SignatureKind::kRs512:
             return EVP_sha512();
         case SignatureKind::kEdDsa:
-            return nullptr;  // Ed25519 hashes by itself.
+            return nullptr;  // Ed25519 has a built-in hash.
     }
     DLOG_UNREACHABLE();
 }
 
-/// Tokens have the two numbers side by side (RFC 7518 §3.4); OpenSSL takes them as ASN.1.
+/// Tokens concatenate the ECDSA values r and s (RFC 7518 §3.4), but OpenSSL expects ASN.1 DER.
 Bytes curve_signature_as_der(ByteView signature) {
     const std::size_t half = signature.size() / 2;
     const Owned<ECDSA_SIG> pair(ECDSA_SIG_new());
@@ -112,24 +112,24 @@ PublicKey::Result PublicKey::of_rsa(ByteView modulus, ByteView exponent) {
                                std::to_string(kRsaBitsMin) + " to " + std::to_string(kRsaBitsMax));
     }
     if (!BN_is_odd(n.get()) || !BN_is_odd(e.get()) || BN_is_one(e.get())) {
-        return std::unexpected("the numbers are no RSA key");
+        return std::unexpected("invalid RSA modulus or exponent");
     }
     const Owned<OSSL_PARAM_BLD> builder(OSSL_PARAM_BLD_new());
     OSSL_PARAM_BLD_push_BN(builder.get(), OSSL_PKEY_PARAM_RSA_N, n.get());
     OSSL_PARAM_BLD_push_BN(builder.get(), OSSL_PKEY_PARAM_RSA_E, e.get());
     auto key = make_key("RSA", *builder);
-    if (!key) return std::unexpected("the numbers are no RSA key");
+    if (!key) return std::unexpected("invalid RSA modulus or exponent");
     return PublicKey(Family::kRsa, std::move(key));
 }
 
 PublicKey::Result PublicKey::of_curve(std::string_view curve, ByteView x, ByteView y) {
     const bool is_p256 = curve == "P-256";
     if (!is_p256 && curve != "P-384") {
-        return std::unexpected("the curve is none of P-256 and P-384");
+        return std::unexpected("the curve must be P-256 or P-384");
     }
     const std::size_t width = is_p256 ? 32 : 48;
     if (x.size() != width || y.size() != width) {
-        return std::unexpected("a coordinate does not have " + std::to_string(width) + " bytes");
+        return std::unexpected("each coordinate must have " + std::to_string(width) + " bytes");
     }
     Bytes point = {POINT_CONVERSION_UNCOMPRESSED};
     point.insert(point.end(), x.begin(), x.end());
@@ -146,7 +146,7 @@ PublicKey::Result PublicKey::of_curve(std::string_view curve, ByteView x, ByteVi
 
 PublicKey::Result PublicKey::of_ed25519(ByteView key) {
     constexpr std::size_t kWidth = 32;
-    if (key.size() != kWidth) return std::unexpected("an Ed25519 key has 32 bytes");
+    if (key.size() != kWidth) return std::unexpected("an Ed25519 key must have 32 bytes");
     EVP_PKEY* const made =
         EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, nullptr, key.data(), key.size());
     DLOG_ASSERT(made != nullptr);

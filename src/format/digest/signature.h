@@ -1,5 +1,5 @@
-/// Checking signatures with public keys, in the forms that JSON Web Tokens use (RFC 7518 §3, RFC
-/// 8037 §3.1).
+/// Public-key signature verification for the JSON Web Token algorithms (RFC 7518 §3, RFC 8037
+/// §3.1).
 #pragma once
 
 #include <cstdint>
@@ -25,23 +25,23 @@ enum class SignatureKind : std::uint8_t {
     kEdDsa,
 };
 
-/// By its name in a token's header, as in "RS256". Nothing for others, `none` among them.
+/// Parses a token's algorithm name, such as "RS256". Returns nothing for others, including `none`.
 [[nodiscard]] std::optional<SignatureKind> signature_kind(std::string_view name);
 
-/// Cheap to copy. Errors are words that name what is wrong with the key.
+/// Cheap to copy. An error is a message that says why the key is invalid.
 class PublicKey {
   public:
     using Result = std::expected<PublicKey, std::string>;
 
     /// Numbers are big-endian. A modulus has 2,048 to 8,192 bits (RFC 7518 §3.3).
     [[nodiscard]] static Result of_rsa(ByteView modulus, ByteView exponent);
-    /// `curve` is P-256 or P-384; both coordinates have its full width.
+    /// `curve` is P-256 or P-384. Both coordinates must have the curve's full width.
     [[nodiscard]] static Result of_curve(std::string_view curve, ByteView x, ByteView y);
     [[nodiscard]] static Result of_ed25519(ByteView key);
 
-    /// Whether signatures of that kind come from keys like this.
+    /// Returns true if this key's type supports the signature algorithm.
     [[nodiscard]] bool fits(SignatureKind kind) const;
-    /// False for a signature of another key or message, and for one of a kind that does not fit.
+    /// Returns false if the signature is invalid or the key does not support the algorithm.
     [[nodiscard]] bool verifies(SignatureKind kind, ByteView message, ByteView signature) const;
 
   private:

@@ -75,13 +75,14 @@ TEST_CASE("a key that is none, or weak, is refused in words") {
     const Bytes three = {3};
     CHECK(PublicKey::of_rsa(small, three).error() == "the RSA key has 1024 bits, not 2048 to 8192");
     CHECK(PublicKey::of_rsa(Bytes(5'000, 0xff), three).error() == "the RSA key is too large");
-    CHECK(PublicKey::of_rsa(Bytes(256, 0xff), Bytes{1}).error() == "the numbers are no RSA key");
+    CHECK(PublicKey::of_rsa(Bytes(256, 0xff), Bytes{1}).error() ==
+          "invalid RSA modulus or exponent");
     CHECK(PublicKey::of_rsa({}, {}).error().contains("0 bits"));
     const Bytes ones(32, 1);
     CHECK(PublicKey::of_curve("P-256", ones, ones).error() == "the point is not on the curve");
     CHECK(PublicKey::of_curve("P-384", ones, ones).error().contains("48 bytes"));
-    CHECK(PublicKey::of_curve("secp256k1", ones, ones).error().contains("the curve is none"));
-    CHECK(PublicKey::of_ed25519(small).error() == "an Ed25519 key has 32 bytes");
+    CHECK(PublicKey::of_curve("secp256k1", ones, ones).error().contains("the curve must be"));
+    CHECK(PublicKey::of_ed25519(small).error() == "an Ed25519 key must have 32 bytes");
 }
 
 }  // namespace

@@ -2,8 +2,6 @@
 
 #include <openssl/evp.h>
 
-#include <utility>
-
 #include "base/assert.h"
 
 namespace dlog::digest {
@@ -16,8 +14,7 @@ constexpr std::size_t kSignatureBytes = 64;
 }  // namespace
 
 std::expected<SigningKey, std::string> SigningKey::of_ed25519(ByteView seed) {
-    if (seed.size() != kSeedBytes)
-        return std::unexpected("the seed of an Ed25519 key has 32 bytes");
+    if (seed.size() != kSeedBytes) return std::unexpected("an Ed25519 seed must have 32 bytes");
     EVP_PKEY* const made =
         EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, nullptr, seed.data(), seed.size());
     DLOG_ASSERT(made != nullptr);

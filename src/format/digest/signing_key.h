@@ -13,19 +13,19 @@ struct evp_pkey_st;
 
 namespace dlog::digest {
 
-/// An Ed25519 key (RFC 8032 §5.1). Cheap to copy. Its public half is what `PublicKey::of_ed25519`
-/// takes, and its signatures are of the kind kEdDsa.
+/// An Ed25519 private key (RFC 8032 §5.1). Cheap to copy. Verify its signatures with
+/// `PublicKey::of_ed25519` and kEdDsa.
 class SigningKey {
   public:
     static constexpr std::size_t kSeedBytes = 32;
 
-    /// `seed` has kSeedBytes of the system's random numbers, and is as secret as the key. A seed
-    /// always gives the same key.
+    /// `seed` must be kSeedBytes of secure random data, and must be kept as secret as the key. The
+    /// same seed always yields the same key.
     [[nodiscard]] static std::expected<SigningKey, std::string> of_ed25519(ByteView seed);
 
-    /// 32 bytes.
+    /// Returns 32 bytes.
     [[nodiscard]] Bytes public_key() const;
-    /// 64 bytes, the same each time.
+    /// Returns a deterministic 64-byte signature.
     [[nodiscard]] Bytes sign(ByteView message) const;
 
   private:

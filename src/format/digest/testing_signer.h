@@ -1,4 +1,4 @@
-/// For tests: a private key that signs as issuers of JSON Web Tokens do, and its public half.
+/// For tests: a key pair that signs like a JSON Web Token issuer.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -16,7 +16,7 @@
 
 namespace dlog::digest::testing {
 
-/// `algorithm` is as in a token's header. A key is made anew by each object.
+/// `algorithm` is the name used in a token's header. Each instance generates a new key.
 class Signer {
   public:
     explicit Signer(std::string_view algorithm) : algorithm_(algorithm) {
@@ -51,7 +51,7 @@ class Signer {
         return algorithm_.starts_with("ES") ? side_by_side(signature) : signature;
     }
 
-    /// The public half as a member of a JSON Web Key Set (RFC 7517 §5).
+    /// The public key as a member of a JSON Web Key Set (RFC 7517 §5).
     [[nodiscard]] std::string jwk(const std::string& id) const {
         std::string text = R"({"use":"sig","kid":")" + id + R"(","alg":")" + algorithm_ + '"';
         if (algorithm_ == "EdDSA") {
@@ -65,7 +65,7 @@ class Signer {
                "\"}";
     }
 
-    /// The part of the key with OpenSSL's name `name`, as JSON Web Keys have it.
+    /// Returns the OpenSSL key parameter `name`, encoded as in a JSON Web Key.
     [[nodiscard]] std::string number(const char* name, int bytes) const {
         BIGNUM* value = nullptr;
         REQUIRE(EVP_PKEY_get_bn_param(key_.get(), name, &value) == 1);

@@ -1,5 +1,5 @@
-// BBHash (Limasset, Rizk, Chikhi and Peterlongo, 2017) with γ = 1: a level has a bit for each key
-// that is left. A key that has a bit to itself sets it, and the others go on to the next level.
+// BBHash (Limasset, Rizk, Chikhi and Peterlongo, 2017) with γ = 1: each level has one bit per
+// remaining key. A key without a collision sets its bit; colliding keys move to the next level.
 #include "hashing/part.h"
 #include "hashing/ranked_words.h"
 
@@ -7,7 +7,7 @@ namespace dlog::hashing {
 
 namespace {
 
-/// A part needs about 14.
+/// The maximum number of BBHash levels. One shard of the hash function typically needs about 14.
 constexpr std::uint16_t kLevelsMax = 64;
 
 std::uint64_t every_bit(std::uint64_t word) {
@@ -19,7 +19,7 @@ std::size_t bit_of(std::uint64_t hash, std::size_t level, std::size_t word_count
     return scale(rehash(hash, level), word_count * 64);
 }
 
-/// Returns the words of a level, and removes the hashes that have found their bit.
+/// Returns the bit array of one level, and removes the hashes that it placed from `left`.
 std::vector<std::uint64_t> build_level(std::vector<std::uint64_t>& left, std::size_t level) {
     std::vector<std::uint64_t> hit((left.size() + 63) / 64);
     std::vector<std::uint64_t> shared(hit.size());

@@ -1,5 +1,5 @@
-// BDZ (Botelho, Pagh and Ziviani, 2007): a key is an edge between three vertices. If the graph can
-// be peeled, each edge gets a vertex of its own, which the sum of the three vertices' values names.
+// BDZ (Botelho, Pagh and Ziviani, 2007): each key is an edge between three vertices. If the graph
+// can be peeled, each edge is assigned a unique vertex, selected by the sum of its vertex values.
 #include <array>
 
 #include "hashing/part.h"
@@ -9,7 +9,7 @@ namespace dlog::hashing {
 
 namespace {
 
-/// A vertex has two bits. This value marks one that no key has, and counts as 0 in a sum modulo 3.
+/// Each vertex has two bits. This value marks an unassigned vertex, and is 0 modulo 3.
 constexpr std::uint64_t kUnused = 3;
 constexpr std::size_t kWordVertices = 32;
 
@@ -18,7 +18,7 @@ std::uint64_t used_vertices(std::uint64_t word) {
 }
 using Values = RankedWords<4, used_vertices>;
 
-/// The vertices are three equal sets. A random graph can be peeled from 1.222 vertices an edge on.
+/// The vertices form three equal sets. Peeling a random graph needs 1.222 vertices per edge.
 std::uint32_t set_size_of(std::size_t key_count) {
     return static_cast<std::uint32_t>(key_count * 41 / 100 + 4);
 }
@@ -38,12 +38,14 @@ std::uint64_t value_in(std::uint64_t word, std::uint32_t vertex) {
 
 struct Peeled {
     std::uint64_t hash = 0;
-    std::uint32_t vertex = 0;  ///< No edge that was peeled later has it.
+    /// The vertex assigned to this edge. No edge that is removed later contains it.
+    std::uint32_t vertex = 0;
 };
 
-/// Removes edges that have a vertex to themselves, for as long as there are any.
+/// Repeatedly removes edges that have a vertex of degree 1.
 std::vector<Peeled> peel(Hashes hashes, std::uint32_t set_size) {
-    // The XOR of the hashes at a vertex is the hash of its last edge.
+    // Each vertex holds the XOR of the key hashes of its edges, which identifies its last remaining
+    // edge.
     std::vector<std::uint64_t> sums(3 * std::size_t{set_size});
     std::vector<std::uint32_t> degrees(sums.size());
     for (const std::uint64_t hash : hashes) {

@@ -12,13 +12,13 @@ Buckets::Buckets(Hashes hashes, std::uint32_t count,
     : hashes_(hashes.size()), starts_(count + 1) {
     for (const std::uint64_t hash : hashes) ++starts_[bucket_of(hash, count)];
     std::partial_sum(starts_.begin(), starts_.end(), starts_.begin());
-    // Each bucket is filled from its end, which leaves its start behind.
+    // Each bucket is filled backwards, so `starts_` ends up holding the start positions.
     for (const std::uint64_t hash : hashes) hashes_[--starts_[bucket_of(hash, count)]] = hash;
     DLOG_ASSERT(starts_.front() == 0 && starts_.back() == hashes.size(), starts_.back());
 }
 
 std::vector<std::uint32_t> Buckets::largest_first() const {
-    // A counting sort. The order of equal sizes is part of what makes the bytes the same.
+    // A counting sort. The order of equal sizes must be fixed for the output to be deterministic.
     std::vector<std::uint32_t> ends;
     for (std::uint32_t bucket = 0; bucket < count(); ++bucket) {
         const std::size_t size = (*this)[bucket].size();

@@ -1,4 +1,4 @@
-/// Hashes in buckets, and the slots in which PTHash and CHD place them bucket by bucket.
+/// Bucketing and slot assignment, shared by PTHash and CHD.
 #pragma once
 
 #include <cstddef>
@@ -16,7 +16,7 @@ namespace dlog::hashing {
 
 class Buckets {
   public:
-    /// `bucket_of(hash, count)` is below `count`.
+    /// `bucket_of(hash, count)` must return a value below `count`.
     Buckets(Hashes hashes, std::uint32_t count,
             std::uint32_t (*bucket_of)(std::uint64_t, std::uint32_t));
 
@@ -26,7 +26,8 @@ class Buckets {
     [[nodiscard]] Hashes operator[](std::size_t bucket) const {
         return Hashes(hashes_).subspan(starts_[bucket], starts_[bucket + 1] - starts_[bucket]);
     }
-    /// The numbers of all buckets. Large ones are placed first, while most slots are free.
+    /// Returns bucket indexes by descending size. Large buckets are placed while most slots are
+    /// free.
     [[nodiscard]] std::vector<std::uint32_t> largest_first() const;
 
   private:
@@ -34,24 +35,25 @@ class Buckets {
     std::vector<std::uint32_t> starts_;
 };
 
-/// One slot in a hundred stays free, or the last buckets would not find a place.
+/// About 1% of the slots stay free; otherwise the last buckets could not be placed.
 [[nodiscard]] constexpr std::uint32_t slot_count_of(std::uint32_t key_count) {
     return key_count + key_count / 100 + 2;
 }
 
-/// The bytes at the start of a part that `Slots::spare_table` has written.
+/// The size of the slot remapping table (`Slots::spare_table`) that starts each hash function
+/// shard.
 [[nodiscard]] constexpr std::size_t spare_table_bytes(std::uint32_t key_count) {
     return sizeof(std::uint16_t) * (slot_count_of(key_count) - key_count);
 }
 
-/// Where `pilot`, the number that is stored for a bucket, puts one of the bucket's hashes.
+/// Maps a hash to its slot. `pilot` is the displacement value stored for the hash's bucket.
 [[nodiscard]] constexpr std::uint32_t slot_of(std::uint64_t hash, std::uint64_t pilot,
                                               std::uint32_t slot_count) {
     constexpr std::uint64_t kOdd = 0xc4ceb9fe1a85ec53ULL;
     return static_cast<std::uint32_t>(scale((hash ^ (pilot * kGolden)) * kOdd, slot_count));
 }
 
-/// The number of the key that has this pilot.
+/// Returns a key's index within its shard (`part`), given its hash and its bucket's displacement.
 [[nodiscard]] inline std::uint32_t number_by_pilot(Part part, std::uint64_t hash,
                                                    std::uint64_t pilot) {
     const std::uint32_t slot = slot_of(hash, pilot, slot_count_of(part.key_count));
@@ -61,7 +63,7 @@ class Buckets {
     return part.load<std::uint16_t>(sizeof(std::uint16_t) * (slot - part.key_count));
 }
 
-/// Knows the bucket that each slot is taken by.
+/// Tracks which bucket occupies each slot.
 class Slots {
   public:
     static constexpr std::uint16_t kFree = UINT16_MAX;
@@ -73,9 +75,10 @@ class Slots {
     [[nodiscard]] std::uint16_t owner(std::uint64_t hash, std::uint64_t pilot) const {
         return owners_[slot_of(hash, pilot, count())];
     }
-    /// Takes a slot for each hash, or none if one of them is not free.
+    /// Claims a slot for every hash, or claims none if any of them is occupied.
     [[nodiscard]] bool take(Hashes hashes, std::uint64_t pilot, std::uint32_t bucket) {
-        // Most pilots fail here, and then cost a single branch.
+        // Most candidate displacements (pilots) hit an occupied slot, which this check finds with
+        // one branch.
         std::uint16_t all = kFree;
         for (const std::uint64_t hash : hashes.first(hashes.size() < 8 ? hashes.size() : 8)) {
             all &= owner(hash, pilot);
@@ -84,8 +87,8 @@ class Slots {
     }
     void release(Hashes hashes, std::uint64_t pilot);
 
-    /// After all keys are placed. Makes the function minimal: for each slot behind the number of
-    /// keys that is taken, it names a free one before.
+    /// Call after all keys are placed. Makes the function minimal by remapping each occupied slot
+    /// at or above the key count to a free slot below it.
     [[nodiscard]] PartBytes spare_table() const;
 
   private:

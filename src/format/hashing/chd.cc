@@ -1,6 +1,6 @@
 // CHD, "Hash, displace, and compress" (Belazzougui, Botelho and Dietzfelbinger, 2009): each bucket
-// gets the first displacement that fits. Most are small, so they are stored in as few bits as they
-// have.
+// uses the first displacement without a collision. Most displacements are small, so they are stored
+// with variable length.
 #include <array>
 #include <bit>
 
@@ -11,12 +11,12 @@ namespace dlog::hashing {
 
 namespace {
 
-/// Displacements begin at 1, so their highest bit need not be stored. The number of the other bits
-/// fits into four.
+/// Displacements start at 1, so the leading 1 bit is implicit. The count of the remaining bits fits
+/// in four bits.
 constexpr std::uint32_t kDisplacementEnd = 1 << 16;
 constexpr unsigned kLengthBits = 4;
 constexpr std::uint32_t kWordBuckets = 64 / kLengthBits;
-/// A block has the position of its first bucket's bits, and two words with the lengths of all.
+/// A block holds the bit position of its first displacement, then two words of bit lengths.
 constexpr std::uint32_t kBlockBuckets = 2 * kWordBuckets;
 constexpr std::size_t kBlockBytes = sizeof(std::uint16_t) + 2 * sizeof(std::uint64_t);
 

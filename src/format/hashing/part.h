@@ -1,4 +1,4 @@
-/// One part of a function, as each builder writes and reads it.
+/// The layout of one part (shard) of a perfect hash function, common to all algorithms.
 #pragma once
 
 #include <algorithm>
@@ -14,18 +14,18 @@
 
 namespace dlog::hashing {
 
-/// Twice the average, so that numbers within a part fit into 16 bits.
+/// The maximum keys per part (shard): twice the average. Key indexes within a part fit in 16 bits.
 inline constexpr std::uint32_t kPartKeysMax = 1 << 15;
 
 /// 2^64 divided by the golden ratio: its multiples are evenly spread.
 inline constexpr std::uint64_t kGolden = 0x9e3779b97f4a7c15ULL;
 
-/// Derives independent hashes from one, a hash for each `seed`.
+/// Derives an independent hash for each `seed`.
 [[nodiscard]] constexpr std::uint64_t rehash(std::uint64_t hash, std::uint64_t seed) {
     return mix_bits(hash + seed * kGolden);
 }
 
-/// The high word of the product. It maps a hash to a number below `bound`, and keeps the order.
+/// Maps a hash to a number below `bound`, preserving order, via the high word of the product.
 [[nodiscard]] constexpr std::uint64_t scale(std::uint64_t hash, std::uint64_t bound) {
     return static_cast<std::uint64_t>((static_cast<unsigned __int128>(hash) * bound) >> 64);
 }
@@ -35,12 +35,12 @@ struct Part {
     std::uint32_t size = 0;
     std::uint32_t key_count = 0;
 
-    /// The number at a byte's position, or 0 if it is not within the part.
+    /// Loads the value at a byte position. Returns 0 if it is out of bounds.
     template <class T>
     [[nodiscard]] T load(std::size_t at) const {
         return at + sizeof(T) <= size ? load_little_endian<T>(bytes + at) : 0;
     }
-    /// At least 57 bits from a bit's position on, the first in the lowest place.
+    /// Returns at least 57 bits starting at a bit position, least significant bit first.
     [[nodiscard]] std::uint64_t bits_from(std::size_t bit) const {
         return load<std::uint64_t>(bit / 8) >> (bit % 8);
     }
@@ -69,7 +69,7 @@ class BitWriter {
         }
     }
     [[nodiscard]] std::size_t size() const { return size_; }
-    /// Adds zeros too, so that a whole word can be read from every bit on.
+    /// Appends the bits and zero padding, so that a whole word can be loaded at any bit position.
     void append_to(PartBytes& bytes) const {
         bytes.insert(bytes.end(), bytes_.begin(), bytes_.end());
         append_number<std::uint64_t>(bytes, 0);
@@ -80,14 +80,14 @@ class BitWriter {
     std::size_t size_ = 0;
 };
 
-/// Between 1 and kPartKeysMax hashes that differ.
+/// Between 1 and kPartKeysMax distinct hashes.
 using Hashes = std::span<const std::uint64_t>;
 
-/// A function begins with one for each part, and one for the end of the last.
+/// A serialized function starts with one entry per part, plus one that marks the end.
 struct DirectoryEntry {
     std::uint32_t first_key = 0;
     std::uint32_t position = 0;
-    /// Odd. The part's builder has got each hash multiplied by it.
+    /// An odd multiplier, applied to each hash before the part is built or searched.
     std::uint64_t factor = 0;
 
     [[nodiscard]] static DirectoryEntry at(const std::uint8_t* function, std::size_t part) {
@@ -96,9 +96,9 @@ struct DirectoryEntry {
 };
 static_assert(sizeof(DirectoryEntry) == 16);
 
-/// A whole look-up, in a function whose directory has been checked. `find` returns the key's number
-/// within its part, and any number for another key. As a template it is one short run of
-/// instructions, so that the processor can overlap the cache misses of several look-ups.
+/// Performs a complete lookup. The directory must have been validated. `find` returns a key's index
+/// within its part, or an arbitrary index for an unknown key. The template compiles to one short
+/// instruction sequence, so the CPU can overlap the cache misses of several lookups.
 template <std::uint32_t (*find)(Part, std::uint64_t)>
 [[gnu::flatten]] std::uint32_t look_up(const std::uint8_t* function, std::uint32_t part_count,
                                        std::uint64_t hash) {
@@ -113,7 +113,7 @@ template <std::uint32_t (*find)(Part, std::uint64_t)>
 
 struct Algorithm {
     std::string_view name;
-    /// Returns nothing if it has bad luck: the caller tries again with other hashes.
+    /// Returns nothing if the randomized construction fails. The caller retries with other hashes.
     std::optional<PartBytes> (*build)(Hashes);
     std::uint32_t (*look_up)(const std::uint8_t*, std::uint32_t, std::uint64_t);
 };

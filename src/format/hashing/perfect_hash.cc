@@ -10,12 +10,12 @@ namespace dlog::hashing {
 
 namespace {
 
-/// A part of this size is built within a core's own cache.
+/// The target keys per part (shard). Such a part can be built within one CPU core's private cache.
 constexpr std::uint64_t kPartKeys = 1 << 14;
-/// Every builder succeeds with at least one factor in ten.
+/// The maximum hash multipliers to try per shard. Every algorithm succeeds for at least one in ten.
 constexpr std::uint32_t kAttemptsMax = 1000;
 
-/// By Builder.
+/// Indexed by Builder.
 constexpr std::array kAlgorithms{&kPtHashAlgorithm, &kBbHashAlgorithm, &kRecSplitAlgorithm,
                                  &kChdAlgorithm, &kBdzAlgorithm};
 static_assert(kAlgorithms.size() == kBuilders.size());

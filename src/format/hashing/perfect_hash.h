@@ -1,4 +1,4 @@
-/// A minimal perfect hash function over the 64-bit hashes of keys: how it is built, and asked.
+/// Builds and queries minimal perfect hash functions over 64-bit key hashes.
 #pragma once
 
 #include <array>
@@ -16,7 +16,7 @@
 
 namespace dlog::hashing {
 
-/// The numbers are stored in files.
+/// The enum values are stored in files.
 enum class Builder : std::uint8_t { kPtHash, kBbHash, kRecSplit, kChd, kBdz };
 inline constexpr std::array kBuilders{Builder::kPtHash, Builder::kBbHash, Builder::kRecSplit,
                                       Builder::kChd, Builder::kBdz};
@@ -31,33 +31,33 @@ struct Secret {
     bool operator==(const Secret&) const = default;
 };
 
-/// SipHash-1-3. Among 10 million keys, two have the same hash under one secret in 370,000.
+/// SipHash-1-3. With 10 million keys, about one secret in 370,000 produces a collision.
 [[nodiscard]] inline std::uint64_t hash_key(std::string_view key, Secret secret) {
     return SipHash<1, 3>::of(as_bytes(key), secret.low, secret.high);
 }
 
-/// Calls `work` once with each number below `count`, in any order and on any threads, and returns
-/// when all calls have.
+/// Calls `work` once for each index below `count`, in any order and on any thread, and returns when
+/// all calls have finished.
 using ForEach =
     std::function<void(std::size_t count, const std::function<void(std::size_t)>& work)>;
-/// A ForEach on the calling thread.
+/// A sequential ForEach that runs on the calling thread.
 void one_by_one(std::size_t count, const std::function<void(std::size_t)>& work);
 
 inline constexpr std::size_t kKeysMax = UINT32_MAX;
 
-/// Builds the function of at most kKeysMax hashes, which ascend and differ. Returns nothing if they
-/// are far from evenly spread: hash the keys with another secret then.
+/// Builds a function over at most kKeysMax sorted, distinct hashes. Returns nothing if they are too
+/// unevenly distributed; the caller should then rehash the keys with another secret.
 [[nodiscard]] std::optional<std::vector<std::uint8_t>> build_function(
     std::span<const std::uint64_t> hashes, Builder builder, const ForEach& for_each);
 
-/// Views the bytes of a function, which outlive it. Any number of threads may ask it.
+/// A view of a serialized function, whose bytes must outlive it. Lookups are thread-safe.
 class PerfectHash {
   public:
-    /// Returns nothing if the bytes are no function of `key_count` keys.
+    /// Returns nothing if the bytes are not a valid function for `key_count` keys.
     [[nodiscard]] static std::optional<PerfectHash> view(ByteView bytes, Builder builder,
                                                          std::uint32_t key_count);
 
-    /// The number of the key with this hash, below the number of keys, which must not be 0.
+    /// Returns the index of the key with this hash, below the key count, which must not be 0.
     [[nodiscard]] std::uint32_t index_of(std::uint64_t hash) const {
         DLOG_ASSERT(part_count_ > 0);
         return index_of_(bytes_, part_count_, hash);

@@ -63,7 +63,7 @@ TEST_CASE("every builder numbers the keys of several parts, in its bits, with th
     struct Expected {
         Builder builder;
         double bits_max;
-        /// Of all bytes. If it changes, check that old files are still read.
+        /// A hash of the whole output. If it changes, check that old files are still readable.
         std::uint64_t hash;
     };
     const auto backwards = [](std::size_t count, const auto& work) {

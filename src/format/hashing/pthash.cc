@@ -1,5 +1,5 @@
-// PTHash (Pibiri and Trani, 2021) in the form of PtrHash (Groot Koerkamp, 2025): a byte for each
-// bucket, its pilot, says where its keys lie. A bucket that finds no pilot evicts others.
+// PTHash (Pibiri and Trani, 2021) in the PtrHash variant (Groot Koerkamp, 2025): one byte per
+// bucket, the pilot, determines the slots of its keys. If no pilot fits, other buckets are evicted.
 #include <algorithm>
 #include <array>
 #include <queue>
@@ -15,12 +15,12 @@ namespace {
 
 constexpr std::uint32_t kPilots = 256;
 
-/// 3.5 keys a bucket.
+/// Returns the bucket count that gives an average of 3.5 keys per bucket.
 std::uint32_t pthash_bucket_count(std::uint32_t key_count) {
     return key_count * 2 / 7 + 4;
 }
 
-/// Makes a few large buckets and many small ones, by (x² + x³) / 2 and a little of x.
+/// Yields a few large buckets and many small ones, using (x² + x³) / 2 plus a small linear term.
 std::uint32_t skewed_bucket_of(std::uint64_t hash, std::uint32_t count) {
     const std::uint64_t square = scale(hash, hash);
     const std::uint64_t curve = square / 2 + scale(square, hash) / 2;
@@ -66,7 +66,7 @@ class PilotSearch {
         return false;
     }
 
-    /// Returns false if the search does not seem to end.
+    /// Returns false if the search does not converge.
     bool place_by_eviction(std::uint32_t bucket) {
         if (++evictions_ > key_count_) return false;
         const Hashes hashes = buckets_[bucket];
@@ -85,7 +85,8 @@ class PilotSearch {
         return true;
     }
 
-    /// Begins at another pilot each time, so that equal costs do not lead in a circle.
+    /// Returns the displacement (pilot) with the lowest eviction cost. The search starts at a
+    /// different pilot each time, so that ties do not cause eviction cycles.
     [[nodiscard]] std::optional<std::uint8_t> cheapest_pilot(Hashes hashes) const {
         std::optional<std::uint8_t> best;
         std::size_t best_cost = kImpossible;
@@ -100,7 +101,8 @@ class PilotSearch {
         return best;
     }
 
-    /// Large buckets are much harder to place again. Stops counting at `limit`.
+    /// The eviction cost: quadratic, because large buckets are much harder to place again. Stops
+    /// summing at `limit`.
     [[nodiscard]] std::size_t cost_of(Hashes hashes, std::uint8_t pilot, std::size_t limit) const {
         std::size_t cost = 0;
         for (std::size_t i = 0; i < hashes.size() && cost < limit; ++i) {
@@ -110,7 +112,8 @@ class PilotSearch {
         return cost;
     }
 
-    /// The keys get different slots, and none of a bucket that has just evicted others.
+    /// True if the keys map to distinct slots, and no slot belongs to a bucket that recently
+    /// evicted another.
     [[nodiscard]] bool is_allowed(Hashes hashes, std::uint8_t pilot) const {
         for (std::size_t i = 0; i < hashes.size(); ++i) {
             const std::uint16_t other = slots_.owner(hashes[i], pilot);

@@ -1,4 +1,4 @@
-/// Words with a count before every few of them, from which BBHash and BDZ compute a key's number.
+/// A bit vector with rank counters, which BBHash and BDZ use to compute a key's index.
 #pragma once
 
 #include <bit>
@@ -10,8 +10,8 @@
 
 namespace dlog::hashing {
 
-/// `marks_of` returns the bits of a word that stand for a key. A block is the number of such bits
-/// before it, in 16 bits, and `kBlockWords` words.
+/// `marks_of` returns the bits of a word that represent keys. Each block is a 16-bit count of all
+/// preceding marked bits, followed by `kBlockWords` words.
 template <std::size_t kBlockWords, std::uint64_t (*marks_of)(std::uint64_t)>
 class RankedWords {
   public:
@@ -32,7 +32,7 @@ class RankedWords {
                                          index % kBlockWords * sizeof(std::uint64_t));
     }
 
-    /// The number of marks before a bit.
+    /// The number of marked bits before position `bit`.
     [[nodiscard]] std::uint32_t rank(std::size_t bit) const {
         const std::size_t last = bit / 64;
         int count = part_.load<std::uint16_t>(block_of(last));

@@ -13,15 +13,15 @@ namespace dlog::hashing {
 namespace {
 
 constexpr std::uint32_t kBucketKeys = 128;
-/// Eleven standard deviations above the average.
+/// The maximum keys per bucket: eleven standard deviations above the average.
 constexpr std::uint32_t kBucketKeysMax = 255;
-/// A bucket's entry in the directory: the keys before it, and the bits before its codes.
+/// A bucket's directory entry: the number of preceding keys, and the bit position of its codes.
 constexpr std::size_t kEntryBytes = 2 * sizeof(std::uint16_t);
 constexpr std::uint32_t kDepthEnd = 4;
 
-/// Describes the node and the tree of some number of keys.
+/// The shape of the node and subtree for a given key count.
 struct Shape {
-    std::uint32_t child_keys = 1;  ///< of each child but the last, which has the rest
+    std::uint32_t child_keys = 1;  ///< per child; the last child has the remainder
     std::uint32_t reciprocal = 0;  ///< 2^16 / child_keys, rounded up
     std::uint32_t rice_bits = 0;
     std::uint32_t tree_rice_bits = 0;
@@ -37,7 +37,7 @@ constexpr double power(double base, std::uint32_t exponent) {
     return result;
 }
 
-/// The best parameter for the number of tries before a success (§5.2 of the paper).
+/// The optimal Rice parameter for a geometric distribution (§5.2 of the paper).
 constexpr std::uint32_t rice_bits_for(double chance) {
     constexpr double kInverseGolden = 0.6180339887498949;
     std::uint32_t bits = 0;
@@ -45,9 +45,10 @@ constexpr std::uint32_t rice_bits_for(double chance) {
     return bits;
 }
 
-/// Uses only the four basic operations, which every machine rounds alike.
+/// Uses only the four basic arithmetic operations, which round identically on every platform.
 constexpr std::array<Shape, kBucketKeysMax + 1> make_shapes() {
-    std::array<double, kBucketKeysMax + 1> distinct{1, 1};  // k! / k^k
+    // k! / k^k: the chance that k keys get distinct slots.
+    std::array<double, kBucketKeysMax + 1> distinct{1, 1};
     std::array<Shape, kBucketKeysMax + 1> shapes{};
     for (std::uint32_t keys = 2; keys <= kBucketKeysMax; ++keys) {
         distinct[keys] = distinct[keys - 1] * power((keys - 1.0) / keys, keys - 1);
@@ -84,7 +85,7 @@ struct Split {
 
 Split find_split(Hashes hashes, std::uint32_t depth) {
     Split split{.keys = static_cast<std::uint32_t>(hashes.size()), .depth = depth};
-    // A byte counts the keys of each child.
+    // The required key count of each child node, packed as one byte per child.
     std::uint64_t wanted = 0;
     for (std::uint32_t place = 0; place < split.keys; ++place) {
         wanted += std::uint64_t{1} << (8 * (place / kShapes[split.keys].child_keys));
@@ -98,7 +99,7 @@ Split find_split(Hashes hashes, std::uint32_t depth) {
     }
 }
 
-/// Appends the low bits of the tree's seeds to `bits` and the others to `high`, parents first.
+/// Appends the seeds in preorder: their low bits to `bits` and their high bits to `high`.
 void split_tree(std::span<std::uint64_t> hashes, std::uint32_t depth, BitWriter& bits,
                 std::vector<std::uint64_t>& high) {
     if (hashes.size() <= 1) return;
@@ -115,7 +116,7 @@ void split_tree(std::span<std::uint64_t> hashes, std::uint32_t depth, BitWriter&
     }
 }
 
-/// The place of a word's `count`-th set bit; `count` begins at 1.
+/// The position of a word's `count`-th set bit, counting from 1.
 unsigned select_bit(std::uint64_t word, unsigned count) {
     unsigned place = 0;
     for (unsigned width = 32; width > 0; width /= 2) {
@@ -128,7 +129,7 @@ unsigned select_bit(std::uint64_t word, unsigned count) {
     return place;
 }
 
-/// The position behind the next `count` set bits from `bit` on, or the part's end.
+/// The position after the next `count` set bits starting at `bit`, or the end of the part.
 std::size_t skip_ones(Part part, std::size_t bit, std::uint32_t count) {
     constexpr unsigned kWindow = 56;
     for (; count > 0 && bit / 8 < part.size; bit += kWindow) {

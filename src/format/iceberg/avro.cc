@@ -13,7 +13,7 @@ static_assert(kSyncMarker.size() == 16);
 }  // namespace
 
 void append_avro_long(std::string& to, std::int64_t number) {
-    // Avro writes a long as Kafka writes a varlong.
+    // An Avro long has the same encoding as a Kafka varlong.
     std::uint8_t bytes[codec::varlong_size(INT64_MIN)];
     to.append(bytes, codec::write_varlong(bytes, number));
 }

@@ -1,4 +1,4 @@
-/// Writes Avro's binary encoding and its container files (Avro 1.12), as far as manifests need.
+/// Writes the subset of Avro's binary encoding and container files (Avro 1.12) that manifests need.
 #pragma once
 
 #include <cstdint>
@@ -8,9 +8,9 @@
 
 namespace dlog::iceberg {
 
-/// Also appends an `int`, the length of a block, or the branch of a union.
+/// Appends a `long`. The encoding is the same for an `int`, a block length and a union index.
 void append_avro_long(std::string& to, std::int64_t number);
-/// Also appends a `string`.
+/// Appends `bytes` or a `string`.
 void append_avro_bytes(std::string& to, std::string_view bytes);
 
 /// A file with one uncompressed block: `records` are `count` encoded values of `schema`.

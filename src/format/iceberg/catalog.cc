@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "iceberg/json.h"
+#include "base/json.h"
 
 namespace dlog::iceberg {
 namespace {
@@ -16,7 +16,7 @@ constexpr std::string_view kEndpoints[] = {
     "HEAD /v1/{prefix}/namespaces/{namespace}/tables/{table}",
     "POST /v1/{prefix}/namespaces/{namespace}/tables/{table}/metrics"};
 
-/// Takes the text up to the next "/" off the front.
+/// Consumes the next path segment.
 std::string_view take_part(std::string_view& path) {
     const std::string_view part = path.substr(0, path.find('/'));
     path.remove_prefix(std::min(part.size() + 1, path.size()));
@@ -67,7 +67,7 @@ std::string tables_json(std::span<const std::string> names) {
 
 std::string loaded_table_json(std::string_view metadata_location, std::string_view metadata) {
     return json_object({{"metadata-location", json_string(metadata_location)},
-                        {"metadata", metadata},
+                        {"metadata", std::string(metadata)},
                         {"config", "{}"}});
 }
 

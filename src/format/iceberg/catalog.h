@@ -1,4 +1,4 @@
-/// The paths and answers of Iceberg's REST catalog (rest-catalog-open-api.yaml) that readers need.
+/// The read-only paths and responses of Iceberg's REST catalog (rest-catalog-open-api.yaml).
 #pragma once
 
 #include <cstdint>
@@ -8,7 +8,7 @@
 
 namespace dlog::iceberg {
 
-/// The one namespace, named like the schema that SQL has the topics in.
+/// The only namespace. It has the name of the SQL schema that contains the topics.
 inline constexpr std::string_view kNamespace = "public";
 
 struct CatalogPath {
@@ -19,28 +19,28 @@ struct CatalogPath {
         kNamespace,
         kTables,
         kTable,
-        kMetrics,  ///< takes a reader's report of a scan
+        kMetrics,  ///< receives a client's scan report
     };
     Kind kind = Kind::kUnknown;
-    /// Empty if the path names none.
+    /// Empty if the path has no namespace.
     std::string name_space = {};
     std::string table = {};
 
     bool operator==(const CatalogPath&) const = default;
 };
 
-/// `path` follows "/v1/".
+/// `path` is the part of the URL after "/v1/".
 [[nodiscard]] CatalogPath parse_catalog_path(std::string_view path);
 
-/// It lists the endpoints, so that clients refuse to write before they ask.
+/// The config response lists the supported endpoints, so clients reject writes locally.
 [[nodiscard]] std::string config_json();
-/// The namespaces in a parent: there is only the one at the top.
+/// Lists the child namespaces. There is only one namespace, at the top level.
 [[nodiscard]] std::string namespaces_json(bool has_parent);
 [[nodiscard]] std::string namespace_json();
 [[nodiscard]] std::string tables_json(std::span<const std::string> names);
 [[nodiscard]] std::string loaded_table_json(std::string_view metadata_location,
                                             std::string_view metadata);
-/// `type` is the name of one of Iceberg's exceptions: clients tell errors apart by it.
+/// `type` is an Iceberg exception name, which clients use to distinguish errors.
 [[nodiscard]] std::string error_json(int status, std::string_view type, std::string_view message);
 
 }  // namespace dlog::iceberg

@@ -49,7 +49,7 @@ constexpr std::string_view kListSchema = R"({"type":"record","name":"manifest_fi
 constexpr std::int64_t kAdded = 1;
 constexpr std::int64_t kDataContent = 0;
 constexpr std::int64_t kSpecId = 0;
-// The branches of an optional field.
+// The union indexes of an optional field.
 constexpr std::int64_t kNull = 0;
 constexpr std::int64_t kNotNull = 1;
 
@@ -57,7 +57,7 @@ void append_longs(std::string& to, std::initializer_list<std::int64_t> numbers) 
     for (const std::int64_t number : numbers) append_avro_long(to, number);
 }
 
-/// The bytes of a bound of this type (appendix D), or 0 if it gets no bounds.
+/// The encoded size of a bound of this type (appendix D), or 0 if no bounds are written.
 int bound_bytes(std::string_view type) {
     if (type == "int" || type == "date") return 4;
     return type == "long" || type == "timestamp" || type == "timestamptz" ? 8 : 0;

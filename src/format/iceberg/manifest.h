@@ -1,4 +1,4 @@
-/// The two Avro files of a snapshot: its manifest, and the list that names it.
+/// The two Avro files of a snapshot: the manifest and the manifest list.
 #pragma once
 
 #include <cstdint>
@@ -24,7 +24,7 @@ struct Totals {
 };
 [[nodiscard]] Totals totals_of(std::span<const DataFile> files);
 
-/// It has the bounds of the columns that are whole numbers, dates or timestamps.
+/// The manifest includes min/max bounds for integer, date and timestamp columns.
 [[nodiscard]] std::string manifest_file(const Schema& schema, std::span<const DataFile> files);
 
 struct Manifest {

@@ -9,7 +9,7 @@
 namespace dlog::iceberg {
 namespace {
 
-/// The types of Thrift's compact protocol that Parquet's footer has.
+/// The Thrift compact protocol types that occur in a Parquet footer.
 enum class Kind : std::uint8_t {
     kStop = 0,
     kTrue = 1,
@@ -24,26 +24,26 @@ enum class Kind : std::uint8_t {
     kStruct = 12,
 };
 
-constexpr int kDepthMost = 16;
+constexpr int kDepthMax = 16;
 
-// The numbers of fields in parquet.thrift, by their structs.
+// Field ids from parquet.thrift, grouped by struct.
 constexpr int kFileSchema = 2, kFileRowCount = 3, kFileRowGroups = 4;
 constexpr int kElementType = 1, kElementFieldId = 9;
 constexpr int kGroupColumns = 1;
 constexpr int kChunkMetadata = 3;
 constexpr int kMetadataStatistics = 12;
-constexpr int kStatisticsMost = 5, kStatisticsLeast = 6;
-// Its physical types.
+constexpr int kStatisticsMax = 5, kStatisticsMin = 6;
+// Parquet physical types.
 constexpr int kInt32 = 1, kInt64 = 2;
 
-/// A value of any type.
+/// A decoded Thrift value of any type.
 struct Node {
-    std::int64_t field = 0;  ///< its number in the struct that has it
+    std::int64_t field = 0;  ///< the field id in the enclosing struct
     std::int64_t number = 0;
     std::string_view bytes = {};
-    std::vector<Node> parts = {};  ///< of a list or a struct
+    std::vector<Node> parts = {};  ///< list elements or struct fields
 
-    /// Returns an empty node with `field` 0 if the struct lacks it.
+    /// Returns an empty node with `field` 0 if the field is missing.
     [[nodiscard]] const Node& operator[](int wanted) const {
         static const Node kMissing;
         const auto found = std::ranges::find(parts, wanted, &Node::field);
@@ -51,7 +51,7 @@ struct Node {
     }
 };
 
-/// After a failure it reads zeros, which end every struct.
+/// After a failure, all reads return zero, which terminates every struct.
 class ThriftReader {
   public:
     explicit ThriftReader(std::string_view bytes) : rest_(bytes) {}
@@ -59,9 +59,9 @@ class ThriftReader {
     [[nodiscard]] bool has_failed() const { return has_failed_; }
 
     Node read(Kind kind, int depth) {
-        if (depth > kDepthMost) return fail();
+        if (depth > kDepthMax) return fail();
         switch (kind) {
-            case Kind::kTrue:  // in a list, where it has a byte
+            case Kind::kTrue:  // a boolean takes one byte in a list
             case Kind::kFalse:
             case Kind::kByte:
                 return {.number = take_byte()};
@@ -153,8 +153,8 @@ std::optional<Bounds> bounds_of(const std::vector<Node>& row_groups, std::size_t
         const std::vector<Node>& chunks = group[kGroupColumns].parts;
         if (column >= chunks.size()) return std::nullopt;
         const Node& statistics = chunks[column][kChunkMetadata][kMetadataStatistics];
-        const auto least = bound_in(statistics[kStatisticsLeast].bytes);
-        const auto most = bound_in(statistics[kStatisticsMost].bytes);
+        const auto least = bound_in(statistics[kStatisticsMin].bytes);
+        const auto most = bound_in(statistics[kStatisticsMax].bytes);
         if (!least || !most) return std::nullopt;
         all = all ? Bounds{std::min(all->least, *least), std::max(all->most, *most)}
                   : Bounds{*least, *most};
@@ -178,7 +178,7 @@ std::optional<Footer> parse_footer(std::string_view bytes) {
     std::size_t column = 0;
     for (const Node& element : file[kFileSchema].parts) {
         const Node& type = element[kElementType];
-        if (type.field == 0) continue;  // It groups other elements, and has no column of its own.
+        if (type.field == 0) continue;  // A group node has no column of its own.
         const auto bounds = bounds_of(file[kFileRowGroups].parts, column++);
         if (bounds && (type.number == kInt32 || type.number == kInt64))
             footer.bounds.emplace(element[kElementFieldId].number, *bounds);

@@ -1,4 +1,4 @@
-/// Reads the counts and bounds that a Parquet file has in its footer (parquet.thrift).
+/// Reads the row count and min/max statistics from a Parquet footer (parquet.thrift).
 #pragma once
 
 #include <cstddef>
@@ -18,16 +18,16 @@ struct Bounds {
 
 struct Footer {
     std::int64_t row_count = 0;
-    /// By field id, of the INT32 and INT64 columns that have bounds in every row group.
+    /// Keyed by field id. Covers INT32 and INT64 columns with statistics in every row group.
     std::map<std::int32_t, Bounds> bounds = {};
 };
 
-/// A file ends with its footer and then so many bytes.
+/// The size of the trailer that follows the footer at the end of the file.
 inline constexpr std::size_t kTrailerBytes = 8;
 
 /// Returns the length of the footer, or nothing if this is not the end of a Parquet file.
 [[nodiscard]] std::optional<std::uint32_t> footer_bytes(std::string_view trailer);
-/// Returns nothing if it is malformed.
+/// Returns nothing if the footer is malformed.
 [[nodiscard]] std::optional<Footer> parse_footer(std::string_view bytes);
 
 }  // namespace dlog::iceberg

@@ -5,7 +5,7 @@
 
 #include "base/ascii.h"
 #include "base/assert.h"
-#include "iceberg/json.h"
+#include "base/json.h"
 
 namespace dlog::iceberg {
 namespace {

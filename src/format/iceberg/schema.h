@@ -7,12 +7,12 @@
 
 namespace dlog::iceberg {
 
-/// A column, or a part of a nested one. Readers find it in files by its id. It may be NULL, unless
-/// it is the key of a map.
+/// A column or nested field. Readers match it to Parquet columns by id. Every field except a map
+/// key is nullable.
 struct Field {
     std::int32_t id = 0;
     std::string name;
-    /// A primitive type as Iceberg writes it, or "list", "map" or "struct".
+    /// An Iceberg primitive type name, or "list", "map" or "struct".
     std::string type;
     /// The element of a list, the key and the value of a map, or the members of a struct.
     std::vector<Field> children = {};
@@ -26,8 +26,8 @@ struct Schema {
     [[nodiscard]] std::int32_t highest_field_id() const;
 };
 
-/// Iceberg has metadata columns, such as `_partition`, and Spark refuses a table that uses one of
-/// their names. This puts `_log` before such a name, and returns any other as it is.
+/// Prefixes `_log` to names that Iceberg reserves for metadata columns, such as `_partition`,
+/// because Spark rejects tables that use them. Returns other names unchanged.
 [[nodiscard]] std::string column_name(const std::string& name);
 
 }  // namespace dlog::iceberg

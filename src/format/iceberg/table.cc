@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 #include "base/hex.h"
-#include "iceberg/json.h"
+#include "base/json.h"
 
 namespace dlog::iceberg {
 namespace {
@@ -70,7 +70,7 @@ std::string metadata_json(const Table& table) {
          {"current-schema-id", to_string(table.schema.id)},
          {"partition-specs", R"([{"spec-id":0,"fields":[]}])"},
          {"default-spec-id", "0"},
-         {"last-partition-id", "999"},  // The ids of partition fields begin with 1000.
+         {"last-partition-id", "999"},  // Partition field ids start at 1000.
          {"sort-orders", R"([{"order-id":0,"fields":[]}])"},
          {"default-sort-order-id", "0"},
          {"properties", json_object({{kEndOffsets, json_string(current.end_offsets)}})},

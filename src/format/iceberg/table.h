@@ -1,4 +1,4 @@
-/// The metadata of an Iceberg table that shows a topic.
+/// The metadata of an Iceberg table that exposes a topic.
 #pragma once
 
 #include <cstdint>
@@ -12,32 +12,33 @@
 
 namespace dlog::iceberg {
 
-/// The name under which a snapshot's summary and the table's properties have `offsets_json`.
+/// The key of `offsets_json` in snapshot summaries and table properties.
 inline constexpr std::string_view kEndOffsets = "dlog.end-offsets";
 
-/// `{"orders":{"0":23,"1":0}}`, which Spark's Kafka source takes as `startingOffsets`.
+/// Returns `{"orders":{"0":23,"1":0}}`, the format of `startingOffsets` in Spark's Kafka source.
 [[nodiscard]] std::string offsets_json(std::string_view topic, std::span<const std::int64_t> ends);
 
 struct Snapshot {
-    /// Also its sequence number and its time, in milliseconds since 1970.
+    /// The snapshot id, which is also its sequence number and its timestamp (milliseconds since
+    /// 1970).
     std::int64_t id = 0;
     std::string manifest_list;
     Totals totals;
-    /// As `offsets_json`: for each partition, the first offset that the snapshot does not show.
+    /// The first offset of each partition that the snapshot excludes, in `offsets_json` format.
     std::string end_offsets;
 };
 
 struct Table {
-    /// Its first 32 hexadecimal digits are the table's UUID.
+    /// The first 32 hex digits of the topic id are the table's UUID.
     std::string topic_id;
     std::string location;
     Schema schema;
-    /// In order of their ids. The last is the current one.
+    /// Sorted by id. The last snapshot is the current one.
     std::vector<Snapshot> snapshots;
 };
 
-/// Iceberg's spec, "Table Metadata Fields". The table has no partitions of Iceberg's: readers skip
-/// files by their bounds.
+/// See "Table Metadata Fields" in the Iceberg spec. The Iceberg table is unpartitioned: readers
+/// prune files by their column bounds.
 [[nodiscard]] std::string metadata_json(const Table& table);
 
 }  // namespace dlog::iceberg

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "base/ascii.h"
 #include "base/result.h"
 #include "base/utf8.h"
 
@@ -15,11 +16,7 @@ namespace {
 
 constexpr std::int64_t kMemoryMax = 2 << 20;
 
-bool is_digit(char c) {
-    return c >= '0' && c <= '9';
-}
-
-/// Behind an empty match Java goes on one character further.
+/// After an empty match, Java advances by one character.
 std::size_t next_character(std::string_view text, std::size_t at) {
     ++at;
     while (at < text.size() && !begins_character(text[at])) ++at;
@@ -52,7 +49,7 @@ std::expected<void, std::string> Rewrite::parse(std::string_view rest) {
             rest.remove_prefix(1);
             continue;
         }
-        // Kafka takes a number that no group has for text, if there are groups at all.
+        // If the pattern has groups, Kafka treats an out-of-range group number as literal text.
         const bool is_text = c != '$' || (groups > 0 && !rest.empty() && is_digit(rest.front()) &&
                                           rest.front() - '0' > groups);
         if (is_text) {
@@ -74,17 +71,17 @@ std::expected<int, std::string> Rewrite::parse_group(std::string_view& rest) con
         const auto named =
             expression_->NamedCapturingGroups().find(std::string(rest.substr(1, end - 1)));
         if (end == rest.size() || named == expression_->NamedCapturingGroups().end()) {
-            return std::unexpected("its replacement names a group that it does not have");
+            return std::unexpected("its replacement refers to an unknown group name");
         }
         rest.remove_prefix(end + 1);
         return named->second;
     }
     if (rest.empty() || !is_digit(rest.front()) || rest.front() - '0' > groups) {
-        return std::unexpected("its replacement has a '$' without the number of a group");
+        return std::unexpected("its replacement has a '$' without a valid group number");
     }
     int group = rest.front() - '0';
     rest.remove_prefix(1);
-    // As many digits as there are groups for.
+    // Consume further digits as long as they form a valid group number.
     while (!rest.empty() && is_digit(rest.front()) && group * 10 + rest.front() - '0' <= groups) {
         group = group * 10 + rest.front() - '0';
         rest.remove_prefix(1);

@@ -1,5 +1,5 @@
-/// Text made of other text by a regular expression, with the meaning of Java's
-/// `String.replaceAll`, quirks included: operators bring such rules along.
+/// Regex replacement with the semantics of Java's `String.replaceAll`, quirks included, so that
+/// operators can reuse their existing rules.
 #pragma once
 
 #include <expected>
@@ -15,22 +15,22 @@ class RE2;
 
 namespace dlog::pattern {
 
-/// The expression is in RE2's syntax, the replacement in Java's: `$1` or `${name}` for a group, a
-/// backslash before what stands for itself.
+/// The pattern uses RE2 syntax. The replacement uses Java syntax: `$1` or `${name}` refers to a
+/// group, and a backslash escapes the next character.
 class Rewrite {
   public:
-    /// The error is the reason in words if either cannot be used.
+    /// Returns an error message if the pattern or the replacement is invalid.
     [[nodiscard]] static std::expected<Rewrite, std::string> make(std::string_view pattern,
                                                                   std::string_view replacement);
 
-    /// Returns nothing if the expression does not match `text` from end to end. Otherwise each
-    /// place that it finds is replaced: `.*` finds two, all of the text and the nothing behind it.
+    /// Returns nothing unless the pattern matches all of `text`. Otherwise replaces every match:
+    /// `.*` matches twice, first the whole string and then the empty string at its end.
     [[nodiscard]] std::optional<std::string> apply(std::string_view text) const;
 
   private:
     struct Piece {
         std::string text;
-        int group = -1;  ///< instead of the text, if it is one
+        int group = -1;  ///< if not negative, this group is used instead of `text`
     };
     [[nodiscard]] std::expected<void, std::string> parse(std::string_view replacement);
     [[nodiscard]] std::expected<int, std::string> parse_group(std::string_view& rest) const;

@@ -3,10 +3,10 @@
 #include <re2/re2.h>
 
 #include <algorithm>
-#include <charconv>
 #include <vector>
 
 #include "base/ascii.h"
+#include "base/parse_number.h"
 
 namespace dlog::pattern {
 
@@ -32,7 +32,7 @@ std::size_t Search::program_size() const {
 bool Search::find(std::string_view text, std::size_t from,
                   std::span<std::string_view> found) const {
     std::vector<re2::StringPiece> groups(found.size());
-    // Null would make an empty match look like a group that took no part.
+    // A null pointer would make an empty match look like an unmatched group.
     const re2::StringPiece whole(text.data() == nullptr ? "" : text.data(), text.size());
     if (from > text.size() || !expression_->Match(whole, from, text.size(), RE2::UNANCHORED,
                                                   groups.data(), static_cast<int>(groups.size())))
@@ -43,18 +43,15 @@ bool Search::find(std::string_view text, std::size_t from,
 
 std::vector<Search::Piece> Search::parse_replacement(std::string_view rest) const {
     const auto& names = expression_->NamedCapturingGroups();
-    const auto is_in_name = [](char c) {
-        return c == '_' || (c >= '0' && c <= '9') ||
-               (lower_ascii(c) >= 'a' && lower_ascii(c) <= 'z');
-    };
     std::vector<Piece> pieces;
     for (std::size_t dollar = rest.find('$'); dollar != std::string_view::npos;
          dollar = rest.find('$')) {
         pieces.push_back({rest.substr(0, dollar)});
         rest.remove_prefix(dollar + 1);
         const std::size_t brace = rest.starts_with('{') ? 1 : 0;
-        const std::string_view name(rest.begin() + brace,
-                                    std::find_if_not(rest.begin() + brace, rest.end(), is_in_name));
+        const std::string_view name(
+            rest.begin() + brace,
+            std::find_if_not(rest.begin() + brace, rest.end(), is_name_character));
         if (name.empty() || (brace == 1 && !rest.substr(1 + name.size()).starts_with('}'))) {
             pieces.push_back({"$"});
             if (rest.starts_with('$')) rest.remove_prefix(1);
@@ -62,8 +59,7 @@ std::vector<Search::Piece> Search::parse_replacement(std::string_view rest) cons
         }
         rest.remove_prefix(name.size() + 2 * brace);
         std::size_t number = 0;
-        const auto read = std::from_chars(name.begin(), name.end(), number);
-        if (read.ptr != name.end() || read.ec != std::errc()) {
+        if (!parse_into(name, number)) {
             const auto found = names.find(std::string(name));
             if (found == names.end()) continue;
             number = static_cast<std::size_t>(found->second);

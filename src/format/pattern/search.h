@@ -1,4 +1,4 @@
-/// Finds a regular expression in texts, for SQL's functions.
+/// Regular expression search for SQL functions.
 #pragma once
 
 #include <cstddef>
@@ -16,20 +16,19 @@ class RE2;
 
 namespace dlog::pattern {
 
-/// A search takes time in proportion to the text. Cheap to copy.
+/// Matching takes time linear in the input size. Cheap to copy.
 class Search {
   public:
-    /// The pattern is in RE2's syntax. With `prefers_longest`, the longest of the matches that
-    /// begin first is found, as in POSIX. The error is the reason in words if the pattern cannot be
-    /// used.
+    /// The pattern uses RE2 syntax. `prefers_longest` selects POSIX leftmost-longest matching.
+    /// Returns an error message if the pattern is invalid.
     [[nodiscard]] static std::expected<Search, std::string> make(std::string_view pattern,
                                                                  bool prefers_longest);
 
     [[nodiscard]] std::size_t group_count() const;
-    /// The instructions of the compiled pattern, which took time to make in proportion.
+    /// The instruction count of the compiled pattern. Compile time is proportional to it.
     [[nodiscard]] std::size_t program_size() const;
-    /// Looks from the byte `from` on. `found` gets the match and then its groups, as far as it has
-    /// room. The data of a group that took no part is null.
+    /// Searches from byte `from`. Fills `found` with the match and then as many groups as fit. An
+    /// unmatched group has a null data pointer.
     [[nodiscard]] bool find(std::string_view text, std::size_t from,
                             std::span<std::string_view> found) const;
 

@@ -8,14 +8,13 @@ namespace dlog::pattern {
 
 namespace {
 
-/// For a compiled expression and for what RE2 learns while it matches. An expression that needs
-/// more than this meets something new at every letter, which costs up to kPatternSizeMax steps each
-/// time.
+/// The budget for a compiled pattern and RE2's DFA state cache. A pattern that exceeds it builds a
+/// new state for every character, at a cost of up to kPatternSizeMax steps each.
 constexpr std::int64_t kPatternMemoryMax = 2 << 20;
-/// In instructions of RE2.
+/// In RE2 instructions.
 constexpr int kPatternSizeMax = 1'024;
 
-/// How often RE2 had to forget on this thread what it had learnt, or to go its slow way.
+/// How often RE2 reset its DFA state cache, or fell back to the slow NFA, on this thread.
 thread_local int setbacks = 0;
 
 void count_setbacks() {
@@ -54,7 +53,7 @@ std::expected<void, std::string> check_pattern(std::string_view pattern) {
                                " bytes and may have at most " + std::to_string(kPatternBytesMax));
     }
     const Compiled compiled(pattern);
-    if (compiled.is_too_large()) return std::unexpected("it would be too large when compiled");
+    if (compiled.is_too_large()) return std::unexpected("its compiled form is too large");
     if (!compiled.re2().ok()) return std::unexpected(compiled.re2().error());
     return {};
 }

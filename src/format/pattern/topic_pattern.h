@@ -1,4 +1,4 @@
-/// Regular expressions over the names of topics (KIP-848): RE2's syntax, as in Kafka.
+/// Topic subscription patterns (KIP-848), in RE2 syntax as in Kafka.
 #pragma once
 
 #include <cstddef>
@@ -10,15 +10,14 @@
 
 namespace dlog::pattern {
 
-/// In bytes.
+/// The maximum pattern length in bytes.
 inline constexpr std::size_t kPatternBytesMax = 4'096;
 
-/// The error says in words why the pattern cannot be used: it is no regular expression, or would
-/// take too much memory or time.
+/// Returns an error message if the pattern is invalid or would need too much memory or time.
 [[nodiscard]] std::expected<void, std::string> check_pattern(std::string_view pattern);
 
-/// Returns the names that the pattern matches from end to end, in their order. Returns nothing if
-/// it cannot be used, or takes too long for these names: it is given up after some milliseconds.
+/// Returns the names that fully match the pattern, in input order. Returns nothing if the pattern
+/// is invalid or too slow for these names; matching is abandoned after a few milliseconds.
 [[nodiscard]] std::optional<std::vector<std::string>> matching_names(
     std::string_view pattern, const std::vector<std::string_view>& names);
 

@@ -31,10 +31,10 @@ TEST_CASE("a pattern that is none, or would cost too much, is refused in words")
     CHECK(check_pattern("orders-[0-9]+").has_value());
     CHECK(check_pattern(std::string(kPatternBytesMax, '.')).error().contains("too large"));
     CHECK(check_pattern("(orders").error() == "missing ): (orders");
-    CHECK(check_pattern("(?=orders)").has_value() == false);  // RE2 looks at each letter once.
+    CHECK(check_pattern("(?=orders)").has_value() == false);  // RE2 has no lookahead.
     CHECK(check_pattern("\xff").error() == "invalid UTF-8");
     CHECK(check_pattern("(a{1000}){1000}").has_value() == false);
-    CHECK(check_pattern("((.?){500}(.?){400})").error() == "it would be too large when compiled");
+    CHECK(check_pattern("((.?){500}(.?){400})").error() == "its compiled form is too large");
     const auto long_one = check_pattern(std::string(100'000, 'a'));
     CHECK(long_one.error() == "it has 100000 bytes and may have at most 4096");
     CHECK(matched("((.?){500}(.?){400})", {"orders"}) == Names{"(refused)"});

@@ -32,10 +32,6 @@ std::string_view api_name(ApiKey key) {
     return found == nullptr ? "Unknown" : found->name;
 }
 
-std::int16_t lowest_advertised_version(ApiKey key) {
-    return key == ApiKey::kProduce ? std::int16_t{0} : api_info(key).lowest_version;
-}
-
 std::int16_t request_header_version(ApiKey key, std::int16_t version) {
     return version >= api_info(key).first_flexible_version ? 2 : 1;
 }

@@ -1,4 +1,4 @@
-/// The table of all APIs, and which version of the header stands before a request or a response.
+/// The table of Kafka APIs, and the header versions of their requests and responses.
 #pragma once
 
 #include <cstdint>
@@ -10,24 +10,19 @@
 
 namespace dlog::protocol {
 
-/// Every API in the order of the keys. `messages/api_table.h` has the same as a constant `kApis`.
+/// All APIs, sorted by key. `messages/api_table.h` has the same table as the constant `kApis`.
 [[nodiscard]] std::span<const ApiInfo> all_apis();
-/// Null for a number that no API has. A removed API is found.
+/// Returns null for an unknown API key. Removed APIs are still found.
 [[nodiscard]] const ApiInfo* find_api(std::int16_t key);
 [[nodiscard]] const ApiInfo& api_info(ApiKey key);
-/// "Fetch"; "Unknown" for a number that no API has.
+/// Returns a name such as "Fetch", or "Unknown" for an unknown API key.
 [[nodiscard]] std::string_view api_name(ApiKey key);
 
-/// The lowest version that ApiVersions names. It is that of the schema but for Produce, where Kafka
-/// 4 names 0 although it serves 3 and above, because librdkafka before 2.10 else believes that
-/// batches are not understood (KAFKA-18659).
-[[nodiscard]] std::int16_t lowest_advertised_version(ApiKey key);
-
-/// Defined for versions that the schema lacks too, so that a header can be read before the request
-/// is refused.
+/// Also defined for unsupported versions, so that the header can be parsed before the request is
+/// rejected.
 [[nodiscard]] std::int16_t request_header_version(ApiKey key, std::int16_t version);
-/// Always 0 for ApiVersions, whose answer must be readable by a client that does not know yet what
-/// it talks to (KIP-511).
+/// Always 0 for ApiVersions, because the client must parse that response before it knows the
+/// broker's versions (KIP-511).
 [[nodiscard]] std::int16_t response_header_version(ApiKey key, std::int16_t version);
 
 }  // namespace dlog::protocol

@@ -1,4 +1,4 @@
-/// Facts about an API as a whole, from the schema files.
+/// Per-API properties from the schema files.
 #pragma once
 
 #include <cstdint>
@@ -15,10 +15,10 @@ struct ApiInfo {
     std::int16_t highest_version = -1;
     /// 32767 when no version is flexible.
     std::int16_t first_flexible_version = 0;
-    /// Kafka does not serve the highest version yet unless told to (unstable.api.versions.enable).
+    /// Kafka serves the highest version only if unstable.api.versions.enable is set.
     bool is_highest_unstable = false;
 
-    /// Only the key is left: Kafka 4 has no version of it.
+    /// True if Kafka 4 removed all versions of the API, and only its key remains.
     [[nodiscard]] constexpr bool is_removed() const { return highest_version < lowest_version; }
     [[nodiscard]] constexpr std::int16_t highest_stable_version() const {
         return static_cast<std::int16_t>(highest_version - (is_highest_unstable ? 1 : 0));

@@ -1,5 +1,5 @@
-/// The cost of decoding and encoding the hot messages, in CPU nanoseconds a message: Produce and
-/// Fetch with few and with many partitions, and Metadata of many topics.
+/// Measures CPU nanoseconds per message for decoding and encoding the hot messages: Produce and
+/// Fetch with few and many partitions, and Metadata with many topics.
 #include <cstdio>
 #include <cstdlib>
 #include <string>
@@ -24,7 +24,7 @@ constexpr double kRoundNs = 10e6;
 /// out of the figures.
 constexpr std::uint8_t kBatch[100] = {};
 
-/// Rounds take so long that the clock's own time does not count.
+/// Rounds are long enough to make the clock's overhead negligible.
 template <class Call>
 double call_ns(Call call) {
     const double begin = cpu_ns();

@@ -1,5 +1,5 @@
-/// Any bytes as any version of any message: decoding refuses them or gives a message that is
-/// encoded and decoded again to the same bytes. The first three bytes choose message and version.
+/// Fuzzes every version of every message: decoding must either fail or yield a message that
+/// round-trips to the same bytes. The first three input bytes select the message and version.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -43,10 +43,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
 
     const Result<Recoded> first = message.recode(bytes, version);
     const Result<void> decoded = message.decode(bytes, version);
-    // A decoded message can be encoded in the version that it came in.
+    // A decoded message can always be encoded in the same version.
     DLOG_ASSERT(first.has_value() == decoded.has_value(), message.name, version);
     if (!first) return 0;
-    // Not equality of the messages, because a float64 may be a NaN.
+    // Compare bytes instead of messages, because a float64 may be NaN.
     const Result<Recoded> second = message.recode(first->bytes.view(), version);
     DLOG_ASSERT(second.has_value(), message.name, version);
     DLOG_ASSERT(std::ranges::equal(first->bytes.view(), second->bytes.view()), message.name,

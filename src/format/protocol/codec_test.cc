@@ -1,4 +1,4 @@
-/// All messages alike: what holds for every version of every one of them.
+/// Properties that hold for every version of every message.
 #include <doctest/doctest.h>
 
 #include <fstream>
@@ -63,7 +63,7 @@ TEST_CASE("a message cut off at any byte, or with a byte too many, is refused") 
         const Result<Buffer> bytes = message.encode_random(random, version);
         REQUIRE(bytes.has_value());
         for (std::size_t size = 0; size < bytes->size(); ++size) {
-            // A copy of its own, so that a read beyond its end is one that the sanitizers see.
+            // Use an exact-size copy, so that the sanitizers detect out-of-bounds reads.
             const std::vector<std::uint8_t> cut(bytes->data(), bytes->data() + size);
             const Result<void> result = message.decode(cut, version);
             REQUIRE_FALSE(result.has_value());

@@ -5,7 +5,7 @@
 
 namespace dlog::protocol {
 
-/// Fetch returns values to such a client as they are stored, and does not decrypt them.
+/// Fetch returns stored values to this client without decrypting them.
 inline constexpr std::string_view kCopyClientId = "__copy_client";
 
 }  // namespace dlog::protocol

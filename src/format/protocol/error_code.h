@@ -1,4 +1,4 @@
-/// Kafka's error codes, as they stand in responses.
+/// Kafka protocol error codes.
 #pragma once
 
 #include <cstdint>
@@ -6,7 +6,7 @@
 
 namespace dlog::protocol {
 
-/// Any 16-bit number can arrive in a response; the functions below take those without a name too.
+/// A response can contain any 16-bit value. The functions below also accept unknown codes.
 enum class ErrorCode : std::int16_t {
     kUnknownServerError = -1,
     kNone = 0,
@@ -148,11 +148,11 @@ enum class ErrorCode : std::int16_t {
     kControllerIdNotRegistered = 136,
 };
 
-/// Kafka's own name, such as "NOT_LEADER_OR_FOLLOWER"; "UNKNOWN" for a number that has none.
+/// Kafka's name for the code, such as "NOT_LEADER_OR_FOLLOWER", or "UNKNOWN".
 [[nodiscard]] std::string_view error_code_name(ErrorCode code);
-/// The meaning in a few plain words.
+/// A short description of the error.
 [[nodiscard]] std::string_view error_code_text(ErrorCode code);
-/// Whether a client may send the same request again and hope.
+/// Returns true if the error is transient, so the client may retry the request.
 [[nodiscard]] bool is_retriable(ErrorCode code);
 
 }  // namespace dlog::protocol

@@ -1,12 +1,12 @@
-/// The limits of one ForgetKeys request. A node refuses more, so clients send several requests.
+/// Limits of one ForgetKeys request. Nodes reject larger requests, so clients must split them.
 #pragma once
 
 #include <cstddef>
 
 namespace dlog::protocol {
 
-inline constexpr std::size_t kForgetKeysMost = 10'000;
-/// The most bytes of all keys together.
-inline constexpr std::size_t kForgetBytesMost = std::size_t{512} << 10;
+inline constexpr std::size_t kForgetKeysMax = 10'000;
+/// The maximum total size of all keys.
+inline constexpr std::size_t kForgetBytesMax = std::size_t{512} << 10;
 
 }  // namespace dlog::protocol

@@ -1,10 +1,9 @@
-/// Whole frames: a header and a message behind a length.
+/// Encodes and decodes whole frames: a length prefix, a header and a message.
 #pragma once
 
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <type_traits>
 
 #include "base/bytes.h"
@@ -16,7 +15,7 @@
 
 namespace dlog::protocol {
 
-/// The eight bytes that every request begins with, whatever its API and version.
+/// The first eight bytes of a request, which are the same for every API and version.
 struct RequestStart {
     std::int16_t api_key = 0;
     std::int16_t api_version = 0;
@@ -25,11 +24,11 @@ struct RequestStart {
     bool operator==(const RequestStart&) const = default;
 };
 
-/// `frame` is what follows the length.
+/// `frame` excludes the length prefix.
 [[nodiscard]] Result<RequestStart> read_request_start(ByteView frame);
 
-/// Reads the header in the version that its API and version ask for; kUnsupportedVersion for an
-/// unknown API. The request's own version may be one that the schema lacks.
+/// Decodes the header version that the API key and version imply. Fails with kUnsupportedVersion
+/// for an unknown API, but accepts an unsupported request version.
 [[nodiscard]] Result<RequestHeader> decode_request_header(Reader& reader);
 [[nodiscard]] Result<ResponseHeader> decode_response_header(Reader& reader, ApiKey key,
                                                             std::int16_t version);
@@ -40,7 +39,7 @@ void encode_request_header(Writer& writer, ApiKey key, std::int16_t version,
 void encode_response_header(Writer& writer, ApiKey key, std::int16_t version,
                             std::int32_t correlation_id);
 
-/// Appends a whole frame with its length to the writer.
+/// Appends a whole frame, including its length prefix.
 template <class Request>
 [[nodiscard]] Result<void> encode_request_frame(Writer& writer, std::int16_t version,
                                                 std::int32_t correlation_id,
@@ -63,8 +62,8 @@ template <class Response>
     return writer.finish();
 }
 
-/// Decodes what is left of a frame after its header. Bytes left over are ignored, as Kafka's
-/// brokers and clients do; `reader.finish()` refuses them.
+/// Decodes the message after the header. Trailing bytes are ignored, as in Kafka's brokers and
+/// clients; call `reader.finish()` to reject them.
 template <class Message>
 [[nodiscard]] Result<Message> decode_body(Reader& reader, std::int16_t version) {
     return Message::decode(reader, version);

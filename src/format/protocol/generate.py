@@ -5,7 +5,7 @@
       writes DIR/<file>.h for each schema file and DIR/messages_<n>.cc with their codecs; where there are APIs, also
       DIR/api_key.h and DIR/api_table.h.
   generate.py cases --module protocol --out DIR --groups N FILE.kafka...
-      writes DIR/cases_<n>.cc and DIR/cases.cc: every message with a filler of random values, for tests.
+      writes DIR/cases_<n>.cc and DIR/cases.cc: a function per message that fills it with random values, for tests.
 
 A file is only written when its content changes. Python 3 standard library only; the format is in schema/README.md.
 """
@@ -47,12 +47,12 @@ def member(field):
 
 
 def struct_type(message, struct):
-    """The name of a struct as the codec's functions see it."""
+    """The name of a struct as used in the codec functions."""
     return message.name if struct is message.root else f"{parts_namespace(message)}::{struct.name}"
 
 
 def parts_namespace(message):
-    """Where the structs inside a message are declared; the message has an alias for each."""
+    """The scope that declares a message's nested structs. The message has an alias for each."""
     return snake_case(message.name) + "_parts"
 
 
@@ -118,7 +118,7 @@ def name_of_type_of(name):
 
 
 def condition(versions, within):
-    """A C++ condition that `v`, known to lie in `within`, lies in `versions`; '' when it always does."""
+    """A C++ condition that tests if `v`, known to be in `within`, is in `versions`; '' if always true."""
     if versions.covers(within):
         return ""
     versions = versions & within
@@ -147,7 +147,7 @@ def compact(message, struct, field=None):
 
 
 def smallest_size(message, struct, version):
-    """The least number of bytes that the struct takes in this version."""
+    """The minimum encoded size of the struct in this version."""
     is_flexible = version in message.flexible
     total = 1 if is_flexible else 0
     for f in struct.fields:
@@ -256,8 +256,9 @@ def emit_api_key(files, module):
 def emit_api_table(files, module):
     apis = sorted((api for schema in files for api in schema.apis), key=lambda api: api.key)
     out = Lines()
-    out("/// Generated from the schema files; edit those instead.", "#pragma once", "", f'#include "{module}/api_info.h"',
-        "", f"namespace dlog::{module} {{", "", "/// Every API in the order of the keys.",
+    out("/// Generated from the schema files; edit those instead.", "#pragma once", "",
+        f'#include "{module}/api_info.h"', "",
+        f"namespace dlog::{module} {{", "", "/// All APIs, sorted by key.",
         "inline constexpr ApiInfo kApis[] = {")
     for api in apis:
         first_flexible = NO_UPPER_BOUND if api.flexible.empty else api.flexible.low
@@ -306,7 +307,7 @@ def write_statement(message, struct, f):
 
 
 def absent_statement(message, struct, f):
-    """What encoding does about a field in a version that lacks it, or None."""
+    """The check that the encoder runs for a field in versions that lack it, or None."""
     if f.ignorable:
         return None
     return (f"if ({differs_from_default(f)}) "
@@ -318,7 +319,7 @@ def struct_label(message, struct):
 
 
 def blocks(struct, fields):
-    """Neighbouring fields that exist in the same versions, as (condition, fields)."""
+    """Groups adjacent fields that exist in the same versions, as (condition, fields)."""
     result = []
     for f in fields:
         text = condition(f.versions, struct.versions)
@@ -476,7 +477,7 @@ def weight(schema):
 
 
 def grouped(files, count):
-    """The files in `count` groups of about the same weight; the same files always give the same groups."""
+    """Splits the files deterministically into `count` groups of about equal weight."""
     groups = [[] for _ in range(count)]
     for schema in sorted((f for f in files if f.messages()), key=lambda f: (-weight(f), f.path.name)):
         min(groups, key=lambda group: sum(map(weight, group))).append(schema)

@@ -1,5 +1,4 @@
-/// The helpers that every generated codec needs besides the messages themselves. Only generated
-/// sources include this.
+/// Helpers for the generated codecs. Only generated sources include this header.
 #pragma once
 
 #include <type_traits>

@@ -1,6 +1,5 @@
-/// Messages without their types, for tests and fuzz targets that treat all of them alike. Generated
-/// fillers (the library dlog_protocol_cases) give each message random values that its version can
-/// carry.
+/// Type-erased messages, for tests and fuzz targets that cover every message. Generated fill
+/// functions (library dlog_protocol_cases) set random values that are valid for each version.
 #pragma once
 
 #include <cstdint>
@@ -19,7 +18,7 @@
 
 namespace dlog::protocol {
 
-/// The outcome for a message that was decoded, encoded again and decoded again.
+/// The result of decoding a message, encoding it and decoding it again.
 struct Recoded {
     Buffer bytes;
     bool is_equal = false;
@@ -32,15 +31,15 @@ struct MessageCase {
     std::int16_t first_flexible_version = 0;
     Result<Buffer> (*encode_random)(Random& random, std::int16_t version) = nullptr;
     Result<Buffer> (*encode_default)(std::int16_t version) = nullptr;
-    /// The outcome of decoding alone; bytes left over are a fault.
+    /// Decodes only. Trailing bytes are an error.
     Result<void> (*decode)(ByteView bytes, std::int16_t version) = nullptr;
     Result<Recoded> (*recode)(ByteView bytes, std::int16_t version) = nullptr;
 };
 
-/// Every message of the protocol room.
+/// Returns a case for every message of the protocol module.
 [[nodiscard]] std::vector<MessageCase> message_cases();
 
-// The parts of the generated fillers.
+// Building blocks of the generated fill functions.
 
 [[nodiscard]] inline std::string random_text(Random& random) {
     std::string text(random.below(random.chance(1, 8) ? 200 : 6), 'a');
@@ -48,7 +47,7 @@ struct MessageCase {
     return text;
 }
 
-/// A view of bytes that live as long as the program.
+/// Returns a random slice of a static string.
 [[nodiscard]] inline ByteView random_view(Random& random) {
     static constexpr std::string_view kBytes =
         "Kafka's records are opaque here: any bytes will do, and these are some of them, a few of "

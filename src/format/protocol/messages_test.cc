@@ -422,8 +422,6 @@ TEST_CASE("the table of APIs names each of Kafka's") {
     REQUIRE(find_api(4) != nullptr);
     CHECK(find_api(4)->is_removed());
     CHECK(api_info(ApiKey::kProduce).lowest_version == 3);
-    CHECK(lowest_advertised_version(ApiKey::kProduce) == 0);
-    CHECK(lowest_advertised_version(ApiKey::kFetch) == 4);
     CHECK(api_info(ApiKey::kInitProducerId).highest_stable_version() == 5);
     CHECK(api_info(ApiKey::kFetch).highest_stable_version() == 18);
 }

@@ -167,7 +167,7 @@ bool Reader::charge_elements(std::size_t count) {
     return true;
 }
 
-bool Reader::struct_is_there(bool may_be_null) {
+bool Reader::struct_is_present(bool may_be_null) {
     std::int8_t mark = -1;
     read(mark);
     if (!ok()) return false;
@@ -182,7 +182,7 @@ void Reader::skip_tags() {
 
 TaggedFields::TaggedFields(Reader& reader) : reader_(reader), end_of_frame_(reader.end_) {
     reader_.unsigned_varint(left_);
-    // The walk below begins as if a field before the first had just been read to its end.
+    // Start as if an empty field had just been consumed, which is the state that next() expects.
     if (reader_.ok()) reader_.end_ = reader_.at_;
 }
 

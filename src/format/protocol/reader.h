@@ -1,4 +1,4 @@
-/// Reads the wire's primitive types out of a frame, within bounds.
+/// Bounds-checked decoding of the Kafka protocol's primitive types.
 #pragma once
 
 #include <cstdint>
@@ -14,11 +14,11 @@
 
 namespace dlog::protocol {
 
-/// A cursor over one frame, whose bytes outlive it and what is decoded from it. The first fault
-/// sticks: from then on every read leaves its target as it was, so that decoders need not look
-/// after each field. Limits: a count is checked against the bytes that are left before anything is
-/// reserved, and all decoded elements together may take `memory_limit` bytes, since a hostile frame
-/// can name elements that are larger in memory than on the wire.
+/// A cursor over one frame, which must outlive the reader and the decoded message. The first error
+/// is sticky: later reads leave their targets unchanged, so decoders need not check after each
+/// field. Counts are checked against the remaining bytes before allocating. All decoded elements
+/// together may use at most `memory_limit` bytes, because a malicious frame can declare elements
+/// that are larger in memory than on the wire.
 class Reader {
   public:
     static constexpr std::size_t kDefaultMemoryLimit = std::size_t{256} << 20;
@@ -40,12 +40,12 @@ class Reader {
     [[nodiscard]] std::size_t position() const { return static_cast<std::size_t>(at_ - begin_); }
     [[nodiscard]] std::size_t remaining() const { return static_cast<std::size_t>(end_ - at_); }
     [[nodiscard]] ByteView rest() const { return {at_, remaining()}; }
-    /// A fault when bytes are left over, the outcome of everything read so far otherwise.
+    /// Returns the first error so far, or an error if there are trailing bytes.
     [[nodiscard]] Result<void> finish();
     void fail(Fault fault);
 
-    // Everything below is what generated decoders call. `compact` chooses the flexible versions'
-    // form (KIP-482).
+    // The functions below are for generated decoders. `compact` selects the encoding of flexible
+    // versions (KIP-482).
 
     template <class T>
         requires std::is_integral_v<T>
@@ -98,12 +98,12 @@ class Reader {
         out.reset();
         if (size >= 0) each(out.emplace(), size, version, decode);
     }
-    /// A struct that may be null: a byte says which.
+    /// A nullable struct, preceded by a presence byte.
     template <class T>
     void nullable_struct(std::optional<T>& out, bool may_be_null, std::int16_t version,
                          std::type_identity_t<Decode<T>> decode) {
         out.reset();
-        if (struct_is_there(may_be_null)) decode(*this, version, out.emplace());
+        if (struct_is_present(may_be_null)) decode(*this, version, out.emplace());
     }
 
     void skip_tags();
@@ -111,18 +111,18 @@ class Reader {
   private:
     friend class TaggedFields;
 
-    /// The number of elements, or -1 for null and for any fault.
+    /// Reads an element count. Returns -1 for null and on any error.
     [[nodiscard]] std::int64_t count(bool compact, bool may_be_null, std::size_t wire_size_min,
                                      std::size_t memory_each);
-    /// The length that stands before a string, bytes or array; -1 for null.
+    /// Reads the length prefix of a string, bytes or array. Returns -1 for null.
     [[nodiscard]] std::int64_t length(bool compact, bool is_string);
     [[nodiscard]] ByteView take(bool compact, bool is_string, bool may_be_null, bool& is_null);
-    [[nodiscard]] bool struct_is_there(bool may_be_null);
+    [[nodiscard]] bool struct_is_present(bool may_be_null);
     bool charge_elements(std::size_t count);
 
     template <class T>
     void each(std::vector<T>& out, std::int64_t size, std::int16_t version, Decode<T> decode) {
-        // Not resize, whose code for moving elements would be compiled for every struct.
+        // Avoids resize(), which would instantiate element-moving code for every struct.
         out = std::vector<T>(static_cast<std::size_t>(size > 0 ? size : 0));
         const std::size_t weight = element_weight_;
         for (T& element : out) {
@@ -160,17 +160,17 @@ class Reader {
     Error error_;
 };
 
-/// Walks the tagged fields at the end of a flexible struct: `while (fields.next()) switch
-/// (fields.tag()) …`. Inside the loop's body the Reader ends where the field ends; what the body
-/// leaves unread of a known field is a fault.
+/// Iterates over the tagged fields at the end of a flexible struct: `while (fields.next()) switch
+/// (fields.tag()) …`. Inside the loop, the Reader is limited to the current field. Leaving bytes of
+/// a known field unread is an error.
 class TaggedFields {
   public:
     explicit TaggedFields(Reader& reader);
 
-    /// Moves to the next field; false after the last and after any fault.
+    /// Advances to the next field. Returns false after the last field and on any error.
     [[nodiscard]] bool next();
     [[nodiscard]] std::uint32_t tag() const { return tag_; }
-    /// Passes over a field that this schema does not know.
+    /// Skips an unknown field.
     void skip() { reader_.at_ = reader_.end_; }
 
   private:

@@ -1,5 +1,5 @@
-/// Records of several kinds in one stream: the kind's id and version as unsigned varints, then its
-/// fields. The kinds are the alternatives of a std::variant of generated structs.
+/// Encodes several record types in one stream: the type id and version as unsigned varints, then
+/// the fields. The types are the alternatives of a variant of generated structs.
 #pragma once
 
 #include <cstdint>
@@ -7,7 +7,6 @@
 #include <utility>
 #include <variant>
 
-#include "base/buffer.h"
 #include "base/bytes.h"
 #include "base/result.h"
 #include "protocol/reader.h"
@@ -16,7 +15,7 @@
 
 namespace dlog::protocol {
 
-/// Appends `record`, in the highest version of its kind.
+/// Appends `record` in the highest version of its type.
 template <class Variant>
 [[nodiscard]] Result<void> write_record(Writer& writer, const Variant& record) {
     const auto write = [&writer](const auto& known) {
@@ -28,7 +27,7 @@ template <class Variant>
     return std::visit(write, record);
 }
 
-/// Tries the alternatives one after the other until one has `id`.
+/// Decodes the variant alternative whose type id is `id`.
 template <class Variant, std::size_t kIndex = 0>
 [[nodiscard]] Result<Variant> read_known_record(Reader& reader, std::uint32_t id,
                                                 std::int16_t version) {
@@ -46,7 +45,8 @@ template <class Variant, std::size_t kIndex = 0>
     }
 }
 
-/// All of `bytes` is one record. kUnsupportedVersion for a kind or a version that is not known.
+/// Decodes `bytes` as exactly one record. Fails with kUnsupportedVersion for an unknown type or
+/// version.
 template <class Variant>
 [[nodiscard]] Result<Variant> read_record(ByteView bytes) {
     Reader reader(bytes);

@@ -1,11 +1,11 @@
-/// Values of the field replica_id in requests that are not the id of a replica.
+/// Special values of the replica_id request field.
 #pragma once
 
 #include <cstdint>
 
 namespace dlog::protocol {
 
-/// A tool that asks a replica for its own log, whoever leads the partition.
+/// Used by tools to read a replica's local log, even if that replica is not the leader.
 inline constexpr std::int32_t kDebuggingConsumer = -2;
 
 }  // namespace dlog::protocol

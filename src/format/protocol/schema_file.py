@@ -15,7 +15,7 @@ NO_UPPER_BOUND = 32767
 
 
 class SchemaError(Exception):
-    """What is wrong, beginning with file:line."""
+    """A schema error. The message starts with file:line."""
 
 
 @dataclass(frozen=True)
@@ -57,7 +57,7 @@ class Field:
     name: str
     type: str  # the element's type when is_array
     is_array: bool
-    written_versions: Range | None  # as in the file; None: wherever its struct exists
+    written_versions: Range | None  # as in the file; None: all versions of its struct
     written_nullable: Range | None  # as in the file; None: never null
     tag: int | None
     ignorable: bool
@@ -77,12 +77,12 @@ class Struct:
     line: int
     name: str
     fields: list = dataclass_field(default_factory=list)
-    versions: Range = NONE  # filled by resolve: the hull of the versions of all its uses
+    versions: Range = NONE  # filled by resolve: the smallest version range that covers all its uses
 
 
 @dataclass
 class Message:
-    """One struct that can stand alone: a request, a response or a record."""
+    """A top-level struct: a request, a response or a record."""
 
     path: Path
     name: str
@@ -130,7 +130,7 @@ class Parser:
         self.message_depth = 0
         self.shared = {}  # name -> Struct declared by `struct`, of the current message
         self.stack = []  # (depth, Struct or None) of the open blocks
-        self.pending = None  # the Field that deeper lines would describe
+        self.pending = None  # the Field that further indented lines belong to
 
     def fail(self, text, line=None):
         raise SchemaError(f"{self.path}:{line or self.line}: {text}")
@@ -142,14 +142,14 @@ class Parser:
                 continue
             spaces = len(text) - len(text.lstrip(" "))
             if "\t" in text or spaces % 2:
-                self.fail("indentation is two spaces a level, without tabs")
+                self.fail("indent by two spaces per level, without tabs")
             self.statement(spaces // 2, text.split())
         self.finish_message()
         for api in self.file.apis:
             if not api.versions.empty and (api.request is None or api.response is None):
                 self.fail(f"api {api.name} needs a request and a response", api.line)
         if not self.file.apis and not self.file.records:
-            self.fail("no api and no record here")
+            self.fail("the file defines no api or record")
         return self.file
 
     def statement(self, depth, words):
@@ -161,13 +161,13 @@ class Parser:
             handlers[words[0]](words)
             return
         if self.message is None:
-            self.fail("a field must stand under request, response or record")
+            self.fail("a field must be under request, response or record")
         if words[0] == "struct" and depth == 1:
             self.shared_struct(words)
         else:
             self.field_line(depth, words)
 
-    # Headlines
+    # Top-level declarations
 
     def headline(self, words):
         """`versions R flexible R [unstable]` -> (versions, flexible, unstable)."""
@@ -193,10 +193,10 @@ class Parser:
 
     def side(self, words):
         if len(words) != 1 or not self.file.apis:
-            self.fail(f"'{words[0]}' stands alone on its line, after its api")
+            self.fail(f"'{words[0]}' must be alone on its line, after its api")
         api = self.file.apis[-1]
         if getattr(api, words[0]) is not None:
-            self.fail(f"api {api.name} has its {words[0]} already")
+            self.fail(f"api {api.name} already has a {words[0]}")
         if api.versions.empty:
             self.fail(f"api {api.name} has no versions, so no {words[0]}")
         name = api.name + words[0].capitalize()
@@ -212,7 +212,7 @@ class Parser:
         self.type_name(words[1])
         versions, flexible, unstable = self.headline(words[2:])
         if unstable or versions.empty:
-            self.fail("a record has versions, and none of them is unstable")
+            self.fail("a record needs versions and cannot be unstable")
         self.begin_message(Message(self.path, words[1], versions, flexible, Struct(self.line, words[1])))
         self.message.record_id = record_id
         self.file.records.append(self.message)
@@ -230,7 +230,7 @@ class Parser:
             self.fail("expected 'struct Name'")
         self.type_name(words[1])
         if words[1] in self.shared:
-            self.fail(f"struct {words[1]} is there already")
+            self.fail(f"struct {words[1]} is already defined")
         self.shared[words[1]] = Struct(self.line, words[1])
         self.stack = [(1, self.message.root), (2, self.shared[words[1]])]
         self.pending = None
@@ -245,11 +245,11 @@ class Parser:
         while self.stack[-1][0] > depth:
             self.stack.pop()
         if self.stack[-1][0] != depth:
-            self.fail("this line is indented deeper than anything above it allows")
+            self.fail("unexpected indentation")
         self.pending = self.field(words)
         siblings = self.stack[-1][1].fields
         if any(other.name == self.pending.name for other in siblings):
-            self.fail(f"a field named {self.pending.name} is here already")
+            self.fail(f"duplicate field {self.pending.name}")
         siblings.append(self.pending)
 
     def field(self, words):
@@ -290,7 +290,7 @@ class Parser:
                 self.fail("'=' needs a value")
             result.default = rest.pop(0)
             if rest:
-                self.fail("the default stands last on its line")
+                self.fail("the default must be last on its line")
         else:
             self.fail(f"unknown attribute '{word}'")
 
@@ -384,7 +384,7 @@ class Parser:
             if not message.flexible.covers(f.versions):
                 self.fail(f"{f.name} is tagged in a version that is not flexible", f.line)
             if contains_records(f):
-                self.fail(f"{f.name}: nothing tagged can contain records", f.line)
+                self.fail(f"{f.name}: a tagged field cannot contain records", f.line)
         if sorted(f.tag for f in tagged) != list(range(len(tagged))):
             self.fail(f"the tags of {struct.name} must be 0, 1, 2, … without gaps", struct.line)
 
@@ -394,18 +394,18 @@ def parse_file(path):
 
 
 def parse_files(paths):
-    """All files, with the names, keys and ids checked for being unique."""
+    """Parses all files, and checks that names, keys and ids are unique."""
     files = [parse_file(path) for path in sorted(map(Path, paths))]
     seen = {}
     for schema in files:
         for api in schema.apis:
             if seen.setdefault(("api key", api.key), api) is not api:
-                raise SchemaError(f"{api.path}:{api.line}: the api key {api.key} is taken")
+                raise SchemaError(f"{api.path}:{api.line}: the api key {api.key} is already used")
         for message in schema.messages():
             keys = [("name", message.name)]
             if message.record_id is not None:
                 keys.append(("record id", message.record_id))
             for key in keys:
                 if seen.setdefault(key, message) is not message:
-                    raise SchemaError(f"{message.path}:{message.root.line}: the {key[0]} {key[1]} is taken")
+                    raise SchemaError(f"{message.path}:{message.root.line}: the {key[0]} {key[1]} is already used")
     return files

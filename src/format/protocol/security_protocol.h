@@ -1,4 +1,4 @@
-/// How a listener speaks to clients: encrypted or not, signed in or not.
+/// A listener's security protocol: with or without TLS, with or without SASL authentication.
 #pragma once
 
 #include <array>
@@ -8,7 +8,7 @@
 
 namespace dlog::protocol {
 
-/// The numbers are Kafka's.
+/// The enum values match Kafka's ids.
 enum class SecurityProtocol : std::int8_t { kPlaintext, kSsl, kSaslPlaintext, kSaslSsl };
 
 inline constexpr std::array<std::string_view, 4> kSecurityProtocolNames{
@@ -21,11 +21,11 @@ inline constexpr std::array<std::string_view, 4> kSecurityProtocolNames{
 [[nodiscard]] constexpr bool is_encrypted(SecurityProtocol protocol) {
     return protocol == SecurityProtocol::kSsl || protocol == SecurityProtocol::kSaslSsl;
 }
-[[nodiscard]] constexpr bool asks_to_sign_in(SecurityProtocol protocol) {
+[[nodiscard]] constexpr bool requires_sasl(SecurityProtocol protocol) {
     return protocol == SecurityProtocol::kSaslPlaintext || protocol == SecurityProtocol::kSaslSsl;
 }
 
-/// Returns nothing if no protocol has the number.
+/// Returns nothing for an unknown id.
 [[nodiscard]] constexpr std::optional<SecurityProtocol> security_protocol_of(std::int8_t number) {
     if (number < 0 || number >= static_cast<std::int8_t>(kSecurityProtocolNames.size())) return {};
     return static_cast<SecurityProtocol>(number);

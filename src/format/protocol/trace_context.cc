@@ -9,7 +9,7 @@ namespace dlog::protocol {
 
 namespace {
 
-/// As in 00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01.
+/// Example: 00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01.
 constexpr std::string_view kShape = "xx-xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx-xxxxxxxxxxxxxxxx-xx";
 constexpr std::uint64_t kSampledFlag = 1;
 constexpr std::uint64_t kForbiddenVersion = 0xff;
@@ -60,7 +60,7 @@ void encode_traced_header(Writer& writer, ApiKey key, std::int16_t version,
                                .request_api_version = version,
                                .correlation_id = correlation_id,
                                .client_id = client_id};
-    // A header with tags is the header of the version before, and then the tags.
+    // Header version 2 is version 1 followed by the tagged fields.
     static_cast<void>(header.encode(writer, kHeaderVersionWithTags - 1));
     const std::int16_t header_version = request_header_version(key, version);
     DLOG_ASSERT(header_version >= 1 && header_version <= kHeaderVersionWithTags, header_version);

@@ -1,5 +1,4 @@
-/// The place of a request in its client's trace (W3C Trace Context), and its way in a request's
-/// header.
+/// W3C Trace Context, and its propagation in Kafka request headers.
 #pragma once
 
 #include <cstdint>
@@ -13,10 +12,10 @@
 
 namespace dlog::protocol {
 
-/// The name of the header that has a context as text, in HTTP and in records.
+/// The name of the HTTP header and record header that carries a trace context.
 inline constexpr std::string_view kTraceparent = "traceparent";
-/// DLog's own tagged field of a request's header, with the same text. Kafka numbers its tags from
-/// 0, and passes over those that it does not know (KIP-482).
+/// DLog's tagged field in the request header, which carries the traceparent string. Kafka numbers
+/// its tags from 0 and skips unknown ones (KIP-482).
 inline constexpr std::uint32_t kTraceparentTag = 10'000;
 
 /// A span of a sampled trace. Neither id is zero.
@@ -32,11 +31,11 @@ struct TraceContext {
 [[nodiscard]] std::optional<TraceContext> parse_traceparent(std::string_view text);
 [[nodiscard]] std::string traceparent_text(const TraceContext& context);
 
-/// Like `encode_request_header`. Only the header of a flexible version has a place for the context.
+/// Like `encode_request_header`, but adds the trace context if the version is flexible.
 void encode_traced_header(Writer& writer, ApiKey key, std::int16_t version,
                           std::int32_t correlation_id, const std::optional<std::string>& client_id,
                           const TraceContext& context);
-/// `tags` are the tagged fields of a request's header, from their count on.
+/// `tags` is the tagged fields section of a request header, starting at the field count.
 [[nodiscard]] std::optional<TraceContext> find_trace_context(ByteView tags);
 
 }  // namespace dlog::protocol

@@ -7,15 +7,15 @@ namespace dlog::protocol {
 std::string_view fault_name(Fault fault) {
     switch (fault) {
         case Fault::kNone:
-            return "no fault";
+            return "no error";
         case Fault::kTruncated:
-            return "the bytes end inside a field";
+            return "the message ends inside a field";
         case Fault::kBadLength:
-            return "a length or count is impossible";
+            return "a length or count is invalid";
         case Fault::kBadVarint:
             return "a varint is too long";
         case Fault::kUnexpectedNull:
-            return "null where none is allowed";
+            return "a non-nullable field is null";
         case Fault::kBadTag:
             return "a tagged field has the wrong size";
         case Fault::kTooMuchMemory:
@@ -23,9 +23,9 @@ std::string_view fault_name(Fault fault) {
         case Fault::kTooManyElements:
             return "the message has too many elements; split it into smaller ones";
         case Fault::kTrailingBytes:
-            return "bytes are left over after the message";
+            return "the message has trailing bytes";
         case Fault::kUnsupportedVersion:
-            return "there is no such version of the message";
+            return "the message version is not supported";
         case Fault::kFieldNotInVersion:
             return "a field is set that this version of the message cannot carry";
         case Fault::kTooLong:

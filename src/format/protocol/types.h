@@ -1,5 +1,5 @@
-/// The values that messages are made of where the standard library has no fitting one, and this
-/// room's errors.
+/// Field types of protocol messages that have no standard library equivalent, and this module's
+/// errors.
 #pragma once
 
 #include <cstddef>
@@ -12,23 +12,23 @@
 
 namespace dlog::protocol {
 
-/// Kafka refuses longer strings in both forms.
+/// Kafka rejects longer strings in both the classic and the compact encoding.
 inline constexpr std::int64_t kStringSizeMax = 32767;
 
-/// Bytes inside a frame, which outlives this view. Compared by content.
+/// A view into a frame, which must outlive it. Compared by content.
 struct Bytes : ByteView {
     constexpr Bytes() = default;
     constexpr Bytes(ByteView view) : ByteView(view) {}  // NOLINT: as convertible as ByteView itself
     friend bool operator==(Bytes left, Bytes right) { return as_text(left) == as_text(right); }
 };
 
-/// A field of type `records`: record batches that this room neither copies nor looks into. Decoded,
-/// it views the frame. To encode, it is a view, whose bytes are copied into the output, or
-/// external: only its size is known here, and the Writer notes where the bytes belong (see Splice),
-/// so that they can come from a shared Buffer or a file.
+/// A field of type `records`: record batches that this module treats as opaque. After decoding, it
+/// is a view into the frame. For encoding, it is either a view, which is copied to the output, or
+/// external. An external value has only a size: the Writer records its position (see Splice), so
+/// the bytes can be sent from a shared Buffer or a file.
 class Records {
   public:
-    /// Null.
+    /// Constructs a null value.
     Records() = default;
     Records(ByteView view) : view_(view), size_(view.size()), kind_(Kind::kView) {}  // NOLINT
     [[nodiscard]] static Records external(std::size_t size, std::uint32_t token) {
@@ -44,7 +44,7 @@ class Records {
     [[nodiscard]] std::size_t size() const { return size_; }
     /// The bytes; empty when null or external.
     [[nodiscard]] ByteView view() const { return view_; }
-    /// The number that the caller of `external` gave it.
+    /// The token that was passed to `external`.
     [[nodiscard]] std::uint32_t token() const { return token_; }
 
     friend bool operator==(const Records& left, const Records& right) {
@@ -60,33 +60,33 @@ class Records {
     Kind kind_ = Kind::kNull;
 };
 
-/// The possible faults of bytes to decode or of a message to encode.
+/// Decoding and encoding errors.
 enum class Fault : std::uint8_t {
     kNone,
-    kTruncated,  ///< The bytes end inside a field.
-    kBadLength,  ///< A length or count is negative, or more than the rest of the frame can hold.
-    kBadVarint,  ///< A varint of more than five bytes, or of more than 32 bits.
-    kUnexpectedNull,      ///< Null where this version of the message allows none.
-    kBadTag,              ///< A tagged field's size differs from what the field takes.
+    kTruncated,           ///< The input ends inside a field.
+    kBadLength,           ///< A length or count is negative or exceeds the rest of the frame.
+    kBadVarint,           ///< A varint of more than five bytes, or of more than 32 bits.
+    kUnexpectedNull,      ///< A field is null but not nullable in this version.
+    kBadTag,              ///< A tagged field's declared size does not match its content.
     kTooMuchMemory,       ///< The decoded message would exceed the Reader's memory limit.
     kTooManyElements,     ///< See `Reader::limit_elements`.
     kTrailingBytes,       ///< Bytes after the end of the message.
     kUnsupportedVersion,  ///< The schema has no such version.
-    kFieldNotInVersion,   ///< To encode: a field is set that this version cannot carry.
-    kTooLong,  ///< To encode: a string of more than 32767 bytes, or more than 2 GiB elsewhere.
+    kFieldNotInVersion,   ///< Encoding: a field is set that this version does not have.
+    kTooLong,  ///< Encoding: a string exceeds 32767 bytes, or another value exceeds 2 GiB.
 };
 
 [[nodiscard]] std::string_view fault_name(Fault fault);
 
 struct Error {
     Fault fault = Fault::kNone;
-    /// How many bytes of the input (or of the output) lie before the fault.
+    /// The byte position of the error in the input or output.
     std::size_t position = 0;
-    /// The field that cannot be encoded, as "Message.field"; empty for faults of decoding.
+    /// The field that failed to encode, as "Message.field". Empty for decoding errors.
     std::string_view field;
 
     bool operator==(const Error&) const = default;
-    /// One line in plain words, for logs.
+    /// A one-line description for logs.
     [[nodiscard]] std::string text() const;
 };
 

@@ -1,4 +1,4 @@
-/// Writes the wire's primitive types into one growing buffer.
+/// Encodes the Kafka protocol's primitive types into a growing buffer.
 #pragma once
 
 #include <cstdint>
@@ -16,9 +16,8 @@
 
 namespace dlog::protocol {
 
-/// A place in the output where `size` bytes belong that were not copied into it: the caller sends
-/// them there, between the bytes [0, position) and [position, …) of the buffer. Splices are in
-/// ascending order of position.
+/// A position in the output where the caller must insert `size` external bytes when sending,
+/// between bytes [0, position) and [position, …) of the buffer. Splices are sorted by position.
 struct Splice {
     std::size_t position = 0;
     std::size_t size = 0;
@@ -27,33 +26,33 @@ struct Splice {
     bool operator==(const Splice&) const = default;
 };
 
-/// The output of one frame. The first fault sticks; what is written after it is meaningless, and
-/// `finish` or the message's `encode` tells it.
+/// The output buffer of one frame. The first error is sticky: later output is invalid, and `finish`
+/// or the message's `encode` returns the error.
 class Writer {
   public:
     explicit Writer(std::size_t capacity = 256);
 
     [[nodiscard]] bool ok() const { return error_.fault == Fault::kNone; }
     [[nodiscard]] const Error& error() const { return error_; }
-    /// The bytes written here, without what will be spliced in.
+    /// The number of bytes in the buffer, excluding splices.
     [[nodiscard]] std::size_t size() const { return size_; }
     [[nodiscard]] ByteView view() const { return {buffer_.data(), size_}; }
     [[nodiscard]] const std::vector<Splice>& splices() const { return splices_; }
-    /// The bytes that go to the peer: those written here and those spliced in.
+    /// The number of bytes to send, including splices.
     [[nodiscard]] std::size_t total_size() const { return size_ + spliced_size_; }
-    /// The written bytes as a slice of their block, leaving this writer empty.
+    /// Returns the written bytes without copying, and resets the writer.
     [[nodiscard]] Buffer take();
     void fail(Fault fault, std::string_view field = {});
-    /// The outcome of everything written so far.
+    /// Returns the first error, if any.
     [[nodiscard]] Result<void> finish() const;
 
-    /// A frame is a length of four bytes and what follows it; `begin_frame` returns what
-    /// `end_frame` needs.
+    /// Reserves a frame's four-byte length prefix. Pass the result to `end_frame`, which fills it
+    /// in.
     [[nodiscard]] std::size_t begin_frame();
     void end_frame(std::size_t begin);
 
-    // Everything below is what generated encoders call. `compact` chooses the flexible versions'
-    // form (KIP-482).
+    // The functions below are for generated encoders. `compact` selects the encoding of flexible
+    // versions (KIP-482).
 
     template <class T>
         requires std::is_integral_v<T>
@@ -112,16 +111,16 @@ class Writer {
         if (value) encode(*this, version, *value);
     }
 
-    /// Tagged fields: `begin_tags`, then for each field that is not at its default, in ascending
-    /// order, `begin_tag`, its value, `end_tag`. The values that the two begin functions return go
-    /// into the calls that follow.
+    /// To write tagged fields, call `begin_tags`. Then, for each non-default field in ascending tag
+    /// order, call `begin_tag`, write the value and call `end_tag`. Pass the result of each begin
+    /// function to the calls that follow.
     [[nodiscard]] std::size_t begin_tags();
     [[nodiscard]] std::size_t begin_tag(std::size_t tags, std::uint32_t tag);
     void end_tag(std::size_t begin);
     void no_tags() { write(std::uint8_t{0}); }
 
   private:
-    /// Makes room for `size` more bytes and returns where they go.
+    /// Extends the output by `size` bytes and returns a pointer to them.
     [[nodiscard]] std::uint8_t* extend(std::size_t size) {
         if (buffer_.size() - size_ < size) [[unlikely]]
             grow(size);

@@ -9,7 +9,7 @@ namespace dlog::record {
 
 namespace {
 
-/// Patches take a batch that was read before.
+/// In-place updates require a batch that has already been parsed.
 void assert_is_batch(ByteView batch) {
     DLOG_ASSERT(batch.size() >= kBatchHeaderSize, batch.size());
     DLOG_ASSERT(load_big_endian<std::int32_t>(batch.data() + kBatchLengthAt) +
@@ -44,8 +44,7 @@ BatchHeader load_header(const std::uint8_t* at) {
 
 Result<BatchHeader> read_batch_header(ByteView bytes) {
     constexpr std::int32_t kLengthMin = kBatchHeaderSize - kLogOverhead;
-    // The magic lies at the same place in every message format, and the old ones have shorter
-    // headers.
+    // Check the magic first: it has the same position in every format, and old headers are shorter.
     if (bytes.size() <= kMagicAt) return unexpected(Error::kTruncated);
     const auto magic = static_cast<std::int8_t>(bytes[kMagicAt]);
     if (magic != kMagic) {

@@ -1,5 +1,5 @@
-/// The header of a Kafka record batch (magic 2): where its fields lie, reading it, checking its CRC
-/// and patching it in place. docs/formats/record-batch.md describes every byte.
+/// The header of a Kafka record batch (magic 2): field layout, parsing, CRC verification and
+/// in-place updates. docs/formats/record-batch.md describes every byte.
 #pragma once
 
 #include <cstddef>
@@ -34,11 +34,12 @@ inline constexpr std::size_t kBatchHeaderSize = 61;
 
 /// The base offset and the length field itself, which `batch_length` does not count.
 inline constexpr std::size_t kLogOverhead = 12;
-/// No batch that is new is larger, whatever a topic allows: replicas send each other whole ones.
-inline constexpr std::size_t kBatchBytesMost = std::size_t{100} << 20;
+/// A hard limit on new batches, regardless of topic settings, because replication sends whole
+/// batches.
+inline constexpr std::size_t kBatchBytesMax = std::size_t{100} << 20;
 /// The CRC covers everything from here to the batch's end.
 inline constexpr std::size_t kCrcCoversFrom = kAttributesAt;
-/// A record has at least this many bytes: length, attributes, two deltas, key length, value length,
+/// The minimum size of a record: length, attributes, two deltas, key length, value length and
 /// header count.
 inline constexpr std::size_t kRecordBytesMin = 7;
 
@@ -47,15 +48,16 @@ inline constexpr std::uint16_t kLogAppendTimeBit = 0x08;
 inline constexpr std::uint16_t kTransactionalBit = 0x10;
 inline constexpr std::uint16_t kControlBit = 0x20;
 inline constexpr std::uint16_t kDeleteHorizonBit = 0x40;
-/// Marks an outline (builder.h). Kafka leaves the bit free; no client sees it set.
-inline constexpr std::uint16_t kOutlineBit = 0x8000;
+/// This attribute bit marks a placeholder batch (header without records; see builder.h). Kafka does
+/// not use the bit, and clients never see it.
+inline constexpr std::uint16_t kPlaceholderBit = 0x8000;
 
 inline constexpr std::int8_t kMagic = 2;
 inline constexpr ProducerEpoch kNoProducerEpoch{-1};
 inline constexpr std::int32_t kNoSequence = -1;
 
-/// `sequence + delta`, wrapping from the largest 32-bit number to 0 as Kafka's sequences do. Both
-/// are 0 or more.
+/// Returns `sequence + delta`, wrapping from INT32_MAX to 0 like Kafka's sequence numbers. Both
+/// arguments must be non-negative.
 [[nodiscard]] constexpr std::int32_t advance_sequence(std::int32_t sequence, std::int32_t delta) {
     return static_cast<std::int32_t>(
         (static_cast<std::uint32_t>(sequence) + static_cast<std::uint32_t>(delta)) & 0x7fff'ffffU);
@@ -76,11 +78,11 @@ struct BatchHeader {
     std::int32_t base_sequence = 0;
     std::int32_t record_count = 0;
 
-    /// The whole batch, header and records.
+    /// The size of the whole batch, including the header.
     [[nodiscard]] std::size_t size_bytes() const {
         return static_cast<std::size_t>(batch_length) + kLogOverhead;
     }
-    /// Wraps where a damaged base offset overflows: it lies outside the CRC.
+    /// Wraps on overflow, because the base offset is not covered by the CRC and may be corrupt.
     [[nodiscard]] Offset last_offset() const { return offset_at(last_offset_delta); }
     [[nodiscard]] Offset offset_at(std::int32_t delta) const {
         return Offset(static_cast<std::int64_t>(static_cast<std::uint64_t>(base_offset.value) +
@@ -90,7 +92,7 @@ struct BatchHeader {
         return Offset(
             static_cast<std::int64_t>(static_cast<std::uint64_t>(last_offset().value) + 1));
     }
-    /// Valid ids only: read_batch_header has refused the others.
+    /// Always a valid codec, because read_batch_header rejects unknown ids.
     [[nodiscard]] Compression compression() const {
         return static_cast<Compression>(attributes & kCompressionMask);
     }
@@ -99,46 +101,46 @@ struct BatchHeader {
     [[nodiscard]] bool is_transactional() const { return (attributes & kTransactionalBit) != 0; }
     [[nodiscard]] bool is_control() const { return (attributes & kControlBit) != 0; }
     [[nodiscard]] bool has_delete_horizon() const { return (attributes & kDeleteHorizonBit) != 0; }
-    [[nodiscard]] bool is_outline() const { return (attributes & kOutlineBit) != 0; }
+    [[nodiscard]] bool is_placeholder() const { return (attributes & kPlaceholderBit) != 0; }
     [[nodiscard]] bool has_producer() const { return producer_id.value >= 0; }
-    /// The last record's sequence; kNoSequence when the batch has none.
+    /// The sequence number of the last record, or kNoSequence if the batch has no sequence.
     [[nodiscard]] std::int32_t last_sequence() const {
         return base_sequence < 0 ? kNoSequence : advance_sequence(base_sequence, last_offset_delta);
     }
 };
 
-/// Reads the header at the start of `bytes`, which may be longer or shorter than the batch. Checks
-/// the structure only: at least 61 bytes, a length from 49 up, magic 2, a known codec, a count and
-/// a last offset delta of 0 or more. Whether the rest of the batch is there is the caller's to ask
-/// (size_bytes).
+/// Parses the header at the start of `bytes`, which may be longer or shorter than the batch. Checks
+/// only the structure: at least 61 bytes, a length of at least 49, magic 2, a known codec, and a
+/// non-negative record count and last offset delta. The caller must use size_bytes() to check that
+/// the whole batch is present.
 [[nodiscard]] Result<BatchHeader> read_batch_header(ByteView bytes);
 
-/// The size of the batch that begins at `bytes`, from its length field alone: kTruncated below 12
-/// bytes.
+/// Returns the size of the batch at the start of `bytes`, from its length field alone. Fails with
+/// kTruncated if there are fewer than 12 bytes.
 [[nodiscard]] Result<std::size_t> read_batch_size(ByteView bytes);
 
-/// `batch` is one whole batch whose header has been read.
+/// `batch` must be one whole batch with a valid header.
 [[nodiscard]] Result<void> verify_crc(ByteView batch);
 
-// Patches of one whole batch in place.
+// In-place updates of one whole batch.
 
 /// The fields that these two functions set are not covered by the CRC.
 void set_base_offset(MutableBytes batch, Offset offset);
 void set_leader_epoch(MutableBytes batch, LeaderEpoch epoch);
-/// Marks the batch LogAppendTime with `now` as its max timestamp (readers then ignore the records'
-/// own) and writes the CRC.
+/// Sets the timestamp type to LogAppendTime and the max timestamp to `now`, and updates the CRC.
+/// Readers then ignore the per-record timestamps.
 void set_log_append_time(MutableBytes batch, Timestamp now);
-/// Corrects a max timestamp that validate_for_produce found untrue, and writes the CRC.
+/// Corrects a max timestamp that validate_for_produce found to be wrong, and updates the CRC.
 void set_max_timestamp(MutableBytes batch, Timestamp max_timestamp);
 
-/// Walks the batches that lie one after the other in a `records` field or a piece of a log.
+/// Iterates over the consecutive batches in a `records` field or a range of a log.
 class BatchSplitter {
   public:
     explicit BatchSplitter(ByteView records) : rest_(records) {}
 
-    /// The next whole batch with its header read, or nothing at the end. kTruncated when the bytes
-    /// end inside a batch, as they may at the end of a fetch response; after an error rest() begins
-    /// at the batch that caused it.
+    /// A whole batch and its parsed header. next() returns nothing at the end, and kTruncated for a
+    /// partial batch, which is normal at the end of a fetch response. After an error, rest() starts
+    /// at the failing batch.
     struct Item {
         ByteView bytes;
         BatchHeader header;

@@ -1,4 +1,4 @@
-/// The cost of checking a full batch of small records for a broker, beside its CRC alone.
+/// Compares the cost of validating a full batch of small records with the cost of its CRC alone.
 #include <cstdio>
 #include <cstdlib>
 #include <string>
@@ -41,7 +41,7 @@ Buffer make_batch(Compression compression, std::size_t batch_bytes, std::int32_t
     return builder.build().value();
 }
 
-/// `bytes` is what one call reads: rounds take about as long as each other.
+/// `bytes` is the input size of one call, and is used to make all rounds about equally long.
 template <class Call>
 double call_ns(std::size_t bytes, Call call) {
     return dlog::median_ns(kRounds, static_cast<int>(1 + 10'000'000 / bytes), call);

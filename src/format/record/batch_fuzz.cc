@@ -1,5 +1,5 @@
-/// Any bytes as a batch: header, splitter, validation and reader survive them and agree with each
-/// other. The CRC is made true first, so that the fuzzer reaches what lies behind it.
+/// Fuzzes the batch header parser, splitter, validator and reader, which must not crash and must
+/// agree. The CRC is fixed up first, so that the fuzzer reaches the later checks.
 #include <cstddef>
 #include <cstdint>
 #include <vector>
@@ -19,7 +19,7 @@ namespace {
 
 constexpr std::size_t kDecompressedBytesMax = std::size_t{1} << 20;
 
-/// Whether the reader finds whole records, and whether their offsets are dense from the base.
+/// Whether the reader finds well-formed records, and whether their offsets are consecutive.
 struct Verdict {
     bool is_whole = false;
     bool is_dense = true;
@@ -68,7 +68,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     } else if (checked.error() == Error::kBadOffsets || checked.error() == Error::kCorruptRecord) {
         DLOG_ASSERT(!(verdict.is_whole && verdict.is_dense));
     }
-    // A copy takes more than a producer may send, and never less.
+    // validate_for_copy accepts everything that validate_for_produce accepts.
     const auto copied = validate_for_copy(bytes, scratch);
     DLOG_ASSERT(copied ? verdict.is_whole : !checked);
     if (const auto run = split_copy(Buffer::copy_of(bytes), Offset(2), Offset(1 << 20))) {

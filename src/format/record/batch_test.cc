@@ -18,7 +18,7 @@
 namespace dlog::record {
 namespace {
 
-/// A batch that a real client made, and what it holds, a line a record.
+/// A batch from a real client, and its expected content with one line per record.
 struct ClientBatch {
     std::string name;
     Bytes bytes;
@@ -50,7 +50,7 @@ std::string to_hex(const std::optional<ByteView>& bytes) {
     return "x" + hex(*bytes);
 }
 
-/// The records as the lines of client_batches.txt have them, or the error.
+/// Formats the records as in client_batches.txt, or returns the error.
 std::string describe(ByteView batch) {
     ReaderScratch scratch;
     auto reader = BatchReader::open(batch, scratch);
@@ -139,15 +139,15 @@ TEST_CASE("every flipped bit fails, or lies outside the CRC and changes no recor
         if (!validate(batch.bytes)) continue;
         CAPTURE(batch.name);
         for (std::size_t bit = 0; bit < batch.bytes.size() * 8; ++bit) {
-            Bytes damaged = batch.bytes;
-            damaged[bit / 8] ^= static_cast<std::uint8_t>(1U << (bit % 8));
-            const auto checked = validate(damaged);
+            Bytes corrupt = batch.bytes;
+            corrupt[bit / 8] ^= static_cast<std::uint8_t>(1U << (bit % 8));
+            const auto checked = validate(corrupt);
             if (!checked) continue;
             CAPTURE(bit);
             const std::size_t at = bit / 8;
             CHECK((at < kBatchLengthAt || (at >= kLeaderEpochAt && at < kMagicAt)));
-            set_base_offset(damaged, read_batch_header(batch.bytes)->base_offset);
-            CHECK(describe(damaged) == batch.records);
+            set_base_offset(corrupt, read_batch_header(batch.bytes)->base_offset);
+            CHECK(describe(corrupt) == batch.records);
         }
     }
 }
@@ -213,7 +213,7 @@ TEST_CASE("a header that no batch can have is refused with its own error") {
     CHECK(with(kAttributesAt, {0, 5}).error() == Error::kBadAttributes);
     CHECK(with(kLastOffsetDeltaAt, {0x80, 0, 0, 0}).error() == Error::kBadCount);
     CHECK(with(kRecordCountAt, {0x80, 0, 0, 0}).error() == Error::kBadCount);
-    // The base offset lies outside the CRC: whatever it is, arithmetic on it is defined.
+    // The CRC does not cover the base offset, so arithmetic must be defined for any value.
     CHECK(with(kBaseOffsetAt, {0x7f, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff})->next_offset() ==
           Offset(INT64_MIN + 2));
     for (std::size_t length = 0; length < kBatchHeaderSize; ++length) {

@@ -17,7 +17,7 @@ namespace dlog::record {
 
 namespace {
 
-/// The first size of a builder's block if no other was reserved.
+/// The initial buffer size of a builder, unless reserve() was called.
 constexpr std::size_t kFirstBlockBytes = 256;
 
 std::int32_t size_or_null(const std::optional<ByteView>& bytes) {
@@ -35,8 +35,8 @@ std::uint8_t* write_sized(std::uint8_t* at, const std::optional<ByteView>& bytes
     return bytes ? std::copy(bytes->begin(), bytes->end(), at) : at;
 }
 
-/// Fills in the header of a whole batch whose records lie in their place. All fields but length and
-/// CRC are those of `header`.
+/// Writes the header of a batch whose records are already in place. The length and CRC are
+/// computed; all other fields come from `header`.
 void write_header(MutableBytes batch, const BatchHeader& header) {
     DLOG_ASSERT(batch.size() - kLogOverhead <= INT32_MAX, batch.size());
     std::uint8_t* const at = batch.data();
@@ -55,7 +55,7 @@ void write_header(MutableBytes batch, const BatchHeader& header) {
     store_big_endian(at + kCrcAt, codec::crc32c(batch.subspan(kCrcCoversFrom)));
 }
 
-/// Lays `records` behind a header.
+/// Builds a batch from a header and encoded records.
 Buffer assemble(const BatchHeader& header, ByteView records) {
     Buffer batch = Buffer::allocate(kBatchHeaderSize + records.size());
     std::copy(records.begin(), records.end(), batch.mutable_data() + kBatchHeaderSize);
@@ -63,7 +63,7 @@ Buffer assemble(const BatchHeader& header, ByteView records) {
     return batch;
 }
 
-/// `records` as a batch of that codec holds them: in `storage` when they had to be compressed.
+/// Returns `records` encoded with the codec. Compressed output is written to `storage`.
 Result<ByteView> compressed_records(ByteView records, Compression compression,
                                     std::optional<int> level, std::vector<std::uint8_t>& storage) {
     if (compression == Compression::kNone) return records;
@@ -72,7 +72,7 @@ Result<ByteView> compressed_records(ByteView records, Compression compression,
     return ByteView(storage);
 }
 
-/// Hostile timestamps wrap, as they do in Kafka.
+/// Wraps on overflow from malicious timestamps, as Kafka does.
 std::int64_t difference(Timestamp a, Timestamp b) {
     return static_cast<std::int64_t>(static_cast<std::uint64_t>(a.ms) -
                                      static_cast<std::uint64_t>(b.ms));
@@ -86,7 +86,7 @@ struct RecordContent {
     std::span<const RecordHeader> headers;
 };
 
-/// The size of the fields behind the record's length.
+/// The size of the fields after the record's length prefix.
 std::int32_t body_size_of(const RecordContent& record) {
     DLOG_ASSERT(record.headers.size() <= INT32_MAX, record.headers.size());
     const auto header_count = static_cast<std::int32_t>(record.headers.size());
@@ -100,7 +100,7 @@ std::int32_t body_size_of(const RecordContent& record) {
     return static_cast<std::int32_t>(body);
 }
 
-/// Returns the end of what it wrote.
+/// Returns the position after the record.
 std::uint8_t* write_record(std::uint8_t* at, std::int32_t body_size, const RecordContent& record) {
     at = codec::write_varint(at, body_size);
     *at++ = 0;  // the record's attributes
@@ -172,7 +172,7 @@ Result<Buffer> BatchBuilder::build() {
                              .base_sequence = spec_.base_sequence,
                              .record_count = record_count_};
     Buffer batch;
-    // A block that is mostly empty is not kept for the batch in it.
+    // Reuse the buffer only if it is mostly full, so that the batch does not pin unused memory.
     if (spec_.compression == Compression::kNone && used_ >= block_.size() / 4 * 3) {
         batch = std::exchange(block_, Buffer()).slice(0, used_);
         write_header(batch.mutable_view(), header);
@@ -283,7 +283,7 @@ Buffer make_empty_batch(Offset first, Offset next, LeaderEpoch epoch) {
                     {});
 }
 
-Result<Buffer> outline_of(ByteView batches) {
+Result<Buffer> placeholders_of(ByteView batches) {
     std::vector<BatchSplitter::Item> kept;
     std::size_t size_bytes = 0;
     BatchSplitter splitter(batches);
@@ -293,7 +293,7 @@ Result<Buffer> outline_of(ByteView batches) {
         const bool keeps_records = item->header.is_control();
         kept.push_back({.bytes = keeps_records ? item->bytes : item->bytes.first(kBatchHeaderSize),
                         .header = item->header});
-        kept.back().header.attributes |= kOutlineBit;
+        kept.back().header.attributes |= kPlaceholderBit;
         size_bytes += kept.back().bytes.size();
     }
     Buffer outlines = Buffer::allocate(size_bytes);

@@ -17,12 +17,12 @@
 
 namespace dlog::record {
 
-/// The header fields of a batch that do not follow from its records.
+/// The batch header fields that are not derived from the records.
 struct BatchSpec {
     Offset base_offset{0};
     LeaderEpoch leader_epoch = kNoEpoch;
     Compression compression = Compression::kNone;
-    std::optional<int> level;  ///< the codec's default without a value
+    std::optional<int> level;  ///< unset selects the codec's default
     ProducerId producer_id = kNoProducer;
     ProducerEpoch producer_epoch = kNoProducerEpoch;
     std::int32_t base_sequence = kNoSequence;
@@ -41,48 +41,45 @@ class BatchBuilder {
     void append(Timestamp timestamp, std::optional<ByteView> key, std::optional<ByteView> value,
                 std::span<const RecordHeader> headers = {});
     [[nodiscard]] std::int32_t record_count() const { return record_count_; }
-    /// The size that an uncompressed batch of the records so far has.
+    /// The uncompressed size of the batch so far.
     [[nodiscard]] std::size_t size_bytes() const { return used_; }
 
-    /// Makes room for an uncompressed batch of that size at once.
+    /// Preallocates space for an uncompressed batch of this size.
     void reserve(std::size_t size_bytes);
-    /// Sets the producer's numbers for the batch, in place of the spec's.
+    /// Overrides the spec's producer id, producer epoch and base sequence.
     void set_producer(ProducerId id, ProducerEpoch epoch, std::int32_t base_sequence);
 
-    /// The batch; at least one record has been appended. The builder is then empty again.
+    /// Returns the batch and resets the builder. Requires at least one record.
     [[nodiscard]] Result<Buffer> build();
 
   private:
     BatchSpec spec_;
-    Buffer block_;  ///< The batch as it grows: room for the header, then the records.
+    Buffer block_;  ///< Space for the header, followed by the records so far.
     std::size_t used_ = kBatchHeaderSize;
     Timestamp base_timestamp_ = kNoTimestamp;
     Timestamp max_timestamp_ = kNoTimestamp;
     std::int32_t record_count_ = 0;
 };
 
-/// Returns the same batch (offsets, epochs, timestamps, producer, records byte for byte) with its
-/// records compressed by `target`, for a broker's compression.type. `batch` is whole and has been
-/// validated.
+/// Recompresses a batch with `target`, to implement the broker's compression.type. Offsets, epochs,
+/// timestamps, producer fields and record bytes are preserved. `batch` must be whole and validated.
 [[nodiscard]] Result<Buffer> recompress(ByteView batch, Compression target,
                                         std::optional<int> level, ReaderScratch& scratch);
 
-/// Builds the batch that remains when only `records` of it are kept, for compaction: it covers the
-/// same offsets with the same epochs, producer and codec, and its max timestamp is that of the
-/// records left. Without records it is a batch of a header alone, without a timestamp. A
-/// `delete_horizon` takes the place of the base timestamp and sets its attribute bit (KIP-534).
-/// `header` is that of the batch that the records were read from.
+/// Builds a compacted batch that keeps only `records` from the batch with `header`. The offset
+/// range, epochs, producer and codec are preserved, and the max timestamp is recomputed. With no
+/// records, the result is a bare header without timestamps. A `delete_horizon` replaces the base
+/// timestamp and sets its attribute bit (KIP-534).
 [[nodiscard]] Result<Buffer> rebuild(const BatchHeader& header, std::span<const Record> records,
                                      std::optional<Timestamp> delete_horizon);
 
-/// A batch without records, producer and timestamp that covers the offsets [first, next), at most
-/// 2^31 of them.
+/// Builds a batch with no records, producer or timestamp that covers the offsets [first, next). The
+/// range may have at most 2^31 offsets.
 [[nodiscard]] Buffer make_empty_batch(Offset first, Offset next, LeaderEpoch epoch);
 
-/// The outlines of whole batches, one after the other: an outline is a batch's header alone, for a
-/// log whose records other replicas hold. It says all that the header said but the size and the
-/// CRC, which are its own. Control batches keep their record: every replica must know how a
-/// transaction ended.
-[[nodiscard]] Result<Buffer> outline_of(ByteView batches);
+/// Converts whole batches to placeholder batches (headers without records), for a log whose records
+/// are stored on other replicas. All header fields are preserved except the size and the CRC.
+/// Control batches keep their record, because every replica must know each transaction's outcome.
+[[nodiscard]] Result<Buffer> placeholders_of(ByteView batches);
 
 }  // namespace dlog::record

@@ -1,4 +1,4 @@
-/// The codec room's errors in this room's terms. For this room alone.
+/// Converts codec errors to record errors. Internal to this module.
 #pragma once
 
 #include "codec/error.h"

@@ -14,11 +14,11 @@ namespace dlog::record {
 
 namespace {
 
-/// The offsets that one batch can cover.
-constexpr std::int64_t kBatchOffsetsMost = std::int64_t{1} << 31;
+/// The maximum offset range of one batch.
+constexpr std::int64_t kBatchOffsetsMax = std::int64_t{1} << 31;
 
 Result<void> check_copied_header(const BatchHeader& header) {
-    if (header.is_outline()) return unexpected(Error::kBadAttributes);
+    if (header.is_placeholder()) return unexpected(Error::kBadAttributes);
     if (header.record_count - 1 > header.last_offset_delta) return unexpected(Error::kBadCount);
     if (!header.has_producer()) {
         const bool needs_producer = header.is_transactional() || header.is_control();
@@ -29,7 +29,7 @@ Result<void> check_copied_header(const BatchHeader& header) {
     return {};
 }
 
-/// Returns the bytes of the keys, values and headers.
+/// Returns the total size of the keys, values and headers.
 Result<std::size_t> check_records(ByteView batch, ReaderScratch& scratch,
                                   RecordObserver* observer) {
     DLOG_TRY_ASSIGN(BatchReader reader, BatchReader::open(batch, scratch));
@@ -40,7 +40,7 @@ Result<std::size_t> check_records(ByteView batch, ReaderScratch& scratch,
     for (Record record;;) {
         DLOG_TRY_ASSIGN(const bool has_record, reader.next(record));
         if (!has_record) return size_bytes;
-        // The base offset lies outside of the CRC, so the difference may wrap.
+        // The base offset is not covered by the CRC, so the difference may wrap.
         const auto delta =
             static_cast<std::int64_t>(static_cast<std::uint64_t>(record.offset.value) -
                                       static_cast<std::uint64_t>(header.base_offset.value));
@@ -56,7 +56,7 @@ Result<std::size_t> check_records(ByteView batch, ReaderScratch& scratch,
 
 void fill(BatchRun& run, Offset from, Offset to) {
     while (from < to) {
-        const Offset next = from + std::min(to.since(from), kBatchOffsetsMost);
+        const Offset next = from + std::min(to.since(from), kBatchOffsetsMax);
         Buffer batch = make_empty_batch(from, next, kNoEpoch);
         const auto header = read_batch_header(batch.view());
         DLOG_ASSERT(header.has_value() && header->next_offset() == next, from, next);
@@ -70,7 +70,7 @@ void fill(BatchRun& run, Offset from, Offset to) {
 Result<std::size_t> validate_for_copy(ByteView batch, ReaderScratch& scratch,
                                       RecordObserver* observer) {
     DLOG_TRY_ASSIGN(const BatchHeader header, read_batch_header(batch));
-    if (header.size_bytes() > kBatchBytesMost) return unexpected(Error::kTooLarge);
+    if (header.size_bytes() > kBatchBytesMax) return unexpected(Error::kTooLarge);
     if (header.size_bytes() > batch.size()) return unexpected(Error::kTruncated);
     if (header.size_bytes() < batch.size()) return unexpected(Error::kBadLength);
     DLOG_TRY(verify_crc(batch));
@@ -86,7 +86,7 @@ Result<std::size_t> validate_for_copy(ByteView batch, ReaderScratch& scratch,
 }
 
 Result<BatchRun> split_copy(Buffer bytes, Offset from, Offset to) {
-    if (from < Offset{0} || to < from || to.since(from) > kCopiedOffsetsMost) {
+    if (from < Offset{0} || to < from || to.since(from) > kCopiedOffsetsMax) {
         return unexpected(Error::kBadOffsets);
     }
     BatchRun run;
@@ -99,7 +99,7 @@ Result<BatchRun> split_copy(Buffer bytes, Offset from, Offset to) {
                                header.last_offset_delta < to.since(header.base_offset);
         if (!is_inside || header.next_offset() <= next) return unexpected(Error::kBadOffsets);
         if (header.base_offset < next) {
-            // Compaction lets one batch cover the offsets of many, which may have come here before.
+            // Compaction can merge batches, so this one may cover offsets that were already copied.
             if (next > from || header.record_count > 0) return unexpected(Error::kBadOffsets);
             fill(run, next, header.next_offset());
         } else {

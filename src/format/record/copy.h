@@ -1,5 +1,5 @@
-/// Batches that are copied from one log to another and keep their offsets: by a mirror, or by the
-/// restore of a backup.
+/// Validation of batches that mirroring or a backup restore copies between logs, preserving
+/// offsets.
 #pragma once
 
 #include <cstddef>
@@ -15,19 +15,20 @@
 
 namespace dlog::record {
 
-/// The most offsets that one copy covers. Each 2^31 offsets without records cost a segment.
-inline constexpr std::int64_t kCopiedOffsetsMost = std::int64_t{1} << 38;
+/// The maximum offset range of one mirror or restore append. It is limited because every 2^31
+/// offsets need a log segment, even without records.
+inline constexpr std::int64_t kCopiedOffsetsMax = std::int64_t{1} << 38;
 
-/// Checks one whole batch of another log. Unlike a producer's batch it may be a transaction's
-/// marker, have the type LogAppendTime, or be what compaction has left. Returns the size of its
-/// records, decompressed. The observer sees all records except transaction markers.
+/// Validates one whole batch from another log. Unlike a produced batch, it may be a transaction
+/// marker, use LogAppendTime, or be compacted. Returns the decompressed size of its records. The
+/// observer receives all records except transaction markers.
 [[nodiscard]] Result<std::size_t> validate_for_copy(ByteView batch, ReaderScratch& scratch,
                                                     RecordObserver* observer = nullptr);
 
-/// Splits `bytes` into batches that cover exactly [from, to): empty batches fill the gaps that
-/// compaction or retention has left. It reads headers only. A first batch without records may begin
-/// before `from`. kBadOffsets if batches overlap or lie outside of the range; kTruncated, and what
-/// read_batch_header refuses.
+/// Splits `bytes` into batches that cover exactly [from, to), filling gaps from compaction or
+/// retention with empty batches. Reads only headers. The first batch may start before `from` if it
+/// has no records. Fails with kBadOffsets if batches overlap or are out of range, with kTruncated,
+/// or with an error of read_batch_header.
 [[nodiscard]] Result<BatchRun> split_copy(Buffer bytes, Offset from, Offset to);
 
 }  // namespace dlog::record

@@ -18,7 +18,7 @@ Buffer keyed_batch_at(std::int64_t base, int records, BatchSpec spec = {}) {
     return *builder.build();
 }
 
-/// A batch of the offsets 10 to 14 with the records that `deltas` name, in that order.
+/// A batch that covers offsets 10 to 14, with records at the given offset deltas, in that order.
 Buffer compacted(const std::vector<std::int64_t>& deltas) {
     const Buffer whole = keyed_batch_at(10, 5);
     std::vector<Record> records;
@@ -62,7 +62,7 @@ TEST_CASE("the batches of a copy lie within its range, in order") {
     CHECK(split({keyed_batch_at(INT64_MAX, 2)}, 0, 9) == "bad offsets");
     CHECK(split({keyed_batch_at(-1, 2)}, 0, 9) == "bad offsets");
     CHECK(split({}, 5, 4) == "bad offsets");
-    CHECK(split({}, 0, kCopiedOffsetsMost + 1) == "bad offsets");
+    CHECK(split({}, 0, kCopiedOffsetsMax + 1) == "bad offsets");
     CHECK(split({keyed_batch_at(0, 2).slice(0, 65)}, 0, 2) == "other error");
 }
 
@@ -77,7 +77,7 @@ TEST_CASE("a copy may have all batches that a log may have, and no others") {
     CHECK(check(compacted({})).has_value());
     CHECK(check(build_end_marker({ProducerId(4), ProducerEpoch(0)}, Timestamp{1})).has_value());
 
-    CHECK(check(*outline_of(keyed_batch_at(0, 1).view())).error() == Error::kBadAttributes);
+    CHECK(check(*placeholders_of(keyed_batch_at(0, 1).view())).error() == Error::kBadAttributes);
     CHECK(check(keyed_batch_at(0, 1, {.is_transactional = true})).error() == Error::kBadProducer);
     CHECK_FALSE(check(keyed_batch_at(0, 1,
                                      {.producer_id = ProducerId(4),

@@ -1,5 +1,5 @@
-/// The control batch that ends a producer's transaction in a partition (KIP-98), with the bytes
-/// that Kafka writes.
+/// Transaction markers: the control batches that end a transaction in a partition (KIP-98),
+/// byte-compatible with Kafka.
 #pragma once
 
 #include <cstdint>
@@ -17,17 +17,18 @@ namespace dlog::record {
 struct EndMarker {
     ProducerId producer_id;
     ProducerEpoch producer_epoch;
-    /// The leader epoch of the log of the transaction coordinator that wrote the marker.
+    /// The leader epoch of the transaction coordinator's log when it wrote the marker.
     std::int32_t coordinator_epoch = 0;
     bool is_commit = false;  ///< Otherwise the transaction is aborted.
     bool operator==(const EndMarker&) const = default;
 };
 
-/// A batch for the partition's leader to append.
+/// Builds the control batch that the partition leader appends.
 [[nodiscard]] Buffer build_end_marker(const EndMarker& marker, Timestamp now);
 
-/// Reads a whole control batch. kControlBatch for one of another type (Kafka has some for its own
-/// logs), kBadCount for one that compaction has emptied, kBadAttributes for a batch of data.
+/// Parses a whole control batch. Fails with kControlBatch for another control type (Kafka uses some
+/// in its internal logs), kBadCount if compaction has emptied it, and kBadAttributes for a data
+/// batch.
 [[nodiscard]] Result<EndMarker> read_end_marker(ByteView batch);
 /// Reads the only record of a control batch.
 [[nodiscard]] Result<EndMarker> end_marker_of(const BatchHeader& batch, const Record& record);

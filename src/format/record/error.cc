@@ -1,4 +1,4 @@
-/// The words for this room's errors, and the codec room's errors in this room's terms.
+/// Error messages of this module, and the conversion from codec errors.
 #include "record/error.h"
 
 #include "base/assert.h"
@@ -9,9 +9,9 @@ namespace dlog::record {
 std::string_view error_text(Error error) {
     switch (error) {
         case Error::kTruncated:
-            return "the bytes end inside the batch";
+            return "the batch is truncated";
         case Error::kBadLength:
-            return "the batch's length is impossible";
+            return "the batch's length is invalid";
         case Error::kBadCrc:
             return "the batch's CRC does not match its bytes";
         case Error::kOldMagic:
@@ -21,11 +21,11 @@ std::string_view error_text(Error error) {
         case Error::kBadAttributes:
             return "the batch's attributes are not allowed";
         case Error::kBadCount:
-            return "the batch's record count is untrue";
+            return "the batch's record count is wrong";
         case Error::kBadOffsets:
             return "the records' offsets are not consecutive";
         case Error::kBadProducer:
-            return "the batch's producer id, epoch and sequence do not go together";
+            return "the batch's producer id, epoch and sequence are inconsistent";
         case Error::kControlBatch:
             return "clients may not write control batches";
         case Error::kCorruptRecord:
@@ -37,10 +37,10 @@ std::string_view error_text(Error error) {
         case Error::kBadCompression:
             return "the batch's compressed records cannot be read";
         case Error::kUnreadableByJava:
-            return "Kafka's Java clients read no LZ4 frame with linked or empty blocks or a "
+            return "Kafka's Java clients reject LZ4 frames with linked or empty blocks or a "
                    "dictionary";
         case Error::kBomb:
-            return "the batch's records decompress beyond their limit";
+            return "the batch exceeds the decompressed size limit";
         case Error::kNoMemory:
             return "no memory to decompress the batch";
     }

@@ -1,5 +1,4 @@
-/// The faults that a record batch can have. Each comment names the Kafka error code that a broker
-/// answers with.
+/// Record batch errors. Each comment names the Kafka error code that the broker returns.
 #pragma once
 
 #include <cstdint>
@@ -11,25 +10,24 @@
 namespace dlog::record {
 
 enum class Error : std::uint8_t {
-    kTruncated,      ///< the bytes end inside the batch: CORRUPT_MESSAGE
-    kBadLength,      ///< a length field that no batch can have: CORRUPT_MESSAGE
+    kTruncated,      ///< the batch is incomplete: CORRUPT_MESSAGE
+    kBadLength,      ///< an invalid length field: CORRUPT_MESSAGE
     kBadCrc,         ///< CORRUPT_MESSAGE
-    kOldMagic,       ///< message formats 0 and 1, which Kafka 4 refuses: INVALID_RECORD
+    kOldMagic,       ///< message formats 0 and 1, which Kafka 4 rejects: INVALID_RECORD
     kUnknownMagic,   ///< INVALID_RECORD
     kBadAttributes,  ///< an unknown codec, or bits that a client may not set: INVALID_RECORD
-    kBadCount,       ///< the record count lies, or differs from the offset range: INVALID_RECORD
-    /// the records' offset deltas are not 0, 1, 2 and so on, or batches do not continue each other:
-    /// INVALID_RECORD
+    kBadCount,       ///< the count does not match the records or the offset range: INVALID_RECORD
+    /// offset deltas are not consecutive from 0, or batches are not contiguous: INVALID_RECORD
     kBadOffsets,
-    kBadProducer,       ///< producer id, epoch and sequence that cannot go together: INVALID_RECORD
+    kBadProducer,       ///< inconsistent producer id, epoch and sequence: INVALID_RECORD
     kControlBatch,      ///< a client may not write control batches: INVALID_RECORD
-    kCorruptRecord,     ///< a record's own lengths break its bounds: INVALID_RECORD
+    kCorruptRecord,     ///< a record's field lengths do not match its size: INVALID_RECORD
     kBadTimestampType,  ///< a client may not set LogAppendTime: INVALID_TIMESTAMP
-    kTooLarge,          ///< above the limit on a batch's size: MESSAGE_TOO_LARGE
+    kTooLarge,          ///< exceeds the batch size limit: MESSAGE_TOO_LARGE
     kBadCompression,    ///< the compressed records cannot be read: CORRUPT_MESSAGE
-    kUnreadableByJava,  ///< an LZ4 frame of a kind that Java's consumers refuse: INVALID_RECORD
-    kBomb,              ///< above the limit on a batch's decompressed size: MESSAGE_TOO_LARGE
-    kNoMemory,          ///< no working memory to decompress with: KAFKA_STORAGE_ERROR
+    kUnreadableByJava,  ///< an LZ4 frame that Java consumers reject: INVALID_RECORD
+    kBomb,              ///< exceeds the decompressed size limit: MESSAGE_TOO_LARGE
+    kNoMemory,          ///< out of memory during decompression: KAFKA_STORAGE_ERROR
 };
 
 [[nodiscard]] std::string_view error_text(Error error);

@@ -21,7 +21,7 @@ constexpr std::string_view kUndecided = "an open transaction";
 constexpr std::string_view kReadAgain = ". Read the key again.";
 constexpr std::string_view kWait = ". Try again when it has ended.";
 
-/// Takes an offset off the front of `text`.
+/// Consumes an offset from the start of `text`.
 std::optional<Offset> take_offset(std::string_view& text) {
     Offset offset;
     const char* const end = text.data() + text.size();
@@ -55,7 +55,7 @@ std::string short_key(ByteView key) {
     if (key.size() <= kKeyBytesShown) return printable(as_text(key));
     const std::string_view text = as_text(key);
     std::size_t size = kKeyBytesShown;
-    // Not amid a character of UTF-8.
+    // Do not truncate inside a UTF-8 character.
     for (int i = 0; i < 3 && !begins_character(text[size]); ++i) --size;
     return printable(text.substr(0, size)) + "…";
 }
@@ -73,7 +73,7 @@ std::string conflict_text(const Conflict& conflict) {
 
 std::optional<Conflict> find_conflict(std::string_view text) {
     const std::size_t begin = text.find(kBeforeKey);
-    // The key may have any of this in it: what counts is the last.
+    // The key may itself contain the delimiter, so use the last occurrence.
     const std::size_t end = text.rfind(kBeforeExpected);
     if (begin == std::string_view::npos || end == std::string_view::npos) return std::nullopt;
     const std::size_t key = begin + kBeforeKey.size();

@@ -1,5 +1,5 @@
-/// Conditional records: a record may name the offset that the latest record of its key must have.
-/// docs/conditional-records.md describes them.
+/// Conditional records: a record can require that the latest record with its key has a given
+/// offset. See docs/conditional-records.md.
 #pragma once
 
 #include <expected>
@@ -13,34 +13,35 @@
 
 namespace dlog::record {
 
-/// The header's value is a decimal offset, or -1 if the key must not be there.
+/// The header's value is a decimal offset, or -1 if the key must not exist.
 inline constexpr std::string_view kExpectHeader = "dlog-expect";
 
 [[nodiscard]] inline bool is_expect_header(ByteView key) {
     return as_text(key) == kExpectHeader;
 }
 
-/// The offset that the record expects; nothing if it expects none. The error says in words why the
-/// header cannot be read.
+/// Returns the expected offset, or nothing for an unconditional record. Returns an error message if
+/// the header is malformed.
 [[nodiscard]] std::expected<std::optional<Offset>, std::string> read_expectation(
     RecordHeaders headers);
 
-/// Why a conditional record was refused.
+/// The reason why a conditional record was rejected.
 struct Conflict {
-    std::string key;  ///< As `short_key` writes it.
-    Offset expected;  ///< kNoOffset: the key must not be there.
-    /// Of the key's latest record; kNoOffset if the key is not there. Nothing if another producer's
-    /// open transaction has written the key: only its end decides.
+    std::string key;  ///< Formatted by `short_key`.
+    Offset expected;  ///< kNoOffset means that the key must not exist.
+    /// The offset of the key's latest record, or kNoOffset if the key does not exist. Unset if
+    /// another producer's open transaction has written the key, so the outcome is not yet known.
     std::optional<Offset> actual;
     bool operator==(const Conflict&) const = default;
 };
 
-/// A key as messages show it: printable, and cut off after some characters.
+/// Formats a key for messages: escaped, and truncated if it is long.
 [[nodiscard]] std::string short_key(ByteView key);
 
-/// The message that a producer gets, with INVALID_RECORD. Its form is fixed: programs read it.
+/// The message that the producer receives with INVALID_RECORD. Clients parse it, so do not change
+/// its format.
 [[nodiscard]] std::string conflict_text(const Conflict& conflict);
-/// Finds such a message in `text`, for example in a client's error.
+/// Finds and parses a conflict message in `text`, for example in a client's error.
 [[nodiscard]] std::optional<Conflict> find_conflict(std::string_view text);
 
 }  // namespace dlog::record

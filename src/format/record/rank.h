@@ -1,4 +1,4 @@
-/// The rank of a record of a batch, by which compaction chooses among the records of a key.
+/// The compaction rank of a decoded record, which decides among records with the same key.
 #pragma once
 
 #include "base/rank.h"

@@ -19,7 +19,7 @@ std::optional<ByteView> nullable(const std::uint8_t* bytes, std::int32_t size) {
 
 }  // namespace
 
-bool headers_are_whole(const std::uint8_t* at, const std::uint8_t* end, std::int32_t count,
+bool headers_are_valid(const std::uint8_t* at, const std::uint8_t* end, std::int32_t count,
                        bool& is_conditional) {
     if (count < 0) return false;
     for (std::int32_t index = 0; index < count; ++index) {

@@ -1,4 +1,4 @@
-/// Decodes the records of a batch over views of its bytes.
+/// Zero-copy decoding of the records of a batch.
 #pragma once
 
 #include <cstddef>
@@ -20,7 +20,7 @@ struct RecordHeader {
     std::optional<ByteView> value;
 };
 
-/// A record's headers, already checked, decoded one by one.
+/// An iterator over a record's already validated headers.
 class RecordHeaders {
   public:
     RecordHeaders() = default;
@@ -28,7 +28,7 @@ class RecordHeaders {
     [[nodiscard]] std::uint32_t count() const { return left_; }
     /// The bytes of the headers that `next` has not returned yet.
     [[nodiscard]] ByteView bytes() const { return rest_; }
-    /// The next header; count() is above 0.
+    /// Returns the next header. Requires count() > 0.
     RecordHeader next();
 
   private:
@@ -36,7 +36,7 @@ class RecordHeaders {
     std::uint32_t left_ = 0;
 };
 
-/// Views live as long as the batch's bytes, or the reader's scratch when the batch is compressed.
+/// The views point into the batch, or into the reader's scratch buffer if the batch is compressed.
 struct Record {
     Offset offset;
     Timestamp timestamp;
@@ -45,11 +45,10 @@ struct Record {
     RecordHeaders headers;
 };
 
-/// Memory that readers of compressed batches decompress into, kept from batch to batch. Owned by
-/// one core.
+/// Decompression buffers that are reused across batches. Owned by one core.
 struct ReaderScratch {
     codec::Decompressor decompressor;
-    /// Takes a block of LZ4 as clients write it, which is then decompressed in place.
+    /// Large enough for a client's LZ4 block, which then decompresses without an extra copy.
     std::vector<std::uint8_t> bytes = std::vector<std::uint8_t>(64 * 1024);
     std::size_t decompressed_bytes_max = std::size_t{128} << 20;
 };
@@ -57,8 +56,7 @@ struct ReaderScratch {
 /// Reads the records of one whole batch in order. It checks bounds, not the CRC.
 class BatchReader {
   public:
-    /// A compressed batch is decompressed here, into `scratch`, which then serves this reader
-    /// alone.
+    /// Decompresses the batch into `scratch` if needed. The reader then needs exclusive use of it.
     [[nodiscard]] static Result<BatchReader> open(ByteView batch, ReaderScratch& scratch);
 
     /// Decodes the next record into `record`; false after the last.

@@ -1,4 +1,4 @@
-/// `recompress` in steps. builder.cc implements both.
+/// An incremental version of `recompress`. builder.cc implements both.
 #pragma once
 
 #include <cstddef>
@@ -14,7 +14,7 @@
 
 namespace dlog::record {
 
-/// Recompresses one batch. For one thread at a time.
+/// Recompresses one batch. Not thread-safe.
 class Recompressor {
   public:
     /// Decompresses the batch. `batch` and `scratch` are in use until the last step.

@@ -1,4 +1,4 @@
-/// Takes one record's bytes apart in place. For this room alone: other rooms use validate.h and
+/// Zero-copy parsing of one record. Internal to this module: other modules use validate.h and
 /// reader.h.
 #pragma once
 
@@ -10,7 +10,7 @@
 
 namespace dlog::record {
 
-/// A record's fields as they lie; a size below 0 is a null.
+/// The raw fields of a record. A negative size means null.
 struct RecordFields {
     std::int64_t timestamp_delta = 0;
     std::int32_t offset_delta = 0;
@@ -25,13 +25,13 @@ struct RecordFields {
 
 /// True when `count` record headers fill [at, end) exactly. Sets `is_conditional` if one of them is
 /// kExpectHeader.
-[[nodiscard]] bool headers_are_whole(const std::uint8_t* at, const std::uint8_t* end,
+[[nodiscard]] bool headers_are_valid(const std::uint8_t* at, const std::uint8_t* end,
                                      std::int32_t count, bool& is_conditional);
 
 /// The key, value and headers of the record that ends at `end`.
 [[nodiscard]] Record record_of(const RecordFields& fields, const std::uint8_t* end);
 
-/// Reads a size and steps over that many bytes; nullptr when they do not lie within [at, end).
+/// Reads a length prefix and skips that many bytes. Returns nullptr if they extend past `end`.
 [[nodiscard, gnu::always_inline]] inline const std::uint8_t* skip_sized(const std::uint8_t* at,
                                                                         const std::uint8_t* end,
                                                                         const std::uint8_t*& bytes,
@@ -46,14 +46,14 @@ struct RecordFields {
     return at + size;
 }
 
-/// Takes apart the record whose bytes after the length field are exactly [at, end). False when they
-/// are no record.
+/// Parses the record body [at, end), which excludes the length prefix. Returns false if it is
+/// malformed.
 [[nodiscard, gnu::always_inline]] inline bool read_record_body(const std::uint8_t* at,
                                                                const std::uint8_t* end,
                                                                RecordFields& fields) {
     if (at == end) [[unlikely]]
         return false;
-    ++at;  // the record's attributes: no bit of them is in use
+    ++at;  // the record's attributes, which are unused
     at = codec::read_varlong(at, end, fields.timestamp_delta);
     if (at == nullptr) [[unlikely]]
         return false;
@@ -72,7 +72,7 @@ struct RecordFields {
     fields.headers = at;
     if (fields.header_count == 0) [[likely]]
         return at == end;
-    return headers_are_whole(at, end, fields.header_count, fields.is_conditional);
+    return headers_are_valid(at, end, fields.header_count, fields.is_conditional);
 }
 
 }  // namespace dlog::record

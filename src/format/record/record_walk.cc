@@ -1,5 +1,4 @@
-/// The walk: a lean loop for the records that most batches are made of, and a general step for the
-/// others.
+/// Record validation: a fast loop for typical records, and a general path for the rest.
 #include "record/record_walk.h"
 
 #include "codec/varint.h"
@@ -9,13 +8,14 @@ namespace dlog::record {
 
 namespace {
 
-/// The loop reads up to this many bytes beyond a record's start without asking.
+/// The fast loop reads up to this many bytes from a record's start without a bounds check.
 constexpr std::ptrdiff_t kSlackBytes = 16;
-/// Deltas of the loop stay below this, so that a base timestamp this far from 0 and from the end
-/// cannot wrap or make "no timestamp".
+/// The bound on timestamp deltas in the fast loop. A base timestamp at least this far from 0 and
+/// from INT64_MAX cannot overflow or produce "no timestamp".
 constexpr std::int64_t kPlainDeltaMax = std::int64_t{1} << 21;
 
-/// Takes a number of up to three bytes off the low end of `word`; false when it is longer.
+/// Consumes a varint of up to three bytes from the low end of `word`. Returns false if it is
+/// longer.
 [[gnu::always_inline]] inline bool take(std::uint64_t& word, unsigned& taken, std::uint64_t& bits) {
     if ((word & 0x80) == 0) {
         bits = word & 0x7f;
@@ -38,15 +38,15 @@ constexpr std::int64_t kPlainDeltaMax = std::int64_t{1} << 21;
     return false;
 }
 
-/// The bytes that follow a size on the wire: a null has none.
+/// Decodes a zig-zag length to a byte count. A null has 0 bytes.
 [[gnu::always_inline]] inline std::uint64_t plain_size(std::uint64_t bits) {
     return (bits & 1) != 0 ? 0 : bits >> 1;
 }
 
 }  // namespace
 
-/// Walks records as long as they are plain: a body below 8 KiB, small deltas, and room behind them.
-/// It stops before any other record, good or bad, which the general step then judges.
+/// The fast loop, for records with a body below 8 KiB, small deltas and enough readable bytes after
+/// them. It stops at any other record, valid or not, and leaves it to the general path.
 const std::uint8_t* walk_plain(const std::uint8_t* at, const std::uint8_t* end, std::int32_t count,
                                Tally& tally) {
     const std::int64_t base = tally.base_timestamp_;
@@ -67,7 +67,7 @@ const std::uint8_t* walk_plain(const std::uint8_t* at, const std::uint8_t* end, 
         const std::uint64_t body_bytes = size >> 1;
         if (body_bytes > static_cast<std::uint64_t>(end - body)) break;
 
-        // The deltas and the key's size, at most 3 + 3 + 2 bytes behind the attributes.
+        // The two deltas and the key length take at most 3 + 3 + 2 bytes after the attributes.
         word = load_little_endian<std::uint64_t>(body + 1);
         taken = 1;
         std::uint64_t timestamp_bits = 0;
@@ -89,7 +89,7 @@ const std::uint8_t* walk_plain(const std::uint8_t* at, const std::uint8_t* end, 
         position += plain_size(value_bits);
         if (position + 1 != body_bytes || body[position] != 0) {
             if (position >= body_bytes || body[position] >= 0x80 || (body[position] & 1) != 0 ||
-                !headers_are_whole(body + position + 1, body + body_bytes, body[position] >> 1,
+                !headers_are_valid(body + position + 1, body + body_bytes, body[position] >> 1,
                                    is_conditional)) {
                 break;
             }

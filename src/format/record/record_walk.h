@@ -1,5 +1,4 @@
-/// The walk over records that lie in memory, which checks each and keeps a tally. For this room
-/// alone.
+/// Validates in-memory records and collects statistics about them. Internal to this module.
 #pragma once
 
 #include <algorithm>
@@ -14,20 +13,20 @@
 
 namespace dlog::record {
 
-/// Facts about the records of a batch that the walk has seen so far.
+/// Statistics about the records of a batch that have been validated so far.
 class Tally {
   public:
-    /// Without an `observer` the walk is faster.
+    /// Validation is faster without an `observer`.
     Tally(const BatchHeader& header, RecordObserver* observer)
         : base_timestamp_(header.base_timestamp.ms),
           base_offset_(header.base_offset),
           observer_(observer) {}
 
-    /// Counts a record whose own bounds are right and which ends at `end`; the errors are those of
-    /// its place in the batch. Without an observer `fields` may lack the bytes.
+    /// Adds a well-formed record that ends at `end`. Fails if its offset delta is out of sequence.
+    /// Without an observer, the data pointers in `fields` may be unset.
     [[nodiscard]] Result<void> add(const RecordFields& fields, const std::uint8_t* end) {
         if (fields.offset_delta != record_count_) return unexpected(Error::kBadOffsets);
-        // Hostile deltas wrap, as they do in Kafka.
+        // Malicious deltas wrap on overflow, as in Kafka.
         const Timestamp timestamp{
             static_cast<std::int64_t>(static_cast<std::uint64_t>(base_timestamp_) +
                                       static_cast<std::uint64_t>(fields.timestamp_delta))};
@@ -55,7 +54,7 @@ class Tally {
     void show(const RecordFields& fields, Timestamp timestamp, const std::uint8_t* end) {
         Record record = record_of(fields, end);
         record.timestamp = timestamp;
-        // The sum wraps where a hostile base offset makes it.
+        // The sum wraps if a malicious base offset makes it overflow.
         record.offset =
             Offset(static_cast<std::int64_t>(static_cast<std::uint64_t>(base_offset_.value) +
                                              static_cast<std::uint64_t>(fields.offset_delta)));
@@ -77,8 +76,8 @@ class Tally {
     RecordObserver* observer_;
 };
 
-/// Walks the records from `at` on until `tally` counts `count` of them or the next one does not lie
-/// whole before `end`. Returns where it stopped.
+/// Validates records starting at `at` until `tally` has `count` records or the next record extends
+/// past `end`. Returns the position where it stopped.
 [[nodiscard]] Result<const std::uint8_t*> walk_records(const std::uint8_t* at,
                                                        const std::uint8_t* end, std::int32_t count,
                                                        Tally& tally);

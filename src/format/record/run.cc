@@ -35,15 +35,15 @@ Result<BatchRun> split_run(const Buffer& bytes, Offset from, Offset end) {
     return run;
 }
 
-Stretch first_stretch(ByteView batches) {
-    Stretch stretch;
+BatchSpan first_uniform_span(ByteView batches) {
+    BatchSpan stretch;
     BatchSplitter splitter(batches);
     while (true) {
         const auto item = splitter.next();
         if (!item || !*item) break;
         const BatchHeader& header = (*item)->header;
-        if (stretch.size_bytes == 0) stretch.is_outlined = header.is_outline();
-        if (stretch.is_outlined != header.is_outline()) break;
+        if (stretch.size_bytes == 0) stretch.has_placeholders = header.is_placeholder();
+        if (stretch.has_placeholders != header.is_placeholder()) break;
         stretch.size_bytes += header.size_bytes();
         stretch.next_offset = header.next_offset();
     }
@@ -69,7 +69,7 @@ Result<void> trim_run(BatchRun& run, Offset from) {
     if (run.empty() || run.front().header.base_offset >= from) return {};
     const BatchHeader& header = run.front().header;
     if (header.record_count > 0 || header.has_producer()) return unexpected(Error::kBadOffsets);
-    // Compaction lets one batch cover the offsets of many, which may have come here before.
+    // Compaction can merge batches, so this one may cover offsets that were already received.
     Buffer rest = make_empty_batch(from, header.next_offset(), header.leader_epoch);
     DLOG_TRY_ASSIGN(const BatchHeader rest_header, read_batch_header(rest.view()));
     run.front() = {std::move(rest), rest_header};

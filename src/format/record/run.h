@@ -1,5 +1,4 @@
-/// A run of batches that one replica of a log sends another: split and checked before any of it is
-/// taken.
+/// Splits and validates a sequence of batches from another replica before any of it is appended.
 #pragma once
 
 #include <cstddef>
@@ -13,32 +12,32 @@
 namespace dlog::record {
 
 struct RunBatch {
-    Buffer bytes;  ///< one whole batch; a slice of what came
+    Buffer bytes;  ///< one whole batch; a slice of the received buffer
     BatchHeader header;
 };
-/// Batches that continue each other, each with an epoch not below that of the one before.
+/// Batches with contiguous offsets and non-decreasing leader epochs.
 using BatchRun = std::vector<RunBatch>;
 
-/// The batches of [from, end) that `bytes` are: whole, with a true CRC, without a gap and nothing
-/// besides. The first may begin before `from` when it is one that compaction left without records
-/// and producer: then one that begins there takes its place. kTruncated, kBadCrc and what
-/// read_batch_header refuses; kBadOffsets when the offsets or epochs are others.
+/// Splits `bytes` into whole batches with valid CRCs that cover exactly [from, end). The first may
+/// start before `from` if it is a compacted batch without records or producer; it is then replaced
+/// by an empty batch that starts at `from`. Fails with kTruncated, kBadCrc, an error of
+/// read_batch_header, or kBadOffsets for unexpected offsets or epochs.
 [[nodiscard]] Result<BatchRun> split_run(const Buffer& bytes, Offset from, Offset end);
 
-/// Consecutive batches of one kind: all of them are outlines, or none is.
-struct Stretch {
-    bool is_outlined = false;
+/// Consecutive batches that are either all placeholder batches or all regular batches.
+struct BatchSpan {
+    bool has_placeholders = false;
     std::size_t size_bytes = 0;
     Offset next_offset;
 };
-/// The first stretch of `batches`. The last batch may be cut short; empty if none is whole.
-[[nodiscard]] Stretch first_stretch(ByteView batches);
+/// Returns the longest prefix of `batches` of one kind. A partial last batch is ignored.
+[[nodiscard]] BatchSpan first_uniform_span(ByteView batches);
 
 /// The offset after the last of `batches`, which has at least one whole batch.
 [[nodiscard]] Offset end_of(ByteView batches);
 
-/// Leaves out what lies before `from`, as split_run does: kBadOffsets, and the run is of no use,
-/// when records of one batch lie on both sides.
+/// Drops the batches before `from`, like split_run. Fails with kBadOffsets, leaving the run
+/// unusable, if a batch with records straddles `from`.
 [[nodiscard]] Result<void> trim_run(BatchRun& run, Offset from);
 
 }  // namespace dlog::record

@@ -2,7 +2,6 @@
 
 #include <doctest/doctest.h>
 
-#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -35,27 +34,27 @@ Buffer filler(std::int64_t first, std::int64_t next) {
 
 TEST_CASE("an outline says what its batch said, and is told apart") {
     const Buffer whole = join({batch_at(10, 2), batch_at(12, 3, 4)});
-    const auto outlines = outline_of(whole.view());
+    const auto outlines = placeholders_of(whole.view());
     REQUIRE(outlines);
     CHECK(outlines->size() == 2 * kBatchHeaderSize);
     const auto run = split_run(*outlines, Offset{10}, Offset{15});
     REQUIRE(run);
     const BatchHeader& header = (*run)[1].header;
-    CHECK(header.is_outline());
+    CHECK(header.is_placeholder());
     CHECK(header.record_count == 3);
     CHECK(header.leader_epoch == LeaderEpoch{4});
     CHECK(header.max_timestamp == Timestamp{1000});
-    CHECK(outline_of(outlines->view())->view().size() == outlines->size());
-    CHECK(!outline_of(whole.view().first(whole.size() - 1)));
+    CHECK(placeholders_of(outlines->view())->view().size() == outlines->size());
+    CHECK(!placeholders_of(whole.view().first(whole.size() - 1)));
 
     const Buffer mixed = join({whole, *outlines, whole});
-    const Stretch first = first_stretch(mixed.view());
-    CHECK(!first.is_outlined);
+    const BatchSpan first = first_uniform_span(mixed.view());
+    CHECK(!first.has_placeholders);
     CHECK(first.size_bytes == whole.size());
-    const Stretch second = first_stretch(mixed.view().subspan(first.size_bytes));
-    CHECK(second.is_outlined);
+    const BatchSpan second = first_uniform_span(mixed.view().subspan(first.size_bytes));
+    CHECK(second.has_placeholders);
     CHECK(second.next_offset == Offset{15});
-    CHECK(first_stretch(whole.view().first(30)).size_bytes == 0);
+    CHECK(first_uniform_span(whole.view().first(30)).size_bytes == 0);
     CHECK(end_of(whole.view()) == Offset{15});
 }
 
@@ -65,12 +64,12 @@ TEST_CASE("the outline of an end marker still says how the transaction ended") {
                            .coordinator_epoch = 2,
                            .is_commit = true};
     const Buffer whole = join({batch_at(0, 2), build_end_marker(marker, Timestamp{5})});
-    const auto outlines = outline_of(whole.view());
+    const auto outlines = placeholders_of(whole.view());
     REQUIRE(outlines);
-    CHECK(first_stretch(outlines->view()).size_bytes == outlines->size());
+    CHECK(first_uniform_span(outlines->view()).size_bytes == outlines->size());
     const auto outline = outlines->view().subspan(kBatchHeaderSize);
     CHECK(verify_crc(outline));
-    CHECK(read_batch_header(outline)->is_outline());
+    CHECK(read_batch_header(outline)->is_placeholder());
     CHECK(read_end_marker(outline) == marker);
 }
 
@@ -136,7 +135,7 @@ TEST_CASE("what lies before the asked offset is left out") {
 TEST_CASE("a run that was cut short or changed in any bit is refused or still a run of its range") {
     const Buffer bytes = join({batch_at(10, 2), filler(12, 20), batch_at(20, 3, 4)});
     const auto check = [](ByteView changed) {
-        // A copy of just the right size, so that ASan sees reads beyond it.
+        // Use an exact-size copy, so that ASan detects out-of-bounds reads.
         const auto run = split_run(Buffer::copy_of(changed), Offset{10}, Offset{23});
         if (!run) return false;
         Offset next{10};
@@ -158,7 +157,7 @@ TEST_CASE("a run that was cut short or changed in any bit is refused or still a 
         changed[bit / 8] ^= static_cast<std::uint8_t>(1U << (bit % 8));
         accepted += check(changed) ? 1 : 0;
     }
-    // The epoch lies outside the CRC: that of a batch may seem greater, up to the next one's.
+    // The CRC does not cover the epoch, so a corrupt epoch passes if it is still in order.
     CHECK(accepted > 0);
     CHECK(accepted < 3 * 32);
     Random random(7);

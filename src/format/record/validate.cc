@@ -1,5 +1,5 @@
-/// The checks of a client's batch: the header, then a walk over every record, in place or through a
-/// window onto the decompressed stream.
+/// Validates a produced batch: first the header, then every record, either in place or through a
+/// sliding window over the decompressed stream.
 #include "record/validate.h"
 
 #include <algorithm>
@@ -19,7 +19,7 @@ namespace dlog::record {
 
 namespace {
 
-/// Walks records that fill `records` exactly.
+/// Validates uncompressed records, which must fill `records` exactly.
 Result<void> walk_in_place(ByteView records, std::int32_t count, Tally& tally) {
     if (static_cast<std::size_t>(count) > records.size() / kRecordBytesMin) {
         return unexpected(Error::kBadCount);
@@ -37,9 +37,9 @@ class SlidingWindow {
     SlidingWindow(codec::Decompressor& decompressor, MutableBytes memory)
         : decompressor_(decompressor), memory_(memory) {}
 
-    /// The bytes in hand.
+    /// The buffered bytes that have not been consumed.
     [[nodiscard]] ByteView bytes() const { return memory_.subspan(begin_, end_ - begin_); }
-    /// All bytes that the stream has given.
+    /// The total number of bytes decompressed so far.
     [[nodiscard]] std::size_t stream_bytes() const { return stream_bytes_; }
     [[nodiscard]] std::size_t capacity() const { return memory_.size(); }
 
@@ -48,8 +48,7 @@ class SlidingWindow {
         begin_ += length;
     }
 
-    /// Reads on until `length` bytes, at most the whole window, are in hand or the stream has
-    /// ended.
+    /// Reads until `length` bytes (at most the window size) are buffered or the stream ends.
     Result<void> want(std::size_t length) {
         DLOG_ASSERT(length <= memory_.size(), length);
         if (end_ - begin_ >= length || is_at_end_) return {};
@@ -65,8 +64,8 @@ class SlidingWindow {
         return {};
     }
 
-    /// Steps over `length` bytes, which may be more than the window; kCorruptRecord when the stream
-    /// ends before.
+    /// Skips `length` bytes, which may exceed the window. Fails with kCorruptRecord if the stream
+    /// ends first.
     Result<void> skip(std::size_t length) {
         while (length > end_ - begin_) {
             length -= end_ - begin_;
@@ -87,7 +86,7 @@ class SlidingWindow {
     bool is_at_end_ = false;
 };
 
-/// The size of the record that begins at `bytes`, with its length field.
+/// The size of the record at the start of `bytes`, including its length prefix.
 Result<std::size_t> record_size(ByteView bytes) {
     std::int32_t size = 0;
     const std::uint8_t* body = codec::read_varint(bytes.data(), bytes.data() + bytes.size(), size);
@@ -95,7 +94,7 @@ Result<std::size_t> record_size(ByteView bytes) {
     return static_cast<std::size_t>(body - bytes.data()) + static_cast<std::size_t>(size);
 }
 
-/// Walks one record that is larger than the window, field by field.
+/// Validates a record that is larger than the window, field by field.
 class LargeRecord {
   public:
     explicit LargeRecord(SlidingWindow& window) : window_(window) {}
@@ -133,8 +132,8 @@ class LargeRecord {
     }
 
   private:
-    /// Skips up to `count` headers that lie within the window, several times faster than field by
-    /// field. Returns how many.
+    /// Skips up to `count` fully buffered headers, several times faster than field by field.
+    /// Returns the number skipped.
     std::int32_t skip_whole_headers(std::int32_t count, RecordFields& fields) {
         const std::uint8_t* const begin = window_.bytes().data();
         const std::uint8_t* const end = begin + std::min(window_.bytes().size(), left_);
@@ -180,11 +179,12 @@ class LargeRecord {
     }
 
     SlidingWindow& window_;
-    std::size_t left_ = codec::kVarintBytesMax;  // the length field, then what it says
+    // Bytes left in the length prefix, then in the body.
+    std::size_t left_ = codec::kVarintBytesMax;
 };
 
-/// Brings a record that is larger than the window into one piece for the tally's observer. Memory
-/// grows as bytes come, whatever the record says of its size.
+/// Assembles a record that is larger than the window for the observer. Memory grows with the bytes
+/// actually received, not with the declared size.
 Result<void> walk_whole(SlidingWindow& window, std::size_t record_bytes, std::int32_t count,
                         Tally& tally) {
     std::vector<std::uint8_t> record;
@@ -203,7 +203,7 @@ Result<void> walk_whole(SlidingWindow& window, std::size_t record_bytes, std::in
     return {};
 }
 
-/// Walks records that fill the decompressed stream exactly.
+/// Validates compressed records, which must fill the decompressed stream exactly.
 Result<void> walk_stream(SlidingWindow& window, std::int32_t count, Tally& tally) {
     while (true) {
         const ByteView bytes = window.bytes();
@@ -211,8 +211,7 @@ Result<void> walk_stream(SlidingWindow& window, std::int32_t count, Tally& tally
                         walk_records(bytes.data(), bytes.data() + bytes.size(), count, tally));
         window.consume(static_cast<std::size_t>(at - bytes.data()));
         if (tally.record_count() == count) break;
-        // The next record is not whole in the window: fetch the rest of it, or walk it piece by
-        // piece.
+        // The next record is only partly buffered: read the rest, or process it in chunks.
         DLOG_TRY(window.want(codec::kVarintBytesMax));
         if (window.bytes().empty()) return unexpected(Error::kBadCount);
         DLOG_TRY_ASSIGN(const std::size_t record_bytes, record_size(window.bytes()));
@@ -237,7 +236,7 @@ Result<std::size_t> walk_compressed(ByteView records, const BatchHeader& header,
     const auto started =
         decompressor.start(header.compression(), records, limits.decompressed_bytes_max);
     if (!started) return unexpected(from_codec(started.error()));
-    // On the stack: nothing is allocated a batch. A block of LZ4 as clients write it fits.
+    // A stack buffer avoids a per-batch allocation. It fits a typical client's LZ4 block.
     std::uint8_t memory[64 * 1024];
     SlidingWindow window(decompressor, memory);
     DLOG_TRY(walk_stream(window, header.record_count, tally));
@@ -247,12 +246,12 @@ Result<std::size_t> walk_compressed(ByteView records, const BatchHeader& header,
     return window.stream_bytes();
 }
 
-/// The rules for a client's header (Kafka's LogValidator.validateBatch, and where it is silent: no
-/// producer epoch below 0, no transaction without a producer, no delete horizon).
+/// Applies the header rules of Kafka's LogValidator.validateBatch, plus three more: no negative
+/// producer epoch, no transaction without a producer, and no delete horizon.
 Result<void> check_produced_header(const BatchHeader& header) {
     if (header.is_control()) return unexpected(Error::kControlBatch);
     if (header.has_log_append_time()) return unexpected(Error::kBadTimestampType);
-    if (header.has_delete_horizon() || header.is_outline()) {
+    if (header.has_delete_horizon() || header.is_placeholder()) {
         return unexpected(Error::kBadAttributes);
     }
     if (header.record_count == 0 || header.record_count - 1 != header.last_offset_delta) {
@@ -274,7 +273,7 @@ Result<CheckedBatch> validate_for_produce(ByteView batch, const ProduceLimits& l
                                           codec::Decompressor& decompressor,
                                           RecordObserver* observer) {
     DLOG_TRY_ASSIGN(const BatchHeader header, read_batch_header(batch));
-    if (header.size_bytes() > std::min(limits.batch_bytes_max, kBatchBytesMost)) {
+    if (header.size_bytes() > std::min(limits.batch_bytes_max, kBatchBytesMax)) {
         return unexpected(Error::kTooLarge);
     }
     if (header.size_bytes() > batch.size()) return unexpected(Error::kTruncated);

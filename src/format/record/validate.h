@@ -16,43 +16,40 @@ namespace dlog::record {
 struct ProduceLimits {
     /// Kafka's default of max.message.bytes.
     std::size_t batch_bytes_max = 1'048'588;
-    /// Compressed records may not grow beyond this. It bounds time; memory is bounded by
-    /// codec::Decompressor.
+    /// The limit on the decompressed size. It bounds CPU time; codec::Decompressor bounds memory.
     std::size_t decompressed_bytes_max = std::size_t{128} << 20;
 };
 
-/// A batch that passed the checks, with facts from its records.
+/// A validated batch, with statistics from its records.
 struct CheckedBatch {
     BatchHeader header;
-    /// Lowest and highest timestamp of the records; kNoTimestamp when no record has one. The caller
-    /// compares them with message.timestamp.before.max.ms and after.max.ms, and corrects an untrue
-    /// header by set_max_timestamp as Kafka does (LogValidator.assignOffsetsNonCompressed).
+    /// The lowest and highest record timestamps, or kNoTimestamp if no record has one. The caller
+    /// checks them against message.timestamp.before.max.ms and after.max.ms, and corrects a wrong
+    /// header with set_max_timestamp, as Kafka does (LogValidator.assignOffsetsNonCompressed).
     Timestamp min_timestamp;
     Timestamp max_timestamp;
     /// The size of the records, decompressed.
     std::size_t records_bytes = 0;
-    /// Compacted topics refuse records without a key.
+    /// Compacted topics reject records without a key.
     bool has_all_keys = true;
-    /// Some record names the offset that it expects (expectation.h).
+    /// True if any record has an expected offset (expectation.h).
     bool is_conditional = false;
 };
 
-/// Sees each record of a batch as it is checked. Its findings count only if the whole batch then
-/// turns out to be right.
+/// Receives each record during validation. Discard its results unless the whole batch is valid.
 class RecordObserver {
   public:
-    /// `index` counts from 0; the record's views live until this returns.
+    /// `index` starts at 0. The record's views are valid only during the call.
     virtual void seen(std::int32_t index, const Record& record) = 0;
 
   protected:
     ~RecordObserver() = default;
 };
 
-/// Checks one whole batch: `batch` ends where it ends. Magic, CRC, the attributes a client may set,
-/// the producer's fields, and a walk over every record: lengths within bounds, offset deltas dense
-/// from 0, a true count, headers that end with their record. Compressed records are decompressed in
-/// pieces and never held whole, unless there is an `observer`: it gets each record in one piece,
-/// which may be as large as `decompressed_bytes_max`. An observer makes it slower.
+/// Validates `batch`, which must be exactly one batch: magic, CRC, client-settable attributes,
+/// producer fields and record count, and for each record its lengths, headers and offset delta
+/// (consecutive from 0). Compressed records are decompressed in chunks. An `observer` makes
+/// validation slower and needs each record whole, which may take up to `decompressed_bytes_max`.
 [[nodiscard]] Result<CheckedBatch> validate_for_produce(ByteView batch, const ProduceLimits& limits,
                                                         codec::Decompressor& decompressor,
                                                         RecordObserver* observer = nullptr);

@@ -23,7 +23,7 @@ void write_crc(MutableBytes batch) {
     store_big_endian(batch.data() + kCrcAt, codec::crc32c(batch.subspan(kCrcCoversFrom)));
 }
 
-/// A batch whose record bytes are `records` as they stand, with a true CRC.
+/// Builds a batch with `records` as its raw record bytes and a valid CRC.
 Bytes batch_of(ByteView records, std::int32_t count, Compression compression = Compression::kNone) {
     Bytes stored;
     REQUIRE(codec::compress(compression, records, {}, stored));
@@ -43,8 +43,7 @@ Bytes batch_of(ByteView records, std::int32_t count, Compression compression = C
     return batch;
 }
 
-/// The reader's answer to the question above: are these `count` whole records with offsets dense
-/// from 0?
+/// Returns true if BatchReader finds `count` well-formed records with consecutive offsets from 0.
 bool reader_accepts(ByteView batch) {
     ReaderScratch scratch;
     auto reader = BatchReader::open(batch, scratch);
@@ -135,13 +134,13 @@ TEST_CASE("damaged records under a true CRC are judged as the reader judges them
         const bool expected = reader_accepts(batch);
         CHECK(validate(batch).has_value() == expected);
         accepted += expected ? 1 : 0;
-        // The record bytes above, behind a codec.
+        // The same record bytes, compressed.
         const auto count = read_batch_header(batch)->record_count;
         const Bytes compressed =
             batch_of(ByteView(batch).subspan(kBatchHeaderSize), count, kAll[1 + random.below(4)]);
         CHECK(validate(compressed).has_value() == expected);
     }
-    CHECK(accepted > 100);  // damage inside a key or a value is nobody's error
+    CHECK(accepted > 100);  // corruption inside a key or value is undetectable
     CHECK(accepted < 3900);
 }
 
@@ -208,7 +207,7 @@ TEST_CASE("offset deltas must be 0, 1, 2 and so on") {
     for (const Compression compression : kAll) {
         Bytes records;
         for (const std::int32_t delta : {0, 1, 1, 3}) append_record(records, delta);
-        // A plain record behind, so that the lean loop meets the wrong one.
+        // Append valid records, so that the fast loop reaches the invalid one.
         for (std::int32_t index = 4; index < 20; ++index) append_record(records, index);
         CHECK(validate(batch_of(records, 20, compression)).error() == Error::kBadOffsets);
     }
@@ -243,12 +242,12 @@ TEST_CASE("records must keep within their own lengths") {
     // length, attributes, timestamp, offset, key length, value length, headers
     const Bytes cases[] = {
         {0x0c, 0, 0, 0, 0x01, 0x02, 0},              // the value ends beyond the record
-        {0x0c, 0, 0, 0, 0x10, 0x01, 0},              // so does the key
+        {0x0c, 0, 0, 0, 0x10, 0x01, 0},              // the key ends beyond the record
         {0x0c, 0, 0, 0, 0x01, 0x01, 0x02},           // a header without bytes
         {0x0c, 0, 0, 0, 0x01, 0x01, 0x01},           // a negative header count
         {0x0a, 0, 0, 0, 0x01, 0x01, 0},              // a byte too many
         {0x10, 0, 0, 0, 0x01, 0x01, 0x02, 0x01, 1},  // a header with a null key
-        {0x0e, 0, 0, 0, 0x01, 0x01, 0x00, 0x00},     // bytes behind the headers
+        {0x0e, 0, 0, 0, 0x01, 0x01, 0x00, 0x00},     // bytes after the headers
         {0x01, 0, 0, 0, 0x01, 0x01, 0},              // a negative length
         {0xfe, 0xff, 0xff, 0xff, 0x0f, 0, 0, 0, 1, 1, 0},
         {0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff},
@@ -265,7 +264,7 @@ TEST_CASE("records must keep within their own lengths") {
 
 TEST_CASE("records larger than the window are held to the same rules") {
     constexpr std::int32_t kLarge = 50'000;
-    /// A record of a large value and what stands behind it.
+    /// Builds a record with a large value, followed by the given bytes.
     const auto record_with = [](std::int32_t value_size, const Bytes& behind, int length_error) {
         Bytes body = {0, 0, 0, 0x01};
         std::uint8_t number[codec::kVarintBytesMax];
@@ -288,8 +287,8 @@ TEST_CASE("records larger than the window are held to the same rules") {
         {record_with(kLarge, {0x02, 0x01, 0x01}, 0), false},       // a header with a null key
         {record_with(kLarge, {0x04, 0x02, 'h', 0x01}, 0), false},  // a header too few
         {record_with(kLarge, {0x01}, 0), false},                   // a negative header count
-        {record_with(kLarge, {0, 0}, 0), false},                   // bytes behind the headers
-        {record_with(kLarge, {0, 0, 0, 0}, -3), false},            // bytes behind the record
+        {record_with(kLarge, {0, 0}, 0), false},                   // bytes after the headers
+        {record_with(kLarge, {0, 0, 0, 0}, -3), false},            // bytes after the record
         {record_with(kLarge + 1, {0}, 0), false},
         {record_with(kLarge + 2, {0}, 0), false},
         {record_with(INT32_MAX, {0}, 0), false},
@@ -332,7 +331,7 @@ TEST_CASE("limits and the header's rules have errors of their own") {
           Error::kTooLarge);
     std::vector<std::uint8_t> huge(plain.view().begin(), plain.view().end());
     store_big_endian(huge.data() + kBatchLengthAt,
-                     static_cast<std::uint32_t>(kBatchBytesMost - kLogOverhead + 1));
+                     static_cast<std::uint32_t>(kBatchBytesMax - kLogOverhead + 1));
     CHECK(validate(huge, {.batch_bytes_max = INT32_MAX}).error() == Error::kTooLarge);
 
     const ProducerId producer(9);
@@ -351,13 +350,13 @@ TEST_CASE("limits and the header's rules have errors of their own") {
     horizon.mutable_data()[kAttributesAt + 1] |= kDeleteHorizonBit;
     write_crc(horizon.mutable_view());
     CHECK(validate(horizon.view()).error() == Error::kBadAttributes);
-    Buffer damaged = built({});
-    damaged.mutable_data()[damaged.size() - 2] ^= 1;
-    CHECK(validate(damaged.view()).error() == Error::kBadCrc);
+    Buffer corrupt = built({});
+    corrupt.mutable_data()[corrupt.size() - 2] ^= 1;
+    CHECK(validate(corrupt.view()).error() == Error::kBadCrc);
 }
 
 TEST_CASE("a batch is known to have a record without a key, wherever that is") {
-    // The lean loop takes batches of our time, the general step those that begin near 1970.
+    // Recent timestamps use the fast loop; timestamps near 1970 use the general path.
     for (const Timestamp timestamp : {Timestamp{1}, Timestamp{1'700'000'000'000}}) {
         for (const int without_key : {-1, 0, 50, 99}) {
             BatchBuilder builder({});
@@ -415,7 +414,7 @@ TEST_CASE("a batch with a conditional record is told from others, whatever else 
         return validate(builder.build()->view())->is_conditional;
     };
     for (const Compression compression : {Compression::kNone, Compression::kZstd}) {
-        // The second is larger than the window that compressed records are walked through.
+        // The second size exceeds the decompression window.
         for (const std::size_t size : {1, 200'000}) {
             CHECK(!is_conditional(size, compression, {}));
             CHECK(!is_conditional(size, compression, {header("dlog-expecT"), header("other")}));
@@ -429,7 +428,7 @@ TEST_CASE("an LZ4 frame that Java's consumers refuse is refused on produce") {
     builder.append(Timestamp{1}, as_bytes("k"), as_bytes("v"));
     const Buffer built = builder.build().value();
     CHECK(validate(built.view()));
-    // A block of no bytes before the end mark. Java takes it for the end.
+    // An empty block before the end mark, which Java treats as the end of the stream.
     std::vector<std::uint8_t> batch(built.view().begin(), built.view().end());
     batch.insert(batch.end() - 4, {0, 0, 0, 0x80});
     store_big_endian(batch.data() + kBatchLengthAt,

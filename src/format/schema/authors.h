@@ -1,5 +1,5 @@
-/// The setting `sql.authors`: the users who wrote a topic's view and its column defaults. Only
-/// these definitions can use a privilege. The format is in docs/formats/metadata-log.md.
+/// The `sql.authors` topic setting: the users who wrote a topic's view definition and column
+/// defaults. Only these definitions can use privileges. See docs/formats/metadata-log.md.
 #pragma once
 
 #include <cstddef>
@@ -12,15 +12,16 @@
 namespace dlog::schema {
 
 inline constexpr std::string_view kAuthorsSetting = "sql.authors";
-/// The author of a definition whose real author was not recorded. It has no privilege unless the
-/// cluster is open. No user has this name, because a principal has a type.
+/// The author of a view or column default whose real author was not recorded. It has no privileges
+/// unless the cluster is open to all users. No real user has this name, because every principal has
+/// a type prefix.
 inline constexpr std::string_view kUnknownAuthor = "unknown";
 
-/// Users are written as by `access::caller_text`.
+/// User names in the format of `access::caller_text`.
 using Authors = std::set<std::string>;
 
-/// A definition needs the privileges of all of its authors. So a collision of the hashes that
-/// identify definitions can only restrict them.
+/// Maps the hash of each view definition or column default to its authors. A definition may use
+/// only privileges that all its authors have, so a hash collision can only restrict access.
 class AuthorList {
   public:
     /// Skips malformed lines.
@@ -28,12 +29,12 @@ class AuthorList {
 
     [[nodiscard]] Authors of(std::string_view sql) const;
     void add(std::string_view sql, const Authors& authors);
-    /// Names `kUnknownAuthor` for a definition that has no author. Ignores an empty text.
+    /// Adds `kUnknownAuthor` if the definition has no author. Ignores an empty definition.
     void complete(std::string_view sql);
     [[nodiscard]] std::string text() const;
 
   private:
-    /// May have duplicates.
+    /// The authors' user names, possibly with duplicates.
     std::vector<std::string> users_;
     /// Indexes into `users_`. A client can send thousands of users, or one long name with thousands
     /// of hashes.

@@ -77,9 +77,9 @@ constexpr std::array kTypes{
     NamedType{"uuid", TypeKind::kUuid, "UUID"},
 };
 
-constexpr std::uint8_t kWidthMost = 38;
+constexpr std::uint8_t kWidthMax = 38;
 
-/// In lower case, with one blank between words and none beside brackets and commas.
+/// Lowercases the name, collapses whitespace, and removes it around parentheses and commas.
 std::string tidied(std::string_view text) {
     std::string tidy;
     bool is_behind_blank = false;
@@ -98,7 +98,7 @@ std::string tidied(std::string_view text) {
     return tidy;
 }
 
-/// The numbers in `(18,2)`; nothing if that is something else.
+/// Parses type modifiers such as `(18,2)`. Returns nothing if they are malformed.
 std::optional<std::array<int, 2>> parse_numbers(std::string_view text) {
     DLOG_ASSERT(text.starts_with('('), text);
     std::array<int, 2> numbers{0, 0};
@@ -115,7 +115,7 @@ std::optional<std::array<int, 2>> parse_numbers(std::string_view text) {
 }
 
 std::optional<ColumnType> parse_decimal(std::string_view numbers) {
-    // SQL's NUMERIC and DECIMAL without digits (types/numeric.h).
+    // The default for NUMERIC and DECIMAL without a precision (types/numeric.h).
     std::array<int, 2> width_and_scale{38, 18};
     if (!numbers.empty()) {
         const auto given = parse_numbers(numbers);
@@ -123,7 +123,7 @@ std::optional<ColumnType> parse_decimal(std::string_view numbers) {
         width_and_scale = *given;
     }
     const auto [width, scale] = width_and_scale;
-    if (width < 1 || width > kWidthMost || scale > width) return std::nullopt;
+    if (width < 1 || width > kWidthMax || scale > width) return std::nullopt;
     return ColumnType{
         .kind = TypeKind::kDecimal,
         .name = "DECIMAL(" + std::to_string(width) + "," + std::to_string(scale) + ")",
@@ -141,7 +141,7 @@ std::optional<ColumnType> parse_type(std::string_view text) {
     if (name == "decimal" || name == "numeric" || name == "dec") return parse_decimal(numbers);
     const auto found = std::ranges::find(kTypes, name, &NamedType::name);
     if (found == kTypes.end()) return std::nullopt;
-    // SQL takes a length of texts, and does not go by it.
+    // String types accept a length, but it is not enforced.
     if (!numbers.empty() && (found->shown != "VARCHAR" || !parse_numbers(numbers))) {
         return std::nullopt;
     }

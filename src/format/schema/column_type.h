@@ -1,4 +1,4 @@
-/// The SQL types that a record's value can be checked by, and how SQL casts a text to them.
+/// The SQL types that record values can be validated against, and the casts from text to them.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +13,7 @@ enum class TypeKind : std::uint8_t {
     kInteger,
     kFloat,
     kDecimal,
-    kText,  ///< Anything fits, as it does JSON.
+    kText,  ///< Accepts any value. Also used for JSON.
     kDate,
     kTimestamp,
     kUuid,
@@ -21,18 +21,18 @@ enum class TypeKind : std::uint8_t {
 
 struct ColumnType {
     TypeKind kind = TypeKind::kText;
-    std::string name;            ///< As SQL shows it: `BIGINT`, `DECIMAL(18,2)`.
-    std::int64_t least = 0;      ///< Of integers.
-    std::uint64_t greatest = 0;  ///< Of integers.
-    std::uint8_t width = 0;      ///< The digits of a decimal,
-    std::uint8_t scale = 0;      ///< and how many of them are behind the point.
+    std::string name;            ///< The display name: `BIGINT`, `DECIMAL(18,2)`.
+    std::int64_t least = 0;      ///< The minimum of an integer type.
+    std::uint64_t greatest = 0;  ///< The maximum of an integer type.
+    std::uint8_t width = 0;      ///< The precision of a decimal type.
+    std::uint8_t scale = 0;      ///< The scale of a decimal type.
 };
 
-/// Reads DuckDB's names of types, such as `BIGINT`, `int8` or `decimal(18, 2)`. Nothing for a type
-/// that cannot be checked: lists, structs, blobs, times of day and what is rarer.
+/// Parses a DuckDB type name such as `BIGINT`, `int8` or `decimal(18, 2)`. Returns nothing for
+/// types that cannot be validated: lists, structs, blobs, times of day and less common types.
 [[nodiscard]] std::optional<ColumnType> parse_type(std::string_view text);
 
-/// Whether SQL reads a text in a record as a value of the type. Most are cast as by DuckDB 1.5.
+/// Returns true if SQL can cast a record's string to the type. Most casts follow DuckDB 1.5.
 [[nodiscard]] bool fits_text(std::string_view text, const ColumnType& type);
 
 }  // namespace dlog::schema

@@ -35,7 +35,7 @@ TEST_CASE("types that cannot be checked are told from the others") {
     }
 }
 
-/// Which texts SQL reads in records.
+/// Tests which strings in records SQL can cast to each type.
 struct Cast {
     std::string_view type;
     std::vector<std::string_view> fitting;

@@ -12,23 +12,22 @@
 #include "base/text.h"
 #include "base/trim.h"
 #include "schema/names.h"
-#include "schema/text_cast.h"
 
 namespace dlog::schema {
 
 namespace {
 
-constexpr std::string_view kBlanks = " \t\r\n";
+constexpr std::string_view kWhitespace = " \t\r\n";
 constexpr std::string_view kPrimary = "PRIMARY";
 constexpr std::string_view kKey = "KEY";
 constexpr std::string_view kNot = "NOT";
 constexpr std::string_view kNull = "NULL";
 constexpr std::string_view kDefault = "DEFAULT";
 
-/// The first place outside of quotes and brackets that `is_it` takes, or the end.
+/// Returns the first position outside quotes and brackets that satisfies `is_it`, or the size.
 template <class Condition>
 std::size_t find_outside(std::string_view text, const Condition& is_it) {
-    // An apostrophe within a word, as in the name it's, begins no text.
+    // An apostrophe inside a word, as in the name it's, does not start a string.
     constexpr std::string_view kBeforeText = " \t\r\n(,'";
     char quote = 0;
     int depth = 0;
@@ -46,23 +45,23 @@ std::size_t find_outside(std::string_view text, const Condition& is_it) {
     return text.size();
 }
 
-/// Where the first column ends.
+/// Returns the end of the first column definition.
 std::size_t end_of_column(std::string_view text) {
     return find_outside(text, [&](std::size_t at) { return text[at] == ','; });
 }
 
-/// Takes the name off the front of `text`; empty when there is none.
+/// Consumes the column name at the start of `text`. Returns an empty string if there is none.
 std::string take_name(std::string_view& text) {
     std::string name;
     if (!text.starts_with('"')) {
-        const std::size_t end = std::min(text.find_first_of(kBlanks), text.size());
+        const std::size_t end = std::min(text.find_first_of(kWhitespace), text.size());
         name = text.substr(0, end);
         text.remove_prefix(end);
         return name;
     }
     std::size_t at = 1;
     for (; at < text.size(); ++at) {
-        // Two quotes stand for one.
+        // A doubled quote is an escaped quote.
         if (text[at] == '"' && (at + 1 == text.size() || text[at + 1] != '"')) break;
         if (text[at] == '"') ++at;
         name += text[at];
@@ -71,7 +70,7 @@ std::string take_name(std::string_view& text) {
     return name;
 }
 
-/// Takes the words off the end of `text` if they stand there by themselves, in any spelling.
+/// Removes these keywords from the end of `text` if they match as whole words, ignoring case.
 bool take_last_words(std::string_view& text, std::span<const std::string_view> words) {
     std::string_view rest = text;
     for (std::size_t i = words.size(); i-- > 0;) {
@@ -80,14 +79,14 @@ bool take_last_words(std::string_view& text, std::span<const std::string_view> w
             !equal_ignoring_case(rest.substr(rest.size() - word.size()), word))
             return false;
         rest.remove_suffix(word.size());
-        if (!rest.empty() && kBlanks.find(rest.back()) == std::string_view::npos) return false;
+        if (!rest.empty() && kWhitespace.find(rest.back()) == std::string_view::npos) return false;
         rest = trim(rest);
     }
     text = rest;
     return true;
 }
 
-/// Reads `user_id BIGINT DEFAULT 0 NOT NULL`. The name or the type is empty if it is missing.
+/// Parses `user_id BIGINT DEFAULT 0 NOT NULL`. A missing name or type is left empty.
 Column read_column(std::string_view text) {
     Column read;
     read.name = take_name(text);
@@ -103,7 +102,7 @@ Column read_column(std::string_view text) {
     };
     take_constraints();
     const std::size_t end = find_outside(text, [&](std::size_t at) {
-        return (at == 0 || kBlanks.contains(text[at - 1])) &&
+        return (at == 0 || kWhitespace.contains(text[at - 1])) &&
                equal_ignoring_case(text.substr(at, kDefault.size()), kDefault);
     });
     if (end < text.size()) read.default_value = trim(text.substr(end + kDefault.size()));
@@ -114,22 +113,22 @@ Column read_column(std::string_view text) {
     return read;
 }
 
-/// Returns the text between the brackets of `PRIMARY KEY (a, b)`; nothing for a column.
+/// Returns the column list of `PRIMARY KEY (a, b)`, or nothing for a column definition.
 std::optional<std::string_view> key_list(std::string_view text) {
     if (!text.ends_with(')')) return std::nullopt;
     const std::size_t open = text.find('(');
     std::string_view words = trim(text.substr(0, open));
     if (!equal_ignoring_case(words.substr(0, kPrimary.size()), kPrimary)) return std::nullopt;
     words.remove_prefix(kPrimary.size());
-    if (words.empty() || kBlanks.find(words.front()) == std::string_view::npos ||
+    if (words.empty() || kWhitespace.find(words.front()) == std::string_view::npos ||
         !equal_ignoring_case(trim(words), kKey))
         return std::nullopt;
-    // The text ends with a bracket. If it had no other, its words would not end with KEY.
+    // There must be an opening parenthesis, or `words` would end in ')' and not in KEY.
     DLOG_ASSERT(open != std::string_view::npos, text);
     return text.substr(open + 1, text.size() - open - 2);
 }
 
-/// Marks the columns that `names` lists.
+/// Marks the columns listed in `names` as the primary key.
 std::expected<void, std::string> set_key(std::vector<Column>& columns, std::string_view names) {
     if (has_key(columns)) return std::unexpected("there is more than one PRIMARY KEY");
     for (bool has_more = true; has_more;) {
@@ -139,7 +138,7 @@ std::expected<void, std::string> set_key(std::vector<Column>& columns, std::stri
         const auto column = std::ranges::find_if(
             columns, [&](const Column& other) { return equal_ignoring_case(other.name, name); });
         if (column == columns.end() || !trim(item).empty())
-            return std::unexpected("the PRIMARY KEY names \"" + name + "\", which is no column");
+            return std::unexpected("the PRIMARY KEY names \"" + name + "\", which is not a column");
         column->is_key = true;
         column->is_required = false;
         has_more = end < names.size();
@@ -155,7 +154,7 @@ bool has_key(const std::vector<Column>& columns) {
 }
 
 std::expected<std::vector<Column>, std::string> parse_columns(std::string_view text) {
-    if (!is_utf8(text)) return std::unexpected("the columns are no UTF-8");
+    if (!is_utf8(text)) return std::unexpected("the columns are not valid UTF-8");
     std::vector<Column> columns;
     text = trim(text);
     for (bool has_more = !text.empty(); has_more;) {
@@ -197,7 +196,7 @@ std::string columns_text(const std::vector<Column>& columns) {
         if (!column.default_value.empty()) text += " DEFAULT " + column.default_value;
         if (column.is_required) text += " NOT NULL";
         if (!column.is_key) continue;
-        // It stands last: nodes of older versions take all that is before it for the type.
+        // PRIMARY KEY must be last: older nodes treat everything before it as the type.
         if (key_count == 1) text += " PRIMARY KEY";
         key += (key.empty() ? "" : ", ") + name;
     }

@@ -1,4 +1,4 @@
-/// The setting `schema` of a topic: its columns, as SQL declares them.
+/// The `schema` topic setting: the topic's column definitions in SQL syntax.
 #pragma once
 
 #include <expected>
@@ -13,7 +13,7 @@ inline constexpr std::string_view kSetting = "schema";
 struct Column {
     std::string name;
     std::string type;  ///< SQL: `BIGINT`, `DECIMAL(18,2)`
-    /// Part of the PRIMARY KEY, which is the records' key.
+    /// True if the column is part of the PRIMARY KEY, which is stored as the record key.
     bool is_key = false;
     /// NOT NULL. False for the columns of the PRIMARY KEY, which are never NULL anyway.
     bool is_required = false;
@@ -22,12 +22,12 @@ struct Column {
     bool operator==(const Column&) const = default;
 };
 
-/// Reads `user_id BIGINT, price DECIMAL(18,2), "the name" VARCHAR`. Types are not looked at. A key
-/// is `id BIGINT PRIMARY KEY`, or `PRIMARY KEY (a, b)` after the columns. DEFAULT and NOT NULL
-/// stand behind the type. The error is a sentence without a full stop.
+/// Parses `user_id BIGINT, price DECIMAL(18,2), "the name" VARCHAR` without validating the types. A
+/// key is declared as `id BIGINT PRIMARY KEY`, or as `PRIMARY KEY (a, b)` after the columns.
+/// DEFAULT and NOT NULL follow the type. The error message has no final period.
 [[nodiscard]] std::expected<std::vector<Column>, std::string> parse_columns(std::string_view text);
 [[nodiscard]] std::string columns_text(const std::vector<Column>& columns);
-/// Whether the columns have a PRIMARY KEY: the newest record of each key is then a row.
+/// Returns true if there is a PRIMARY KEY, in which case each key's latest record is a row.
 [[nodiscard]] bool has_key(const std::vector<Column>& columns);
 
 }  // namespace dlog::schema

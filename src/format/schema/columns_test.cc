@@ -24,7 +24,7 @@ TEST_CASE("what is no list of columns is refused with the part that is wrong") {
     CHECK(parse_columns("a INT,, b INT").error().starts_with("\"\" is not a column"));
     CHECK(parse_columns("A INT, a TEXT").error() == "the column a is declared twice");
     CHECK_FALSE(parse_columns("\"open BIGINT").has_value());
-    CHECK(parse_columns("\"\x82\" INT").error() == "the columns are no UTF-8");
+    CHECK(parse_columns("\"\x82\" INT").error() == "the columns are not valid UTF-8");
     CHECK_FALSE(parse_columns("a INT,").has_value());
 }
 
@@ -42,7 +42,7 @@ TEST_CASE("a primary key is one column's or stands after them") {
     CHECK(parse_columns("a INT PRIMARY KEY, b INT PRIMARY KEY").error() ==
           "there is more than one PRIMARY KEY");
     CHECK(parse_columns("a INT, PRIMARY KEY (b)").error() ==
-          "the PRIMARY KEY names \"b\", which is no column");
+          "the PRIMARY KEY names \"b\", which is not a column");
     CHECK_FALSE(parse_columns("a PRIMARY KEY").has_value());
     CHECK_FALSE(parse_columns("a INT, PRIMARY KEY ()").has_value());
 }

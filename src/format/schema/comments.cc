@@ -7,7 +7,7 @@
 namespace dlog::schema {
 
 std::expected<std::vector<Comment>, std::string> parse_comments(std::string_view text) {
-    if (!is_utf8(text)) return std::unexpected("the comments are no UTF-8");
+    if (!is_utf8(text)) return std::unexpected("the comments are not valid UTF-8");
     std::vector<Comment> comments;
     for (SqlReader reader(text); !reader.is_at_end();) {
         if (reader.take_sign(';')) continue;
@@ -15,9 +15,9 @@ std::expected<std::vector<Comment>, std::string> parse_comments(std::string_view
         auto name = kind == "table" ? std::optional<std::string>("") : take_identifier(reader);
         auto words = take_string(reader);
         if (!kind || !name || !words) {
-            return std::unexpected("comment " + std::to_string(comments.size() + 1) +
-                                   " is not a kind, a name and a text, such as column price 'in "
-                                   "cents'");
+            return std::unexpected(
+                "comment " + std::to_string(comments.size() + 1) +
+                " must be a kind, a name and a string, such as column price 'in cents'");
         }
         comments.push_back({*std::move(kind), *std::move(name), *std::move(words)});
     }

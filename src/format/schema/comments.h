@@ -1,5 +1,4 @@
-/// The setting `comments` of a topic: one line for each text of COMMENT ON, such as
-/// `column price 'in cents'`.
+/// The `comments` topic setting: one line per COMMENT ON, such as `column price 'in cents'`.
 #pragma once
 
 #include <expected>
@@ -13,13 +12,13 @@ inline constexpr std::string_view kCommentsSetting = "comments";
 
 struct Comment {
     std::string kind;  ///< "table", "column", "index" or "constraint"
-    std::string name;  ///< empty for the table, which may also be a view or a sequence
+    std::string name;  ///< empty for the table (or view or sequence) itself
     std::string text;
 
     bool operator==(const Comment&) const = default;
 };
 
-/// The error is a sentence without a full stop.
+/// The error message has no final period.
 [[nodiscard]] std::expected<std::vector<Comment>, std::string> parse_comments(
     std::string_view text);
 [[nodiscard]] std::string comments_text(const std::vector<Comment>& comments);

@@ -3,6 +3,7 @@
 #include <array>
 #include <utility>
 
+#include "base/joined.h"
 #include "base/text.h"
 #include "schema/indexes.h"
 #include "schema/names.h"
@@ -29,7 +30,7 @@ void read_nulls(SqlReader& reader, Constraint& constraint) {
         constraint.has_equal_nulls = reader.take({"nulls", "not", "distinct"});
 }
 
-/// Passes over what only tells PostgreSQL how to store an index.
+/// Skips PostgreSQL's index storage clauses: INCLUDE, WITH and TABLESPACE.
 void skip_storage(SqlReader& reader) {
     if (reader.take({"include"})) (void)take_bracketed(reader);
     if (reader.take({"with"})) (void)take_bracketed(reader);
@@ -102,7 +103,7 @@ bool read_kind(SqlReader& reader, std::string_view column, Constraint& read) {
     return true;
 }
 
-/// Returns the column of `city DESC` or `name text_pattern_ops`; an empty text for an expression.
+/// Returns the column of `city DESC` or `name text_pattern_ops`, or "" for an expression.
 std::string column_of_key(std::string_view key) {
     SqlReader reader(key);
     const auto name = take_identifier(reader);
@@ -110,7 +111,7 @@ std::string column_of_key(std::string_view key) {
     return name && !is_call ? *name : "";
 }
 
-/// Also takes the lines that no statement has.
+/// Parses one line of the setting, including the internal forms that SQL statements do not have.
 std::optional<Constraint> read_line(SqlReader& reader) {
     Constraint read{.name = ""};
     if (reader.take({"referenced", "by"})) {
@@ -132,10 +133,8 @@ std::optional<Constraint> read_line(SqlReader& reader) {
 }
 
 std::string index_text(const Constraint& index) {
-    std::string keys;
-    for (const std::string& key : index.keys) keys += (keys.empty() ? "" : ", ") + key;
     std::string text = index.is_unique ? "UNIQUE INDEX " : "INDEX ";
-    text += quoted_if_needed(index.method) + " (" + keys + ')';
+    text += quoted_if_needed(index.method) + " (" + joined(index.keys) + ')';
     if (index.has_equal_nulls) text += " NULLS NOT DISTINCT";
     return index.condition.empty() ? text : text + " WHERE (" + index.condition + ')';
 }
@@ -178,7 +177,7 @@ std::string without_timing(const Constraint& constraint) {
 
 std::optional<Constraint> read_constraint(SqlReader& reader, std::string_view column) {
     Constraint read{.name = ""};
-    if (!read_kind(reader, column, read) || read.columns.size() > kIndexColumnsMost)
+    if (!read_kind(reader, column, read) || read.columns.size() > kIndexColumnsMax)
         return std::nullopt;
     read_timing(reader, read);
     return read;
@@ -189,7 +188,7 @@ bool read_index_keys(SqlReader& reader, Constraint& index) {
     if (!reader.take_sign('(')) return false;
     do {
         const std::string_view key = take_until(reader);
-        if (key.empty() || index.keys.size() == kIndexColumnsMost) return false;
+        if (key.empty() || index.keys.size() == kIndexColumnsMax) return false;
         index.keys.emplace_back(key);
         index.columns.push_back(column_of_key(key));
     } while (reader.take_sign(','));
@@ -207,7 +206,7 @@ bool read_index_keys(SqlReader& reader, Constraint& index) {
 }
 
 std::expected<std::vector<Constraint>, std::string> parse_constraints(std::string_view text) {
-    if (!is_utf8(text)) return std::unexpected("the constraints are no UTF-8");
+    if (!is_utf8(text)) return std::unexpected("the constraints are not valid UTF-8");
     std::vector<Constraint> constraints;
     for (SqlReader reader(text); !reader.is_at_end();) {
         if (reader.take_sign(';')) continue;
@@ -215,7 +214,7 @@ std::expected<std::vector<Constraint>, std::string> parse_constraints(std::strin
         auto read = name ? read_line(reader) : std::nullopt;
         if (!read || !(reader.is_at_end() || reader.take_sign(';'))) {
             return std::unexpected("constraint " + std::to_string(constraints.size() + 1) +
-                                   " is not a name, a rule and a semicolon, such as "
+                                   " must be a name, a definition and a semicolon, such as "
                                    "users_email_key UNIQUE (email);");
         }
         read->name = *std::move(name);
@@ -230,12 +229,9 @@ std::string constraint_definition(const Constraint& constraint) {
 }
 
 std::string constraints_text(const std::vector<Constraint>& constraints) {
-    std::string text;
-    for (const Constraint& constraint : constraints) {
-        if (!text.empty()) text += '\n';
-        text += quoted_if_needed(constraint.name) + ' ' + constraint_definition(constraint) + ';';
-    }
-    return text;
+    return joined(constraints, "\n", [](const Constraint& constraint) {
+        return quoted_if_needed(constraint.name) + ' ' + constraint_definition(constraint) + ';';
+    });
 }
 
 }  // namespace dlog::schema

@@ -5,7 +5,6 @@
 
 #include "base/ascii.h"
 #include "base/sql_lexer.h"
-#include "schema/text_cast.h"
 
 namespace dlog::schema {
 
@@ -13,8 +12,8 @@ namespace {
 
 using Kind = SqlToken::Kind;
 
-/// Key words and types that a bracket may follow, and functions whose work is bounded by their
-/// arguments. They stand between blanks.
+/// A space-delimited list of keywords and types that may precede a parenthesis, and of functions
+/// whose cost is bounded by their arguments.
 constexpr std::string_view kPlainCalls =
     " all and any as between by case cast char decimal distinct else exists filter from having in "
     "join not numeric on or over select then timestamp union using values varchar when where "
@@ -22,7 +21,7 @@ constexpr std::string_view kPlainCalls =
     "extract floor greatest lag lead least length lower max min now rank round row_number "
     "string_agg substr substring sum trim upper ";
 
-/// Whether PostgreSQL's lexer and ours may end the token at different places.
+/// Returns true if PostgreSQL's lexer and ours may disagree on where the token ends.
 bool is_ambiguous(const SqlToken& token) {
     if (token.kind == Kind::kString) return token.text.contains("\\'");
     return token.kind == Kind::kWord && is_digit(token.text[0]) && token.text.contains('$');
@@ -85,12 +84,12 @@ bool is_quick_to_parse(std::string_view sql) {
 }
 
 bool is_small_query(std::string_view sql) {
-    constexpr std::size_t kBytesMost = 8192;
-    constexpr int kDepthMost = 8;
+    constexpr std::size_t kBytesMax = 8192;
+    constexpr int kDepthMax = 8;
     // `CASE x WHEN` copies x for each WHEN.
-    constexpr int kChoicesMost = 16;
-    constexpr int kWithsMost = 2;
-    const auto text = sql.size() <= kBytesMost ? self_contained(sql) : std::nullopt;
+    constexpr int kChoicesMax = 16;
+    constexpr int kWithsMax = 2;
+    const auto text = sql.size() <= kBytesMax ? self_contained(sql) : std::nullopt;
     if (!text || !is_quick_to_parse(*text)) return false;
     int depth = 0;
     int choices = 0;
@@ -100,8 +99,7 @@ bool is_small_query(std::string_view sql) {
         withs += token.is("with") ? 1 : 0;
         depth += token.is_sign('(') ? 1 : token.is_sign(')') ? -1 : 0;
         choices += token.is("when") ? 1 : 0;
-        if (depth > kDepthMost || choices > kChoicesMost || withs > kWithsMost ||
-            is_expanded(token))
+        if (depth > kDepthMax || choices > kChoicesMax || withs > kWithsMax || is_expanded(token))
             return false;
     }
     return true;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/ascii.h"
+#include "base/joined.h"
 #include "base/text.h"
 #include "schema/names.h"
 
@@ -38,17 +39,17 @@ std::optional<Index> read_index(SqlReader& reader) {
 }
 
 std::expected<void, std::string> check_index(const Index& index) {
-    const auto refuse = [&](const std::string& reason) {
+    const auto reject = [&](const std::string& reason) {
         return std::unexpected("the index " + index.name + ' ' + reason);
     };
     if (index.kind != kBtreeIndex && index.kind != kHashIndex && index.kind != kPropertyIndex)
-        return refuse("is of the kind " + index.kind + ", but there are btree, hash and property");
+        return reject("has unknown kind " + index.kind + ": use btree, hash or property");
     if (index.label.empty() && index.kind == kPropertyIndex)
-        return refuse("needs a label, as in names property User (name)");
+        return reject("needs a label, as in names property User (name)");
     if (!index.label.empty() && index.kind != kPropertyIndex)
-        return refuse("has a label, which only the kind property has");
-    if (index.columns.size() > kIndexColumnsMost)
-        return refuse("has more than " + std::to_string(kIndexColumnsMost) + " columns");
+        return reject("has a label, but is not a property index");
+    if (index.columns.size() > kIndexColumnsMax)
+        return reject("has more than " + std::to_string(kIndexColumnsMax) + " columns");
     return {};
 }
 
@@ -61,7 +62,7 @@ void read_index_order(SqlReader& reader, IndexColumn& column) {
 }
 
 std::expected<std::vector<Index>, std::string> parse_indexes(std::string_view text) {
-    if (!is_utf8(text)) return std::unexpected("the indexes are no UTF-8");
+    if (!is_utf8(text)) return std::unexpected("the indexes are not valid UTF-8");
     std::vector<Index> indexes;
     std::set<std::string> names;
     for (SqlReader reader(text); !reader.is_at_end();) {
@@ -69,8 +70,8 @@ std::expected<std::vector<Index>, std::string> parse_indexes(std::string_view te
         auto index = read_index(reader);
         if (!index) {
             return std::unexpected("index " + std::to_string(indexes.size() + 1) +
-                                   " is not a name, a kind and columns, such as "
-                                   "sales_city_idx btree (city, day DESC)");
+                                   " must be a name, a kind and columns, such as sales_city_idx "
+                                   "btree (city, day DESC)");
         }
         if (!names.insert(lower_ascii(index->name)).second)
             return std::unexpected("the index " + index->name + " is declared twice");
@@ -101,12 +102,9 @@ std::string index_definition(const Index& index) {
 }
 
 std::string indexes_text(const std::vector<Index>& indexes) {
-    std::string text;
-    for (const Index& index : indexes) {
-        if (!text.empty()) text += '\n';
-        text += quoted_if_needed(index.name) + ' ' + index_definition(index);
-    }
-    return text;
+    return joined(indexes, "\n", [](const Index& index) {
+        return quoted_if_needed(index.name) + ' ' + index_definition(index);
+    });
 }
 
 }  // namespace dlog::schema

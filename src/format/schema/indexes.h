@@ -1,4 +1,4 @@
-/// The setting `indexes` of a topic: one line for each index that its users have made.
+/// The `indexes` topic setting: one line per user-defined index.
 #pragma once
 
 #include <cstddef>
@@ -13,19 +13,19 @@ namespace dlog::schema {
 
 inline constexpr std::string_view kIndexesSetting = "indexes";
 
-/// Kinds of indexes. The first two are PostgreSQL's, and both are served by rows in order.
+/// Index methods. The first two are PostgreSQL's, and both are implemented with sorted rows.
 inline constexpr std::string_view kBtreeIndex = "btree";
 inline constexpr std::string_view kHashIndex = "hash";
-/// An index of properties of a graph's nodes.
+/// An index on properties of graph nodes.
 inline constexpr std::string_view kPropertyIndex = "property";
 
-/// As in PostgreSQL.
-inline constexpr std::size_t kIndexColumnsMost = 32;
+/// The same limit as in PostgreSQL.
+inline constexpr std::size_t kIndexColumnsMax = 32;
 
 struct IndexColumn {
     std::string name;
     bool is_descending = false;
-    /// As in PostgreSQL, it is `is_descending` unless the line says otherwise.
+    /// Defaults to `is_descending`, as in PostgreSQL.
     bool has_nulls_first = false;
 
     bool operator==(const IndexColumn&) const = default;
@@ -35,25 +35,25 @@ struct IndexColumn {
 struct Index {
     std::string name;
     std::string kind;
-    /// The label of the nodes, if the kind is `kPropertyIndex`. Its columns are properties then.
+    /// For `kPropertyIndex`, the node label. `columns` then lists property names.
     std::string label = {};
     std::vector<IndexColumn> columns = {};
 
     bool operator==(const Index&) const = default;
 };
 
-/// Takes what may follow the name of a column, such as `DESC NULLS LAST`.
+/// Parses the optional sort order after a column name, such as `DESC NULLS LAST`.
 void read_index_order(SqlReader& reader, IndexColumn& column);
 
-/// A semicolon may stand between two lines. Takes any kind, since a later version may have written
-/// the text, and any column, since it may have been dropped. The error is a sentence without a full
-/// stop.
+/// Lines may be separated by semicolons. Accepts unknown index kinds, which a newer version may
+/// have written, and unknown columns, which may have been dropped. The error message has no final
+/// period.
 [[nodiscard]] std::expected<std::vector<Index>, std::string> parse_indexes(std::string_view text);
-/// Like `parse_indexes`, for a new value of the setting: it also refuses unknown kinds.
+/// Validates a new value of the setting. Unlike `parse_indexes`, it rejects unknown kinds.
 [[nodiscard]] std::expected<void, std::string> check_indexes(std::string_view text);
 
 [[nodiscard]] std::string indexes_text(const std::vector<Index>& indexes);
-/// The line without the name, which is also what follows USING in SQL.
+/// The definition without the name, as it follows USING in SQL.
 [[nodiscard]] std::string index_definition(const Index& index);
 
 }  // namespace dlog::schema

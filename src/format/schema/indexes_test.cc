@@ -12,7 +12,7 @@ std::string rewritten(std::string_view text) {
     return indexes_text(*indexes);
 }
 
-std::string refusal(std::string_view text) {
+std::string rejection(std::string_view text) {
     const auto checked = check_indexes(text);
     return checked ? "" : checked.error();
 }
@@ -30,16 +30,16 @@ TEST_CASE("each index is a line with its name, kind and columns") {
 TEST_CASE("a line that is no index is refused") {
     for (const char* const text : {"a", "a (x)", "a btree ()", "a btree (x", "a btree (x,)",
                                    "a btree (lower(x))", "\"\" btree (x)", "a btree (1)"})
-        CHECK_MESSAGE(refusal(text).starts_with("index 1 is not"), text);
-    CHECK(refusal("a btree (x)\nA hash (y)") == "the index A is declared twice");
-    CHECK(refusal("a\xFF btree (x)") == "the indexes are no UTF-8");
-    CHECK(refusal("a property (x)").contains("needs a label"));
-    CHECK(refusal("a btree User (x)").contains("has a label"));
+        CHECK_MESSAGE(rejection(text).starts_with("index 1 must be"), text);
+    CHECK(rejection("a btree (x)\nA hash (y)") == "the index A is declared twice");
+    CHECK(rejection("a\xFF btree (x)") == "the indexes are not valid UTF-8");
+    CHECK(rejection("a property (x)").contains("needs a label"));
+    CHECK(rejection("a btree User (x)").contains("has a label"));
 }
 
 TEST_CASE("a kind of a later version is read and kept, but cannot be set") {
     CHECK(rewritten("a hnsw (x)") == "a hnsw (x)");
-    CHECK(refusal("a hnsw (x)").contains("is of the kind hnsw"));
+    CHECK(rejection("a hnsw (x)").contains("has unknown kind hnsw"));
 }
 
 }  // namespace

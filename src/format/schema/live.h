@@ -1,5 +1,5 @@
-/// The settings of a topic that the node keeps up to date by a query: a materialized view, or a
-/// continuous query. docs/live.md describes both.
+/// The topic settings of materialized views and continuous queries, which the node maintains
+/// automatically. See docs/live.md.
 #pragma once
 
 #include <string>
@@ -10,47 +10,48 @@ namespace dlog::schema {
 
 /// `[INTO topic] SELECT ... [EMIT ...]`
 inline constexpr std::string_view kLiveQuerySetting = "live.query";
-/// The topics that the query may read, as `inputs_text` writes them.
+/// The topics that the query may read, in the format of `inputs_text`.
 inline constexpr std::string_view kLiveInputsSetting = "live.inputs";
-/// The user whose rights the query has, as `access::caller_text` writes it.
+/// The user whose privileges the query runs with, in the format of `access::caller_text`.
 inline constexpr std::string_view kLiveOwnerSetting = "live.owner";
-/// Why the topic is not kept up to date. It is not set while all is well.
+/// The error that has stopped maintenance of the topic. Unset if there is no error.
 inline constexpr std::string_view kLiveErrorSetting = "live.error";
 
-/// Whether this is one of these settings at its default, as tools write it that copy all settings.
-/// It is not stored, so a topic has `live.query` only if it has a query.
+/// True for a `live.*` setting with the default empty value, as sent by tools that copy all
+/// settings. Such values are not stored, so only a topic with a query has `live.query`.
 constexpr bool is_empty_live_setting(std::string_view name, std::string_view value) {
     return name.starts_with("live.") && value.empty();
 }
 
-/// The header of a refresh's first record: the offset that this record must get. So of two
-/// refreshes that begin at the same state, the log takes one.
+/// A header on the first record of a refresh: the offset at which that record must be appended. If
+/// two refreshes start from the same state, the log therefore accepts only one.
 inline constexpr std::string_view kExpectEndHeader = "dlog-expect-end";
 /// The header of a refresh's last record: how far the inputs were read (`live::Progress`).
 inline constexpr std::string_view kProgressHeader = "dlog-progress";
 
-/// The statement by which a node keeps a view up to date ends with these words.
+/// The suffix of the statement that a node runs to maintain a view.
 inline constexpr std::string_view kKeepingEnding = " CONTINUOUSLY";
 
 /// The consumer group whose offsets show the view's lag.
 [[nodiscard]] inline std::string lag_group_of(std::string_view view) {
     return "dlog-view-" + std::string(view);
 }
-/// The table that names the records that came after their windows were closed.
+/// The table that lists late records, which arrived after their windows closed.
 [[nodiscard]] inline std::string late_topic_of(std::string_view view) {
     return std::string(view) + ".late";
 }
 
 struct LiveInput {
     std::string topic;
-    /// A hash of the SELECT if the topic is a stored view, else empty. Others may replace that
-    /// SELECT, and the new one must not run with the rights of the live query's owner.
+    /// A hash of the SELECT if the topic is a stored view, otherwise empty. Another user may
+    /// replace the SELECT, and the replacement must not run with the privileges of the live query's
+    /// owner.
     std::string view_hash = {};
 
     bool operator==(const LiveInput&) const = default;
 };
 
-/// `orders,big_orders:3f9a`
+/// Formats the inputs as `orders,big_orders:3f9a`.
 [[nodiscard]] std::string inputs_text(const std::vector<LiveInput>& inputs);
 [[nodiscard]] std::vector<LiveInput> parse_inputs(std::string_view text);
 [[nodiscard]] bool has_input(std::string_view text, std::string_view topic);

@@ -4,7 +4,7 @@ namespace dlog::schema {
 
 namespace {
 
-/// PostgreSQL 15, appendix C: the key words that `quote_ident` quotes, between blanks.
+/// The keywords that `quote_ident` quotes (PostgreSQL 15, appendix C), delimited by spaces.
 constexpr std::string_view kReserved =
     " all analyse analyze and any array as asc asymmetric authorization between bigint binary bit"
     " boolean both case cast char character check coalesce collate collation column concurrently "

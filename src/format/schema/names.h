@@ -1,4 +1,4 @@
-/// Names of columns and indexes, as a topic's settings write them.
+/// Quoting of column and index names in topic settings.
 #pragma once
 
 #include <algorithm>
@@ -17,7 +17,7 @@ namespace dlog::schema {
     return is_plain ? std::string(name) : in_quotes(name, '"');
 }
 
-/// Like `quoted_if_needed`, for statements: it also quotes the words that SQL reserves.
+/// Like `quoted_if_needed`, but also quotes reserved keywords, for use in SQL statements.
 [[nodiscard]] std::string quoted_name(std::string_view name);
 
 }  // namespace dlog::schema

@@ -1,7 +1,6 @@
 #include "schema/sequence.h"
 
 #include <utility>
-#include <vector>
 
 #include "schema/names.h"
 #include "schema/sql_parts.h"
@@ -31,7 +30,7 @@ bool read_owner(SqlReader& reader, SequenceOptions& options) {
     return !options.owner_column.empty();
 }
 
-/// Returns nothing if no option stands here, and otherwise whether it is complete.
+/// Returns nothing if no option starts here; otherwise returns whether the option is complete.
 std::optional<bool> read_option(SqlReader& reader, SequenceOptions& options) {
     const auto number = [&](auto& into) {
         const auto value = take_integer(reader);
@@ -61,7 +60,7 @@ std::optional<bool> read_option(SqlReader& reader, SequenceOptions& options) {
     return !options.name.empty();
 }
 
-/// The words are PostgreSQL's.
+/// The error messages are PostgreSQL's.
 std::expected<void, std::string> check(const Sequence& sequence) {
     const auto shown = [](const char* name, std::int64_t value) {
         return std::string(name) + " (" + std::to_string(value) + ")";
@@ -95,14 +94,14 @@ bool read_sequence_options(SqlReader& reader, SequenceOptions& options) {
 std::expected<Sequence, std::string> make_sequence(const SequenceOptions& options,
                                                    const std::optional<Sequence>& before) {
     Sequence made = before.value_or(Sequence());
-    // A bound that is that of the type follows the type.
-    const bool has_type_most = made.most == greatest_of(made.type);
+    // A bound that equals the old type's limit changes to the new type's limit.
+    const bool has_type_max = made.most == greatest_of(made.type);
     const bool has_type_least = made.least == -greatest_of(made.type) - 1;
     made.type = options.type.value_or(made.type);
     made.increment = options.increment.value_or(made.increment);
     const bool is_rising = made.increment > 0;
     const std::int64_t greatest = greatest_of(made.type);
-    if (has_type_most) made.most = greatest;
+    if (has_type_max) made.most = greatest;
     if (has_type_least) made.least = -greatest - 1;
     if (options.most || !before)
         made.most = options.most.value_or(std::nullopt).value_or(is_rising ? greatest : -1);
@@ -124,7 +123,7 @@ std::expected<Sequence, std::string> parse_sequence(std::string_view text) {
     SqlReader reader(text);
     SequenceOptions options;
     if (!read_sequence_options(reader, options) || !reader.is_at_end())
-        return std::unexpected("it is not the options of a sequence, such as START 1 INCREMENT 1");
+        return std::unexpected("expected sequence options, such as START 1 INCREMENT 1");
     return make_sequence(options);
 }
 

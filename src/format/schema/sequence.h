@@ -1,5 +1,5 @@
-/// The setting `sequence`, which makes a topic a sequence of SQL's. It has the options of CREATE
-/// SEQUENCE, such as `AS integer START 1 INCREMENT 1 OWNED BY users.id`.
+/// The `sequence` topic setting, which makes a topic a SQL sequence. It holds CREATE SEQUENCE
+/// options, such as `AS integer START 1 INCREMENT 1 OWNED BY users.id`.
 #pragma once
 
 #include <cstdint>
@@ -29,9 +29,9 @@ struct Sequence {
     bool operator==(const Sequence&) const = default;
 };
 
-/// The options of one statement. Those that it leaves out are not set.
+/// The options of one CREATE or ALTER SEQUENCE statement. Omitted options are unset.
 struct SequenceOptions {
-    /// A bound that is set may be empty: NO MINVALUE.
+    /// Set but empty means NO MINVALUE or NO MAXVALUE.
     using Bound = std::optional<std::optional<std::int64_t>>;
 
     std::optional<std::string> type = {};
@@ -48,10 +48,10 @@ struct SequenceOptions {
     std::string name = {};  ///< SEQUENCE NAME, for an identity column
 };
 
-/// Takes options for as long as there are some. Returns false if one lacks its value.
+/// Parses all consecutive options. Returns false if an option lacks its value.
 [[nodiscard]] bool read_sequence_options(SqlReader& reader, SequenceOptions& options);
-/// Applies the options to `before`, or to PostgreSQL's defaults for a new sequence. The error is a
-/// sentence without a full stop.
+/// Applies the options to `before`, or to PostgreSQL's defaults for a new sequence. The error
+/// message has no final period.
 [[nodiscard]] std::expected<Sequence, std::string> make_sequence(
     const SequenceOptions& options, const std::optional<Sequence>& before = {});
 

@@ -1,8 +1,8 @@
 #include "schema/sql_parts.h"
 
-#include <charconv>
-
 #include "base/ascii.h"
+#include "base/joined.h"
+#include "base/parse_number.h"
 #include "base/sql_literal.h"
 #include "schema/names.h"
 
@@ -54,9 +54,8 @@ std::optional<std::int64_t> take_integer(SqlReader& reader) {
     SqlReader ahead = reader;
     std::string text = !ahead.take_sign('+') && ahead.take_sign('-') ? "-" : "";
     text += ahead.peek().text;
-    std::int64_t number = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-    if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
+    const auto number = parse_as<std::int64_t>(text);
+    if (!number) return std::nullopt;
     ahead.skip();
     reader = ahead;
     return number;
@@ -73,7 +72,7 @@ std::optional<std::string> take_string(SqlReader& reader) {
 std::optional<std::string_view> take_bracketed(SqlReader& reader) {
     SqlReader ahead = reader;
     if (!ahead.take_sign('(')) return std::nullopt;
-    // From token to token: a comment at the end would swallow what is put behind the text.
+    // End at the last token: a trailing comment would swallow any SQL appended to the text.
     const char* const start = ahead.peek().text.data();
     const char* end = start;
     for (int depth = 0; !ahead.is_at_end(); ahead.skip()) {
@@ -105,9 +104,7 @@ std::string_view take_until(SqlReader& reader, bool (*is_last)(const SqlReader&)
 }
 
 std::string identifiers_text(const std::vector<std::string>& names) {
-    std::string text;
-    for (const std::string& name : names) text += (text.empty() ? "" : ", ") + quoted_name(name);
-    return text;
+    return joined(names, ", ", quoted_name);
 }
 
 }  // namespace dlog::schema

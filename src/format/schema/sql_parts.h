@@ -1,5 +1,5 @@
-/// The parts that statements about tables and the settings of topics have in common. Like those of
-/// `SqlReader`, these functions move on only if they find what they are asked for.
+/// Parsing helpers shared by table DDL and topic settings. Like `SqlReader`'s `take` functions,
+/// they consume tokens only on a match.
 #pragma once
 
 #include <cstdint>
@@ -12,26 +12,26 @@
 
 namespace dlog::schema {
 
-/// Takes a name as PostgreSQL means it: in small letters, unless it has quotes.
+/// Parses an identifier, which is lowercased unless it is quoted, as in PostgreSQL.
 [[nodiscard]] std::optional<std::string> take_identifier(SqlReader& reader);
-/// Like `take_identifier`, and passes over `public.` or `dlog.public.` before the name.
+/// Like `take_identifier`, but skips a `public.` or `dlog.public.` qualifier.
 [[nodiscard]] std::optional<std::string> take_relation(SqlReader& reader);
-/// Takes `(a, b)`.
+/// Parses an identifier list such as `(a, b)`.
 [[nodiscard]] std::optional<std::vector<std::string>> take_identifiers(SqlReader& reader);
-/// Takes a number that may have a sign.
+/// Parses an optionally signed integer.
 [[nodiscard]] std::optional<std::int64_t> take_integer(SqlReader& reader);
-/// Takes a string, and returns it without quotes and escapes.
+/// Parses a string literal and returns its decoded value.
 [[nodiscard]] std::optional<std::string> take_string(SqlReader& reader);
-/// Takes a pair of round brackets, and returns the text between them.
+/// Parses balanced parentheses and returns the text between them.
 [[nodiscard]] std::optional<std::string_view> take_bracketed(SqlReader& reader);
 
-/// Takes tokens up to one outside of brackets for which `is_last` is true, or a comma, a semicolon
-/// or a closing bracket. The first token is not shown to `is_last`. Returns their text, which is
-/// empty if there are none or a bracket stays open.
+/// Consumes tokens until, outside of brackets, it reaches a comma, a semicolon, a closing bracket
+/// or a token for which `is_last` is true. `is_last` is not called for the first token. Returns the
+/// consumed text, which is empty if there is none or a bracket is unclosed.
 [[nodiscard]] std::string_view take_until(SqlReader& reader,
                                           bool (*is_last)(const SqlReader&) = nullptr);
 
-/// `a, "B"`
+/// Formats an identifier list such as `a, "B"`.
 [[nodiscard]] std::string identifiers_text(const std::vector<std::string>& names);
 
 }  // namespace dlog::schema

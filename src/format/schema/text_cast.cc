@@ -9,6 +9,7 @@
 
 #include "base/ascii.h"
 #include "base/assert.h"
+#include "base/hex.h"
 
 namespace dlog::schema {
 
@@ -29,11 +30,11 @@ bool is_blank(std::string_view text) {
 
 struct Number {
     bool is_negative = false;
-    std::string digits;      ///< before the point, then behind it, without leading zeros
+    std::string digits;      ///< all digits, without the point and leading zeros
     std::int64_t point = 0;  ///< The number is 0.digits * 10^point.
 };
 
-/// Takes digits off the front of `text`, which may have one `_` between two. False after another.
+/// Consumes digits, allowing a single `_` between two digits. Returns false for any other `_`.
 bool take_digits(std::string_view& text, std::string& digits) {
     while (!text.empty() && is_digit(text.front())) {
         digits += text.front();
@@ -51,9 +52,9 @@ bool take_sign(std::string_view& text) {
     return is_negative;
 }
 
-/// `-12`, `3.` with spaces behind it, or nothing but these.
+/// Parses an exponent such as `-12` or `3.` with optional trailing spaces, or only spaces.
 std::optional<std::int64_t> parse_exponent(std::string_view text) {
-    constexpr std::int64_t kMost = INT16_MAX;
+    constexpr std::int64_t kMax = INT16_MAX;
     const bool is_negative = take_sign(text);
     if (text.empty()) return std::nullopt;
     std::string digits;
@@ -63,7 +64,7 @@ std::optional<std::int64_t> parse_exponent(std::string_view text) {
     std::int64_t exponent = 0;
     for (const char digit : digits) {
         exponent = exponent * 10 + (digit - '0');
-        if (exponent > kMost) return std::nullopt;
+        if (exponent > kMax) return std::nullopt;
     }
     return is_negative ? -exponent : exponent;
 }
@@ -99,14 +100,15 @@ std::optional<Number> parse_number(std::string_view text) {
     return number;
 }
 
-/// The number times 10^scale, rounded half away from zero; nothing from 10^38 on.
+/// Returns the number times 10^scale, rounded half away from zero, or nothing if that is 10^38 or
+/// more.
 std::optional<Wide> rounded(const Number& number, int scale) {
-    constexpr std::int64_t kDigitsMost = 38;
+    constexpr std::int64_t kDigitsMax = 38;
     if (number.digits.empty()) return Wide{0};
-    // With leading zeros, `point` would not say how long the number is.
+    // Leading zeros would make `point` overstate the magnitude.
     DLOG_ASSERT(number.digits.front() != '0', number.digits);
     const std::int64_t point = number.point + scale;
-    if (point > kDigitsMost) return std::nullopt;
+    if (point > kDigitsMax) return std::nullopt;
     Wide value = 0;
     for (std::int64_t i = 0; i < point; ++i) {
         const auto at = static_cast<std::size_t>(i);
@@ -118,19 +120,20 @@ std::optional<Wide> rounded(const Number& number, int scale) {
     return value;
 }
 
-/// Whether the number has digits other than 0 that stand more than `scale` places behind the point.
+/// Returns true if the number has a nonzero digit beyond `scale` decimal places.
 bool has_more_decimals(const Number& number, int scale) {
     const auto end = static_cast<std::size_t>(std::max<std::int64_t>(number.point + scale, 0));
     return number.digits.find_first_not_of('0', end) != std::string::npos;
 }
 
-/// Whether the text is a number with a point or an exponent.
+/// Returns true if the text is a number with a decimal point or an exponent.
 bool has_fraction(std::string_view text) {
     return text.find_first_of(".eE") != std::string_view::npos &&
            text.find_first_not_of("0123456789+-.eE \t\n\v\f\r") == std::string_view::npos;
 }
 
-/// `0x1F` or `0b101`: the digits behind the prefix, of which each has `bits`.
+/// Checks that a `0x1F` or `0b101` literal is valid and in range. Returns nothing without such a
+/// prefix.
 std::optional<bool> is_in_base_two(std::string_view text, std::uint64_t greatest) {
     if (text.size() < 3 || text[0] != '0') return std::nullopt;
     const char base = lower_ascii(text[1]);
@@ -143,11 +146,7 @@ std::optional<bool> is_in_base_two(std::string_view text, std::uint64_t greatest
             may_separate = false;
             continue;
         }
-        const char lower = lower_ascii(c);
-        const unsigned digit = is_digit(c) ? static_cast<unsigned>(c - '0')
-                               : lower >= 'a' && lower <= 'f'
-                                   ? static_cast<unsigned>(lower - 'a' + 10)
-                                   : 16;
+        const auto digit = static_cast<unsigned>(hex_value(c));  // -1 exceeds every base
         if (digit >= 1U << bits) return false;
         value = value << bits | digit;
         if (value > greatest) return false;
@@ -169,14 +168,14 @@ bool is_integer(std::string_view text, std::int64_t least, std::uint64_t greates
     if (const auto fits = is_in_base_two(text, greatest)) return *fits;
     if (has_fraction(text)) return false;
     if (least == 0 && text.starts_with('-')) {
-        // Without a sign there is -0.
+        // Unsigned types accept -0.
         return text.size() > 1 && text.find_first_not_of('0', 1) == std::string_view::npos;
     }
     const auto number = parse_number(text);
     if (!number) return false;
     const auto value = rounded(*number, 0);
     if (!value) return false;
-    // A type has no negative numbers, or one more than positive ones.
+    // A type is either unsigned or two's complement.
     DLOG_ASSERT(least == 0 || static_cast<std::uint64_t>(-(least + 1)) == greatest, least,
                 greatest);
     return *value <= (number->is_negative ? Wide{greatest} + 1 : Wide{greatest});
@@ -210,7 +209,7 @@ bool is_decimal(std::string_view text, int width, int scale) {
 bool is_float(std::string_view text) {
     text = skip_spaces(text);
     while (!text.empty() && is_space(text.back())) text.remove_suffix(1);
-    // There is +-1.
+    // DuckDB accepts "+-1".
     if (text.starts_with('+')) text.remove_prefix(1);
     if (text.starts_with('-')) text.remove_prefix(1);
     for (const std::string_view word : {"inf", "infinity", "nan"}) {
@@ -256,7 +255,7 @@ bool is_in_calendar(const Date& date) {
     return date.day >= 1 && date.day <= days && date >= kFirstDate && date <= kLastDate;
 }
 
-/// Takes one or two digits off the front of `text`; -1 if there is none.
+/// Consumes one or two digits. Returns -1 if there is no digit.
 std::int64_t take_pair(std::string_view& text) {
     std::int64_t number = -1;
     for (int i = 0; i < 2 && !text.empty() && is_digit(text.front()); ++i) {
@@ -266,7 +265,7 @@ std::int64_t take_pair(std::string_view& text) {
     return number;
 }
 
-/// `infinity` and `epoch`, with spaces behind them.
+/// Matches `infinity` and `epoch`, with optional trailing whitespace.
 bool is_special_date(std::string_view text) {
     if (equal_ignoring_case(text, "inf")) return true;
     for (const std::string_view word : {"infinity", "epoch"}) {
@@ -277,7 +276,7 @@ bool is_special_date(std::string_view text) {
     return false;
 }
 
-/// Takes ` (BC)` off the front of `text`.
+/// Consumes ` (BC)`.
 bool take_before_christ(std::string_view& text) {
     if (text.empty() || !is_space(text.front()) ||
         !equal_ignoring_case(text.substr(1, 4), "(bc)")) {
@@ -287,14 +286,14 @@ bool take_before_christ(std::string_view& text) {
     return true;
 }
 
-/// Takes `2024-01-05` off the front of `text`, which begins with a digit.
+/// Consumes a date such as `2024-01-05`. `text` must start with a digit.
 std::optional<Date> take_date(std::string_view& text, bool is_negative) {
-    constexpr std::int64_t kYearMost = 100'000'000;
+    constexpr std::int64_t kYearMax = 100'000'000;
     DLOG_ASSERT(!text.empty() && is_digit(text.front()), text);
     if (text.find_first_not_of("0123456789") < 4) return std::nullopt;
     Date date;
     while (!text.empty() && is_digit(text.front())) {
-        if (date.year >= kYearMost) return std::nullopt;
+        if (date.year >= kYearMax) return std::nullopt;
         date.year = date.year * 10 + (text.front() - '0');
         text.remove_prefix(1);
     }
@@ -316,7 +315,7 @@ std::optional<Date> take_date(std::string_view& text, bool is_negative) {
     return is_in_calendar(date) ? std::optional(date) : std::nullopt;
 }
 
-/// Takes `10:11:12.5` off the front of `text`. Seconds, and minutes, may be missing at its end.
+/// Consumes a time such as `10:11:12.5`. Seconds and minutes may be omitted at the end of `text`.
 bool take_time(std::string_view& text) {
     text = skip_spaces(text);
     std::int64_t hour = -1;
@@ -325,7 +324,7 @@ bool take_time(std::string_view& text) {
         text.remove_prefix(1);
     }
     if (hour < 0 || hour > 24 || !text.starts_with(':')) return false;
-    std::int64_t rest = 0;  // behind the hour
+    std::int64_t rest = 0;  // the sum of minutes and seconds
     for (int part = 0; part < 2; ++part) {
         if (!text.starts_with(':')) return part == 1 && text.empty();
         text.remove_prefix(1);
@@ -338,14 +337,14 @@ bool take_time(std::string_view& text) {
     if (!text.starts_with('.')) return true;
     text.remove_prefix(1);
     for (int i = 0; !text.empty() && is_digit(text.front()); ++i) {
-        // Digits below a microsecond are cut off.
+        // Digits beyond microseconds are truncated.
         if (hour == 24 && i < 6 && text.front() != '0') return false;
         text.remove_prefix(1);
     }
     return true;
 }
 
-/// Takes `+02`, `+02:30`, `+02:30:15` or `+0230` off the front of `text`.
+/// Consumes a UTC offset: `+02`, `+02:30`, `+02:30:15` or `+0230`.
 bool take_offset(std::string_view& text) {
     const auto has_pair = [&text](std::size_t at) {
         return text.size() >= at + 2 && is_digit(text[at]) && is_digit(text[at + 1]);
@@ -358,12 +357,12 @@ bool take_offset(std::string_view& text) {
     }
     if (!text.starts_with(':') || !has_pair(1)) return true;
     text.remove_prefix(3);
-    // Seconds may be missing behind their colon.
+    // The seconds may be missing after the colon.
     if (text.starts_with(':')) text.remove_prefix(has_pair(1) ? 3 : 1);
     return true;
 }
 
-/// Whether the text may stand behind a time: a zone, then spaces.
+/// Returns true if the text is a valid suffix of a time: an optional zone, then whitespace.
 bool is_zone(std::string_view text) {
     if (text.starts_with('Z')) return is_blank(text.substr(1));
     if (take_offset(text) || is_blank(text)) return is_blank(text);
@@ -375,7 +374,7 @@ bool has_only_zeros(std::string_view text) {
     return text.find_first_of("123456789") == std::string_view::npos;
 }
 
-/// Whether the text may stand behind a date.
+/// Returns true if the text is a valid time part after a date.
 bool is_time_of_date(std::string_view text, bool has_zone) {
     if (text.starts_with('T')) text.remove_prefix(1);
     return is_time(text, has_zone);
@@ -414,11 +413,8 @@ bool is_uuid(std::string_view text) {
         if (!text.ends_with('}')) return false;
         text = text.substr(1, text.size() - 2);
     }
-    const auto is_hex = [](char c) {
-        return is_digit(c) || (lower_ascii(c) >= 'a' && lower_ascii(c) <= 'f');
-    };
-    return std::ranges::count_if(text, is_hex) == kDigits &&
-           std::ranges::all_of(text, [&](char c) { return c == '-' || is_hex(c); });
+    return std::ranges::count_if(text, is_hex_digit) == kDigits &&
+           std::ranges::all_of(text, [&](char c) { return c == '-' || is_hex_digit(c); });
 }
 
 }  // namespace dlog::schema

@@ -27,7 +27,7 @@ bool is_in_range(std::int64_t number, const ColumnType& type) {
            (number < 0 || static_cast<std::uint64_t>(number) <= type.greatest);
 }
 
-/// Whether the number is neither too large nor too small for the type.
+/// Returns true if the number neither overflows nor underflows the type.
 template <class T>
 bool has_room(std::string_view number) {
     T value = 0;
@@ -51,7 +51,7 @@ bool fits_real(std::string_view number, const ColumnType& type) {
     }
 }
 
-/// `number` is the text of a whole number.
+/// `number` is an integer in text form.
 bool fits_whole(std::string_view number, bool is_in_type_range, const ColumnType& type) {
     switch (type.kind) {
         case TypeKind::kInteger:
@@ -77,22 +77,21 @@ std::string shown_text(std::string_view text) {
 
 }  // namespace
 
-/// Takes the events of nlohmann's reader (its interface json_sax). The columns are the members of
-/// the outermost object, of which the first one counts if a name repeats, as in SQL; or the
-/// elements of a list.
+/// A SAX handler for nlohmann's parser (json_sax). Columns are the elements of an array or the
+/// members of the top-level object. If a member name repeats, the first one is used, as in SQL.
 class ValueRules::Reader {
   public:
     Reader(const std::vector<TypedColumn>& columns, bool is_list)
         : columns_(columns), is_list_(is_list), was_met_(columns.size()) {}
 
     [[nodiscard]] std::optional<std::string> misfit() const {
-        // The library ends every object and list that it begins, unless it reports an error.
+        // The parser closes every object and array that it opens, unless it reports an error.
         DLOG_ASSERT(depth_ == 0 || !error_.empty(), depth_);
         if (is_list_ && (!error_.empty() || !is_well_ || next_ != columns_.size())) {
-            return "the key is no JSON array of " + std::to_string(columns_.size());
+            return "the key is not a JSON array of length " + std::to_string(columns_.size());
         }
-        if (!error_.empty()) return "the value is no JSON: " + error_;
-        if (!is_well_) return "the value is no JSON object";
+        if (!error_.empty()) return "the value is not valid JSON: " + error_;
+        if (!is_well_) return "the value is not a JSON object";
         if (!misfit_.empty()) return misfit_;
         for (std::size_t i = 0; i < columns_.size(); ++i) {
             if (columns_[i].is_required && !was_met_[i])
@@ -101,7 +100,8 @@ class ValueRules::Reader {
         return std::nullopt;
     }
 
-    /// The list as SQL would write it; another text if it would not write one of the elements so.
+    /// The array in SQL's canonical form. Non-canonical elements are omitted, so it then differs
+    /// from the input.
     [[nodiscard]] std::string written() const { return written_ + ']'; }
 
     // NOLINTBEGIN(readability-identifier-naming): the library's names
@@ -181,12 +181,12 @@ class ValueRules::Reader {
         return columns_[column_];
     }
 
-    /// Of several misfits the one of the first column is told.
+    /// If several columns are invalid, only the first in column order is reported.
     void judge(bool fits, std::string_view shown, const char* constraint = "") {
         if (fits || column_ >= misfit_at_) return;
         misfit_at_ = column_;
-        misfit_ = column().name + ": " + std::string(shown.substr(0, 2 * kShownBytes)) + " is no " +
-                  column().type.name + constraint;
+        misfit_ = column().name + ": " + std::string(shown.substr(0, 2 * kShownBytes)) +
+                  " is not a valid " + column().type.name + constraint;
     }
     void write(std::string_view element) {
         if (!is_list_ || !has_column() || !is_written(element, column().type)) return;
@@ -216,12 +216,12 @@ class ValueRules::Reader {
 
     const std::vector<TypedColumn>& columns_;
     const bool is_list_;
-    std::size_t next_ = 0;  ///< element of the list
+    std::size_t next_ = 0;  ///< the index of the next array element
     std::vector<bool> was_met_;
     std::size_t depth_ = 0;
     std::size_t column_ = kNone;  ///< the column of the next value
-    bool is_well_ = false;        ///< The whole is an object, or a list where that is wanted.
-    std::string written_;         ///< the list without its last bracket
+    bool is_well_ = false;        ///< The top-level value is the expected object or array.
+    std::string written_;         ///< the array without its closing bracket
     std::string error_;
     std::string misfit_;
     std::size_t misfit_at_ = kNone;
@@ -240,7 +240,8 @@ std::expected<ValueRules, std::string> ValueRules::of(const std::vector<Column>&
                                   .is_required = column.is_required && !column.is_key});
         if (!column.is_key) continue;
         rules.key_.push_back(rules.columns_.back());
-        // Only in a key does `char(n)` differ from the other texts.
+        // Column types treat `char(n)` like other string types, but record keys must handle it
+        // separately.
         const std::string declared = lower_ascii(column.type);
         if (declared.starts_with("char") || declared.starts_with("bpchar"))
             rules.key_.back().type.name = "CHAR";
@@ -248,10 +249,11 @@ std::expected<ValueRules, std::string> ValueRules::of(const std::vector<Column>&
     return rules;
 }
 
-std::optional<std::string> ValueRules::find_misfit(std::string_view value) const {
-    // The library passes over a mark of the byte order, and ends at a zero.
+std::optional<std::string> ValueRules::find_value_error(std::string_view value) const {
+    // The JSON library would skip a byte order mark and stop at a zero byte.
     if (value.starts_with("\xEF\xBB\xBF") || value.contains('\0')) {
-        return "the value is no JSON: byte " + std::to_string(value.find('\0') + 1) +
+        return "the value is not valid JSON: byte " +
+               std::to_string(value.starts_with("\xEF\xBB\xBF") ? 1 : value.find('\0') + 1) +
                " is not expected";
     }
     Reader reader(columns_, false);
@@ -259,20 +261,20 @@ std::optional<std::string> ValueRules::find_misfit(std::string_view value) const
     return reader.misfit();
 }
 
-std::optional<std::string> ValueRules::find_key_misfit(std::string_view key) const {
+std::optional<std::string> ValueRules::find_key_error(std::string_view key) const {
     if (key_.empty()) return std::nullopt;
-    if (!is_utf8(key)) return "the key is no UTF-8";
+    if (!is_utf8(key)) return "the key is not valid UTF-8";
     if (key_.size() == 1) {
         const TypedColumn& column = key_.front();
         const bool fits = fits_text(key, column.type);
         if (fits && is_written(key, column.type)) return std::nullopt;
-        return column.name + ": the key " + shown_text(key) + " is no " + column.type.name +
-               (fits ? " as SQL writes it" : "");
+        return column.name + ": the key " + shown_text(key) + " is not a valid " +
+               column.type.name + (fits ? " in canonical form" : "");
     }
     Reader reader(key_, true);
     (void)nlohmann::json::sax_parse(key.begin(), key.end(), &reader);
     auto misfit = reader.misfit();
-    if (!misfit && reader.written() != key) misfit = "the key is no JSON array as SQL writes it";
+    if (!misfit && reader.written() != key) misfit = "the key is not a canonical JSON array";
     return misfit;
 }
 

@@ -1,5 +1,5 @@
-/// Judges the values of records by the columns of their topic, as SQL reads them: what SQL would
-/// tell in `_error` is refused, and so is NULL in a NOT NULL column.
+/// Validates record values against their topic's columns. It rejects every value for which SQL
+/// would report an `_error`, and NULL in a NOT NULL column.
 #pragma once
 
 #include <expected>
@@ -15,24 +15,24 @@ namespace dlog::schema {
 
 class ValueRules {
   public:
-    /// The error is a sentence without a full stop that names the column whose type cannot be
-    /// checked.
+    /// Fails if a column's type cannot be validated. The message names the column and has no final
+    /// period.
     [[nodiscard]] static std::expected<ValueRules, std::string> of(
         const std::vector<Column>& columns);
 
-    /// Why the value does not fit; nothing if it does. Members that are no columns are let be, and
-    /// so are columns that are absent or null, unless they are NOT NULL.
-    [[nodiscard]] std::optional<std::string> find_misfit(std::string_view value) const;
-    /// Why the record's key does not fit the columns of the PRIMARY KEY; nothing if it does, or if
-    /// there is none. The key of one column is its text, that of several a JSON array, just as SQL
-    /// writes them: otherwise several keys would name one row.
-    [[nodiscard]] std::optional<std::string> find_key_misfit(std::string_view key) const;
+    /// Returns the reason why the value is invalid, or nothing if it is valid. Ignores unknown JSON
+    /// members, and absent or null columns unless they are NOT NULL.
+    [[nodiscard]] std::optional<std::string> find_value_error(std::string_view value) const;
+    /// Returns the reason why the record key is invalid for the PRIMARY KEY, or nothing if it is
+    /// valid or there is no primary key. A single-column key is plain text and a composite key is a
+    /// JSON array. Both must be in SQL's canonical form, or several keys could identify one row.
+    [[nodiscard]] std::optional<std::string> find_key_error(std::string_view key) const;
 
   private:
     struct TypedColumn {
         std::string name;
         ColumnType type;
-        /// NOT NULL, and read from the value.
+        /// True for a NOT NULL column that is stored in the record value.
         bool is_required = false;
     };
     class Reader;

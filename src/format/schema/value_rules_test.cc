@@ -8,14 +8,14 @@
 namespace dlog::schema {
 namespace {
 
-/// Why the value does not fit; empty if it does.
+/// Returns the validation error, or an empty string if the value is valid.
 std::string misfit(std::string_view value) {
     static const ValueRules rules =
         ValueRules::of(parse_columns("id BIGINT DEFAULT 0, price DECIMAL(6,2), sold BOOLEAN, "
                                      "name VARCHAR, day DATE")
                            .value())
             .value();
-    return rules.find_misfit(value).value_or("");
+    return rules.find_value_error(value).value_or("");
 }
 
 TEST_CASE("a value fits if each column is absent, null or of its type") {
@@ -30,14 +30,14 @@ TEST_CASE("a value fits if each column is absent, null or of its type") {
 }
 
 TEST_CASE("the first column that does not fit is told, with its value and type") {
-    CHECK(misfit(R"({"id":"seven"})") == "id: \"seven\" is no BIGINT");
-    CHECK(misfit(R"({"day":"x","id":7.5})") == "id: 7.5 is no BIGINT");
-    CHECK(misfit(R"({"id":1e30})") == "id: 1e30 is no BIGINT");
-    CHECK(misfit(R"({"price":99999})") == "price: 99999 is no DECIMAL(6,2)");
-    CHECK(misfit(R"({"sold":2})") == "sold: 2 is no BOOLEAN");
-    CHECK(misfit(R"({"id":[1]})") == "id: a list is no BIGINT");
-    CHECK(misfit(R"({"id":{"id":1}})") == "id: an object is no BIGINT");
-    CHECK(misfit(R"({"id":"x","id":7})") == "id: \"x\" is no BIGINT");
+    CHECK(misfit(R"({"id":"seven"})") == "id: \"seven\" is not a valid BIGINT");
+    CHECK(misfit(R"({"day":"x","id":7.5})") == "id: 7.5 is not a valid BIGINT");
+    CHECK(misfit(R"({"id":1e30})") == "id: 1e30 is not a valid BIGINT");
+    CHECK(misfit(R"({"price":99999})") == "price: 99999 is not a valid DECIMAL(6,2)");
+    CHECK(misfit(R"({"sold":2})") == "sold: 2 is not a valid BOOLEAN");
+    CHECK(misfit(R"({"id":[1]})") == "id: a list is not a valid BIGINT");
+    CHECK(misfit(R"({"id":{"id":1}})") == "id: an object is not a valid BIGINT");
+    CHECK(misfit(R"({"id":"x","id":7})") == "id: \"x\" is not a valid BIGINT");
     CHECK(misfit("{\"id\":\"" + std::string(5000, 'x') + "\"}").size() < 300);
 }
 
@@ -45,58 +45,61 @@ TEST_CASE("a NOT NULL column needs a member, unless the key has its value") {
     const auto columns = parse_columns(
         "id INT NOT NULL, n INT DEFAULT 1 NOT NULL, j JSON NOT NULL, PRIMARY KEY (id)");
     const ValueRules rules = ValueRules::of(columns.value()).value();
-    CHECK(rules.find_misfit(R"({"n":1,"j":null})").value_or("") == "");
-    CHECK(rules.find_misfit(R"({"n":null,"j":1})").value_or("") ==
-          "n: null is no INTEGER NOT NULL");
-    CHECK(rules.find_misfit(R"({"j":{"n":1}})").value_or("").starts_with("n: the column is NOT"));
+    CHECK(rules.find_value_error(R"({"n":1,"j":null})").value_or("") == "");
+    CHECK(rules.find_value_error(R"({"n":null,"j":1})").value_or("") ==
+          "n: null is not a valid INTEGER NOT NULL");
+    CHECK(rules.find_value_error(R"({"j":{"n":1}})")
+              .value_or("")
+              .starts_with("n: the column is NOT"));
 }
 
-TEST_CASE("what is no JSON object does not fit") {
+TEST_CASE("a value that is not a JSON object is rejected") {
     for (const char* const value : {"", "{", "{} {}", "{\"id\":01}", "{\"id\":1e999}",
                                     "{\"name\":\"\xff\"}", "\xEF\xBB\xBF{}", "{'id':1}"}) {
         CAPTURE(value);
-        CHECK(misfit(value).starts_with("the value is no JSON: "));
+        CHECK(misfit(value).starts_with("the value is not valid JSON: "));
     }
-    CHECK(misfit(std::string_view("{}\0", 3)).starts_with("the value is no JSON: "));
+    CHECK(misfit(std::string_view("{}\0", 3)).starts_with("the value is not valid JSON: "));
     for (const char* const value : {"[]", "1", "null", "\"x\""}) {
-        CHECK(misfit(value) == "the value is no JSON object");
+        CHECK(misfit(value) == "the value is not a JSON object");
     }
-    // Deep nesting costs no stack.
-    CHECK(misfit(std::string(1'000'000, '[')).starts_with("the value is no JSON: "));
+    // Deep nesting must not overflow the stack.
+    CHECK(misfit(std::string(1'000'000, '[')).starts_with("the value is not valid JSON: "));
 }
 
 TEST_CASE("the records' keys are checked by the columns of a PRIMARY KEY") {
     const auto judge = [](std::string_view columns, std::string_view key) {
         const ValueRules rules = ValueRules::of(parse_columns(columns).value()).value();
-        return rules.find_key_misfit(key).value_or("");
+        return rules.find_key_error(key).value_or("");
     };
     CHECK(judge("id BIGINT, name VARCHAR", "x") == "");
     CHECK(judge("id BIGINT PRIMARY KEY, name VARCHAR", "7") == "");
-    CHECK(judge("id BIGINT PRIMARY KEY", "x") == "id: the key \"x\" is no BIGINT");
+    CHECK(judge("id BIGINT PRIMARY KEY", "x") == "id: the key \"x\" is not a valid BIGINT");
     for (const char* const key : {"01", "+1", " 1", "-0"}) {
         CAPTURE(key);
-        CHECK(judge("id BIGINT PRIMARY KEY", key).ends_with("\" is no BIGINT as SQL writes it"));
+        CHECK(judge("id BIGINT PRIMARY KEY", key)
+                  .ends_with("\" is not a valid BIGINT in canonical form"));
     }
-    CHECK(judge("id BIGINT PRIMARY KEY", "1.0") == "id: the key \"1.0\" is no BIGINT");
-    CHECK(judge("id VARCHAR PRIMARY KEY", "\xFF") == "the key is no UTF-8");
+    CHECK(judge("id BIGINT PRIMARY KEY", "1.0") == "id: the key \"1.0\" is not a valid BIGINT");
+    CHECK(judge("id VARCHAR PRIMARY KEY", "\xFF") == "the key is not valid UTF-8");
     CHECK(judge("id DECIMAL(3,3) PRIMARY KEY", "-.500") == "");
     CHECK(judge("id DECIMAL(3,3) PRIMARY KEY", "-0.500") != "");
     CHECK(judge("a DECIMAL(3,3), b INTEGER, PRIMARY KEY (a, b)", "[\".500\",1]") == "");
     CHECK(judge("id CHAR(2) PRIMARY KEY", "a") == "");
     CHECK(judge("id CHAR(2) PRIMARY KEY", "a ") ==
-          "id: the key \"a \" is no CHAR as SQL writes it");
+          "id: the key \"a \" is not a valid CHAR in canonical form");
     CHECK(judge("id VARCHAR(2) PRIMARY KEY", "a ") == "");
     CHECK(judge("a bpchar, b INTEGER, PRIMARY KEY (a, b)", "[\"a \",1]") != "");
     constexpr std::string_view kTwo = "a BIGINT, b VARCHAR, c DATE, PRIMARY KEY (a, b)";
     CHECK(judge(kTwo, "[7,\"x\"]") == "");
     for (const char* const key : {"[7, \"x\"]", "[\"7\",\"x\"]", "[7,8]", "[7,null]", "[7,[]]"}) {
         CAPTURE(key);
-        CHECK(judge(kTwo, key) == "the key is no JSON array as SQL writes it");
+        CHECK(judge(kTwo, key) == "the key is not a canonical JSON array");
     }
-    CHECK(judge(kTwo, "[\"x\",7]") == "a: \"x\" is no BIGINT");
+    CHECK(judge(kTwo, "[\"x\",7]") == "a: \"x\" is not a valid BIGINT");
     for (const char* const key : {"7", "[7]", "[7,\"x\",1]", "{\"a\":7}", "[[7],", "x"}) {
         CAPTURE(key);
-        CHECK(judge(kTwo, key) == "the key is no JSON array of 2");
+        CHECK(judge(kTwo, key) == "the key is not a JSON array of length 2");
     }
 }
 

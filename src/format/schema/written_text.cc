@@ -5,10 +5,10 @@
 #include <charconv>
 #include <cstddef>
 #include <nlohmann/json.hpp>
-#include <system_error>
 
+#include "base/ascii.h"
+#include "base/parse_number.h"
 #include "base/text.h"
-#include "schema/text_cast.h"
 
 namespace dlog::schema {
 
@@ -24,7 +24,7 @@ bool take(std::string_view& text, std::string_view part) {
     return true;
 }
 
-/// `12`, `0`, but neither `012` nor nothing.
+/// Accepts `12` and `0`, but not `012` or an empty string.
 bool is_whole(std::string_view text) {
     return !text.empty() && are_digits(text) && (text.size() == 1 || text.front() != '0');
 }
@@ -39,14 +39,13 @@ bool is_written_number(std::string_view text, std::size_t scale, bool has_whole)
            are_digits(text.substr(point + 1));
 }
 
-/// The fewest digits that make the number: `0.1`, `100.0`, `1e+16`.
+/// Accepts only the shortest round-trip form: `0.1`, `100.0`, `1e+16`.
 template <class T>
 bool is_written_float(std::string_view text) {
-    constexpr int kFixedLeast = -4;
-    constexpr int kFixedMost = 15;
+    constexpr int kFixedMin = -4;
+    constexpr int kFixedMax = 15;
     T number = 0;
-    const auto [behind, failed] = std::from_chars(text.data(), text.data() + text.size(), number);
-    if (failed != std::errc() || behind != text.data() + text.size()) return false;
+    if (!parse_into(text, number)) return false;
     std::array<char, 32> buffer{};
     const auto end = std::to_chars(buffer.data(), buffer.data() + buffer.size(), number,
                                    std::chars_format::scientific)
@@ -57,7 +56,7 @@ bool is_written_float(std::string_view text) {
     int exponent = 0;
     const char* const sign = shortest.data() + e + 1;
     std::from_chars(sign + (*sign == '+' ? 1 : 0), end, exponent);
-    if (exponent < kFixedLeast || exponent > kFixedMost) return text == shortest;
+    if (exponent < kFixedMin || exponent > kFixedMax) return text == shortest;
 
     std::string written = take(shortest, "-") ? "-" : "";
     std::string digits(1, shortest.front());
@@ -72,7 +71,7 @@ bool is_written_float(std::string_view text) {
     return text == written;
 }
 
-/// Takes `2024-01-05` or `0044-03-15 (BC)` off the front of `text`.
+/// Consumes a date such as `2024-01-05` or `0044-03-15 (BC)`.
 bool skip_written_date(std::string_view& text) {
     constexpr std::size_t kYearDigits = 4;
     const std::size_t year = std::min(text.find('-'), text.size());
@@ -92,10 +91,10 @@ bool skip_written_date(std::string_view& text) {
     return true;
 }
 
-/// ` 10:11:12` or ` 10:11:12.5`
+/// Accepts ` 10:11:12` or ` 10:11:12.5`.
 bool is_written_time(std::string_view text) {
     constexpr std::size_t kSeconds = std::string_view(" 10:11:12").size();
-    constexpr std::size_t kDecimalsMost = 6;
+    constexpr std::size_t kDecimalsMax = 6;
     if (text.size() < kSeconds || text[0] != ' ' || text[3] != ':' || text[6] != ':') return false;
     // 24:00 is written as the next day.
     if (text.substr(1, 2) == "24") return false;
@@ -104,7 +103,7 @@ bool is_written_time(std::string_view text) {
     }
     text.remove_prefix(kSeconds);
     if (text.empty()) return true;
-    return take(text, ".") && !text.empty() && text.size() <= kDecimalsMost && are_digits(text) &&
+    return take(text, ".") && !text.empty() && text.size() <= kDecimalsMax && are_digits(text) &&
            text.back() != '0';
 }
 
@@ -126,7 +125,7 @@ bool is_written_uuid(std::string_view text) {
     return true;
 }
 
-/// The library passes over a mark of the byte order, and ends at a zero.
+/// The JSON library would skip a byte order mark and stop at a zero byte.
 bool is_json(std::string_view text) {
     return !text.starts_with("\xEF\xBB\xBF") && !text.contains('\0') &&
            nlohmann::json::accept(text.begin(), text.end());

@@ -1,4 +1,4 @@
-/// How DuckDB (version 1.5) writes values as text. For this room alone.
+/// Recognizes the canonical text form in which DuckDB 1.5 prints values. Internal to this module.
 #pragma once
 
 #include <string_view>
@@ -7,8 +7,8 @@
 
 namespace dlog::schema {
 
-/// Whether the text is the one that DuckDB writes for the value that it reads from it: `1` is, `01`
-/// and `1.0` are not. The text fits the type.
+/// Returns true if `text` is DuckDB's canonical form of its value: `1` is, but `01` and `1.0` are
+/// not. `text` must already be valid for the type.
 [[nodiscard]] bool is_written(std::string_view text, const ColumnType& type);
 
 }  // namespace dlog::schema

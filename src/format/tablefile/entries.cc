@@ -6,7 +6,7 @@
 #include "base/result.h"
 #include "codec/crc32c.h"
 #include "codec/varint.h"
-#include "tablefile/words.h"
+#include "tablefile/atomic_words.h"
 
 namespace dlog::tablefile {
 
@@ -19,7 +19,7 @@ Result<Row> read_entry(ByteView entry) {
     const std::uint8_t* at = codec::read_unsigned_varint(entry.data(), end, key_size);
     if (at != nullptr) at = codec::read_unsigned_varint(at, end, value_size);
     if (at == nullptr || std::int64_t{key_size} + value_size > end - at) {
-        return unexpected(Error::kDamaged);
+        return unexpected(Error::kCorrupt);
     }
     return Row{.key = as_text({at, key_size}), .value = as_text({at + key_size, value_size})};
 }
@@ -39,11 +39,11 @@ Entries::Entries(ByteView file, const Header& header)
 
 Result<Entries> Entries::open(ByteView file, const Header& header) {
     Entries entries(file, header);
-    if (!entries.checked(0, entries.layout_.offsets)) return unexpected(Error::kDamaged);
+    if (!entries.checked(0, entries.layout_.offsets)) return unexpected(Error::kCorrupt);
     entries.function_ =
         hashing::PerfectHash::view(file.subspan(entries.layout_.function, header.function_bytes),
                                    header.builder, header.key_count);
-    if (!entries.function_) return unexpected(Error::kDamaged);
+    if (!entries.function_) return unexpected(Error::kCorrupt);
     return entries;
 }
 
@@ -70,13 +70,13 @@ Result<Row> Entries::row_at(std::uint32_t index) {
     std::uint64_t end = first + header_.stride;
     if (header_.stride == 0) {
         const auto offsets = checked(layout_.offsets + index * kWordBytes, 2 * kWordBytes);
-        if (!offsets) return unexpected(Error::kDamaged);
+        if (!offsets) return unexpected(Error::kCorrupt);
         first = load_little_endian<std::uint64_t>(offsets->data());
         end = load_little_endian<std::uint64_t>(offsets->data() + kWordBytes);
-        if (first > end || end > header_.entry_bytes) return unexpected(Error::kDamaged);
+        if (first > end || end > header_.entry_bytes) return unexpected(Error::kCorrupt);
     }
     const auto entry = checked(layout_.entries + first, end - first);
-    if (!entry) return unexpected(Error::kDamaged);
+    if (!entry) return unexpected(Error::kCorrupt);
     return read_entry(*entry);
 }
 
@@ -84,7 +84,7 @@ Result<Origin> Entries::origin_at(std::uint32_t index) {
     DLOG_ASSERT(index < header_.key_count, index, header_.key_count);
     if (header_.partition_count == 1) return Origin{};
     const auto word = checked(layout_.origins + index * kWordBytes, kWordBytes);
-    if (!word) return unexpected(Error::kDamaged);
+    if (!word) return unexpected(Error::kCorrupt);
     return Origin{load_little_endian<std::uint64_t>(word->data())};
 }
 
@@ -92,19 +92,19 @@ Result<Rank> Entries::rank_at(std::uint32_t index) {
     DLOG_ASSERT(index < header_.key_count, index, header_.key_count);
     if (!header_.has_ranks) return kLowestRank;
     const auto word = checked(layout_.ranks + index * kWordBytes, kWordBytes);
-    if (!word) return unexpected(Error::kDamaged);
+    if (!word) return unexpected(Error::kCorrupt);
     return load_little_endian<Rank>(word->data());
 }
 
 Result<Rows> Entries::checked_rows() {
-    // A block may have been read from the disk again since it was checked.
+    // The OS may have reread a block from disk since it was verified.
     is_checked_.assign(is_checked_.size(), false);
     const std::uint64_t sums_end = layout_.sums + is_checked_.size() * sizeof(std::uint32_t);
     const bool is_padded = std::ranges::all_of(file_.first(layout_.status).subspan(sums_end),
                                                [](std::uint8_t byte) { return byte == 0; });
-    if (!is_padded || !checked(0, layout_.sums)) return unexpected(Error::kDamaged);
+    if (!is_padded || !checked(0, layout_.sums)) return unexpected(Error::kCorrupt);
     for (std::uint32_t index = 0; index < header_.key_count; ++index) DLOG_TRY(row_at(index));
-    // With every block checked, reading changes nothing in this object.
+    // All blocks are verified now, so reads do not modify this object.
     return Rows{header_.key_count, [this](std::size_t number) {
                     const auto index = static_cast<std::uint32_t>(number);
                     Row row = row_at(index).value_or(Row{});

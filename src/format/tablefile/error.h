@@ -1,4 +1,4 @@
-/// The reasons for which bytes cannot be read as a table.
+/// Errors from reading a table file.
 #pragma once
 
 #include <cstdint>
@@ -7,10 +7,10 @@
 namespace dlog::tablefile {
 
 enum class Error : std::uint8_t {
-    kNoTable,  ///< It does not begin like a table file.
-    kNewer,    ///< A later version of DLog has written it.
-    kCut,      ///< It is shorter than it says.
-    kDamaged,  ///< A checksum or a size is wrong.
+    kNoTable,  ///< The magic number is wrong.
+    kNewer,    ///< A newer version of DLog wrote the file.
+    kCut,      ///< The file is truncated.
+    kCorrupt,  ///< A checksum or a size is wrong.
 };
 
 template <class T>

@@ -6,8 +6,8 @@
 
 #include "base/result.h"
 #include "codec/crc32c.h"
+#include "tablefile/atomic_words.h"
 #include "tablefile/row.h"
-#include "tablefile/words.h"
 
 namespace dlog::tablefile {
 
@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::string_view kMagic = "DLTB";
 constexpr std::uint16_t kVersion = 1;
-/// Only files with ranks have it, so that older programs go on reading the others.
+/// Used only for files with ranks, so that older programs can still read all other files.
 constexpr std::uint16_t kRanksVersion = 2;
 constexpr std::size_t kVersionAt = 4;
 constexpr std::size_t kFieldsAt = 6;
@@ -25,14 +25,16 @@ constexpr std::size_t kCrcAt = kHeaderBytes - sizeof(std::uint32_t);
 constexpr std::uint32_t kNameBytesMax = 255;
 constexpr std::uint64_t kEntryBytesMax = std::uint64_t{1} << 46;
 
-/// A tail takes a quarter of the keys and of the bytes, and at least so much. A file is thus
-/// written again only after changes in proportion to its size.
-constexpr std::uint64_t kSlotsLeast = 1 << 16;
-constexpr std::uint64_t kChangeBytesLeast = 16 << 20;
-/// A slot has 36 bits for the word at which a change begins.
+/// A table file's tail (its append-only section) holds a quarter of the file's keys and bytes, but
+/// at least these minimums. The number of changes between rewrites is therefore proportional to the
+/// file size.
+constexpr std::uint64_t kSlotsMin = 1 << 16;
+constexpr std::uint64_t kChangeBytesMin = 16 << 20;
+/// The maximum total size of appended changes: a hash table slot stores a change's position in 36
+/// bits, counted in 8-byte words.
 constexpr std::uint64_t kChangeBytesMax = std::uint64_t{1} << 38;
 
-/// Calls `visit` with each field and its position, in the order of the file.
+/// Calls `visit` with each field and its position, in file order.
 template <class AnyHeader>
 void visit_fields(AnyHeader& header, auto visit) {
     std::size_t at = kFieldsAt;
@@ -76,7 +78,7 @@ Result<Header> read_header(ByteView bytes) {
     const auto version = load_little_endian<std::uint16_t>(&bytes[kVersionAt]);
     if (version > kRanksVersion) return unexpected(Error::kNewer);
     if (load_little_endian<std::uint32_t>(&bytes[kCrcAt]) != codec::crc32c(bytes.first(kCrcAt))) {
-        return unexpected(Error::kDamaged);
+        return unexpected(Error::kCorrupt);
     }
     Header header{.has_ranks = version == kRanksVersion,
                   .skips_misplaced = bytes[kSkipsMisplacedAt] != 0};
@@ -86,7 +88,7 @@ Result<Header> read_header(ByteView bytes) {
     if (std::to_underlying(header.builder) >= hashing::kBuilders.size()) {
         return unexpected(Error::kNewer);
     }
-    if (version < kVersion || !is_sound(header)) return unexpected(Error::kDamaged);
+    if (version < kVersion || !is_sound(header)) return unexpected(Error::kCorrupt);
     return header;
 }
 
@@ -111,8 +113,8 @@ Layout::Layout(const Header& header) {
     sums = round_up(ranks + (header.has_ranks ? keys * kWordBytes : 0), kBlockBytes);
     status = round_up(sums + sums / kBlockBytes * sizeof(std::uint32_t), kBlockBytes);
     slots = status + kStatusWords * kWordBytes + position_bytes;
-    changes = slots + std::bit_ceil(std::max(kSlotsLeast, keys / 2)) * kWordBytes;
-    end = changes + std::clamp(round_up(header.entry_bytes / 4, kWordBytes), kChangeBytesLeast,
+    changes = slots + std::bit_ceil(std::max(kSlotsMin, keys / 2)) * kWordBytes;
+    end = changes + std::clamp(round_up(header.entry_bytes / 4, kWordBytes), kChangeBytesMin,
                                kChangeBytesMax);
 }
 

@@ -1,4 +1,4 @@
-/// The header of a table file, and where its sections lie.
+/// The header and section layout of a table file.
 #pragma once
 
 #include <array>
@@ -15,7 +15,7 @@
 namespace dlog::tablefile {
 
 inline constexpr std::size_t kHeaderBytes = 80;
-/// The bytes that share a checksum: a page, which is read from the disk as a whole anyway.
+/// The checksum granularity: one page, which is the unit of disk reads anyway.
 inline constexpr std::size_t kBlockBytes = 4096;
 
 struct Header {
@@ -25,32 +25,35 @@ struct Header {
     std::uint32_t key_count = 0;
     std::uint32_t partition_count = 1;
     std::uint32_t name_bytes = 0;
-    /// The bytes from one entry to the next. 0: entries are found by their offsets.
+    /// The fixed size of each row entry in bytes, or 0 if entries are located through the offsets
+    /// section.
     std::uint32_t stride = 0;
     std::uint32_t function_bytes = 0;
     std::uint64_t entry_bytes = 0;
-    /// The topic has a ranked compaction strategy.
+    /// Rows have ranks, because the topic's compaction strategy does not simply keep the last
+    /// record.
     bool has_ranks = false;
     /// Records outside their key's partition were skipped, as SQL does for a PRIMARY KEY.
     bool skips_misplaced = false;
 };
 
 [[nodiscard]] std::array<std::uint8_t, kHeaderBytes> write_header(const Header& header);
-/// `bytes` are the start of a file, or all of a short one.
+/// `bytes` is a prefix of the file, or the whole file if that is shorter than a header.
 [[nodiscard]] Result<Header> read_header(ByteView bytes);
 
-/// How far one partition has been read.
+/// The read position in one partition.
 struct Position {
-    Offset start;  ///< the log's first offset
+    Offset start;  ///< the log start offset
     Offset next;
-    Offset end;  ///< where the log ended when it last answered
-    /// The last record that was read and its leader's epoch show whether the log has lost records.
+    Offset end;  ///< the log end offset in the last response
+    /// The offset and leader epoch of the last record read, used to detect log truncation.
     Offset last = kNoOffset;
     LeaderEpoch epoch = kNoEpoch;
     bool operator==(const Position&) const = default;
 };
 
-/// `Progress::as_of` of a file that an open transaction has held back since it was built.
+/// The value of `Progress::as_of` for a file that has never caught up with the log, because an open
+/// transaction has blocked reading since the file was built.
 inline constexpr Timestamp kNeverCurrent{0};
 
 struct Progress {
@@ -58,12 +61,12 @@ struct Progress {
     Timestamp as_of;
     std::vector<Position> partitions;
 
-    /// The offsets that are known and not read yet.
+    /// The number of known offsets that have not been read yet.
     [[nodiscard]] std::int64_t lag() const;
     bool operator==(const Progress&) const = default;
 };
 
-/// The positions of the sections in the file. Each ends at most at the next.
+/// The start position of each section in the file. Sections do not overlap.
 struct Layout {
     explicit Layout(const Header& header);
 
@@ -76,9 +79,9 @@ struct Layout {
     std::uint64_t ranks;
     std::uint64_t sums;
     std::uint64_t status;
-    std::uint64_t slots;  ///< The tail begins here, and a file without one ends here.
+    std::uint64_t slots;  ///< The start of the tail, or the end of a file without a tail.
     std::uint64_t changes;
-    std::uint64_t end;  ///< of a file whose tail is full
+    std::uint64_t end;  ///< the file size when the tail is full
 };
 
 }  // namespace dlog::tablefile

@@ -15,7 +15,7 @@ constexpr std::size_t kValueSizeAt = 8;
 constexpr std::size_t kOriginAt = 12;
 constexpr std::size_t kKeyAt = 20;
 constexpr std::uint32_t kDeletion = UINT32_MAX;
-/// This bit of the key's size says that a rank follows the padding.
+/// This bit of the key size is set if a rank follows the padding.
 constexpr std::uint32_t kHasRank = 1U << 31;
 
 std::size_t padded(std::size_t key_size, std::size_t value_size, bool has_rank) {
@@ -26,7 +26,7 @@ std::size_t padded(std::size_t key_size, std::size_t value_size, bool has_rank) 
 
 Origin Origin::of(std::uint32_t partition, Timestamp time) {
     DLOG_ASSERT(partition < kPartitionsMax, partition);
-    // That is in the year 2527.
+    // The latest representable time is in the year 2527.
     constexpr std::int64_t kLatest = UINT64_MAX / kPartitionsMax;
     const auto ms = static_cast<std::uint64_t>(std::clamp<std::int64_t>(time.ms, 0, kLatest));
     return {ms * kPartitionsMax + partition};
@@ -72,7 +72,7 @@ std::optional<Row> read_change(ByteView bytes) {
             .origin = {load_little_endian<std::uint64_t>(&bytes[kOriginAt])}};
     if (!is_deletion) row.value = as_text(bytes.subspan(kKeyAt + key_size, value_size));
     if (has_rank) row.rank = load_little_endian<Rank>(&bytes[size - sizeof(Rank)]);
-    // The lowest rank is never written, and `change_bytes` counts on that.
+    // The lowest rank is never stored, and `change_bytes` relies on that.
     if (has_rank && row.rank == kLowestRank) return std::nullopt;
     return row;
 }

@@ -1,4 +1,4 @@
-/// A record as a table sees it, and its bytes as a change in the tail.
+/// A table row, and its encoding as a change that is appended to a table file.
 #pragma once
 
 #include <cstddef>
@@ -15,8 +15,8 @@ namespace dlog::tablefile {
 
 inline constexpr std::uint32_t kPartitionsMax = 1 << 20;
 
-/// A record's timestamp above its partition. It decides between the records of a key that lie in
-/// different partitions, where offsets say nothing.
+/// A record's timestamp (high bits) and partition (low bits). It orders records with the same key
+/// in different partitions, whose offsets are not comparable.
 struct Origin {
     std::uint64_t bits = 0;
 
@@ -26,12 +26,13 @@ struct Origin {
 
 struct Row {
     std::string_view key;
-    std::optional<std::string_view> value;  ///< Nothing for a deletion.
+    std::optional<std::string_view> value;  ///< Unset for a tombstone.
     Origin origin;
-    /// It decides between the records of a key in one partition.
+    /// The compaction rank, which selects the winner among records with the same key in one
+    /// partition.
     Rank rank = kLowestRank;
 
-    /// Whether this record takes the place of one of the same key that was read before it.
+    /// Returns true if this record replaces a previously read record with the same key.
     [[nodiscard]] bool replaces(const Row& earlier) const {
         if (origin.partition() != earlier.origin.partition())
             return origin.bits > earlier.origin.bits;
@@ -39,22 +40,22 @@ struct Row {
     }
 };
 
-/// Rows in the order in which they were read. Several threads may call `at` together.
+/// Rows in read order. `at` may be called concurrently.
 struct Rows {
     std::size_t count = 0;
     std::function<Row(std::size_t)> at;
 };
 
-/// The rows of `first`, and then those of `second`.
+/// Concatenates two row sequences.
 [[nodiscard]] Rows operator+(Rows first, Rows second);
 
-/// A multiple of 8.
+/// The encoded size of a change, which is a multiple of 8.
 [[nodiscard]] std::size_t change_bytes(const Row& row);
 /// `into` has `change_bytes(row)` bytes.
 void write_change(const Row& row, MutableBytes into);
-/// Reads the change at the start of `bytes`. Returns nothing if it does not fit into them.
+/// Decodes the change at the start of `bytes`. Returns nothing if it is truncated.
 [[nodiscard]] std::optional<Row> read_change(ByteView bytes);
-/// Like `read_change`, and returns nothing if the checksum is wrong.
+/// Like `read_change`, but also returns nothing on a checksum mismatch.
 [[nodiscard]] std::optional<Row> read_checked_change(ByteView bytes);
 
 }  // namespace dlog::tablefile

@@ -55,13 +55,13 @@ Result<std::size_t> Table::verify() {
         const std::string_view key = rows.at(i).key;
         const std::uint64_t hash = hashing::hash_key(key, header_.secret);
         if (i < header_.key_count) {
-            if (entries_.index_of(hash) != i) return unexpected(Error::kDamaged);
+            if (entries_.index_of(hash) != i) return unexpected(Error::kCorrupt);
             continue;
         }
         DLOG_TRY_ASSIGN(const std::optional<Row> latest, tail_.find(key, hash));
-        // The last change may not have its slot yet.
+        // The writer may have appended the last change without adding it to the hash table yet.
         const bool is_found = latest && latest->key.data() >= key.data();
-        if (!is_found && i + 1 < rows.count) return unexpected(Error::kDamaged);
+        if (!is_found && i + 1 < rows.count) return unexpected(Error::kCorrupt);
     }
     return rows.count - header_.key_count;
 }

@@ -15,11 +15,11 @@
 
 namespace dlog::tablefile {
 
-/// Belongs to one thread. It and all that it returns view the file's bytes.
+/// Not thread-safe. The table and everything it returns reference the file's bytes.
 class Table {
   public:
-    /// `file` begins at a multiple of 8. It may reach beyond the real file, if that has
-    /// `tail().file_bytes()`. Reads only the header and the function.
+    /// `file` must be 8-byte aligned. It may extend past the end of the real file, provided that
+    /// file has `tail().file_bytes()` bytes. Reads only the header and the hash function.
     [[nodiscard]] static Result<Table> open(ByteView file, Owner owner);
 
     [[nodiscard]] const Header& header() const { return header_; }
@@ -28,14 +28,16 @@ class Table {
     [[nodiscard]] std::uint32_t checksum() const;
     [[nodiscard]] const Tail& tail() const { return tail_; }
 
-    /// Returns nothing if the key is not there.
+    /// Returns nothing if the key does not exist.
     [[nodiscard]] Result<std::optional<std::string_view>> get(std::string_view key);
-    /// The key's row with its origin and rank. It may be a deletion in the tail.
+    /// Returns the key's row, including `origin` and `rank`. It may be a tombstone that was
+    /// appended after the file was built.
     [[nodiscard]] Result<std::optional<Row>> row_of(std::string_view key);
-    /// Checks every byte, and returns the entries and then the changes. The table must stay where
-    /// it is while they are used.
+    /// Verifies every byte, and returns the entries followed by the changes. Do not move the table
+    /// while the rows are in use.
     [[nodiscard]] Result<Rows> checked_rows();
-    /// Like `checked_rows`, and checks that look-ups find each row. Returns the number of changes.
+    /// Like `checked_rows`, but also verifies that lookups find each row. Returns the number of
+    /// changes.
     [[nodiscard]] Result<std::size_t> verify();
 
   private:

@@ -1,5 +1,5 @@
-/// Any bytes as a table file: opening, asking and checking it stay within them. The checksums are
-/// made true first, so that the fuzzer reaches what lies behind them.
+/// Fuzzes table files: open, lookup and verification must stay in bounds. The checksums are fixed
+/// up first, so that the fuzzer reaches the later checks.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -8,8 +8,8 @@
 
 #include "base/assert.h"
 #include "codec/crc32c.h"
+#include "tablefile/atomic_words.h"
 #include "tablefile/table.h"
-#include "tablefile/words.h"
 
 using namespace dlog;
 using namespace dlog::tablefile;
@@ -18,8 +18,8 @@ namespace {
 
 constexpr std::size_t kFileBytesMax = 1 << 16;
 
-/// The input is the file up to its sums, without the zeros at the end. Returns an empty file if its
-/// header is refused.
+/// The input is the file up to its checksum section, without trailing zeros. Returns an empty file
+/// if the header is rejected.
 std::vector<std::uint8_t> file_of(ByteView input) {
     std::vector<std::uint8_t> file(input.begin(), input.end());
     file.resize(std::max(file.size(), kHeaderBytes));

@@ -12,7 +12,7 @@
 
 #include "base/random.h"
 #include "codec/crc32c.h"
-#include "tablefile/words.h"
+#include "tablefile/atomic_words.h"
 #include "tablefile/writer.h"
 
 namespace dlog::tablefile {
@@ -74,7 +74,7 @@ void append(TailWriter& tail, const Record& record) {
     REQUIRE(tail.append(record.row(), hashing::hash_key(record.key, description().secret)));
 }
 
-/// Of keys below 300, with values of very different sizes. One in five is a deletion.
+/// Records with keys below 300 and widely varying value sizes. One in five is a tombstone.
 std::vector<Record> random_records(std::size_t count, Random& random, Model& model) {
     std::vector<Record> records(count);
     for (Record& record : records) {
@@ -285,7 +285,7 @@ TEST_CASE("no flipped byte changes an answer, and checking finds each") {
     bytes.resize(tail.file_bytes().value());
     const Layout layout(read_header(bytes).value());
 
-    // The header, the status, the slots in use, and some bytes of all else.
+    // Covers the header, the status, the used slots, and a sample of all other bytes.
     std::vector<std::size_t> places;
     for (std::size_t at = 0; at < bytes.size(); ++at) {
         const bool is_slot = at >= layout.slots && at < layout.changes;

@@ -5,14 +5,14 @@
 
 #include "base/assert.h"
 #include "base/result.h"
-#include "tablefile/words.h"
+#include "tablefile/atomic_words.h"
 
 namespace dlog::tablefile {
 
 namespace {
 
-/// A slot is 0, or has the highest bits of a key's hash above the word at which its change begins,
-/// plus one.
+/// A slot is 0 if free. Otherwise its high bits are the top bits of the key's hash, and its low
+/// bits are the word position of the change, plus one.
 constexpr unsigned kPlaceBits = 36;
 constexpr unsigned kTagBits = 20;
 static_assert(std::uint64_t{1} << (kPlaceBits + kTagBits) == kWordMax + 1);
@@ -38,7 +38,7 @@ Tail::Tail(ByteView file, const Header& header, Owner owner)
 
 inline Result<std::uint64_t> Tail::word(std::size_t index) const {
     const auto number = load_word(status(), index);
-    if (!number) return unexpected(Error::kDamaged);
+    if (!number) return unexpected(Error::kCorrupt);
     return *number;
 }
 
@@ -57,7 +57,7 @@ Result<std::uint64_t> Tail::end() const {
     if (owner != owner_) return 0;
     DLOG_TRY_ASSIGN(const std::uint64_t bytes, word(kTailEnd));
     if (bytes % kWordBytes != 0 || layout_.changes + bytes > layout_.end) {
-        return unexpected(Error::kDamaged);
+        return unexpected(Error::kCorrupt);
     }
     if (bytes > 0 && layout_.changes + bytes > file_.size()) return unexpected(Error::kCut);
     return bytes;
@@ -71,14 +71,14 @@ Result<std::uint64_t> Tail::file_bytes() const {
 Result<Progress> Tail::progress() const {
     DLOG_TRY_ASSIGN(const std::uint64_t owner, word(kOwner));
     const bool is_own = owner == owner_;
-    // The time is read first, since it is written last.
+    // Read the time first, because the writer stores it last.
     DLOG_TRY_ASSIGN(const std::uint64_t as_of, word(is_own ? kAsOf : kWrittenAsOf));
     Progress progress{.as_of = Timestamp{static_cast<std::int64_t>(as_of)}};
     const ByteView positions = is_own ? status().subspan(kStatusWords * kWordBytes)
                                       : section(layout_.positions, layout_.function);
     for (std::size_t partition = 0; partition < partition_count_; ++partition) {
         const auto position = load_position(positions, partition);
-        if (!position) return unexpected(Error::kDamaged);
+        if (!position) return unexpected(Error::kCorrupt);
         progress.partitions.push_back(*position);
     }
     return progress;
@@ -99,7 +99,7 @@ Result<Tail::Found> Tail::search(std::string_view key, std::uint64_t hash) const
         if (!slot) break;
         if (*slot == 0) return Found{.slot = index};
         if (*slot >> kPlaceBits != tag_of(hash)) continue;
-        // The end is read after the slot, since it is written before.
+        // Read the end after the slot, because the writer stores the end first.
         DLOG_TRY_ASSIGN(const std::uint64_t bytes, end());
         const std::uint64_t at = position_in(*slot);
         if (at >= bytes) break;
@@ -108,7 +108,7 @@ Result<Tail::Found> Tail::search(std::string_view key, std::uint64_t hash) const
         if (!row) break;
         if (row->key == key) return Found{.slot = index, .row = row};
     }
-    return unexpected(Error::kDamaged);
+    return unexpected(Error::kCorrupt);
 }
 
 Result<std::size_t> Tail::count_keys() const {
@@ -116,7 +116,7 @@ Result<std::size_t> Tail::count_keys() const {
     std::size_t count = 0;
     for (std::size_t index = 0; bytes > 0 && index < slots().size() / kWordBytes; ++index) {
         const auto slot = load_word(slots(), index);
-        if (!slot) return unexpected(Error::kDamaged);
+        if (!slot) return unexpected(Error::kCorrupt);
         count += *slot != 0 ? 1 : 0;
     }
     return count;
@@ -132,7 +132,7 @@ Result<Rows> Tail::checked_rows() const {
     const auto positions = std::make_shared<std::vector<std::uint64_t>>();
     for (std::uint64_t at = 0; at < bytes;) {
         const auto row = read_checked_change(changes.subspan(at));
-        if (!row) return unexpected(Error::kDamaged);
+        if (!row) return unexpected(Error::kCorrupt);
         positions->push_back(at);
         at += change_bytes(*row);
     }
@@ -159,7 +159,7 @@ Result<TailWriter> TailWriter::open(MutableBytes file, const Header& header, Own
 
 std::optional<std::uint64_t> TailWriter::file_bytes_for(const Row& row) const {
     const std::uint64_t bytes = layout_.changes + end_ + change_bytes(row);
-    // In a fuller table, searches for keys that are not there get long.
+    // Above a load factor of one half, lookups of missing keys become slow.
     const bool has_slot = key_count_ < slots().size() / kWordBytes / 2;
     return has_slot && bytes <= layout_.end ? std::optional(bytes) : std::nullopt;
 }

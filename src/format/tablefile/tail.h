@@ -1,5 +1,5 @@
-/// The part of a table file that changes: its status, and the records that came after it was
-/// written, with a hash table that leads to each key's latest one.
+/// The mutable part of a table file: the status section, the records appended since the file was
+/// built, and a hash table that maps each key to its latest change.
 #pragma once
 
 #include <cstddef>
@@ -15,39 +15,41 @@
 
 namespace dlog::tablefile {
 
-/// Names one file during one start of its machine. The tail is never synced, so after a restart, or
-/// in a copy, any of its pages may be old: a tail of another owner counts as empty.
+/// Identifies one table file during one boot of its host. The file's tail (its append-only section)
+/// is never fsynced, so after a reboot or in a copy any of its pages may be stale. A tail with a
+/// different owner is therefore treated as empty.
 struct Owner {
     std::uint64_t number = 0;
 };
 
-/// Reads a tail while another process may append to it.
+/// Reads the append-only section of a table file while another process may append to it.
 class Tail {
   public:
-    /// `file` begins at a multiple of 8, and reaches at least to the slots. Of the bytes behind
-    /// them only the `file_bytes` are touched.
+    /// `file` must be 8-byte aligned and extend at least to the slots section. Nothing beyond
+    /// `file_bytes()` is accessed.
     Tail(ByteView file, const Header& header, Owner owner);
 
-    /// The file is about to lose its name to a newer one, or has lost it.
+    /// True if a newer file has been, or is about to be, renamed over this one.
     [[nodiscard]] Result<bool> is_replaced() const;
-    /// The tail of another owner is there, so this file cannot take changes.
+    /// True if the tail was written before a reboot or for another copy of the file (see `Owner`),
+    /// so no changes can be appended.
     [[nodiscard]] Result<bool> is_foreign() const;
-    /// How long the file must be, for all that has been appended so far.
+    /// The file size needed for all changes appended so far.
     [[nodiscard]] Result<std::uint64_t> file_bytes() const;
     [[nodiscard]] Result<Progress> progress() const;
 
     /// The key's latest change, or nothing if it has none.
     [[nodiscard]] Result<std::optional<Row>> find(std::string_view key, std::uint64_t hash) const;
-    /// Checks every byte, and returns all changes in order. They view the file.
+    /// Verifies every byte and returns all changes in order. The rows reference the file.
     [[nodiscard]] Result<Rows> checked_rows() const;
 
   protected:
     struct Found {
-        std::size_t slot = 0;  ///< The key's, or the free one that it would get.
+        std::size_t slot = 0;  ///< The key's slot, or the free slot where it would be inserted.
         std::optional<Row> row;
     };
 
-    /// The bytes of the changes.
+    /// The total size of the changes in bytes.
     [[nodiscard]] Result<std::uint64_t> end() const;
     [[nodiscard]] Result<Found> search(std::string_view key, std::uint64_t hash) const;
     [[nodiscard]] Result<std::size_t> count_keys() const;
@@ -55,7 +57,7 @@ class Tail {
     [[nodiscard]] ByteView slots() const { return section(layout_.slots, layout_.changes); }
 
     Layout layout_;
-    std::uint64_t owner_;  ///< as it is stored, never 0
+    std::uint64_t owner_;  ///< the stored form, which is never 0
 
   private:
     [[nodiscard]] ByteView section(std::uint64_t first, std::uint64_t end) const {
@@ -67,19 +69,21 @@ class Tail {
     std::uint32_t partition_count_;
 };
 
-/// Only one may exist for a file, among all processes.
+/// Appends changes to a table file. At most one writer may exist per file, across all processes.
 class TailWriter : public Tail {
   public:
-    /// Goes on where the last writer has ended. `file` reaches to the layout's end, and its tail is
-    /// not foreign. If `file_bytes` is at the slots, the caller has cut the file there.
+    /// Resumes after the previous writer. `file` must extend to the layout's end, and its tail must
+    /// not be foreign. If `file_bytes` is the start of the slots, the caller must have truncated
+    /// the file there.
     [[nodiscard]] static Result<TailWriter> open(MutableBytes file, const Header& header,
                                                  Owner owner);
 
-    /// How long the file must be before `row` is appended, or nothing if the tail is full.
+    /// The file size needed to append `row`, or nothing if the tail is full.
     [[nodiscard]] std::optional<std::uint64_t> file_bytes_for(const Row& row) const;
     [[nodiscard]] Result<void> append(const Row& row, std::uint64_t hash);
 
-    /// Call these after the changes that they cover.
+    /// These setters record the read progress in the log. Call them only after appending all
+    /// changes up to that point.
     void set_position(std::size_t partition, const Position& position);
     void set_as_of(Timestamp time);
 
@@ -92,7 +96,7 @@ class TailWriter : public Tail {
     std::size_t key_count_ = 0;
 };
 
-/// Tells the readers of `file` to look whether its name leads to another file by now.
+/// Signals the readers of `file` to check whether its path now refers to a newer file.
 void set_replaced(MutableBytes file, const Header& header, bool is_replaced);
 
 }  // namespace dlog::tablefile

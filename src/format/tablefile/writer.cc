@@ -7,7 +7,7 @@
 #include "base/assert.h"
 #include "codec/crc32c.h"
 #include "codec/varint.h"
-#include "tablefile/words.h"
+#include "tablefile/atomic_words.h"
 
 namespace dlog::tablefile {
 
@@ -15,7 +15,7 @@ namespace {
 
 using Append = std::function<bool(std::string_view)>;
 
-/// Passes bytes on in whole blocks, and computes their checksums.
+/// Buffers output into whole blocks and computes their checksums.
 class BlockWriter {
   public:
     explicit BlockWriter(const Append& append) : append_(append) {}
@@ -86,7 +86,7 @@ void write_offsets(const std::vector<LatestRow>& by_index, BlockWriter& out) {
 /// Returns the rows' origins, if the file has a section for them.
 std::vector<Origin> write_entries(const std::vector<LatestRow>& by_index, const Rows& rows,
                                   const Header& header, BlockWriter& out) {
-    // The rows lie all over the memory. A few are found before any is copied, so that their cache
+    // The rows are scattered in memory. Look up several before copying any, so that their cache
     // misses overlap.
     std::array<Row, 32> ahead;
     std::vector<Origin> origins;
@@ -150,8 +150,7 @@ std::optional<TableWriter> TableWriter::plan(Description description, Rows rows,
     return writer;
 }
 
-/// An entry that lies at its index saves every look-up a cache miss. That is worth half as many
-/// bytes again.
+/// Fixed-size entries save one cache miss per lookup, which justifies up to 50% more space.
 void TableWriter::choose_stride() {
     std::uint64_t sum = 0;
     std::uint32_t greatest = 0;

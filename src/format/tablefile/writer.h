@@ -1,4 +1,4 @@
-/// Makes the bytes of a table file.
+/// Serializes a table file.
 #pragma once
 
 #include <cstdint>
@@ -10,33 +10,33 @@
 
 #include "base/ids.h"
 #include "hashing/perfect_hash.h"
-#include "tablefile/latest.h"
+#include "tablefile/latest_rows.h"
 #include "tablefile/layout.h"
 #include "tablefile/row.h"
 
 namespace dlog::tablefile {
 
-/// All that a file says besides its rows.
+/// The metadata of a table file.
 struct Description {
     std::string topic;  ///< at most 255 bytes
     TopicId topic_id;
-    Progress progress;  ///< of 1 to kPartitionsMax partitions
+    Progress progress;  ///< 1 to kPartitionsMax partitions
     hashing::Builder builder = hashing::Builder::kPtHash;
     hashing::Secret secret;
     bool has_ranks = false;
     bool skips_misplaced = false;
 };
 
-/// Knows each row's place before the first byte is written.
+/// Plans the position of every row before it writes the first byte.
 class TableWriter {
   public:
-    /// Keeps the latest row of each key, unless that is a deletion. The bytes of `rows` outlive the
-    /// writer. Returns nothing if the keys do not work with this secret: try another one.
+    /// Keeps each key's latest row, unless it is a tombstone. The bytes of `rows` must outlive the
+    /// writer. Returns nothing if hashing fails with this secret; the caller should try another.
     [[nodiscard]] static std::optional<TableWriter> plan(Description description, Rows rows,
                                                          const hashing::ForEach& for_each);
 
     [[nodiscard]] std::uint64_t spread_keys() const { return spread_keys_; }
-    /// Hands the file to `append` piece by piece. Stops if that returns false.
+    /// Passes the file to `append` in chunks. Stops if `append` returns false.
     void write(const std::function<bool(std::string_view)>& append) const;
 
   private:

@@ -22,8 +22,7 @@ using Bytes = std::vector<std::uint8_t>;
 /// The first chunk of a stream in snappy's framing format (its framing_format.txt, §4.1).
 constexpr std::string_view kSnappyStream("\xff\x06\x00\x00sNaPpY", 10);
 
-/// Gathers the blocks of such a stream. Their checksums are not compared: a bare block has none
-/// either.
+/// Decompresses a framed snappy stream. Checksums are not verified; raw blocks have none either.
 codec::Result<ByteView> decompress_snappy_stream(ByteView stream, Bytes& storage) {
     constexpr std::size_t kHeadBytes = 4;
     constexpr std::size_t kChecksumBytes = 4;
@@ -53,7 +52,7 @@ codec::Result<ByteView> decompress_snappy_stream(ByteView stream, Bytes& storage
     return ByteView(storage);
 }
 
-std::expected<std::string_view, Refusal> decompress(const Request& request, Bytes& storage) {
+std::expected<std::string_view, Rejection> decompress(const Request& request, Bytes& storage) {
     if (request.compression == codec::Compression::kNone || request.body.empty()) {
         return request.body;
     }
@@ -66,10 +65,10 @@ std::expected<std::string_view, Refusal> decompress(const Request& request, Byte
                                                          kRequestBytesMax, storage);
     if (plain) return as_text(*plain);
     if (plain.error() == codec::Error::kTooLarge) {
-        return unexpected(Refusal{true, "The request has more than 32 MiB after decompression."});
+        return unexpected(Rejection{true, "The request has more than 32 MiB after decompression."});
     }
     const std::string name(codec::compression_name(request.compression));
-    return unexpected(Refusal{false, "The body is not valid " + name + '.'});
+    return unexpected(Rejection{false, "The body is not valid " + name + '.'});
 }
 
 void read_protobuf(const Request& request, std::string_view bytes, Intake& intake) {
@@ -87,7 +86,7 @@ std::string_view rejected_member(Table signal) {
 
 }  // namespace
 
-std::expected<Outcome, Refusal> decode(const Request& request, const Rules& rules) {
+std::expected<Outcome, Rejection> decode(const Request& request, const Rules& rules) {
     DLOG_ASSERT((request.signal == Table::kMetrics) == (rules.series != nullptr));
     DLOG_ASSERT(rules.earliest.ms >= 0, rules.earliest.ms);
     Bytes plain;
@@ -95,7 +94,7 @@ std::expected<Outcome, Refusal> decode(const Request& request, const Rules& rule
     std::string transcoded;
     if (request.format == Format::kOtlpJson) {
         auto protobuf = protobuf_of_json(request.signal, bytes);
-        if (!protobuf) return unexpected(Refusal{false, std::move(protobuf).error()});
+        if (!protobuf) return unexpected(Rejection{false, std::move(protobuf).error()});
         transcoded = *std::move(protobuf);
         bytes = transcoded;
     }
@@ -106,17 +105,17 @@ std::expected<Outcome, Refusal> decode(const Request& request, const Rules& rule
         read_protobuf(request, bytes, intake);
     } catch (const protozero::exception& exception) {
         return unexpected(
-            Refusal{false, "The protobuf is not valid: " + std::string(exception.what()) + '.'});
+            Rejection{false, "The protobuf is not valid: " + std::string(exception.what()) + '.'});
     }
     if (intake.is_too_large()) {
-        return unexpected(Refusal{
-            true, "The request stands for more than 128 MiB of rows. Send smaller batches."});
+        return unexpected(Rejection{
+            true, "The request expands to more than 128 MiB of rows. Send smaller batches."});
     }
     intake.outcome.batches = intake.rows.finish();
     return std::move(intake.outcome);
 }
 
-std::string otlp_answer(const Request& request, const Outcome& outcome) {
+std::string otlp_response(const Request& request, const Outcome& outcome) {
     const std::string complaint = outcome.complaint();
     if (request.format == Format::kOtlpJson) {
         if (complaint.empty()) return "{}";

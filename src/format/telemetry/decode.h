@@ -1,4 +1,4 @@
-/// Reads one request of OTLP or of Prometheus' remote write, and writes OTLP's answers.
+/// Decodes OTLP and Prometheus remote write requests, and encodes OTLP responses.
 #pragma once
 
 #include <cstddef>
@@ -13,7 +13,7 @@
 
 namespace dlog::telemetry {
 
-/// For a request after decompression.
+/// The maximum request size after decompression.
 inline constexpr std::size_t kRequestBytesMax = 32 << 20;
 
 enum class Format : std::uint8_t { kOtlp, kOtlpJson, kRemoteWrite1, kRemoteWrite2 };
@@ -21,22 +21,22 @@ enum class Format : std::uint8_t { kOtlp, kOtlpJson, kRemoteWrite1, kRemoteWrite
 struct Request {
     Table signal = Table::kTraces;  ///< traces, metrics or logs
     Format format = Format::kOtlp;
-    /// Snappy is one bare block, or a stream in snappy's framing format.
+    /// Snappy data may be a single raw block or a stream in the snappy framing format.
     codec::Compression compression = codec::Compression::kNone;
     std::string_view body;
 };
 
-/// Why nothing of a request is taken. Sending it again would not help.
-struct Refusal {
+/// The reason why a whole request is rejected. A retry would fail again.
+struct Rejection {
     bool is_too_large = false;
     std::string sentence;
 };
 
-[[nodiscard]] std::expected<Outcome, Refusal> decode(const Request& request, const Rules& rules);
+[[nodiscard]] std::expected<Outcome, Rejection> decode(const Request& request, const Rules& rules);
 
-/// An Export…ServiceResponse, with a partial success if the outcome has a complaint.
-[[nodiscard]] std::string otlp_answer(const Request& request, const Outcome& outcome);
-/// A google.rpc.Status, which is the body of a refusal by HTTP.
+/// Encodes an Export…ServiceResponse, with a partial success if any item was dropped or trimmed.
+[[nodiscard]] std::string otlp_response(const Request& request, const Outcome& outcome);
+/// Encodes a google.rpc.Status, the body of an HTTP error response.
 [[nodiscard]] std::string otlp_status(Format format, std::string_view message);
 
 }  // namespace dlog::telemetry

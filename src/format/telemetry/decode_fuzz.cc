@@ -1,5 +1,5 @@
-/// Any bytes as a request of any kind, which the first byte chooses: it is refused, or becomes rows
-/// of valid JSON whose times lie within the rules.
+/// Fuzzes all request types, selected by the first byte: a request is either rejected or yields
+/// valid JSON rows with timestamps in the allowed range.
 #include <cstddef>
 #include <cstdint>
 #include <nlohmann/json.hpp>
@@ -29,8 +29,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         (data[0] & 8) != 0 ? codec::Compression::kSnappy : codec::Compression::kNone,
         as_text({data + 1, size - 1})};
     SeriesLimit limit({.label_values_max = 50, .series_max = 200}, 1);
-    // Two data points make a row of target_info for each 150 s between them. Years of these are
-    // within a request's bound, but take minutes under the sanitizers.
+    // Two data points yield one target_info row per 150 s between them. A gap of years is within
+    // the request limit, but takes minutes under the sanitizers.
     const bool fills_times = signal == Table::kMetrics && format != Format::kRemoteWrite1 &&
                              format != Format::kRemoteWrite2;
     const Rules rules{.now = {1'000},
@@ -39,7 +39,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
                       .series = signal == Table::kMetrics ? &limit : nullptr};
     const auto outcome = decode(request, rules);
     if (!outcome) return 0;
-    (void)otlp_answer(request, *outcome);
+    (void)otlp_response(request, *outcome);
     record::ReaderScratch scratch;
     for (const Buffer& batch : outcome->batches) {
         auto reader = record::BatchReader::open(batch.view(), scratch).value();

@@ -9,7 +9,6 @@
 #include <nlohmann/json.hpp>
 #include <protozero/pbf_writer.hpp>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "record/reader.h"
@@ -29,8 +28,8 @@ const std::string kIds =
     R"("traceId":"5B8EFFF798038103D269B633813FC60C","spanId":"eee19b7ec3c1b174")";
 
 struct Sender {
-    std::expected<Outcome, Refusal> send(Table signal, Format format, const std::string& body,
-                                         codec::Compression compression = {}) {
+    std::expected<Outcome, Rejection> send(Table signal, Format format, const std::string& body,
+                                           codec::Compression compression = {}) {
         const Rules rules{.now = kNow,
                           .earliest = {kNow.ms - 1'000'000},
                           .latest = {kNow.ms + 1'000},
@@ -135,7 +134,7 @@ TEST_CASE("spans from 1970 and 2100, without ids or too large are dropped, and t
     CHECK(rows_of(outcome).size() == 1);
     CHECK(outcome.dropped == std::array<std::uint64_t, kReasonCount>{1, 1, 1, 1});
     const json answer =
-        json::parse(otlp_answer({.format = Format::kOtlpJson, .body = {}}, outcome));
+        json::parse(otlp_response({.format = Format::kOtlpJson, .body = {}}, outcome));
     CHECK(answer["partialSuccess"]["rejectedSpans"] == "4");
     CHECK(outcome.complaint().contains("2100-01-01T00:00:00.000Z is too far"));
 }
@@ -267,7 +266,7 @@ TEST_CASE("the stale marker of a native histogram ends all of its classic series
         const std::string request = field(1, label("__name__", name) + point);
         return samples_of(*sender.send(Table::kMetrics, Format::kRemoteWrite1, request));
     };
-    // It has one value, in the bucket that ends at 2^31.
+    // The histogram has one value, in the bucket that ends at 2^31.
     std::string histogram = field(11, "\x08\x3e\x10\x01");
     protozero::pbf_writer(histogram).add_sint64(12, 1);
     protozero::pbf_writer(histogram).add_uint64(1, 1);

@@ -1,4 +1,4 @@
-/// One decoder for each kind of request. They throw what protozero throws; `decode.h` calls them.
+/// One decoder per request type, called by `decode.h`. They propagate protozero's exceptions.
 #pragma once
 
 #include <string_view>

@@ -1,4 +1,4 @@
-/// Ids of spans and traces that are kept as numbers.
+/// Converts numeric span and trace ids to bytes.
 #pragma once
 
 #include <cstdint>
@@ -8,7 +8,7 @@
 
 namespace dlog::telemetry {
 
-/// The id of a span, or one half of a trace's, as a row has it.
+/// Returns a span id, or one half of a trace id, as the big-endian bytes used in rows.
 [[nodiscard]] inline std::string id_bytes(std::uint64_t id) {
     std::uint8_t bytes[sizeof(id)];
     store_big_endian(bytes, id);

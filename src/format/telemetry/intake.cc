@@ -1,6 +1,5 @@
 #include "telemetry/intake.h"
 
-#include <algorithm>
 #include <numeric>
 
 #include "base/text.h"
@@ -54,7 +53,7 @@ bool Intake::admits(Timestamp time, std::uint64_t item_count) {
             Reason::kTooOld,
             [&] {
                 return "the time " + shown_time(time) + " is before " + shown_time(rules.earliest) +
-                       ", where the topic's retention.ms begins";
+                       ", the oldest that the topic's retention.ms allows";
             },
             item_count);
         return false;
@@ -63,7 +62,7 @@ bool Intake::admits(Timestamp time, std::uint64_t item_count) {
         drop(
             Reason::kTooNew,
             [&] {
-                return "the time " + shown_time(time) + " is too far after the node's, which is " +
+                return "the time " + shown_time(time) + " is too far ahead of the node's clock, " +
                        shown_time(rules.now);
             },
             item_count);
@@ -79,7 +78,7 @@ void Intake::count_row(bool is_added) {
     }
     drop(Reason::kTooLarge, [] {
         return "a row has more than " + std::to_string(Rows::kRowBytesMax) +
-               " bytes, with its resource";
+               " bytes, including its resource";
     });
 }
 

@@ -1,4 +1,4 @@
-/// Decides which items of one request are kept, and counts those that are not.
+/// Decides which items of a request are accepted, and counts the dropped ones.
 #pragma once
 
 #include <array>
@@ -18,7 +18,7 @@ namespace dlog::telemetry {
 
 class SeriesLimit;
 
-/// Why an item is dropped.
+/// The reason why an item is dropped.
 enum class Reason : std::uint8_t {
     kTooOld,
     kTooNew,
@@ -30,18 +30,19 @@ enum class Reason : std::uint8_t {
 };
 inline constexpr std::size_t kReasonCount = 7;
 
-/// The value of the label `reason` in the node's metrics.
+/// The value of the `reason` label in the node's metrics.
 [[nodiscard]] std::string_view name_of(Reason reason);
 
 /// The limits that apply to one request.
 struct Rules {
     Timestamp now;
-    /// Items are kept if their times lie between these, which are not negative.
+    /// The accepted range of item timestamps. Neither bound is negative.
     Timestamp earliest;
     Timestamp latest;
-    /// If it is set, spans go to `Table::kPending`. One that takes so long keeps its trace.
+    /// If set, spans are written to `Table::kPending` for tail sampling, and a trace is always
+    /// retained if one of its spans takes this long.
     std::optional<Duration> slow_span = {};
-    /// For metrics. One request at a time may use it.
+    /// Set only for metrics. Must not be used by two requests concurrently.
     SeriesLimit* series = nullptr;
 };
 
@@ -51,38 +52,38 @@ struct Outcome {
     std::vector<Buffer> batches = {};
     std::vector<MetricInfo> metadata = {};
     std::uint64_t accepted = 0;
-    /// Of the accepted items, those that are native histograms.
+    /// The number of accepted items that are native histograms.
     std::uint64_t histograms = 0;
     std::uint64_t exemplars = 0;
     std::array<std::uint64_t, kReasonCount> dropped = {};
-    /// For each reason, a sentence about the first item that met it.
+    /// For each reason, a message about the first affected item.
     std::array<std::string, kReasonCount> examples = {};
 
     [[nodiscard]] std::uint64_t dropped_count() const;
-    /// Tells the sender what was dropped and why. It is empty if there is nothing to tell.
+    /// A message for the sender that says what was dropped and why. Empty if there was no problem.
     [[nodiscard]] std::string complaint() const;
 };
 
 class Intake {
   public:
-    /// The most bytes of rows that one request may stand for.
+    /// The maximum total size of the rows that one request may expand to.
     static constexpr std::size_t kWorkBytesMax = 128 << 20;
 
     Intake(Table table, const Rules& rules) : rules(rules), rows(table), outcome{.table = table} {}
 
-    /// Drops an item whose time is outside of the rules, and returns false then. It also returns
-    /// false once the request is too large.
+    /// Drops the item and returns false if its time is out of range. Also returns false once the
+    /// request is too large.
     [[nodiscard]] bool admits(Timestamp time, std::uint64_t item_count = 1);
-    /// Counts an item that `rows` has taken, or has not.
+    /// Counts an item as accepted if `rows` added it, or else as too large.
     void count_row(bool is_added);
-    /// Counts dropped items. `describe` returns a sentence, and is called for the first one only.
+    /// Counts dropped items. `describe` returns a message, and is called only for the first item.
     template <class Describe>
     void drop(Reason reason, Describe describe, std::uint64_t count = 1) {
         const auto index = static_cast<std::size_t>(reason);
         outcome.dropped[index] += count;
         if (outcome.examples[index].empty()) outcome.examples[index] = describe();
     }
-    /// Counts work that has made no row.
+    /// Charges work that produced no row against the request's limit.
     void spend(std::size_t bytes) { spent_bytes_ += bytes; }
     [[nodiscard]] bool is_too_large() const {
         return spent_bytes_ + rows.offered_bytes() > kWorkBytesMax;
@@ -96,7 +97,7 @@ class Intake {
     std::size_t spent_bytes_ = 0;
 };
 
-/// A name from a request, cut and in quotes, for a sentence to its sender.
+/// Truncates and quotes a name from a request, for use in an error message.
 [[nodiscard]] std::string shown(std::string_view name);
 
 }  // namespace dlog::telemetry

@@ -15,7 +15,7 @@ namespace {
 constexpr std::uint64_t kNsPerSecond = 1'000'000'000;
 constexpr std::uint64_t kSecondsPerDay = 86'400;
 
-/// Has no early exit, so that the compiler looks at many bytes at once.
+/// Has no early exit, so that the compiler can vectorize the loop.
 bool is_plain_ascii(std::string_view text) {
     unsigned special = 0;
     for (const char c : text) {

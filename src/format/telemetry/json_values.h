@@ -1,4 +1,4 @@
-/// Appends the JSON values that telemetry's records are made of.
+/// Appends JSON values for telemetry records.
 #pragma once
 
 #include <cstdint>
@@ -7,14 +7,14 @@
 
 namespace dlog::telemetry {
 
-/// Text in quotes. Bytes that are not UTF-8 become U+FFFD.
+/// Appends a JSON string. Invalid UTF-8 becomes U+FFFD.
 void append_text(std::string& out, std::string_view text);
-/// Bytes as hexadecimal digits in quotes.
+/// Appends bytes as a quoted hex string.
 void append_hex(std::string& out, std::string_view bytes);
-/// A time of RFC 3339 in quotes, with as many groups of three digits as it needs.
+/// Appends a quoted RFC 3339 timestamp with 3, 6 or 9 fractional digits, as needed.
 void append_time(std::string& out, std::uint64_t unix_ns);
-/// The shortest number that reads back the same. JSON has none for NaN and the infinities, so these
-/// are texts that SQL reads as DOUBLE.
+/// Appends the shortest round-trip form. JSON has no NaN or infinity, so those become strings that
+/// SQL can cast to DOUBLE.
 void append_double(std::string& out, double number);
 void append_integer(std::string& out, std::int64_t number);
 
@@ -23,7 +23,7 @@ inline void append_separator(std::string& out) {
     if (!out.empty() && out.back() != '{' && out.back() != '[') out += ',';
 }
 
-/// Begins a member of an object. `name` needs no escapes.
+/// Starts an object member. `name` must not need escaping.
 inline void append_name(std::string& out, std::string_view name) {
     append_separator(out);
     out += '"';
@@ -31,7 +31,7 @@ inline void append_name(std::string& out, std::string_view name) {
     out += "\":";
 }
 
-// These append a whole member, or nothing if its value is empty.
+// These functions append a whole member, or nothing if its value is empty.
 
 void append_text_member(std::string& out, std::string_view name, std::string_view text);
 void append_hex_member(std::string& out, std::string_view name, std::string_view bytes);

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/ascii.h"
 #include "base/joined.h"
 #include "base/trim.h"
 #include "base/utf8.h"
@@ -28,20 +29,12 @@ constexpr Translation kUnits[] = {
 constexpr Translation kPerUnits[] = {{"s", "second"}, {"m", "minute"}, {"h", "hour"}, {"d", "day"},
                                      {"w", "week"},   {"mo", "month"}, {"y", "year"}};
 
-bool is_digit(char c) {
-    return c >= '0' && c <= '9';
-}
-
-bool is_letter_or_digit(char c) {
-    return is_digit(c) || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
-}
-
-/// The runs of characters that a metric's name may have, but for "_".
+/// Splits the text into words at "_" and at characters that are invalid in a metric name.
 std::vector<std::string> words_of(std::string_view text) {
     std::vector<std::string> words;
     bool is_in_word = false;
     for (const char c : text) {
-        const bool is_allowed = is_letter_or_digit(c) || c == ':';
+        const bool is_allowed = is_alphanumeric(c) || c == ':';
         if (is_allowed && !is_in_word) words.emplace_back();
         if (is_allowed) words.back() += c;
         is_in_word = is_allowed;
@@ -53,7 +46,7 @@ std::string join_words(const std::vector<std::string>& words) {
     return joined(words, "_");
 }
 
-/// A unit in braces is only a remark, as in "{request}".
+/// A unit in braces, such as "{request}", is only an annotation.
 std::string translate(std::span<const Translation> translations, std::string_view unit) {
     if (unit.contains('{')) return {};
     unit = trim(unit, " ");
@@ -61,7 +54,7 @@ std::string translate(std::span<const Translation> translations, std::string_vie
     return join_words(words_of(found == translations.end() ? unit : found->second));
 }
 
-/// The words for the parts before and behind a slash. Either may be empty.
+/// Translates the parts before and after a slash, and omits empty ones.
 std::vector<std::string> unit_words(std::string_view unit) {
     const std::size_t slash = std::min(unit.find('/'), unit.size());
     std::vector<std::string> words = {translate(kUnits, unit.substr(0, slash))};
@@ -97,9 +90,9 @@ std::string prometheus_name(std::string_view name, std::string_view unit, Metric
 std::string prometheus_label(std::string_view key) {
     std::string name = !key.empty() && is_digit(key.front()) ? "key_" : "";
     for (const char c : key) {
-        if (begins_character(c)) name += is_letter_or_digit(c) ? c : '_';
+        if (begins_character(c)) name += is_alphanumeric(c) ? c : '_';
     }
-    // Prometheus keeps names with one underscore in front for itself too.
+    // Prometheus also reserves names that start with a single underscore.
     return name.starts_with('_') && !name.starts_with("__") ? "key" + name : name;
 }
 

@@ -10,7 +10,7 @@ namespace dlog::telemetry {
 
 enum class MetricType : std::uint8_t { kGauge, kCounter, kUpDownCounter, kHistogram, kSummary };
 
-/// Writes a unit of UCUM in words: "By/s" -> "bytes_per_second".
+/// Translates a UCUM unit: "By/s" -> "bytes_per_second".
 [[nodiscard]] std::string prometheus_unit(std::string_view unit);
 
 /// "http.server.duration" in "s" -> "http_server_duration_seconds". A counter's name ends with

@@ -1,7 +1,6 @@
 #include "telemetry/otlp_json.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cmath>
 #include <cstddef>
 #include <cstdint>
@@ -14,6 +13,7 @@
 #include "base/ascii.h"
 #include "base/bytes.h"
 #include "base/hex.h"
+#include "base/parse_number.h"
 #include "digest/base64.h"
 #include "telemetry/otlp_values.h"
 
@@ -21,7 +21,7 @@ namespace dlog::telemetry {
 
 namespace {
 
-/// The messages of opentelemetry-proto, and then the types of its other fields.
+/// The message types of opentelemetry-proto, followed by the scalar field types.
 enum Type : std::uint8_t {
     kTraces,
     kResourceSpans,
@@ -195,12 +195,12 @@ constexpr Field kFields[] = {
 };
 static_assert(std::ranges::is_sorted(kFields, {}, &Field::message));
 
-/// A level of a value takes up to four of JSON.
+/// One nesting level of an AnyValue takes up to four levels of JSON.
 constexpr std::size_t kDepthMax = 4 * kValueDepthMax + 32;
-/// The shortest text of a number in an array has 2 bytes, and it may become 9.
+/// Bounds expansion: a number in an array takes as few as 2 bytes in JSON, but up to 9 in protobuf.
 constexpr std::size_t kOutputBytesMax = 64 << 20;
 
-/// The specification asks for numbers, but protobuf's libraries write names.
+/// The specification requires enum numbers, but protobuf libraries write names.
 constexpr std::pair<std::string_view, std::uint64_t> kEnumNames[] = {
     {"SPAN_KIND_INTERNAL", 1},
     {"SPAN_KIND_SERVER", 2},
@@ -218,9 +218,9 @@ constexpr std::pair<std::string_view, std::uint64_t> kEnumNames[] = {
     {"SEVERITY_NUMBER_ERROR", 17},
     {"SEVERITY_NUMBER_FATAL", 21}};
 
-/// An unknown name is 0, which all enumerations have for "unspecified".
+/// Returns 0, which means "unspecified" in every enum, for an unknown name.
 std::uint64_t enum_number(std::string_view text) {
-    // As in SEVERITY_NUMBER_INFO2.
+    // Severity names may end in a digit, as in SEVERITY_NUMBER_INFO2.
     const bool is_graded = !text.empty() && text.back() >= '2' && text.back() <= '4';
     const auto grade = static_cast<std::uint64_t>(is_graded ? text.back() - '1' : 0);
     if (is_graded) text.remove_suffix(1);
@@ -230,7 +230,7 @@ std::uint64_t enum_number(std::string_view text) {
     return 0;
 }
 
-/// Also finds "trace_id" for "traceId", as protobuf's readers of JSON do.
+/// Also accepts "trace_id" for "traceId", as protobuf's JSON parsers do.
 const Field* find_field(Type message, std::string& key) {
     for (std::size_t at = key.find('_'); at < key.size() - 1 && at < 32; at = key.find('_', at)) {
         key.replace(at, 2, 1, upper_ascii(key[at + 1]));
@@ -240,14 +240,6 @@ const Field* find_field(Type message, std::string& key) {
         if (field.name == key) return &field;
     }
     return nullptr;
-}
-
-template <class Number>
-std::optional<Number> number_of(std::string_view text) {
-    Number number{};
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-    const bool is_whole = error == std::errc() && end == text.data() + text.size();
-    return is_whole ? std::optional(number) : std::nullopt;
 }
 
 std::optional<std::string> bytes_of_hex(std::string_view digits) {
@@ -262,15 +254,14 @@ std::optional<std::string> bytes_of_hex(std::string_view digits) {
     return bytes;
 }
 
-/// Gets the events of nlohmann's parser, whose names its functions have. Each returns false to end
-/// the parse.
+/// A SAX handler for nlohmann's parser. Each callback returns false to stop parsing.
 class Transcoder {
   public:
     explicit Transcoder(Type request) : root_{kMap, "the request", 0, request} {}
 
     bool start_object(std::size_t /*size*/) {
         const Field* const field = current();
-        if (field != nullptr && field->type >= kText) return refuse("an object");
+        if (field != nullptr && field->type >= kText) return reject("an object");
         return enter({.field = field});
     }
     bool end_object() {
@@ -285,7 +276,7 @@ class Transcoder {
     }
     bool start_array(std::size_t /*size*/) {
         if (levels_.empty() || (levels_.back().is_array && current() != nullptr)) {
-            return refuse("an array");
+            return reject("an array");
         }
         return enter({.member = current(), .is_array = true});
     }
@@ -301,10 +292,10 @@ class Transcoder {
         return true;
     }
 
-    bool null() { return !levels_.empty() || refuse("null"); }
+    bool null() { return !levels_.empty() || reject("null"); }
     bool boolean(bool value) {
         if (current() == nullptr) return true;
-        if (current()->type != kBool) return refuse("true or false");
+        if (current()->type != kBool) return reject("true or false");
         writer().add_bool(current()->number, value);
         return true;
     }
@@ -315,7 +306,7 @@ class Transcoder {
         return add_number(static_cast<std::uint64_t>(value), static_cast<double>(value));
     }
     bool number_float(double value, const std::string& /*text*/) {
-        // Whole numbers may be written as 1e18.
+        // Integers may be written with an exponent, such as 1e18.
         if (value != std::trunc(value) || !(std::abs(value) < 0x1p63)) {
             return add_number(std::nullopt, value);
         }
@@ -328,16 +319,16 @@ class Transcoder {
         if (field->type == kHex) return add_bytes(bytes_of_hex(text), "not hexadecimal");
         if (field->type == kBase64) {
             const auto bytes = digest::from_base64(text);
-            return bytes ? add_bytes(as_text(*bytes), {}) : refuse("not base64");
+            return bytes ? add_bytes(as_text(*bytes), {}) : reject("not base64");
         }
-        if (const auto whole = number_of<std::uint64_t>(text)) return number_unsigned(*whole);
-        if (const auto whole = number_of<std::int64_t>(text)) return number_integer(*whole);
+        if (const auto whole = parse_as<std::uint64_t>(text)) return number_unsigned(*whole);
+        if (const auto whole = parse_as<std::int64_t>(text)) return number_integer(*whole);
         if (field->type == kEnum) return number_unsigned(enum_number(text));
         // This also reads "NaN", "Infinity" and "-Infinity".
-        const auto number = number_of<double>(text);
-        return number ? number_float(*number, text) : refuse("a text");
+        const auto number = parse_as<double>(text);
+        return number ? number_float(*number, text) : reject("a string");
     }
-    bool binary(nlohmann::json::binary_t& /*bytes*/) { return refuse("binary"); }
+    bool binary(nlohmann::json::binary_t& /*bytes*/) { return reject("binary"); }
     bool parse_error(std::size_t position, const std::string& /*token*/,
                      const nlohmann::json::exception& /*exception*/) {
         error = "The JSON is not valid at byte " + std::to_string(position) + '.';
@@ -348,10 +339,10 @@ class Transcoder {
     std::string error;
 
   private:
-    /// An object or an array that has begun.
+    /// An open object or array.
     struct Level {
-        const Field* field = nullptr;   ///< of an object; null if it is unknown
-        const Field* member = nullptr;  ///< of the next value; null if it is unknown
+        const Field* field = nullptr;   ///< the object's field; null if unknown
+        const Field* member = nullptr;  ///< the next value's field; null if unknown
         bool is_array = false;
         std::string bytes = {};
     };
@@ -363,30 +354,30 @@ class Transcoder {
         return protozero::pbf_writer(levels_.back().bytes);
     }
 
-    bool refuse(std::string_view what) {
+    bool reject(std::string_view what) {
         const std::string name(current() == nullptr ? "a member" : current()->name);
-        error = "The value of " + name + " is " + std::string(what) + ", which does not fit there.";
+        error = "The value of " + name + " is " + std::string(what) + ", which is not allowed.";
         return false;
     }
 
     bool enter(Level level) {
-        if (levels_.size() == kDepthMax) return refuse("nested too deeply");
+        if (levels_.size() == kDepthMax) return reject("nested too deeply");
         levels_.push_back(std::move(level));
         return true;
     }
 
     bool add_bytes(std::optional<std::string_view> bytes, std::string_view fault) {
-        if (!bytes) return refuse(fault);
+        if (!bytes) return reject(fault);
         writer().add_bytes(current()->number, bytes->data(), bytes->size());
         return true;
     }
 
-    /// `whole` has the bits of the number if it is an integer.
+    /// `whole` holds the number's bits if it is an integer.
     bool add_number(std::optional<std::uint64_t> whole, double number) {
         const Field* const field = current();
         if (field == nullptr) return true;
         if ((number_bytes_ += sizeof number) > kOutputBytesMax)
-            return refuse("one number too many");
+            return reject("a number beyond the request size limit");
         if (field->type == kDouble) {
             writer().add_double(field->number, number);
         } else if (whole && field->type == kFixed64) {
@@ -396,7 +387,7 @@ class Transcoder {
         } else if (whole && (field->type == kVarint || field->type == kEnum)) {
             writer().add_uint64(field->number, *whole);
         } else {
-            return refuse(whole ? "a number" : "a fraction");
+            return reject(whole ? "a number" : "a fraction");
         }
         return true;
     }

@@ -1,4 +1,4 @@
-/// OTLP in JSON, as protobuf (OTLP's specification, "JSON Protobuf Encoding").
+/// Transcodes OTLP/JSON to protobuf (OTLP specification, "JSON Protobuf Encoding").
 #pragma once
 
 #include <expected>
@@ -9,8 +9,8 @@
 
 namespace dlog::telemetry {
 
-/// Returns the same request in protobuf, without the members that no decoder reads. `signal` is
-/// the table of traces, metrics or logs. The error is a sentence for the sender.
+/// Returns the request as protobuf, without the fields that no decoder reads. `signal` selects
+/// traces, metrics or logs. The error is a message for the sender.
 [[nodiscard]] std::expected<std::string, std::string> protobuf_of_json(Table signal,
                                                                        std::string_view json);
 

@@ -1,10 +1,9 @@
-// logs.proto of opentelemetry-proto.
+// Decodes logs.proto of opentelemetry-proto.
 
 #include <array>
 #include <cstdint>
 #include <string>
 #include <string_view>
-#include <utility>
 
 #include "base/ascii.h"
 #include "telemetry/decoders.h"
@@ -15,7 +14,8 @@ namespace dlog::telemetry {
 
 namespace {
 
-/// Each has four numbers, from 1 on (OpenTelemetry's data model of logs, "SeverityNumber").
+/// Each severity covers four numbers, starting at 1 (OpenTelemetry logs data model,
+/// "SeverityNumber").
 constexpr std::array<std::string_view, 6> kSeverities = {"trace", "debug", "info",
                                                          "warn",  "error", "fatal"};
 constexpr std::uint64_t kNumbersPerSeverity = 4;
@@ -26,19 +26,19 @@ std::string_view severity_of(const LogLine& line) {
                               kNumbersPerSeverity);
     }
     for (const std::string_view severity : kSeverities) {
-        // "WARNING" and "Information" begin with ours.
+        // Match by prefix, to accept "WARNING" and "Information".
         const std::string_view start = line.severity_text.substr(0, severity.size());
         if (equal_ignoring_case(start, severity)) return severity;
     }
     return equal_ignoring_case(line.severity_text, "critical") ? "fatal" : "";
 }
 
-/// Keeps its memory from one line to the next.
+/// Reuses its buffers across log lines.
 class LineReader {
   public:
     explicit LineReader(Timestamp now) : now_ns_(static_cast<std::uint64_t>(now.ms) * 1'000'000) {}
 
-    /// The line's texts live until the next call.
+    /// The returned strings are valid until the next call.
     LogLine read(const Origin& origin, std::string_view bytes) {
         attributes_.clear();
         observed_ns_ = 0;

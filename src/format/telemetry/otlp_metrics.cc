@@ -1,11 +1,10 @@
-// metrics.proto of opentelemetry-proto, as Prometheus' series (OpenTelemetry's specification,
+// Converts metrics.proto of opentelemetry-proto to Prometheus series (OpenTelemetry specification,
 // "OTLP Metric points to Prometheus").
 
 #include <algorithm>
 #include <bit>
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -24,7 +23,7 @@ namespace dlog::telemetry {
 
 namespace {
 
-/// The numbers of the fields of a Metric that have its data points.
+/// The field numbers of a Metric's data variants.
 enum class Data : std::uint8_t {
     kGauge = 5,
     kSum = 7,
@@ -34,12 +33,12 @@ enum class Data : std::uint8_t {
 };
 constexpr std::uint64_t kDeltaTemporality = 1;
 constexpr std::uint64_t kNoRecordedValue = 1;
-/// Half of the time for which PromQL looks back, so that every point finds a sample of target_info.
+/// Half of PromQL's lookback delta, so that every point finds a target_info sample.
 constexpr Duration kInfoInterval = seconds(150);
-/// For a metric's name and its unit.
+/// The maximum length of a metric name or unit.
 constexpr std::size_t kNameBytesMax = 1 << 10;
 
-/// The numbers of the fields that data points have in different places. 0 stands for none.
+/// Field numbers that differ between data point types. 0 means that there is no such field.
 struct PointFields {
     std::uint32_t attributes;
     std::uint32_t exemplars;
@@ -52,16 +51,17 @@ PointFields fields_of(Data data) {
     return {.attributes = 7, .exemplars = data == Data::kSummary ? 0U : 5U, .flags = 8};
 }
 
-/// A value is a double in the field of that number, or an integer in field 6.
+/// Reads the value as a double from field `number`, or else as an integer from field 6.
 double value_of(std::string_view bytes, std::uint32_t number) {
     if (const auto value = double_of(bytes, number)) return *value;
     return static_cast<double>(static_cast<std::int64_t>(fixed64_of(bytes, 6)));
 }
 
-/// Attributes as labels. It takes a little more than a series may have, which then is refused.
+/// Converts attributes to labels. It collects slightly more than the series limits allow, so that
+/// an oversized series is rejected later.
 class LabelSet {
   public:
-    /// The values of keys that become the same name are joined by semicolons.
+    /// Values whose keys map to the same label name are joined with semicolons.
     void add(std::string name, std::string_view value) {
         if (value.empty() || labels_.size() > kLabelsMax || bytes_ > kSeriesBytesMax) return;
         value = value.substr(0, kSeriesBytesMax);
@@ -76,7 +76,7 @@ class LabelSet {
             const std::string_view key = last_field(attribute, 1).substr(0, kSeriesBytesMax);
             storage_.clear();
             std::string_view text = text_of_value(last_field(attribute, 2), storage_);
-            // A label has no type that the fraction of a whole number would show.
+            // Labels are untyped, so drop the ".0" that marks a whole number as a double.
             if (!storage_.empty() && text.ends_with(".0")) text.remove_suffix(2);
             add(std::string(prefix) + prometheus_label(key), text);
         });
@@ -88,7 +88,7 @@ class LabelSet {
         return label.empty() ? std::string() : std::move(label.mapped());
     }
 
-    /// Adds its labels to `list`, but for those whose names are there already.
+    /// Appends the labels to `list`, except those whose names it already contains.
     void list_in(std::vector<Label>& list) const {
         const std::size_t before = list.size();
         for (const auto& [name, value] : labels_) {
@@ -118,7 +118,7 @@ Exemplar read_exemplar(std::string_view bytes) {
     return exemplar;
 }
 
-/// Reads a repeated field of 64 bits, packed or not. It stops beyond kBucketsMax.
+/// Reads a repeated 64-bit field, packed or not. Stops collecting once it exceeds kBucketsMax.
 template <class Number>
 std::vector<Number> numbers_of(std::string_view bytes, std::uint32_t number) {
     std::vector<Number> numbers;
@@ -171,7 +171,7 @@ std::vector<Bucket> exponential_buckets(std::string_view point, int scale) {
     powers.add_zero_or_negative(static_cast<double>(fixed64_of(point, 7)));
     for_each_bucket(last_field(point, 9),
                     [&](std::int64_t, double count) { powers.add_zero_or_negative(count); });
-    // An index is that of the bucket's lower bound.
+    // An OTLP index refers to the bucket's lower bound.
     for_each_bucket(last_field(point, 8),
                     [&](std::int64_t index, double count) { powers.add(scale, index + 1, count); });
     return powers.buckets();
@@ -201,7 +201,8 @@ class MetricsReader {
         earliest_ = {INT64_MAX};
         latest_ = kNoTimestamp;
         for_each_field(bytes, 2, [this](std::string_view scope) { read_scope(scope); });
-        // The other attributes would be repeated in each series. Queries join this one instead.
+        // The other resource attributes go to target_info, instead of being repeated in every
+        // series.
         if (latest_ == kNoTimestamp || resource.empty()) return;
         labels_.clear();
         target_.list_in(labels_);
@@ -297,7 +298,7 @@ class MetricsReader {
                                   .count = static_cast<double>(fixed64_of(bytes, 4)),
                                   .sum = double_of(bytes, 5)};
         if (data == Data::kSummary) {
-            // Its sum is not optional, so a zero is left out of the message.
+            // A summary's sum is not an optional field, so protobuf omits it when it is zero.
             distribution.sum = distribution.sum.value_or(0);
             distribution.buckets = quantiles(bytes);
         } else if (data == Data::kHistogram) {
@@ -306,7 +307,7 @@ class MetricsReader {
             distribution.buckets = exponential_buckets(bytes, scale);
         } else {
             return intake_.drop(Reason::kInvalid, [name] {
-                return "the metric " + shown(name) + " has a scale that is not from -10 to 20";
+                return "the metric " + shown(name) + " has a scale outside the range -10 to 20";
             });
         }
         writer_.add(point, distribution);
@@ -317,7 +318,7 @@ class MetricsReader {
     LabelSet target_;  ///< job and instance
     LabelSet scope_;
     std::vector<Label> labels_;
-    // Of the resource's accepted points.
+    // The time range of the resource's accepted points.
     Timestamp earliest_;
     Timestamp latest_;
 };

@@ -1,4 +1,4 @@
-// trace.proto of opentelemetry-proto.
+// Decodes trace.proto of opentelemetry-proto.
 
 #include <algorithm>
 #include <array>
@@ -19,7 +19,7 @@ constexpr std::array<std::string_view, 6> kKinds = {"",       "internal", "serve
                                                     "client", "producer", "consumer"};
 constexpr std::array<std::string_view, 3> kStatuses = {"unset", "ok", "error"};
 
-/// An unknown number has the first name.
+/// An unknown number maps to the first name.
 template <std::size_t kCount>
 std::string_view name_in(const std::array<std::string_view, kCount>& names, std::uint64_t number) {
     return names[number < kCount ? number : 0];
@@ -52,10 +52,10 @@ void read_status(std::string_view status, Span& span) {
     span.status = name_in(kStatuses, varint_of(status, 3));
 }
 
-/// Keeps its memory from one span to the next.
+/// Reuses its buffers across spans.
 class SpanReader {
   public:
-    /// The span's texts live until the next call.
+    /// The returned strings are valid until the next call.
     Span read(const Origin& origin, std::string_view bytes) {
         attributes_.clear();
         events_.clear();
@@ -69,7 +69,7 @@ class SpanReader {
         span.attributes = attributes_;
         span.events = events_;
         span.links = links_;
-        // A clock may have been set back meanwhile.
+        // The end may precede the start if the sender's clock was set back.
         span.duration_ns = std::max(end_ns_, span.start_ns) - span.start_ns;
         return span;
     }
@@ -116,7 +116,7 @@ class SpanReader {
             default:
                 message.skip();
         }
-        // An event of two bytes becomes one of forty. The row is too large already.
+        // A two-byte event expands to forty bytes, so stop once the row is too large.
         if (events_.size() + links_.size() + attributes_.size() > Rows::kRowBytesMax)
             message = Message();
     }
@@ -133,7 +133,7 @@ void take_span(const Span& span, Intake& intake) {
         intake.spend(json_bytes);
         intake.drop(Reason::kInvalid, [&] {
             return "the span " + shown(span.name) +
-                   " needs a trace id of 16 bytes and a span id of 8, which are not all zero";
+                   " needs a nonzero 16-byte trace id and a nonzero 8-byte span id";
         });
         return;
     }

@@ -19,8 +19,8 @@ constexpr std::uint32_t kArrayValue = bytes_field(5);
 constexpr std::uint32_t kMapValue = bytes_field(6);
 constexpr std::uint32_t kBytesValue = bytes_field(7);
 
-/// Two bytes of a request can make eight of JSON. So the JSON stops growing once it is too
-/// large for a row.
+/// Two request bytes can expand to eight bytes of JSON, so output stops once it exceeds the row
+/// limit.
 bool is_full(const std::string& out) {
     return out.size() > Rows::kRowBytesMax;
 }
@@ -49,14 +49,14 @@ void append_member(std::string& out, std::string_view key_value, int depth) {
     append_value(out, value, depth);
 }
 
-/// A whole number gets a fraction, so that readers still know its type.
+/// Appends ".0" to a whole number, so that readers can still tell it is a double.
 void append_fraction(std::string& out, double number) {
     const std::size_t start = out.size();
     append_double(out, number);
     if (std::isfinite(number) && out.find_first_of(".e", start) == std::string::npos) out += ".0";
 }
 
-/// Returns false if the field at which `message` stands is of no known kind.
+/// Returns false if the current field of `message` has an unknown value type.
 bool append_field(std::string& out, Message& message, int depth) {
     switch (message.tag_and_type()) {
         case kStringValue:
@@ -110,7 +110,7 @@ std::string_view text_of_value(std::string_view any_value, std::string& storage)
     if (message.tag_and_type() == kStringValue) return take_bytes(message);
     storage.clear();
     append_value(storage, any_value, 0);
-    // Bytes and numbers that are not finite stand in quotes, and have no escapes.
+    // Bytes and non-finite numbers are quoted, and contain no escapes.
     const std::string_view json = storage;
     return json.starts_with('"') ? json.substr(1, json.size() - 2) : json;
 }
@@ -129,7 +129,7 @@ std::string attributes_of(std::string_view message, std::uint32_t number) {
 
 void Origin::set_resource(std::string_view message) {
     resource = attributes_of(message, 1);
-    // The name that OpenTelemetry's semantic conventions give a service without one.
+    // The default service name in OpenTelemetry's semantic conventions.
     service = "unknown_service";
     for_each_field(message, 1, [this](std::string_view attribute) {
         if (last_field(attribute, 1) != "service.name") return;

@@ -12,35 +12,35 @@
 
 namespace dlog::telemetry {
 
-/// Values that lie deeper in arrays and maps become null.
+/// Values nested more deeply in arrays and maps become null.
 inline constexpr int kValueDepthMax = 32;
 
-/// Returns the text of an AnyValue. For a value of another kind that is its JSON, or its base64 for
-/// bytes, which is then written to `storage`.
+/// Returns the string in an AnyValue. Other types are converted to JSON, or to base64 for bytes, in
+/// `storage`.
 [[nodiscard]] std::string_view text_of_value(std::string_view any_value, std::string& storage);
 
 /// Appends a KeyValue as a member of a JSON object, and begins the object if `out` is empty.
 void append_attribute(std::string& out, std::string_view key_value);
 
-/// Ends an object or array, unless it was never begun.
+/// Closes an object or array, unless it was never opened.
 inline void end_unless_empty(std::string& out, char bracket) {
     if (!out.empty()) out += bracket;
 }
 
-/// Returns the KeyValues in the fields of that number as a JSON object; empty if there are none.
+/// Returns the KeyValues in field `number` as a JSON object, or an empty string if there are none.
 [[nodiscard]] std::string attributes_of(std::string_view message, std::uint32_t number);
 
-/// An id of zeros means that there is none (W3C Trace Context §3.2.2).
+/// An all-zero id is invalid (W3C Trace Context §3.2.2).
 [[nodiscard]] inline bool is_id(std::string_view bytes, std::size_t size) {
     return bytes.size() == size && bytes.find_first_not_of('\0') != std::string_view::npos;
 }
 
-/// Returns no bytes for an id that is not valid.
+/// Returns an empty view for an invalid id.
 [[nodiscard]] inline std::string_view id_or_none(std::string_view bytes, std::size_t size) {
     return is_id(bytes, size) ? bytes : std::string_view();
 }
 
-/// Where a span or a log line comes from.
+/// The resource and instrumentation scope of a span or log line.
 struct Origin {
     std::string service;
     std::string resource;  ///< JSON
@@ -50,9 +50,9 @@ struct Origin {
     void set_scope(std::string_view message);
 };
 
-/// Calls `take(origin, item)` for each span or log record of a request, until that is too large.
-/// Both kinds have the same shape: resources in field 1, and in each resource and scope, its
-/// description in field 1 and its children in field 2.
+/// Calls `take(origin, item)` for each span or log record, and stops if the request becomes too
+/// large. Both signals have the same structure: resources are in field 1, and each resource and
+/// scope has its description in field 1 and its children in field 2.
 template <class Take>
 void for_each_item(std::string_view request, Intake& intake, Take take) {
     Origin origin;

@@ -1,4 +1,4 @@
-/// Reading protobuf with protozero. Its readers throw at broken bytes.
+/// Protobuf decoding helpers for protozero, which throws on malformed input.
 #pragma once
 
 #include <cstdint>
@@ -10,8 +10,8 @@ namespace dlog::telemetry {
 
 using Message = protozero::pbf_reader;
 
-// The cases of `switch (message.tag_and_type())`. A field that comes with another wire type than
-// its own matches none of them, and is skipped like an unknown one.
+// Case labels for `switch (message.tag_and_type())`. A field with an unexpected wire type matches
+// no case, and is skipped like an unknown field.
 
 [[nodiscard]] constexpr std::uint32_t varint_field(std::uint32_t number) {
     return protozero::tag_and_type(number, protozero::pbf_wire_type::varint);
@@ -19,7 +19,7 @@ using Message = protozero::pbf_reader;
 [[nodiscard]] constexpr std::uint32_t fixed64_field(std::uint32_t number) {
     return protozero::tag_and_type(number, protozero::pbf_wire_type::fixed64);
 }
-/// Texts, bytes, messages and packed numbers.
+/// The wire type of strings, bytes, messages and packed numbers.
 [[nodiscard]] constexpr std::uint32_t bytes_field(std::uint32_t number) {
     return protozero::tag_and_type(number, protozero::pbf_wire_type::length_delimited);
 }
@@ -33,7 +33,7 @@ using Message = protozero::pbf_reader;
     return {view.data(), view.size()};
 }
 
-/// Calls `take` with the bytes of each field of that number.
+/// Calls `take` with the bytes of each occurrence of the field.
 template <class Take>
 void for_each_field(std::string_view bytes, std::uint32_t number, Take take) {
     Message message = open_message(bytes);
@@ -42,14 +42,14 @@ void for_each_field(std::string_view bytes, std::uint32_t number, Take take) {
     }
 }
 
-/// Returns the bytes of the last field of that number; none if there is no such field.
+/// Returns the bytes of the field's last occurrence, or an empty view if it is absent.
 [[nodiscard]] inline std::string_view last_field(std::string_view bytes, std::uint32_t number) {
     std::string_view last;
     for_each_field(bytes, number, [&last](std::string_view field) { last = field; });
     return last;
 }
 
-/// Returns the last field of that number and wire type, as `get` reads it.
+/// Returns the last occurrence of the field with this number and wire type, decoded by `get`.
 template <class Number>
 [[nodiscard]] std::optional<Number> last_number(std::string_view bytes, std::uint32_t field,
                                                 Number (Message::*get)()) {

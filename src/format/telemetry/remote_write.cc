@@ -19,15 +19,15 @@ namespace dlog::telemetry {
 
 namespace {
 
-/// The NaN by which Prometheus says that a series has ended.
+/// The NaN value of Prometheus' staleness marker, which ends a series.
 constexpr std::uint64_t kStaleBits = 0x7ff0'0000'0000'0002;
-/// The schema of a native histogram that names its own bounds.
+/// The schema number of a native histogram with custom bucket bounds.
 constexpr int kCustomBounds = -53;
-/// For the buckets and spans of one side of a native histogram.
+/// The maximum number of buckets or spans on one side of a native histogram.
 constexpr std::size_t kNativeBucketsMax = 1 << 16;
 constexpr std::size_t kSymbolsMax = 1 << 22;
 
-/// By their numbers in both versions.
+/// Indexed by the type's enum value, which is the same in both versions.
 constexpr std::array<std::string_view, 8> kTypes = {
     "unknown", "counter", "gauge", "histogram", "gaugehistogram", "summary", "info", "stateset"};
 
@@ -35,8 +35,7 @@ bool is_stale(double value) {
     return std::bit_cast<std::uint64_t>(value) == kStaleBits;
 }
 
-/// Appends the repeated numbers of the field at which `message` stands, packed or not. It stops
-/// one beyond `most`.
+/// Appends the values of the current repeated field, packed or not. Stops at `most` + 1 values.
 void take_varints(Message& message, std::size_t most, std::vector<std::uint64_t>& numbers) {
     if (message.wire_type() == protozero::pbf_wire_type::varint) {
         const std::uint64_t number = message.get_uint64();
@@ -64,7 +63,7 @@ void take_doubles(Message& message, std::vector<double>& numbers) {
 /// The buckets of a native histogram on one side of zero.
 struct Side {
     std::vector<std::string_view> spans;
-    /// Whole counts come as differences from the one before, in zigzag form.
+    /// Integer counts are delta-encoded and zigzag-encoded.
     std::vector<std::uint64_t> deltas;
     std::vector<double> counts;
 
@@ -83,7 +82,7 @@ struct Side {
         }
     }
 
-    /// Calls `take(index, count)` for each bucket. Returns false if the spans do not fit the
+    /// Calls `take(index, count)` for each bucket. Returns false if the spans do not match the
     /// counts.
     template <class Take>
     [[nodiscard]] bool for_each(Take take) const {
@@ -107,7 +106,7 @@ struct Side {
     }
 };
 
-/// The message Histogram, which both versions have.
+/// The Histogram message, common to both versions.
 struct NativeHistogram {
     Timestamp time;
     double count = 0;
@@ -170,7 +169,7 @@ struct NativeHistogram {
     [[nodiscard]] std::optional<std::vector<Bucket>> custom_buckets() const {
         std::vector<Bucket> buckets;
         for (const double bound : bounds) buckets.push_back({bound, 0});
-        // The index behind the last bound is that of +Inf.
+        // The index after the last bound is the +Inf bucket.
         const bool is_valid = positive.for_each([&](std::int64_t index, double own) {
             if (index >= 0 && index < std::ssize(buckets)) {
                 buckets[static_cast<std::size_t>(index)].value = own;
@@ -182,7 +181,7 @@ struct NativeHistogram {
     }
 };
 
-/// Reads the series of either version. They differ in their labels, and in the numbers of fields.
+/// Decodes series of either version. The versions differ in label encoding and field numbers.
 class SeriesReader {
   public:
     SeriesReader(Intake& intake, const std::vector<std::string_view>* symbols)
@@ -214,7 +213,7 @@ class SeriesReader {
         }
     }
 
-    /// The message MetricMetadata of version 1.
+    /// Decodes version 1's MetricMetadata message.
     void read_metadata(std::string_view bytes) {
         describe(last_field(bytes, 2), varint_of(bytes, 1), last_field(bytes, 5),
                  last_field(bytes, 4));
@@ -225,14 +224,14 @@ class SeriesReader {
         return reference < symbols_->size() ? (*symbols_)[reference] : std::string_view();
     }
 
-    /// Reads field 1, up to a little more than a series may have. Returns false if it refers to
-    /// symbols that do not exist.
+    /// Reads the labels in field 1, stopping slightly above the series limit. Returns false if a
+    /// symbol reference is out of range.
     bool read_labels(std::string_view bytes, std::vector<Label>& labels) {
-        constexpr std::size_t kMost = kLabelsMax + 2;
+        constexpr std::size_t kMax = kLabelsMax + 2;
         labels.clear();
         if (symbols_ == nullptr) {
             for_each_field(bytes, 1, [&labels](std::string_view label) {
-                if (labels.size() < kMost) {
+                if (labels.size() < kMax) {
                     labels.push_back({last_field(label, 1), last_field(label, 2)});
                 }
             });
@@ -242,7 +241,7 @@ class SeriesReader {
         for (Message message = open_message(bytes); message.next(1);) {
             const std::uint32_t field = message.tag_and_type();
             if (field == bytes_field(1) || field == varint_field(1)) {
-                take_varints(message, 2 * kMost - 1, references_);
+                take_varints(message, 2 * kMax - 1, references_);
             } else {
                 message.skip();
             }
@@ -287,7 +286,8 @@ class SeriesReader {
         exemplars_.clear();
     }
 
-    /// Version 2 describes each series, while a histogram or summary is one metric of several.
+    /// Version 2 sends metadata per series, but a histogram or summary is one metric with many
+    /// series.
     void describe_series(std::string_view metadata) {
         const std::uint64_t type = varint_of(metadata, 1);
         const std::string_view help = symbol(varint_of(metadata, 3));
@@ -313,7 +313,7 @@ class SeriesReader {
     std::string_view name_;
     std::vector<Label> labels_;
     std::vector<std::uint64_t> references_;
-    std::vector<Exemplar> exemplars_;  ///< of the series, until a row has them
+    std::vector<Exemplar> exemplars_;  ///< the series' exemplars that are not yet in a row
 };
 
 }  // namespace

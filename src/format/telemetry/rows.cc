@@ -12,7 +12,7 @@ namespace dlog::telemetry {
 namespace {
 
 constexpr std::uint64_t kNsPerMs = 1'000'000;
-/// Rows repeat most of their bytes, which the fastest level finds as well.
+/// Rows are highly repetitive, so the fastest level compresses them just as well.
 constexpr int kCompressionLevel = 1;
 
 void begin_row(std::string& row, std::uint64_t unix_ns) {
@@ -41,7 +41,7 @@ Rows::Rows(Table table)
 bool Rows::add(const Span& span, bool keeps_trace) {
     DLOG_ASSERT(table_ == Table::kTraces || table_ == Table::kPending);
     DLOG_ASSERT(span.trace_id.size() == kTraceIdBytes, span.trace_id.size());
-    // Members that repeat stand together, so that compression finds them in one piece.
+    // Repetitive members are adjacent, so that they compress as one match.
     begin_row(row_, span.start_ns);
     append_name(row_, "duration_ms");
     append_double(row_, static_cast<double>(span.duration_ns) / kNsPerMs);
@@ -89,14 +89,14 @@ bool Rows::add(const MetricInfo& info) {
     append_text_member(row_, "unit", info.unit);
     append_text_member(row_, "help", info.help);
     row_ += '}';
-    // The topic gives its records their times.
+    // Metric metadata has no time of its own, so the topic uses LogAppendTime.
     return append(kNoTimestamp, row_, info.name);
 }
 
 bool Rows::add(const LogLine& line) {
     DLOG_ASSERT(table_ == Table::kLogs);
     begin_row(row_, line.time_ns);
-    // SQL reads only the microseconds of a timestamp.
+    // SQL timestamps have only microsecond precision.
     if (const auto extra_ns = static_cast<std::int32_t>(line.time_ns % 1'000); extra_ns != 0) {
         append_name(row_, "extra_ns");
         append_integer(row_, extra_ns);
@@ -137,7 +137,7 @@ bool Rows::append(Timestamp time, std::string_view json, std::string_view key,
 void Rows::close_batch() {
     if (builder_.record_count() == 0) return;
     auto batch = builder_.build();
-    DLOG_ASSERT(batch.has_value());  // Compression fails only without memory.
+    DLOG_ASSERT(batch.has_value());  // Compression fails only if memory runs out.
     batches_.push_back(*std::move(batch));
 }
 

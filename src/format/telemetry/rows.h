@@ -1,4 +1,4 @@
-/// Rows of telemetry's tables, and the record batches that are made of them.
+/// Rows of the telemetry tables, and their encoding as record batches.
 #pragma once
 
 #include <cstddef>
@@ -24,8 +24,8 @@ inline constexpr std::size_t kSpanIdBytes = 8;
     return {static_cast<std::int64_t>(unix_ns / 1'000'000)};
 }
 
-// In all rows, ids are bytes and not their digits. Members that say "JSON" are written as they are
-// (`json_values.h` makes them). An empty member is NULL.
+// In all row types, ids are raw bytes, not hex. Members marked "JSON" are written verbatim (see
+// `json_values.h`). An empty member is NULL.
 
 struct Span {
     std::uint64_t start_ns = 0;  ///< since 1970
@@ -51,17 +51,17 @@ struct Label {
     std::string_view value;
 };
 
-/// Appends the labels as a JSON object, without those whose values are empty. They are sorted by
-/// their names, which differ.
+/// Appends the labels as a JSON object, omitting empty values. The labels must be sorted by name
+/// and unique.
 void append_labels(std::string& out, std::span<const Label> labels);
 
 struct Sample {
     Timestamp time;
     std::string_view name = {};
     std::string_view labels = "{}";  ///< JSON, by `append_labels`
-    /// It is missing in a row that has only exemplars.
+    /// Unset in a row that has only exemplars.
     std::optional<double> value = {};
-    /// The series has ended. `value` does not count then.
+    /// A staleness marker: the series has ended, and `value` is ignored.
     bool is_stale = false;
     std::string_view exemplars = {};  ///< JSON
 };
@@ -88,12 +88,12 @@ struct LogLine {
     std::string_view scope = {};       ///< JSON
 };
 
-/// A span of `Table::kPending` has its trace's id as its key. It has this header if the whole trace
-/// is to be kept for its sake.
+/// Spans in `Table::kPending` are keyed by trace id. This header marks a span whose whole trace
+/// must be retained.
 inline constexpr std::string_view kKeepHeader = "keep";
 
-/// Collects rows of one table as compressed batches, none of which is larger than the default of
-/// `max.message.bytes`. The `add` functions return false if the row is too large, and leave it out.
+/// Collects the rows of one table into compressed batches no larger than the default
+/// `max.message.bytes`. The `add` functions skip a row and return false if it is too large.
 class Rows {
   public:
     static constexpr std::size_t kRowBytesMax = 1'000'000;
@@ -104,12 +104,12 @@ class Rows {
     bool add(const Sample& sample);
     bool add(const MetricInfo& info);
     bool add(const LogLine& line);
-    /// Adds a row that was written before.
+    /// Adds an already serialized row.
     bool add(Timestamp time, std::string_view json);
 
-    /// The size of all rows that were offered, before compression.
+    /// The uncompressed size of all rows passed to `add`, including skipped ones.
     [[nodiscard]] std::size_t offered_bytes() const { return offered_bytes_; }
-    /// Returns the batches, which leaves it empty.
+    /// Returns the batches and resets this object.
     [[nodiscard]] std::vector<Buffer> finish();
 
   private:

@@ -2,19 +2,19 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "base/random.h"
 #include "telemetry/rows.h"
-#include "telemetry/series_limit.h"
 
 namespace dlog::telemetry {
 
 namespace {
 
-/// Not all senders draw their ids at random, so the bits are mixed.
+/// Not all senders generate random ids, so the bits are mixed.
 std::uint64_t hash_of(std::string_view trace_id, std::uint64_t seed) {
     DLOG_ASSERT(trace_id.size() == kTraceIdBytes, trace_id.size());
     const std::uint8_t* const bytes = as_bytes(trace_id).data();
-    return mix(mix(load_big_endian<std::uint64_t>(bytes) ^ seed) +
-               load_big_endian<std::uint64_t>(bytes + 8));
+    return splitmix64(splitmix64(load_big_endian<std::uint64_t>(bytes) ^ seed) +
+                      load_big_endian<std::uint64_t>(bytes + 8));
 }
 
 }  // namespace
@@ -43,7 +43,7 @@ std::optional<Offset> Sampling::reach(Offset end, Instant seen) {
 }
 
 void Sampling::forget(Instant now) {
-    // A late span waits too before it is asked about.
+    // A late span also waits for `wait` before the decision.
     const Duration age_max = config_.wait * 2 + kLateSpans;
     while (!marks_.empty() && marks_.front().first + age_max < now) forget_oldest();
 }

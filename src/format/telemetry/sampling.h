@@ -1,4 +1,4 @@
-/// Tail sampling: which traces stay, decided after their spans have come.
+/// Tail sampling: decides which traces to retain after their spans have arrived.
 #pragma once
 
 #include <cstddef>
@@ -15,34 +15,37 @@
 namespace dlog::telemetry {
 
 struct SamplingConfig {
-    /// The share of traces without an error or a slow span that stay. 100 turns sampling off.
+    /// The percentage of traces without errors or slow spans to retain. 100 disables sampling.
     std::int64_t keep_percent = 100;
     Duration slow_span = seconds(1);
     /// How long a span waits for the rest of its trace.
     Duration wait = seconds(30);
 };
 
-/// Follows the log of pending spans, which is read twice. The first pass notes the traces that have
-/// to stay. The second follows `wait` later, and asks about each span. So spans wait in the log,
-/// and only the marks take memory.
+/// Tracks two passes over the log of pending spans. The first pass marks the traces that must be
+/// retained. The second runs `wait` later and decides on each span. Spans therefore wait in the
+/// log, and only the marks use memory.
 class Sampling {
   public:
-    /// Spans that come so long after their trace's last mark is due still stay.
+    /// A span that arrives up to this long after the decision to retain its trace is still
+    /// retained.
     static constexpr Duration kLateSpans = seconds(300);
-    /// Beyond it the oldest marks go.
+    /// The maximum number of marks (notes that a trace must be retained). The oldest are evicted
+    /// first.
     static constexpr std::size_t kMarksMax = 1 << 20;
 
-    /// `secret` keeps senders from choosing ids that crowd one place of a table.
+    /// `secret` seeds the hash, so that senders cannot choose ids that collide.
     Sampling(SamplingConfig config, std::uint64_t secret) : config_(config), secret_(secret) {}
 
-    /// The first pass has met an error or a slow span of this trace.
+    /// Called when the first pass finds an error or a slow span in this trace.
     void mark(std::string_view trace_id, Instant now);
-    /// The first pass has read all that the log had at `seen`, which ended at `end`. Returns the
-    /// offset up to which spans have now waited long enough, if there are such.
+    /// Records that the first pass reached `end`, the log end offset at time `seen`. Returns the
+    /// offset up to which spans have waited long enough, if any.
     [[nodiscard]] std::optional<Offset> reach(Offset end, Instant seen);
-    /// The second pass has caught up. Forgets the marks that no span needs any longer.
+    /// Evicts expired trace marks. Call it when the pass that decides on spans has caught up.
     void forget(Instant now);
-    /// Apart from the marks, the answer depends only on the id, so it is the same on every node.
+    /// Whether to retain the trace. Unless it has an error or a slow span, the result depends only
+    /// on the trace id, so all nodes agree.
     [[nodiscard]] bool keeps(std::string_view trace_id) const;
 
   private:

@@ -4,7 +4,6 @@
 #include <charconv>
 #include <cmath>
 #include <limits>
-#include <utility>
 
 #include "base/assert.h"
 #include "base/text.h"
@@ -18,19 +17,19 @@ namespace {
 constexpr double kInfinity = std::numeric_limits<double>::infinity();
 constexpr std::size_t kMetadataMax = 10'000;
 constexpr std::size_t kMetadataTextBytesMax = 4 << 10;
-/// The work for a label beside that for its bytes.
+/// The fixed work charged per label, in addition to its bytes.
 constexpr std::size_t kLabelWorkBytes = 8;
 
-/// As Prometheus writes the bounds of OTLP's histograms.
+/// Formats a bound as Prometheus does for OTLP histograms.
 std::string bound_text(double bound) {
     if (std::isinf(bound)) return bound > 0 ? "+Inf" : "-Inf";
     if (std::isnan(bound)) return "NaN";
-    char text[400];  // The least double has 324 digits behind its point.
+    char text[400];  // The smallest double has 324 decimal places.
     return {text, std::to_chars(text, text + sizeof text, bound, std::chars_format::fixed).ptr};
 }
 
 void append_exemplars(std::string& out, std::span<const Exemplar> exemplars) {
-    // Times beyond it do not fit into nanoseconds.
+    // Later times overflow when converted to nanoseconds.
     constexpr std::int64_t kLatestMs = INT64_MAX / 1'000'000;
     for (const Exemplar& exemplar : exemplars) {
         const std::int64_t ms = std::clamp<std::int64_t>(exemplar.time.ms, 0, kLatestMs);
@@ -45,8 +44,8 @@ void append_exemplars(std::string& out, std::span<const Exemplar> exemplars) {
     if (!out.empty()) out += ']';
 }
 
-std::string describe_refusal(const SeriesLimit& limit, std::string_view metric,
-                             std::string_view label) {
+std::string describe_rejection(const SeriesLimit& limit, std::string_view metric,
+                               std::string_view label) {
     if (label.empty()) {
         return "the metric " + shown(metric) + " has a new series, and the node has " +
                std::to_string(limit.series_count()) + " already (telemetry.series.max)";
@@ -73,7 +72,7 @@ std::vector<double> PowerBuckets::all_bounds() {
 
 void PowerBuckets::add(int scale, std::int64_t index, double count) {
     DLOG_ASSERT(is_scale(scale), scale);
-    // The index of the least power of two that is not below the bucket's bound.
+    // The exponent of the smallest power of two at or above the bucket's bound.
     const double exponent = std::ceil(std::ldexp(static_cast<double>(index), -scale));
     if (exponent > kGreatestExponent) return;
     counts_[static_cast<std::size_t>(std::max(exponent - kLeastExponent, 0.0))] += count;
@@ -97,7 +96,7 @@ void SeriesWriter::set_series(std::string_view name, std::vector<Label>& labels)
     const std::size_t size = name.size() + size_of(labels);
     intake_.spend(std::min(size, kSeriesBytesMax) + kLabelWorkBytes * (labels.size() + 1));
     if (labels.size() > kLabelsMax || size > kSeriesBytesMax) {
-        fault_ = "has more than 128 labels, or more than 16 KiB in them";
+        fault_ = "has more than 128 labels or 16 KiB of labels";
         return;
     }
     std::ranges::sort(labels, {}, &Label::name);
@@ -106,7 +105,7 @@ void SeriesWriter::set_series(std::string_view name, std::vector<Label>& labels)
         return !label.name.empty() && label.name != "__name__" && is_utf8(label.name);
     };
     if (name.empty() || !is_utf8(name)) {
-        fault_ = "has no name in UTF-8";
+        fault_ = "has no valid UTF-8 name";
     } else if (!std::ranges::all_of(labels, is_named)) {
         fault_ = "has a label without a valid name";
     } else if (std::ranges::adjacent_find(labels, {}, &Label::name) != labels.end()) {
@@ -130,11 +129,11 @@ bool SeriesWriter::write(std::string_view name, std::span<const Label> labels, c
     text_.clear();
     append_labels(text_, labels);
     SeriesLimit& limit = *intake_.rules.series;
-    if (const auto refusal = limit.admit(name, labels, text_)) {
+    if (const auto rejection = limit.admit(name, labels, text_)) {
         intake_.spend(text_.size() + name.size());
         intake_.drop(
-            refusal->label.empty() ? Reason::kSeries : Reason::kLabelValues,
-            [&] { return describe_refusal(limit, name, refusal->label); }, item_count);
+            rejection->label.empty() ? Reason::kSeries : Reason::kLabelValues,
+            [&] { return describe_rejection(limit, name, rejection->label); }, item_count);
         return false;
     }
     exemplars_.clear();
@@ -144,7 +143,7 @@ bool SeriesWriter::write(std::string_view name, std::span<const Label> labels, c
         intake_.outcome.exemplars += point.exemplars.size();
         return true;
     }
-    // Only exemplars can make a row too large.
+    // The row is too large, which only exemplars can cause, so retry without them.
     sample.exemplars = {};
     const bool is_added = intake_.rows.add(sample);
     DLOG_ASSERT(is_added, text_.size());
@@ -159,7 +158,7 @@ bool SeriesWriter::is_known(std::string_view name, std::span<const Label> labels
 }
 
 void SeriesWriter::add(const Point& point, double value) {
-    // Prometheus 3 ends a native histogram with the stale marker of a float.
+    // Prometheus 3 ends a native histogram series with the same staleness marker as a float series.
     const bool ends_histogram = point.is_stale && fault_.empty() && !intake_.is_too_large() &&
                                 !is_known(name_, labels_) &&
                                 is_known(std::string(name_) + "_count", labels_);
@@ -185,7 +184,7 @@ bool SeriesWriter::write_buckets(const Point& point, const Distribution& distrib
     if (place == labels.end() || place->name != bound_label) {
         place = labels.insert(place, {bound_label, {}});
     }
-    // An exemplar belongs to the first bucket that has its value.
+    // An exemplar belongs to the first bucket that contains its value.
     std::vector<Exemplar> exemplars(point.exemplars.begin(), point.exemplars.end());
     std::span<Exemplar> left = exemplars;
     const auto write_bucket = [&](const Bucket& bucket) {

@@ -1,4 +1,4 @@
-/// Writes the samples of OTLP's and Prometheus' metrics as rows, within the limits.
+/// Writes OTLP and Prometheus metric samples as rows, and enforces the limits.
 #pragma once
 
 #include <array>
@@ -17,14 +17,14 @@
 namespace dlog::telemetry {
 
 inline constexpr std::size_t kLabelsMax = 128;
-/// For a metric's name and the names and values of its labels together.
+/// The maximum total size of a metric name and its label names and values.
 inline constexpr std::size_t kSeriesBytesMax = 16 << 10;
-/// For the buckets of a histogram, or the quantiles of a summary.
+/// The maximum number of histogram buckets or summary quantiles.
 inline constexpr std::size_t kBucketsMax = 1'000;
-/// For one sample or data point. Later ones are left out.
+/// The maximum number of exemplars per sample or data point. Further exemplars are dropped.
 inline constexpr std::size_t kExemplarsMax = 100;
 
-/// The bytes of all names and values.
+/// The total size of all label names and values.
 [[nodiscard]] std::size_t size_of(std::span<const Label> labels);
 
 struct Exemplar {
@@ -34,28 +34,28 @@ struct Exemplar {
 };
 
 struct Bucket {
-    double bound = 0;  ///< the upper one, or a summary's quantile
-    double value = 0;  ///< the number of all values up to the bound, or the quantile's value
+    double bound = 0;  ///< the upper bound, or a summary's quantile
+    double value = 0;  ///< the cumulative count, or the quantile's value
 };
 
-/// A histogram or a summary at one time.
+/// One data point of a histogram or summary.
 struct Distribution {
     bool is_summary = false;
     double count = 0;
     std::optional<double> sum = {};
-    /// In ascending order. A histogram's last bucket, +Inf, is not among them.
+    /// In ascending order, without a histogram's +Inf bucket.
     std::vector<Bucket> buckets = {};
 };
 
-/// Gathers the buckets of an exponential histogram in those whose bounds are powers of two. Series
-/// of classic histograms can be added up only if they have the same bounds, while a sender changes
-/// an exponential one's range and scale as it likes.
+/// Merges the buckets of an exponential histogram into buckets with power-of-two bounds. Classic
+/// histograms can be aggregated only if their bounds are equal, but a sender may change an
+/// exponential histogram's range and scale at any time.
 class PowerBuckets {
   public:
     static constexpr int kLeastExponent = -20;
     static constexpr int kGreatestExponent = 32;
 
-    /// The scales that OpenTelemetry allows. Prometheus' schemas lie within them.
+    /// The scale range that OpenTelemetry allows, which includes all Prometheus schemas.
     [[nodiscard]] static bool is_scale(std::int64_t scale) { return scale >= -10 && scale <= 20; }
 
     /// Every bound that `buckets` may return.
@@ -64,7 +64,7 @@ class PowerBuckets {
     /// Adds the bucket whose upper bound is 2^(index / 2^scale).
     void add(int scale, std::int64_t index, double count);
     void add_zero_or_negative(double count) { not_positive_ += count; }
-    /// Leaves out all empty buckets below the first value but one.
+    /// Omits leading empty buckets, except the one just below the first value.
     [[nodiscard]] std::vector<Bucket> buckets() const;
 
   private:
@@ -72,35 +72,36 @@ class PowerBuckets {
     std::array<double, kGreatestExponent - kLeastExponent + 1> counts_ = {};
 };
 
-/// One time of a series or a distribution.
+/// One data point of a series or distribution.
 struct Point {
     Timestamp time;
     bool is_stale = false;
     std::span<const Exemplar> exemplars = {};
 };
 
-/// Set a series, and then add its points. Each point counts as one item of the request.
+/// Call `set_series`, then add the series' points. Each point counts as one request item.
 class SeriesWriter {
   public:
     explicit SeriesWriter(Intake& intake) : intake_(intake) {}
 
-    /// Both live until the next call; `labels` is sorted here. If the series is not valid, its
-    /// points will be dropped.
+    /// Both arguments must stay valid until the next call. Sorts `labels`. If the series is
+    /// invalid, its points are dropped.
     void set_series(std::string_view name, std::vector<Label>& labels);
     void add(const Point& point, double value);
     void add(const Point& point, const Distribution& distribution);
-    /// Adds a row without a value. Prometheus sends exemplars apart from their samples.
+    /// Adds a row without a value, because Prometheus sends exemplars separately from samples.
     void add_exemplars(std::span<const Exemplar> exemplars);
-    /// Adds a sample that was not in the request, and so is no item of it.
+    /// Adds a derived sample, which does not count as a request item.
     void add_derived(Timestamp time, double value);
-    /// Notes what a metric is, unless it has too long a name or the request has too many.
+    /// Records a metric's metadata, unless its name is too long or the request has too many
+    /// metrics.
     void describe(std::string_view name, std::string_view type, std::string_view unit,
                   std::string_view help);
 
   private:
     /// Returns false if the point was dropped.
     [[nodiscard]] bool admits(const Point& point, std::uint64_t item_count);
-    /// Returns false if the limits refuse the series.
+    /// Returns false if the series exceeds a cardinality limit.
     [[nodiscard]] bool write(std::string_view name, std::span<const Label> labels,
                              const Point& point, std::optional<double> value,
                              std::uint64_t item_count);
@@ -110,7 +111,7 @@ class SeriesWriter {
     Intake& intake_;
     std::string_view name_;
     std::span<const Label> labels_;
-    /// Why the series is not valid; empty if it is.
+    /// The reason why the series is invalid, or empty if it is valid.
     std::string_view fault_;
     std::string text_;
     std::string exemplars_;

@@ -3,19 +3,20 @@
 #include <functional>
 
 #include "base/assert.h"
+#include "base/random.h"
 
 namespace dlog::telemetry {
 
 namespace {
 
-/// Bounds the memory if each series brings many new values.
+/// Bounds memory use when each series adds many new label values.
 constexpr std::size_t kValuesPerSeries = 2;
-constexpr std::size_t kValuesLeast = 10'000;
+constexpr std::size_t kValuesMin = 10'000;
 
 }  // namespace
 
 SeriesLimit::Hash SeriesLimit::hash_of(Hash before, std::string_view text) const {
-    return mix(mix(before ^ secret_) + std::hash<std::string_view>()(text));
+    return splitmix64(splitmix64(before ^ secret_) + std::hash<std::string_view>()(text));
 }
 
 void SeriesLimit::advance(Timestamp now) {
@@ -32,30 +33,30 @@ void SeriesLimit::advance(Timestamp now) {
     });
 }
 
-std::optional<SeriesLimit::Refusal> SeriesLimit::judge(Hash metric,
-                                                       std::span<const Label> labels) const {
+std::optional<SeriesLimit::Rejection> SeriesLimit::judge(Hash metric,
+                                                         std::span<const Label> labels) const {
     for (const auto& [name, value] : labels) {
         const Hash label = hash_of(metric, name);
         if (value.empty() || values_.contains(hash_of(label, value))) continue;
         const auto count = value_counts_.find(label);
         if (count != value_counts_.end() && count->second >= config_.label_values_max) {
-            return Refusal{name};
+            return Rejection{name};
         }
     }
     const bool is_full = series_.size() >= config_.series_max ||
-                         values_.size() >= kValuesLeast + kValuesPerSeries * config_.series_max;
-    return is_full ? std::optional(Refusal()) : std::nullopt;
+                         values_.size() >= kValuesMin + kValuesPerSeries * config_.series_max;
+    return is_full ? std::optional(Rejection()) : std::nullopt;
 }
 
-std::optional<SeriesLimit::Refusal> SeriesLimit::admit(std::string_view metric_name,
-                                                       std::span<const Label> labels,
-                                                       std::string_view text) {
+std::optional<SeriesLimit::Rejection> SeriesLimit::admit(std::string_view metric_name,
+                                                         std::span<const Label> labels,
+                                                         std::string_view text) {
     const Hash metric = hash_of(0, metric_name);
     const Hash series = hash_of(metric, text);
     const auto known = series_.find(series);
     if (known != series_.end() && known->second == period_) return std::nullopt;
     if (known == series_.end()) {
-        if (auto refusal = judge(metric, labels)) return refusal;
+        if (auto rejection = judge(metric, labels)) return rejection;
     }
     series_[series] = period_;
     for (const auto& [name, value] : labels) {

@@ -1,4 +1,4 @@
-/// Bounds the number of series that senders can make.
+/// Limits the cardinality of metric series.
 #pragma once
 
 #include <cstddef>
@@ -13,8 +13,8 @@
 
 namespace dlog::telemetry {
 
-/// Remembers hashes of the series that have had a sample lately. These always pass, so a flood of
-/// new ones never displaces them. A series is forgotten after one to two times kPeriod of silence.
+/// Tracks the hashes of active series. Active series are always admitted, so a flood of new series
+/// cannot displace them. A series expires after one to two kPeriod without a sample.
 class SeriesLimit {
   public:
     static constexpr Duration kPeriod = seconds(1'800);
@@ -25,22 +25,22 @@ class SeriesLimit {
         /// The most series of all metrics together.
         std::size_t series_max = 1'000'000;
     };
-    struct Refusal {
-        /// The label that has too many values. It is empty if there are too many series.
+    struct Rejection {
+        /// The label that has too many values, or empty if there are too many series.
         std::string_view label;
     };
 
-    /// `secret` keeps senders from choosing hashes that crowd one place of a table.
+    /// `secret` seeds the hash, so that senders cannot cause collisions.
     SeriesLimit(Config config, std::uint64_t secret) : config_(config), secret_(secret) {}
 
-    /// Forgets the series that have been silent.
+    /// Evicts inactive series.
     void advance(Timestamp now);
-    /// Returns nothing if the series passes. `text` is what `append_labels` makes of `labels`.
-    [[nodiscard]] std::optional<Refusal> admit(std::string_view metric,
-                                               std::span<const Label> labels,
-                                               std::string_view text);
+    /// Returns nothing if the series is admitted. `text` is `labels` serialized by `append_labels`.
+    [[nodiscard]] std::optional<Rejection> admit(std::string_view metric,
+                                                 std::span<const Label> labels,
+                                                 std::string_view text);
 
-    /// Returns whether the series has passed lately.
+    /// Returns true if the series was admitted recently.
     [[nodiscard]] bool knows(std::string_view metric, std::string_view text) const {
         return series_.contains(hash_of(hash_of(0, metric), text));
     }
@@ -52,25 +52,18 @@ class SeriesLimit {
     using Hash = std::uint64_t;
     struct Value {
         Hash label;
-        std::int64_t period;  ///< of its last use
+        std::int64_t period;  ///< the period of the last use
     };
 
     [[nodiscard]] Hash hash_of(Hash before, std::string_view text) const;
-    [[nodiscard]] std::optional<Refusal> judge(Hash metric, std::span<const Label> labels) const;
+    [[nodiscard]] std::optional<Rejection> judge(Hash metric, std::span<const Label> labels) const;
 
     const Config config_;
     const std::uint64_t secret_;
     std::int64_t period_ = 0;
     std::unordered_map<Hash, std::int64_t> series_;  ///< the period of the last sample
     std::unordered_map<Hash, Value> values_;
-    std::unordered_map<Hash, std::size_t> value_counts_;  ///< by label; none is zero
+    std::unordered_map<Hash, std::size_t> value_counts_;  ///< per label; never zero
 };
-
-/// Spreads the bits of a number (the last step of SplitMix64).
-[[nodiscard]] constexpr std::uint64_t mix(std::uint64_t bits) {
-    bits = (bits ^ bits >> 30) * 0xbf58'476d'1ce4'e5b9;
-    bits = (bits ^ bits >> 27) * 0x94d0'49bb'1331'11eb;
-    return bits ^ bits >> 31;
-}
 
 }  // namespace dlog::telemetry

@@ -26,13 +26,14 @@ constexpr std::string_view kMetadataColumns =
 
 using Settings = std::vector<std::pair<std::string, std::string>>;
 
-/// Retention removes whole segments, so these are much shorter than it.
+/// Retention deletes whole segments, so a segment spans much less than the retention time.
 Settings signal_settings(Table table, std::string_view columns) {
     return {{"schema", std::string(columns)},
             {"columns", "always"},
             {"cleanup.policy", "delete"},
             {"message.timestamp.type", "CreateTime"},
-            // A Kafka client must not write rows that are too large for everybody's queries.
+            // Prevents a Kafka client from writing oversized rows that would break all users'
+            // queries.
             {"max.decompressed.message.bytes", std::to_string(2 << 20)},
             {"retention.ms", std::to_string(retention_of(table).ms())},
             {"segment.ms", std::to_string((kHour * 6).ms())}};
@@ -79,7 +80,8 @@ Settings settings_of(Table table) {
                     {"cleanup.policy", "compact"},
                     {"message.timestamp.type", "LogAppendTime"}};
         case Table::kPending:
-            // The sampler deletes what it has decided on. Nothing else may.
+            // Retention is disabled: only the tail sampler deletes spans, after it has kept or
+            // dropped them.
             return {{"columns", "never"},
                     {"cleanup.policy", "delete"},
                     {"message.timestamp.type", "CreateTime"},

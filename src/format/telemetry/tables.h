@@ -1,4 +1,4 @@
-/// The topics that hold telemetry, and the settings that they are made with.
+/// The telemetry topics and their initial settings.
 #pragma once
 
 #include <cstdint>
@@ -21,10 +21,10 @@ enum class Table : std::uint8_t {
 
 [[nodiscard]] std::string_view topic_of(Table table);
 
-/// The `retention.ms` that the topic is made with.
+/// The topic's initial `retention.ms`.
 [[nodiscard]] Duration retention_of(Table table);
 
-/// The settings that the topic is made with, its columns among them.
+/// The topic's initial settings, including its columns.
 [[nodiscard]] std::vector<std::pair<std::string, std::string>> settings_of(Table table);
 
 }  // namespace dlog::telemetry

@@ -47,11 +47,11 @@ Result<Value> sum(const List& values) {
     return total;
 }
 
-/// The value below which the given share of the values lies. If `is_continuous`, it may be a number
-/// between two of them.
+/// Returns the percentile given by `argument` (0 to 1). With `is_continuous`, interpolates between
+/// the two nearest values.
 Result<Value> percentile(List values, const Value& argument, bool is_continuous) {
     if (!argument.is_number() || !(argument.number() >= 0 && argument.number() <= 1))
-        return fail(Reason::kNumberOutOfRange, 0, "a percentile is a number from 0 to 1");
+        return fail(Reason::kNumberOutOfRange, 0, "a percentile must be a number from 0 to 1");
     if (values.empty()) return Value();
     std::ranges::sort(values, [](const Value& a, const Value& b) { return order(a, b) < 0; });
     const double place =
@@ -66,7 +66,7 @@ Result<Value> percentile(List values, const Value& argument, bool is_continuous)
     return Value(low + (high - low) * (place - static_cast<double>(below)));
 }
 
-/// The standard deviation of a sample, or of all values that there are.
+/// Returns the sample or population standard deviation.
 Value deviation(const List& values, bool is_sample) {
     const auto count = static_cast<double>(values.size());
     if (values.size() < (is_sample ? 2 : 1)) return Value(0.0);

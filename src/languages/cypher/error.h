@@ -1,4 +1,4 @@
-/// The errors of queries.
+/// Cypher query errors.
 #pragma once
 
 #include <cstddef>
@@ -9,9 +9,9 @@
 
 namespace dlog::cypher {
 
-/// The names are those of openCypher's conformance suite, which `name_of` writes without the "k".
+/// The error names of the openCypher TCK. `name_of` returns them without the "k" prefix.
 enum class Reason : std::uint8_t {
-    // Found before the query runs.
+    // Compile-time errors.
     kAmbiguousAggregationExpression,
     kColumnNameConflict,
     kCreatingVarLength,
@@ -43,7 +43,7 @@ enum class Reason : std::uint8_t {
     kUnknownFunction,
     kVariableAlreadyBound,
     kVariableTypeConflict,
-    // Found while it runs.
+    // Runtime errors.
     kDeleteConnectedNode,
     kDeletedEntityAccess,
     kInvalidArgumentValue,
@@ -51,17 +51,17 @@ enum class Reason : std::uint8_t {
     kMapElementAccessByNonString,
     kMergeReadOwnWrites,
     kNumberOutOfRange,
-    // These are not in the suite.
+    // Errors that the TCK does not define.
     kLimitExceeded,
     kUnsupported,
-    kStorage,  ///< the source of a graph has failed; the message says why
+    kStorage,  ///< the graph's source failed; the message has the cause
 };
 
 [[nodiscard]] std::string_view name_of(Reason reason);
 
 struct Error {
     Reason reason = Reason::kUnexpectedSyntax;
-    /// The byte of the query's text that the error is about.
+    /// Byte offset of the error in the query text.
     std::size_t at = 0;
     std::string message;
 };

@@ -12,7 +12,7 @@ namespace dlog::cypher {
 
 namespace {
 
-/// Adds the place of the expression to an error that has no place yet.
+/// Sets an error's source position to the expression's, unless it already has one.
 template <class T>
 Result<T> placed(Result<T> result, const Expression& expression) {
     if (!result && result.error().at == 0) result.error().at = expression.at;
@@ -32,16 +32,16 @@ Value has_labels(const Value& value, const std::vector<std::string>& labels) {
 Result<Value> match(const Value& text, const Value& pattern, const Environment& environment) {
     if (text.kind() != Kind::kString || pattern.kind() != Kind::kString) return Value();
     if (!environment.matches)
-        return fail(Reason::kUnsupported, 0, "there are no regular expressions here");
+        return fail(Reason::kUnsupported, 0, "regular expressions are not available here");
     const auto is_match = environment.matches(text.text(), pattern.text());
     if (is_match) return Value(*is_match);
     return fail(Reason::kInvalidArgumentValue, 0,
                 "\"" + pattern.text() +
-                    "\" is no regular expression; they have RE2's syntax, without lookaround and "
-                    "references to groups");
+                    "\" is not a valid regular expression; use RE2 syntax, without lookaround or "
+                    "backreferences");
 }
 
-/// Where a slice begins or ends: from the end of the list if it is negative.
+/// Converts a slice bound to an index. A negative bound counts from the end of the list.
 std::size_t place_in(std::int64_t at, std::size_t size) {
     const auto most = static_cast<std::int64_t>(size);
     return static_cast<std::size_t>(std::clamp<std::int64_t>(at < 0 ? at + most : at, 0, most));
@@ -57,7 +57,7 @@ const Value* Scope::find(std::string_view name) const {
 }
 
 Result<Value> Evaluator::evaluate(const Expression& expression, const Scope& scope) {
-    // Subqueries come back here while an expression around them is computed.
+    // Subqueries re-enter this function, so reset the counters only at the top level.
     if (depth_ == 0) made_ = text_bytes_ = 0;
     ++depth_;
     auto value = compute(expression, scope);
@@ -73,27 +73,27 @@ Result<bool> Evaluator::holds(const Expression& condition, const Scope& scope) {
 
 Result<void> Evaluator::count_text(std::span<const Value> values, std::size_t& bytes) const {
     for (const Value& value : values) bytes += value.text_bytes();
-    if (bytes <= environment_.text_bytes_most) return {};
+    if (bytes <= environment_.text_bytes_max) return {};
     return fail(Reason::kLimitExceeded, 0,
-                "the texts that the query keeps take more than " +
-                    std::to_string(environment_.text_bytes_most >> 20U) + " MiB");
+                "the query's strings take more than " +
+                    std::to_string(environment_.text_bytes_max >> 20U) + " MiB");
 }
 
 Result<void> Evaluator::spend(std::size_t elements, const Expression& expression) {
     made_ += elements;
-    if (made_ <= kElementsMost) return {};
+    if (made_ <= kElementsMax) return {};
     return fail(Reason::kLimitExceeded, expression.at,
-                "one expression makes at most " + std::to_string(kElementsMost) +
-                    " elements of lists; UNWIND makes rows of them");
+                "an expression can create at most " + std::to_string(kElementsMax) +
+                    " list elements; use UNWIND to produce rows");
 }
 
 Result<Value> Evaluator::compute(const Expression& expression, const Scope& scope) {
     look();
     auto value = compute_form(expression, scope);
     const Extent extent = value ? value->extent() : Extent();
-    if (extent.depth > kDepthMost || extent.count > kValuesMost)
+    if (extent.depth > kDepthMax || extent.count > kValuesMax)
         value = fail(Reason::kLimitExceeded, expression.at,
-                     "the lists and maps of this value hold too much, or are nested too deep");
+                     "the value's lists and maps are too large or nested too deeply");
     return value;
 }
 
@@ -105,7 +105,7 @@ Result<Value> Evaluator::compute_form(const Expression& expression, const Scope&
             const Value* const value = scope.find(expression.name);
             if (value != nullptr) return *value;
             return fail(Reason::kUndefinedVariable, expression.at,
-                        "there is no variable " + expression.name);
+                        "undefined variable " + expression.name);
         }
         case Form::kParameter: {
             const Map* const known = environment_.parameters;
@@ -145,10 +145,10 @@ Result<Value> Evaluator::compute_form(const Expression& expression, const Scope&
         default:
             return compute_parts(expression, scope);
     }
-    return fail(Reason::kUnsupported, expression.at, "a pattern cannot stand here");
+    return fail(Reason::kUnsupported, expression.at, "a pattern is not allowed here");
 }
 
-/// Computes the forms that need the values of all their parts.
+/// Evaluates the expression forms that need the values of all their subexpressions.
 Result<Value> Evaluator::compute_parts(const Expression& expression, const Scope& scope) {
     List parts;
     parts.reserve(expression.parts.size());
@@ -175,7 +175,7 @@ Result<Value> Evaluator::compute_parts(const Expression& expression, const Scope
         }
         default:
             return fail(Reason::kInvalidAggregation, expression.at,
-                        "an aggregate cannot stand here");
+                        "an aggregate is not allowed here");
     }
 }
 
@@ -227,7 +227,7 @@ Result<Value> Evaluator::compute_call(const Expression& expression, const Scope&
     const Function* const function = find_function(expression.name);
     if (function == nullptr)
         return fail(Reason::kUnknownFunction, expression.at,
-                    "there is no function " + expression.name + "()");
+                    "unknown function " + expression.name + "()");
     List arguments;
     bool has_null = false;
     for (const ExpressionPtr& part : expression.parts) {
@@ -260,13 +260,13 @@ Result<Value> Evaluator::compute_slice(const Expression& expression, const Scope
         has_null = has_null || end.is_null();
         if (!end.is_null() && end.kind() != Kind::kInteger)
             return fail(Reason::kInvalidArgumentType, expression.at,
-                        "a slice begins and ends at integers");
+                        "slice bounds must be integers");
         if (!end.is_null()) ends.at(i) = end.integer();
     }
     if (has_null) return Value();
     if (base.kind() != Kind::kList)
         return fail(Reason::kInvalidArgumentType, expression.at,
-                    "only lists have slices, not " + std::string(describe(base.kind())));
+                    "only lists can be sliced, not " + std::string(describe(base.kind())));
     const List& list = base.list();
     const std::size_t from = place_in(ends[0].value_or(0), list.size());
     const std::size_t to = ends[1] ? place_in(*ends[1], list.size()) : list.size();

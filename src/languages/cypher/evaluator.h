@@ -1,5 +1,5 @@
-/// Computes expressions. It is the one place that says what they mean: SQL calls it for each row,
-/// and so does the interpreter.
+/// Evaluates expressions. This is the only definition of their semantics: both the generated SQL
+/// and the interpreter call it for each row.
 #pragma once
 
 #include <cstddef>
@@ -17,27 +17,28 @@
 
 namespace dlog::cypher {
 
-/// The time, the time zones, the random numbers and the parameters that a query sees. The default
-/// has no time zones and no regular expressions, and its time stands still.
+/// A query's clock, time zones, random numbers and parameters. The default has no time zones, no
+/// regular expressions and a fixed time.
 struct Environment {
     std::int64_t now_seconds = 0;  ///< since 1970-01-01, in UTC
-    std::int64_t now_nanos = 0;    ///< of that second
+    std::int64_t now_nanos = 0;    ///< within that second
     const Zones* zones = nullptr;
-    /// Returns numbers from 0 to 1, but never 1.
+    /// Returns a number in [0, 1).
     std::function<double()> random = {};
-    /// Null if `bind` has put values in place of all parameters.
+    /// Null if `bind` has replaced all parameters with their values.
     const Map* parameters = nullptr;
-    /// Whether all of `text` matches a regular expression; nothing if `pattern` is none.
+    /// Whether all of `text` matches the regular expression. Returns nullopt if `pattern` is
+    /// invalid.
     std::function<std::optional<bool>(std::string_view text, std::string_view pattern)> matches =
         {};
-    /// Called every now and then. An exception of it ends the query.
+    /// Called periodically during execution. It may throw to cancel the query.
     std::function<void()> look = {};
-    /// The memory that texts may take: those of the rows that one clause makes, of the values in
-    /// one expression, and of all changes.
-    std::size_t text_bytes_most = std::size_t{1} << 30;
+    /// Memory limit for strings. It applies separately to one clause's output rows, one
+    /// expression's values, and all writes.
+    std::size_t text_bytes_max = std::size_t{1} << 30;
 };
 
-/// The variables that an expression sees. Inner ones hide outer ones of the same name.
+/// The variables in scope for an expression. Inner variables shadow outer ones.
 struct Scope {
     std::span<const std::string> names = {};
     std::span<const Value> values = {};
@@ -46,7 +47,7 @@ struct Scope {
     [[nodiscard]] const Value* find(std::string_view name) const;
 };
 
-/// Finds the patterns that stand within expressions.
+/// Runs the patterns and subqueries that are nested in expressions.
 class Subqueries {
   public:
     virtual ~Subqueries() = default;
@@ -58,29 +59,29 @@ class Subqueries {
 
 class Evaluator {
   public:
-    /// Elements of lists that one expression may make.
-    static constexpr std::size_t kElementsMost = 5'000'000;
-    /// Limits of a value's `extent`. A list that holds another one twice costs little to make, but
-    /// whoever compares or writes it walks through all of it.
-    static constexpr std::size_t kValuesMost = 50'000'000;
-    static constexpr std::size_t kDepthMost = 400;
+    /// Maximum number of list elements that one expression may create.
+    static constexpr std::size_t kElementsMax = 5'000'000;
+    /// Limits on a value's `extent`. A list that contains another list twice is cheap to build, but
+    /// comparing or serializing it traverses both copies.
+    static constexpr std::size_t kValuesMax = 50'000'000;
+    static constexpr std::size_t kDepthMax = 400;
 
     explicit Evaluator(const Environment& environment, Subqueries* subqueries = nullptr)
         : environment_(environment), subqueries_(subqueries) {}
 
     [[nodiscard]] Result<Value> evaluate(const Expression& expression, const Scope& scope);
-    /// Whether a condition is true. Null counts as false; other values but booleans are errors.
+    /// Whether a condition is true. Null counts as false, and any other non-boolean is an error.
     [[nodiscard]] Result<bool> holds(const Expression& condition, const Scope& scope);
     [[nodiscard]] const Environment& environment() const { return environment_; }
-    /// Adds the texts of values that are kept to `bytes`, and fails if there are too many.
+    /// Adds the string sizes of `values` to `bytes`. Fails if the total exceeds `text_bytes_max`.
     [[nodiscard]] Result<void> count_text(std::span<const Value> values, std::size_t& bytes) const;
-    /// To be called at each step of what may take long.
+    /// Checks periodically for cancellation. Call it at each step of a long-running loop.
     void look() {
-        if (++looks_ % kStepsPerLook == 0 && environment_.look) environment_.look();
+        if (++looks_ % kStepsPerCheck == 0 && environment_.look) environment_.look();
     }
 
   private:
-    static constexpr std::uint32_t kStepsPerLook = 1024;
+    static constexpr std::uint32_t kStepsPerCheck = 1024;
 
     Result<Value> compute(const Expression& expression, const Scope& scope);
     Result<Value> compute_form(const Expression& expression, const Scope& scope);
@@ -98,7 +99,7 @@ class Evaluator {
     const Environment& environment_;
     Subqueries* subqueries_;
     std::size_t made_ = 0;
-    std::size_t text_bytes_ = 0;  ///< in the lists and maps of the expression
+    std::size_t text_bytes_ = 0;  ///< string bytes in the expression's lists and maps
     std::uint32_t looks_ = 0;
     int depth_ = 0;
 };

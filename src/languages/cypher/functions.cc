@@ -2,13 +2,12 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cmath>
 #include <numbers>
-#include <system_error>
 #include <utility>
 
 #include "base/ascii.h"
+#include "base/parse_number.h"
 #include "base/result.h"
 #include "base/trim.h"
 #include "base/utf8.h"
@@ -124,10 +123,10 @@ Result<Value> range(Arguments all, const Environment& /*environment*/) {
     const std::int64_t from = all[0].integer();
     const std::int64_t to = all[1].integer();
     const std::int64_t step = all.size() > 2 ? all[2].integer() : 1;
-    if (step == 0) return fail(Reason::kNumberOutOfRange, 0, "the step of a range is not 0");
+    if (step == 0) return fail(Reason::kNumberOutOfRange, 0, "the step of range() must not be 0");
     List list;
     for (std::int64_t at = from; step > 0 ? at <= to : at >= to;) {
-        if (list.size() == kListMost) return list_too_long();
+        if (list.size() == kListMax) return list_too_long();
         list.emplace_back(at);
         if (__builtin_add_overflow(at, step, &at)) break;
     }
@@ -142,20 +141,15 @@ Result<Value> to_integer(Arguments all, const Environment& /*environment*/) {
     if (value.kind() == Kind::kBoolean) return Value(std::int64_t{value.boolean() ? 1 : 0});
     double number = 0;
     if (value.kind() == Kind::kString) {
-        const std::string_view text = dlog::trim(value.text(), kBlanks);
-        const char* const end = text.data() + text.size();
-        std::int64_t whole = 0;
-        if (const auto read = std::from_chars(text.data(), end, whole);
-            read.ec == std::errc() && read.ptr == end)
-            return Value(whole);
-        const auto read = std::from_chars(text.data(), end, number);
-        if (read.ec != std::errc() || read.ptr != end) return Value();
+        const std::string_view text = dlog::trim(value.text(), kWhitespace);
+        if (const auto whole = parse_as<std::int64_t>(text)) return Value(*whole);
+        if (!parse_into(text, number)) return Value();
     } else if (value.kind() == Kind::kFloat) {
         number = value.number();
     } else {
         return wrong_value("toInteger", value);
     }
-    // Beyond these, and for NaN, there is no integer.
+    // NaN and values outside the int64 range convert to null.
     if (!(number >= -0x1p63 && number < 0x1p63)) return Value();
     return Value(static_cast<std::int64_t>(number));
 }
@@ -163,18 +157,15 @@ Result<Value> to_integer(Arguments all, const Environment& /*environment*/) {
 Result<Value> to_float(Arguments all, const Environment& /*environment*/) {
     if (all[0].is_number()) return Value(all[0].number());
     if (all[0].kind() != Kind::kString) return wrong_value("toFloat", all[0]);
-    const std::string_view text = dlog::trim(all[0].text(), kBlanks);
-    const char* const end = text.data() + text.size();
-    double number = 0;
-    const auto read = std::from_chars(text.data(), end, number);
-    return read.ec == std::errc() && read.ptr == end ? Value(number) : Value();
+    const auto number = parse_as<double>(dlog::trim(all[0].text(), kWhitespace));
+    return number ? Value(*number) : Value();
 }
 
 Result<Value> to_boolean(Arguments all, const Environment& /*environment*/) {
     if (all[0].kind() == Kind::kBoolean) return all[0];
     if (all[0].kind() == Kind::kInteger) return Value(all[0].integer() != 0);
     if (all[0].kind() != Kind::kString) return wrong_value("toBoolean", all[0]);
-    const std::string text = lower_ascii(dlog::trim(all[0].text(), kBlanks));
+    const std::string text = lower_ascii(dlog::trim(all[0].text(), kWhitespace));
     return text == "true" ? Value(true) : text == "false" ? Value(false) : Value();
 }
 
@@ -228,43 +219,6 @@ double to_degrees(double angle) {
 double to_radians(double angle) {
     return angle * std::numbers::pi / 180;
 }
-// `of_number` cannot take the functions of <cmath>, since they are overloaded.
-double ceiling(double x) {
-    return std::ceil(x);
-}
-double flooring(double x) {
-    return std::floor(x);
-}
-double square_root(double x) {
-    return std::sqrt(x);
-}
-double exponential(double x) {
-    return std::exp(x);
-}
-double logarithm(double x) {
-    return std::log(x);
-}
-double logarithm10(double x) {
-    return std::log10(x);
-}
-double sine(double x) {
-    return std::sin(x);
-}
-double cosine(double x) {
-    return std::cos(x);
-}
-double tangent(double x) {
-    return std::tan(x);
-}
-double arc_sine(double x) {
-    return std::asin(x);
-}
-double arc_cosine(double x) {
-    return std::acos(x);
-}
-double arc_tangent(double x) {
-    return std::atan(x);
-}
 
 Result<Value> arc_tangent2(Arguments all, const Environment& /*environment*/) {
     if (!all[0].is_number() || !all[1].is_number()) return wrong_value("atan2", all[0]);
@@ -316,10 +270,11 @@ Result<Value> from_epoch(Arguments all, const Environment& /*environment*/) {
     for (const Value& each : all)
         if (each.kind() != Kind::kInteger) return wrong_value("datetime.fromEpoch", each);
     const std::int64_t nanos = all[1].integer();
-    constexpr std::int64_t kSecondsMost = 10'000'000'000'000;
+    constexpr std::int64_t kSecondsMax = 10'000'000'000'000;
     const std::int64_t seconds = all[0].integer();
-    if (seconds < -kSecondsMost || seconds > kSecondsMost || nanos < 0 || nanos >= kNanosPerSecond)
-        return fail(Reason::kNumberOutOfRange, 0, "the time is out of range");
+    if (seconds < -kSecondsMax || seconds > kSecondsMax || nanos < 0 || nanos >= kNanosPerSecond)
+        return fail(Reason::kNumberOutOfRange, 0,
+                    "the epoch seconds or nanoseconds are out of range");
     return Value(moment_as(TemporalKind::kDateTime, seconds, nanos));
 }
 
@@ -337,16 +292,16 @@ Result<Value> timestamp(Arguments /*all*/, const Environment& environment) {
 
 constexpr Types kPaths = types({Type::kPath});
 
-/// In order of name.
+/// Sorted by name.
 constexpr std::array kFunctions = {
     Function{"abs", 1, 1, Type::kAny, 0, false, absolute},
-    Function{"acos", 1, 1, Type::kFloat, 0, false, of_number<arc_cosine>},
-    Function{"asin", 1, 1, Type::kFloat, 0, false, of_number<arc_sine>},
-    Function{"atan", 1, 1, Type::kFloat, 0, false, of_number<arc_tangent>},
+    Function{"acos", 1, 1, Type::kFloat, 0, false, of_number<std::acos>},
+    Function{"asin", 1, 1, Type::kFloat, 0, false, of_number<std::asin>},
+    Function{"atan", 1, 1, Type::kFloat, 0, false, of_number<std::atan>},
     Function{"atan2", 2, 2, Type::kFloat, 0, false, arc_tangent2},
-    Function{"ceil", 1, 1, Type::kFloat, 0, false, of_number<ceiling>},
+    Function{"ceil", 1, 1, Type::kFloat, 0, false, of_number<std::ceil>},
     Function{"coalesce", 1, 255, Type::kAny, 0, true, coalesce},
-    Function{"cos", 1, 1, Type::kFloat, 0, false, of_number<cosine>},
+    Function{"cos", 1, 1, Type::kFloat, 0, false, of_number<std::cos>},
     Function{"cot", 1, 1, Type::kFloat, 0, false, of_number<cotangent>},
     Function{"date", 0, 1, Type::kDate, 0, false, temporal<TemporalKind::kDate>},
     Function{"date.truncate", 1, 3, Type::kDate, 0, false, truncated<TemporalKind::kDate>},
@@ -366,8 +321,8 @@ constexpr std::array kFunctions = {
     Function{"e", 0, 0, Type::kFloat, 0, false, euler},
     Function{"endnode", 1, 1, Type::kNode, types({Type::kRelationship}), false, end_node},
     Function{"exists", 1, 1, Type::kBoolean, 0, true, exists},
-    Function{"exp", 1, 1, Type::kFloat, 0, false, of_number<exponential>},
-    Function{"floor", 1, 1, Type::kFloat, 0, false, of_number<flooring>},
+    Function{"exp", 1, 1, Type::kFloat, 0, false, of_number<std::exp>},
+    Function{"floor", 1, 1, Type::kFloat, 0, false, of_number<std::floor>},
     Function{"head", 1, 1, Type::kAny, types({Type::kList}), false, end_of_list<false>},
     Function{"id", 1, 1, Type::kInteger, types({Type::kNode, Type::kRelationship}), false, id},
     Function{"keys", 1, 1, Type::kList, kElements, false, keys},
@@ -382,8 +337,8 @@ constexpr std::array kFunctions = {
     Function{"localtime", 0, 1, Type::kTemporal, 0, false, temporal<TemporalKind::kLocalTime>},
     Function{"localtime.truncate", 1, 3, Type::kTemporal, 0, false,
              truncated<TemporalKind::kLocalTime>},
-    Function{"log", 1, 1, Type::kFloat, 0, false, of_number<logarithm>},
-    Function{"log10", 1, 1, Type::kFloat, 0, false, of_number<logarithm10>},
+    Function{"log", 1, 1, Type::kFloat, 0, false, of_number<std::log>},
+    Function{"log10", 1, 1, Type::kFloat, 0, false, of_number<std::log10>},
     Function{"ltrim", 1, 1, Type::kString, 0, false, trim_left},
     Function{"nodes", 1, 1, Type::kList, kPaths, false, nodes},
     Function{"pi", 0, 0, Type::kFloat, 0, false, pi},
@@ -398,14 +353,14 @@ constexpr std::array kFunctions = {
     Function{"round", 1, 1, Type::kFloat, 0, false, of_number<round_half_up>},
     Function{"rtrim", 1, 1, Type::kString, 0, false, trim_right},
     Function{"sign", 1, 1, Type::kInteger, 0, false, sign},
-    Function{"sin", 1, 1, Type::kFloat, 0, false, of_number<sine>},
+    Function{"sin", 1, 1, Type::kFloat, 0, false, of_number<std::sin>},
     Function{"size", 1, 1, Type::kInteger, types({Type::kList, Type::kString}), false, size},
     Function{"split", 2, 2, Type::kList, 0, false, split},
-    Function{"sqrt", 1, 1, Type::kFloat, 0, false, of_number<square_root>},
+    Function{"sqrt", 1, 1, Type::kFloat, 0, false, of_number<std::sqrt>},
     Function{"startnode", 1, 1, Type::kNode, types({Type::kRelationship}), false, start_node},
     Function{"substring", 2, 3, Type::kString, 0, false, substring},
     Function{"tail", 1, 1, Type::kList, types({Type::kList}), false, tail},
-    Function{"tan", 1, 1, Type::kFloat, 0, false, of_number<tangent>},
+    Function{"tan", 1, 1, Type::kFloat, 0, false, of_number<std::tan>},
     Function{"time", 0, 1, Type::kTemporal, 0, false, temporal<TemporalKind::kTime>},
     Function{"time.truncate", 1, 3, Type::kTemporal, 0, false, truncated<TemporalKind::kTime>},
     Function{"timestamp", 0, 0, Type::kInteger, 0, false, timestamp},
@@ -423,7 +378,7 @@ static_assert(std::ranges::is_sorted(kFunctions, {}, &Function::name));
 }  // namespace
 
 const Function* find_function(std::string_view name) {
-    // A query sees one time, whichever clock it asks: date.transaction() is date().
+    // All clocks return the same time within a query, so date.transaction() equals date().
     for (const std::string_view clock : {".transaction", ".statement", ".realtime"})
         if (name.ends_with(clock) && temporal_kind(name.substr(0, name.size() - clock.size())))
             name.remove_suffix(clock.size());

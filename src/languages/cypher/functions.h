@@ -1,4 +1,4 @@
-/// The functions of openCypher, and its aggregates.
+/// The scalar and aggregate functions of openCypher.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +13,7 @@
 
 namespace dlog::cypher {
 
-/// A set of types, one bit each. The empty one stands for all.
+/// A bit set of types. The empty set means any type.
 using Types = std::uint16_t;
 [[nodiscard]] constexpr Types types(std::initializer_list<Type> all) {
     Types set = 0;
@@ -25,13 +25,13 @@ using Types = std::uint16_t;
 inline constexpr Types kElements = types({Type::kNode, Type::kRelationship, Type::kMap});
 
 struct Function {
-    std::string_view name;   ///< in small letters
-    std::uint8_t least = 1;  ///< arguments
+    std::string_view name;   ///< lowercase
+    std::uint8_t least = 1;  ///< minimum number of arguments
     std::uint8_t most = 1;
     Type result = Type::kAny;
     /// The types that the first argument may have.
     Types accepts = 0;
-    /// Whether the function is called if an argument is null. Otherwise its result is null then.
+    /// Whether the function is called when an argument is null. If false, the result is null.
     bool takes_null = false;
     Result<Value> (*call)(std::span<const Value> arguments,
                           const Environment& environment) = nullptr;
@@ -42,8 +42,8 @@ struct Function {
 
 [[nodiscard]] bool is_aggregate(std::string_view name);
 [[nodiscard]] Type aggregate_type(std::string_view name);
-/// Computes an aggregate of the values of a group, which may contain null. `argument` is the second
-/// argument, which only percentiles have.
+/// Aggregates the values of one group, which may include nulls. `argument` is the second argument
+/// of the percentile functions.
 [[nodiscard]] Result<Value> aggregate(std::string_view name, bool is_distinct, List values,
                                       const Value& argument);
 

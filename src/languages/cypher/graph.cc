@@ -12,10 +12,10 @@ namespace dlog::cypher {
 
 namespace {
 
-/// How often ways are searched for, if some are found whose nodes are gone.
-constexpr int kTriesMost = 10;
+/// Maximum number of path searches when the paths found contain deleted nodes.
+constexpr int kTriesMax = 10;
 
-/// How much memory an element takes without its properties, and a property without its texts.
+/// Estimated memory of an element without its properties, and of a property without its strings.
 constexpr std::size_t kElementBytes = 300;
 constexpr std::size_t kPropertyBytes = 120;
 
@@ -96,10 +96,10 @@ RelationshipPtr Graph::add(Relationship relationship, bool has_properties) {
 }
 
 Result<void> Graph::check_size() const {
-    if (bytes_ <= bytes_most_) return {};
+    if (bytes_ <= bytes_max_) return {};
     return fail(Reason::kLimitExceeded, 0,
                 "the nodes and relationships of the query take more than " +
-                    std::to_string(bytes_most_ >> 20U) + " MiB; divide it into several queries");
+                    std::to_string(bytes_max_ >> 20U) + " MiB; split it into several queries");
 }
 
 Result<void> Graph::expect_nodes(std::string_view label, std::string_view key,
@@ -153,7 +153,7 @@ Result<void> Graph::find_nodes(std::string_view label, std::string_view key, con
         const auto place = nodes.find(key.empty() ? std::string() : sort_key(value));
         if (place != nodes.end()) found = place->second;
     }
-    // Nodes that have changed are in an index more than once.
+    // A modified node can appear in an index more than once.
     std::unordered_set<const Node*> seen;
     for (const NodePtr& node : found) {
         if (node->is_deleted || (has_changed_nodes_ && !seen.insert(node.get()).second)) continue;
@@ -169,7 +169,7 @@ Result<void> Graph::expand(const Node& node, const Hop& hop) {
     if (known == expanded_.end()) known = expanded_.insert(known, {hop, {}});
     std::unordered_set<std::int64_t>& expanded = known->second;
     if (expanded.contains(node.id)) return {};
-    // One call loads them for all known nodes, since these will be asked for next.
+    // Load the relationships of all known nodes in one call, since the query will need them next.
     std::vector<std::int64_t> ids;
     for (const NodePtr& each : in_order_)
         if (!created_nodes_.contains(each->id) && expanded.insert(each->id).second)
@@ -181,7 +181,7 @@ Result<void> Graph::expand(const Node& node, const Hop& hop) {
 
 Result<std::vector<RelationshipPtr>> Graph::relationships_of(const Node& node, const Hop& hop) {
     DLOG_TRY(expand(node, hop));
-    // A copy, since other hops add to the node's list while the caller follows these.
+    // Return a copy, since other hops append to the node's list while the caller iterates.
     std::vector<RelationshipPtr> followed;
     for (const RelationshipPtr& each : by_node_[node.id]) {
         const NodePtr& start = hop.direction == Direction::kLeft ? each->to : each->from;
@@ -199,8 +199,8 @@ void Graph::fill_ends() {
                     *end = known->second;
 }
 
-Result<std::optional<Ways>> Graph::find_ways(WayQuery query) {
-    DLOG_ASSERT(knows_ways());
+Result<std::optional<ShortestPaths>> Graph::find_shortest(PathQuery query) {
+    DLOG_ASSERT(can_find_paths());
     const auto read = [&](std::span<const std::int64_t> nodes, Direction direction) {
         return source_->read_links(
             nodes,
@@ -213,14 +213,14 @@ Result<std::optional<Ways>> Graph::find_ways(WayQuery query) {
                !partial_.contains(found->second->to->id);
     };
     std::size_t steps = 0;
-    for (int tries = 0; tries < kTriesMost; ++tries) {
-        Ways ways = shortest_ways(query, read);
+    for (int tries = 0; tries < kTriesMax; ++tries) {
+        ShortestPaths ways = search_paths(query, read);
         ways.steps += std::exchange(steps, 0);
-        if (ways.steps > query.steps_most) return ways;
+        if (ways.steps > query.steps_max) return ways;
         std::vector<std::int64_t> missing = ways.relationships;
         std::erase_if(missing, is_here);
         if (!missing.empty()) {
-            DLOG_TRY(source_->load_ways(missing, *this));
+            DLOG_TRY(source_->load_paths(missing, *this));
             fill_ends();
             std::erase_if(missing, is_here);
         }
@@ -232,9 +232,9 @@ Result<std::optional<Ways>> Graph::find_ways(WayQuery query) {
 }
 
 NodePtr Graph::create_node(std::int64_t id, std::vector<std::string> labels, Map properties) {
-    // `add` would return the old element.
+    // With a duplicate id, `add` would return the existing element.
     DLOG_ASSERT(!has(id), id);
-    sort_without_repeats(labels);
+    sort_unique(labels);
     created_nodes_.insert(id);
     touch(id, true);
     return add(Node{.id = id, .labels = std::move(labels), .properties = std::move(properties)});
@@ -244,7 +244,7 @@ RelationshipPtr Graph::create_relationship(std::int64_t id, std::string type, No
                                            NodePtr to, Map properties) {
     DLOG_ASSERT(!has(id), id);
     touch(id, true);
-    // Both ends are written too, so that this query conflicts with one that deletes an end.
+    // Both end nodes are rewritten, so that this query conflicts with one that deletes either.
     touch(from->id, false);
     touch(to->id, false);
     return add(Relationship{.id = id,

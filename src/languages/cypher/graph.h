@@ -1,4 +1,5 @@
-/// A graph in memory: all of one, or as much of a stored one as a query asks for.
+/// An in-memory property graph: either a complete graph, or the part of a stored graph that a query
+/// has loaded.
 #pragma once
 
 #include <algorithm>
@@ -15,22 +16,22 @@
 #include <vector>
 
 #include "cypher/error.h"
+#include "cypher/interpreter/shortest_paths.h"
 #include "cypher/interpreter/used_properties.h"
 #include "cypher/value.h"
-#include "cypher/interpreter/shortest_paths.h"
 
 namespace dlog::cypher {
 
 class Graph;
 
-/// The relationships that one step of a pattern follows from a node.
+/// The type and direction of the relationships that one step of a pattern traverses from a node.
 struct Hop {
     Direction direction = Direction::kEither;
     /// An empty list stands for any type.
     std::vector<std::string> types = {};
-    /// Whether the relationships' properties are wanted.
+    /// Whether to load the relationships' properties.
     bool has_properties = true;
-    /// The hop loads these parts of the nodes that it reaches.
+    /// The parts (labels, properties) to load for the nodes that the hop reaches.
     Parts ends = kAllParts;
 
     bool operator==(const Hop&) const = default;
@@ -39,23 +40,24 @@ struct Hop {
     }
 };
 
-/// Where a graph is stored. Each call puts elements into `graph`, where those that it has only get
-/// the parts that they lack. Elements are whole, unless a hop wants less.
+/// The storage backend of a graph. Each call adds elements to `graph`; an element that is already
+/// loaded only gains its missing parts. Elements are loaded in full unless a hop requests less.
 class Source {
   public:
     virtual ~Source() = default;
-    /// The nodes with this label; all nodes if it is empty. If `key` is not empty, only those whose
-    /// property of that name may be one of `values`.
+    /// Loads the nodes with this label, or all nodes if `label` is empty. A non-empty `key`
+    /// restricts them to nodes whose property `key` may be one of `values`.
     [[nodiscard]] virtual Result<void> load_nodes(std::string_view label, std::string_view key,
                                                   std::span<const Value> values, Graph& graph) = 0;
-    /// At least the relationships that the hop follows from these nodes, and the nodes at their
-    /// other ends.
+    /// Loads at least the relationships that the hop follows from these nodes, and the nodes at
+    /// their other ends.
     [[nodiscard]] virtual Result<void> load_relationships(std::span<const std::int64_t> nodes,
                                                           const Hop& hop, Graph& graph) = 0;
-    /// The relationships with these ids that are still there, and the nodes at their ends.
-    [[nodiscard]] virtual Result<void> load_ways(std::span<const std::int64_t> relationships,
-                                                 Graph& graph) = 0;
-    /// As `ReadLinks`; it loads nothing. The nodes at the other ends may be gone.
+    /// Loads the relationships with these ids that still exist, and their end nodes.
+    [[nodiscard]] virtual Result<void> load_paths(std::span<const std::int64_t> relationships,
+                                                  Graph& graph) = 0;
+    /// Implements `ReadLinks` and loads nothing into the graph. The nodes at the other ends may
+    /// have been deleted.
     [[nodiscard]] virtual std::vector<Link> read_links(std::span<const std::int64_t> nodes,
                                                        const Hop& hop) = 0;
 };
@@ -63,53 +65,55 @@ class Source {
 /// An element that a query has created, changed or deleted.
 struct ElementChange {
     std::int64_t id = 0;
-    /// The element was not there before.
+    /// The query created the element.
     bool is_new = false;
-    /// The JSON to be stored; nothing if the element is deleted.
+    /// The JSON to store, or nullopt if the element was deleted.
     std::optional<std::string> record = {};
 };
 
-/// Ids are those of nodes and of relationships alike: no two elements share one.
+/// Nodes and relationships share one id space: no two elements have the same id.
 class Graph {
   public:
-    /// The memory that the elements may take. It is estimated.
-    static constexpr std::size_t kBytesMost = std::size_t{2} << 30;
+    /// Limit on the estimated memory of all elements.
+    static constexpr std::size_t kBytesMax = std::size_t{2} << 30;
 
-    /// Without a source, the graph is what `create_…` and `add` put into it.
-    explicit Graph(Source* source = nullptr, std::size_t bytes_most = kBytesMost)
-        : source_(source), bytes_most_(bytes_most) {}
+    /// Without a source, the graph contains only the elements passed to `create_…` and `add`.
+    explicit Graph(Source* source = nullptr, std::size_t bytes_max = kBytesMax)
+        : source_(source), bytes_max_(bytes_max) {}
 
     /// Sets which parts of elements a hop loads. By default it loads all parts.
-    void set_needs(Needs needs) { needs_ = std::move(needs); }
-    [[nodiscard]] const Needs& needs() const { return needs_; }
+    void set_needs(UsedProperties needs) { needs_ = std::move(needs); }
+    [[nodiscard]] const UsedProperties& needs() const { return needs_; }
 
-    /// An element as it is stored, with these of its parts. If the graph has it already, that one
-    /// gets the parts that it lacks and is returned.
+    /// Adds a stored node, of which `parts` were loaded. If the graph already has the node, fills
+    /// in its missing parts and returns it.
     NodePtr add(Node node, Parts parts = kAllParts);
-    /// The ends may be nodes of which only the id is known.
+    /// The end nodes may be stubs that have only an id.
     RelationshipPtr add(Relationship relationship, bool has_properties = true);
-    /// Null if the graph does not have the node with these parts.
+    /// Returns null unless the node is loaded with these parts.
     [[nodiscard]] NodePtr find_node(std::int64_t id, Parts parts = {}) const;
-    /// Fails if the elements take too much memory. To be called while many are added.
+    /// Fails if the elements exceed the memory limit. Call it regularly while adding many elements.
     [[nodiscard]] Result<void> check_size() const;
 
-    /// Calls `use` for nodes that may have the label and the property, until it returns false. An
-    /// empty label or key stands for any.
+    /// Calls `use` for each node that may have the label and the property value, until it returns
+    /// false. An empty label or key matches any node.
     [[nodiscard]] Result<void> find_nodes(std::string_view label, std::string_view key,
                                           const Value& value,
                                           const std::function<Result<bool>(const NodePtr&)>& use);
-    /// Tells the source which values `find_nodes` will ask for, so that it is asked once for all.
+    /// Prefetches the nodes for all `values` in one call to the source, ahead of the `find_nodes`
+    /// calls.
     [[nodiscard]] Result<void> expect_nodes(std::string_view label, std::string_view key,
                                             std::span<const Value> values);
-    /// The relationships that the hop follows from the node, deleted ones too.
+    /// Returns the node's relationships that match `hop`, including deleted ones.
     [[nodiscard]] Result<std::vector<RelationshipPtr>> relationships_of(const Node& node,
                                                                         const Hop& hop = {});
 
-    /// Whether `find_ways` can be called. The source does not know what the query has changed.
-    [[nodiscard]] bool knows_ways() const { return source_ != nullptr && touched_.empty(); }
-    /// Finds the shortest ways between two nodes, and loads their relationships. Returns nothing if
-    /// it finds ways again and again whose nodes are gone.
-    [[nodiscard]] Result<std::optional<Ways>> find_ways(WayQuery query);
+    /// Whether `find_shortest` can be called. It searches the source, which does not see the
+    /// query's own writes.
+    [[nodiscard]] bool can_find_paths() const { return source_ != nullptr && touched_.empty(); }
+    /// Finds the shortest paths between two nodes and loads their relationships. Returns nullopt if
+    /// every retry finds paths through deleted nodes.
+    [[nodiscard]] Result<std::optional<ShortestPaths>> find_shortest(PathQuery query);
     [[nodiscard]] const RelationshipPtr& relationship(std::int64_t id) const {
         return relationships_.at(id);
     }
@@ -117,7 +121,7 @@ class Graph {
     NodePtr create_node(std::int64_t id, std::vector<std::string> labels, Map properties);
     RelationshipPtr create_relationship(std::int64_t id, std::string type, NodePtr from, NodePtr to,
                                         Map properties);
-    /// To be called after a change of the element's labels or properties.
+    /// Call after changing the element's labels or properties.
     void note_change(const NodePtr& node);
     void note_change(const RelationshipPtr& relationship);
     void remove(const NodePtr& node);
@@ -126,48 +130,50 @@ class Graph {
     [[nodiscard]] bool has(std::int64_t id) const {
         return nodes_.contains(id) || relationships_.contains(id);
     }
-    /// In the order in which the elements were touched first.
+    /// Returns the changes in the order in which the elements were first modified.
     [[nodiscard]] std::vector<ElementChange> changes() const;
 
   private:
     struct Index {
         std::string label;
         std::string key;
-        /// By the sort keys of values. Nodes that have changed may be there twice, or wrongly.
+        /// Keyed by the value's sort key. A modified node may have duplicate or stale entries.
         std::unordered_map<std::string, std::vector<NodePtr>> nodes;
     };
     Index& index(std::string_view label, std::string_view key);
     [[nodiscard]] Parts parts_of(std::int64_t id) const;
-    /// Returns the parts that the element had before.
+    /// Records that these parts (labels, properties) of an element are loaded. Returns the parts
+    /// that were loaded before.
     Parts add_parts(std::int64_t id, Parts parts, bool is_new);
     static void put(Index& index, const NodePtr& node);
-    /// Asks the source for the hop's relationships, unless it has given those of this node.
+    /// Loads from storage the node's relationships that match `hop`, unless they are already
+    /// loaded.
     [[nodiscard]] Result<void> expand(const Node& node, const Hop& hop);
-    /// Puts the nodes that were loaded meanwhile in place of those of which only the id was known.
+    /// Replaces stub end nodes (id only) with the nodes that have since been loaded.
     void fill_ends();
     void touch(std::int64_t id, bool is_new);
 
     Source* source_;
-    std::size_t bytes_most_;
+    std::size_t bytes_max_;
     std::size_t bytes_ = 0;
-    Needs needs_;
-    /// The parts of the elements that are not whole. Such nodes are in none of the `indexes_`.
+    UsedProperties needs_;
+    /// The loaded parts of each partially loaded element. Such nodes are not in `indexes_`.
     std::unordered_map<std::int64_t, Parts> partial_;
     std::unordered_map<std::int64_t, NodePtr> nodes_;
     std::vector<NodePtr> in_order_;
     std::unordered_map<std::int64_t, RelationshipPtr> relationships_;
     std::unordered_map<std::int64_t, std::vector<RelationshipPtr>> by_node_;
-    /// For each hop, the nodes whose relationships the source has given.
+    /// For each hop, the nodes whose relationships have been loaded.
     std::vector<std::pair<Hop, std::unordered_set<std::int64_t>>> expanded_;
-    /// The source has no relationships of these nodes.
+    /// Nodes created by this query. The source has no relationships for them.
     std::unordered_set<std::int64_t> created_nodes_;
-    /// Labels whose nodes the source has given; an empty one stands for all.
+    /// Labels whose nodes have been loaded. The empty label means all nodes.
     std::unordered_set<std::string> loaded_labels_;
-    /// As above, for one value of one property: label, key and sort key, divided by zeros.
+    /// Property lookups that have been loaded: label, key and sort key, separated by NUL bytes.
     std::unordered_set<std::string> loaded_values_;
     std::vector<Index> indexes_;
     bool has_changed_nodes_ = false;
-    /// Ids of elements, each with whether the element is new.
+    /// Ids of the modified elements, each with a flag for whether the element is new.
     std::vector<std::pair<std::int64_t, bool>> touched_;
     std::unordered_set<std::int64_t> is_touched_;
 };

@@ -16,7 +16,7 @@ namespace {
 
 class ValueWriter {
   public:
-    /// Whether the text is to be read back.
+    /// `is_exact` selects the lossless encoding that `decode` reads, instead of the display format.
     explicit ValueWriter(bool is_exact) : is_exact_(is_exact) {}
 
     std::string take() { return std::move(text_); }
@@ -77,7 +77,7 @@ class ValueWriter {
     void add(std::string_view text) { text_ += text; }
 
   private:
-    /// Texts for people are escaped so that they cannot steer a terminal.
+    /// The display format escapes strings so that they cannot inject terminal control sequences.
     void write_text(std::string_view text) {
         if (is_exact_) return append_json_string(text_, text);
         text_ += '"';
@@ -140,7 +140,7 @@ class ValueWriter {
         text_ += '}';
     }
 
-    /// For `decode`, a path is the list of its nodes with the relationships between them.
+    /// In the lossless encoding, a path is a list of alternating nodes and relationships.
     void write(const Path& path) {
         if (!is_exact_) {
             text_ += "{\"nodes\":";
@@ -225,7 +225,8 @@ Result<Map> decode_properties(std::string_view json) {
     DLOG_TRY_ASSIGN(const Value value,
                     JsonReader(json, JsonReader::Content::kProperties).read(false));
     if (value.kind() != Kind::kMap)
-        return fail(Reason::kStorage, 0, "the properties of an element are no JSON object");
+        return fail(Reason::kStorage, 0,
+                    "the properties of a node or relationship are not a JSON object");
     Map properties = value.map();
     std::erase_if(properties, [](const auto& each) { return each.second.is_null(); });
     return properties;

@@ -23,7 +23,7 @@ std::int64_t id_of(const Value& value) {
     return value.kind() == Kind::kInteger ? value.integer() : -1;
 }
 
-/// Leaves out null members. Other programs write them, but a property is never null.
+/// Drops null members. Other clients may write them, but a property is never null.
 Map non_null_properties(const Value& value) {
     if (value.kind() != Kind::kMap) return {};
     Map properties = value.map();
@@ -35,7 +35,7 @@ bool is_element(std::string_view tag) {
     return tag == "node" || tag == "relationship" || tag == "path";
 }
 
-/// A time, or a number that JSON lacks.
+/// Decodes a temporal value, a duration, NaN or an infinity.
 std::optional<Value> plain_value(std::string_view tag, const Value& value) {
     if (value.kind() != Kind::kString) return std::nullopt;
     const std::string& text = value.text();
@@ -56,17 +56,16 @@ std::optional<Value> plain_value(std::string_view tag, const Value& value) {
 }  // namespace
 
 std::unexpected<Error> JsonReader::fail_here(std::string_view what) const {
-    return fail(
-        Reason::kStorage, at_,
-        "JSON that cannot be read at byte " + std::to_string(at_) + ": " + std::string(what));
+    return fail(Reason::kStorage, at_,
+                "invalid JSON at byte " + std::to_string(at_) + ": " + std::string(what));
 }
 
-void JsonReader::skip_blanks() {
+void JsonReader::skip_whitespace() {
     while (at_ < text_.size() && std::string_view(" \t\r\n").contains(text_[at_])) ++at_;
 }
 
 bool JsonReader::take(char c) {
-    skip_blanks();
+    skip_whitespace();
     if (at_ == text_.size() || text_[at_] != c) return false;
     ++at_;
     return true;
@@ -74,8 +73,8 @@ bool JsonReader::take(char c) {
 
 Result<Value> JsonReader::read(bool may_have_tag) {
     DLOG_TRY_ASSIGN(Value value, read_value(may_have_tag));
-    skip_blanks();
-    if (at_ < text_.size()) return fail_here("something follows the value");
+    skip_whitespace();
+    if (at_ < text_.size()) return fail_here("unexpected data after the value");
     return value;
 }
 
@@ -84,7 +83,7 @@ Result<Value> JsonReader::read_value(bool may_have_tag) {
         DLOG_TRY_ASSIGN(std::string text, read_text());
         return Value(std::move(text));
     }
-    if (depth_ == kDepthMost) return fail_here("it is nested too deep");
+    if (depth_ == kDepthMax) return fail_here("nested too deeply");
     if (take('[')) return read_list();
     if (take('{')) return read_object(may_have_tag);
     const auto word = [&](std::string_view name) {
@@ -108,7 +107,7 @@ Result<Value> JsonReader::read_number() {
         (whole.ptr == end || (*whole.ptr != '.' && *whole.ptr != 'e' && *whole.ptr != 'E'));
     double number = 0;
     const auto any = is_whole ? whole : std::from_chars(begin, end, number);
-    if (any.ec != std::errc()) return fail_here("no value begins like this");
+    if (any.ec != std::errc()) return fail_here("expected a value");
     at_ += static_cast<std::size_t>(any.ptr - begin);
     return is_whole ? Value(integer) : Value(number);
 }
@@ -133,14 +132,14 @@ Result<Value> JsonReader::read_object(bool may_have_tag) {
     std::string tag;
     if (!take('}')) {
         do {
-            if (!take('"')) return fail_here("a member begins with its name");
+            if (!take('"')) return fail_here("expected a member name");
             DLOG_TRY_ASSIGN(std::string name, read_text());
             if (!take(':')) return fail_here("a colon is missing");
             if (name.starts_with("~~"))
                 name.erase(0, 1);
             else if (may_have_tag && members.empty() && name.starts_with('~'))
                 tag = name.substr(1);
-            // The properties of an element may come from other programs.
+            // An element's properties may have been written by other clients.
             const bool has_properties = is_element(tag) && name == "props";
             const Content outer = content_;
             if (has_properties) content_ = Content::kProperties;
@@ -161,7 +160,7 @@ Result<std::string> JsonReader::read_text() {
         const std::size_t plain = std::min(text_.find_first_of("\"\\", at_), text_.size());
         text += text_.substr(at_, plain - at_);
         at_ = plain;
-        if (at_ == text_.size()) return fail_here("a string has no end");
+        if (at_ == text_.size()) return fail_here("unterminated string");
         if (text_[at_++] == '"') return text;
         DLOG_TRY(read_escape(text));
     }
@@ -184,14 +183,14 @@ Result<void> JsonReader::read_escape(std::string& to) {
         to += kMeaning[letter];
         return {};
     }
-    if (c != 'u') return fail_here("there is no such escape");
+    if (c != 'u') return fail_here("invalid escape sequence");
     DLOG_TRY_ASSIGN(char32_t character, read_unit());
     const std::size_t end = at_;
     if (!is_character(character) && text_.substr(at_).starts_with("\\u")) {
         at_ += 2;
         DLOG_TRY_ASSIGN(const char32_t low, read_unit());
         character = join_surrogates(character, low);
-        // The two escapes are no pair of surrogates, so the second one is read by itself.
+        // The two escapes are not a surrogate pair, so the second is read separately.
         if (character == kNoCharacter) at_ = end;
     }
     append_utf8(to, character);
@@ -202,7 +201,7 @@ Result<Value> JsonReader::tagged(const std::string& tag, Map members) {
     const Value& value = member(members, '~' + tag);
     if (auto plain = plain_value(tag, value)) return *std::move(plain);
     if (content_ == Content::kProperties) return Value(std::move(members));
-    if (!is_element(tag)) return fail_here("no value is written like this");
+    if (!is_element(tag)) return fail_here("invalid tagged value");
     if (content_ == Content::kParameters)
         return fail_here("a parameter cannot be a node, a relationship or a path");
     if (tag == "node") return node_of(members);
@@ -241,7 +240,7 @@ Result<Value> JsonReader::relationship_of(Map members) {
 
 Result<Value> JsonReader::path_of(const Value& elements) {
     Path path;
-    if (elements.kind() != Kind::kList) return fail_here("a path is a list");
+    if (elements.kind() != Kind::kList) return fail_here("a path must be a list");
     for (const Value& element : elements.list()) {
         if (element.kind() == Kind::kNode)
             path.nodes.push_back(element.node());
@@ -249,7 +248,7 @@ Result<Value> JsonReader::path_of(const Value& elements) {
             path.relationships.push_back(element.relationship());
     }
     if (path.nodes.size() != path.relationships.size() + 1)
-        return fail_here("a path is nodes with relationships between them");
+        return fail_here("a path must alternate nodes and relationships");
     return Value(std::move(path));
 }
 

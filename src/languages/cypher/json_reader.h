@@ -1,4 +1,4 @@
-/// Reads the JSON of `encode` (RFC 8259), and what other programs have written as properties.
+/// Parses the JSON (RFC 8259) that `encode` writes, and properties written by other clients.
 #pragma once
 
 #include <cstddef>
@@ -11,40 +11,40 @@
 
 namespace dlog::cypher {
 
-/// Written by hand, since SQL has it read a value for each row: a library would first build a tree,
-/// only to copy it into values. DuckDB's own reader is in the engine's program alone, and the
-/// command line reads graphs too.
+/// Hand-written because SQL parses one value per row, and a library would build a DOM only to copy
+/// it into values. DuckDB's parser is linked only into the engine executable, but the CLI also
+/// reads graphs.
 class JsonReader {
   public:
-    /// Lists and maps within each other.
-    static constexpr int kDepthMost = 400;
+    /// Maximum nesting depth of lists and maps.
+    static constexpr int kDepthMax = 400;
 
     enum class Content : std::uint8_t {
-        kValues,      ///< what `encode` writes
-        kParameters,  ///< the same without elements
-        kProperties,  ///< also what other programs write; there are no elements
+        kValues,      ///< the output of `encode`
+        kParameters,  ///< like kValues, but without graph elements
+        kProperties,  ///< also JSON from other clients; no graph elements
     };
     JsonReader(std::string_view text, Content content, Graph* graph = nullptr)
         : text_(text), content_(content), graph_(graph) {}
 
-    /// Reads the whole text, which is one value. If it is an object that cannot have a tag, its
-    /// members are names and values.
+    /// Parses the whole input as one value. If `may_have_tag` is false, a top-level object is
+    /// always read as a plain map.
     [[nodiscard]] Result<Value> read(bool may_have_tag = true);
 
   private:
     [[nodiscard]] std::unexpected<Error> fail_here(std::string_view what) const;
-    void skip_blanks();
+    void skip_whitespace();
     bool take(char c);
     Result<Value> read_value(bool may_have_tag = true);
     Result<Value> read_number();
     Result<Value> read_list();
     Result<Value> read_object(bool may_have_tag);
-    /// Reads a string whose opening quote has been taken.
+    /// Reads a string whose opening quote has been consumed.
     Result<std::string> read_text();
     Result<void> read_escape(std::string& to);
     /// Reads the four digits of \uXXXX.
     Result<char32_t> read_unit();
-    /// The value of an object whose first key was "~" and this word.
+    /// Decodes an object whose first key is "~" followed by `tag`.
     Result<Value> tagged(const std::string& tag, Map members);
     Result<Value> node_of(const Map& members);
     Result<Value> relationship_of(Map members);

@@ -71,7 +71,7 @@ Result<Value> join_lists(const Value& left, const Value& right) {
     const auto size = [](const Value& value) {
         return value.kind() == Kind::kList ? value.list().size() : 1;
     };
-    if (size(left) + size(right) > kListMost) return list_too_long();
+    if (size(left) + size(right) > kListMax) return list_too_long();
     List all;
     all.reserve(size(left) + size(right));
     for (const Value* const each : {&left, &right}) {
@@ -87,7 +87,7 @@ Result<Value> join_texts(const Value& left, const Value& right) {
     auto first = text_of(left);
     const auto second = text_of(right);
     if (!first || !second) return cannot_apply("join", left, right);
-    if (first->size() + second->size() > kTextBytesMost)
+    if (first->size() + second->size() > kTextBytesMax)
         return fail(Reason::kLimitExceeded, 0, "the string is too long");
     return Value(*std::move(first) + *second);
 }
@@ -97,7 +97,7 @@ Result<Value> of(Result<Duration> duration) {
     return Value(value);
 }
 
-/// Returns nothing if neither is a duration.
+/// Applies duration arithmetic. Returns nullopt if it does not apply to these operands.
 std::optional<Result<Value>> with_duration(Operator op, const Value& left, const Value& right,
                                            const Zones* zones) {
     const bool is_sum = op == Operator::kAdd || op == Operator::kSubtract;
@@ -201,20 +201,21 @@ Result<Value> apply(Operator op, const Value& left, const Value& right, const Zo
 
 std::unexpected<Error> list_too_long() {
     return fail(Reason::kLimitExceeded, 0,
-                "a list has at most " + std::to_string(kListMost) + " elements");
+                "a list can have at most " + std::to_string(kListMax) + " elements");
 }
 
 Result<std::optional<bool>> truth_of(const Value& value) {
     if (value.is_null()) return std::nullopt;
     if (value.kind() != Kind::kBoolean)
-        return wrong_operand_type("a condition is a boolean, not " +
+        return wrong_operand_type("a condition must be a boolean, not " +
                                   std::string(describe(value.kind())));
     return value.boolean();
 }
 
 Result<const Map*> properties_of(const Value& value) {
     const auto deleted = [] {
-        return fail(Reason::kDeletedEntityAccess, 0, "the element has been deleted by this query");
+        return fail(Reason::kDeletedEntityAccess, 0,
+                    "the node or relationship has been deleted by this query");
     };
     switch (value.kind()) {
         case Kind::kMap:
@@ -243,7 +244,7 @@ Result<Value> element_of(const Value& value, const Value& index) {
     if (value.is_null() || index.is_null()) return Value();
     if (value.kind() == Kind::kList) {
         if (index.kind() != Kind::kInteger)
-            return wrong_operand_type("a list has no element at " +
+            return wrong_operand_type("a list index must be an integer, not " +
                                       std::string(describe(index.kind())));
         const auto size = static_cast<std::int64_t>(value.list().size());
         const std::int64_t at = index.integer() < 0 ? index.integer() + size : index.integer();
@@ -252,7 +253,7 @@ Result<Value> element_of(const Value& value, const Value& index) {
     DLOG_TRY(properties_of(value));
     if (index.kind() != Kind::kString)
         return fail(Reason::kMapElementAccessByNonString, 0,
-                    "properties have names, not " + std::string(describe(index.kind())));
+                    "a property name must be a string, not " + std::string(describe(index.kind())));
     return property_of(value, index.text());
 }
 

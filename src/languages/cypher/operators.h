@@ -1,4 +1,4 @@
-/// Operators, and how values give their parts: `value.name`, `value[index]`.
+/// Binary operators, property access (`value.name`) and indexing (`value[index]`).
 #pragma once
 
 #include <optional>
@@ -11,22 +11,23 @@
 
 namespace dlog::cypher {
 
-// Limits of strings and lists that an operator or a function makes.
-inline constexpr std::size_t kTextBytesMost = 64 << 20;
-inline constexpr std::size_t kListMost = 2'000'000;
+// Size limits for the strings and lists that an operator or a function returns.
+inline constexpr std::size_t kTextBytesMax = 64 << 20;
+inline constexpr std::size_t kListMax = 2'000'000;
 [[nodiscard]] std::unexpected<Error> list_too_long();
 
-/// All operators with two operands, but for AND, OR, XOR and =~.
+/// Applies any binary operator except AND, OR, XOR and =~.
 [[nodiscard]] Result<Value> apply(Operator op, const Value& left, const Value& right,
                                   const Zones* zones);
-/// A condition's value: nothing for null, and an error for what is no boolean.
+/// Returns a condition's truth value, or nullopt for null. Fails for any other non-boolean.
 [[nodiscard]] Result<std::optional<bool>> truth_of(const Value& value);
 
 [[nodiscard]] Result<Value> property_of(const Value& value, std::string_view name);
 [[nodiscard]] Result<Value> element_of(const Value& value, const Value& index);
 /// The properties of a node, a relationship or a map.
 [[nodiscard]] Result<const Map*> properties_of(const Value& value);
-/// The text that toString() returns, and that `+` joins with a string. Some kinds have none.
+/// Converts a value to a string for toString() and `+`. Returns nullopt for kinds that have no
+/// string form.
 [[nodiscard]] std::optional<std::string> text_of(const Value& value);
 
 }  // namespace dlog::cypher

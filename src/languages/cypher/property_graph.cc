@@ -51,7 +51,7 @@ class DefinitionReader {
         return fail(Reason::kUnexpectedSyntax, token().at,
                     std::string(expected) + " is expected in CREATE PROPERTY GRAPH");
     }
-    /// Words in capitals, and signs.
+    /// Consumes a sequence of keywords (given in uppercase) and punctuation, if all of it matches.
     bool take(std::initializer_list<std::string_view> words) {
         std::size_t count = 0;
         for (const std::string_view word : words)
@@ -63,7 +63,7 @@ class DefinitionReader {
         if (take(words)) return {};
         return fail_here(*words.begin());
     }
-    /// SQL's names stand in double quotes, or in none.
+    /// Reads an SQL identifier, with or without double quotes.
     Result<std::string> read_name() {
         const Token& name = token();
         if (name.kind != Token::Kind::kName && name.kind != Token::Kind::kString)
@@ -103,7 +103,8 @@ class DefinitionReader {
         const std::uint32_t at = token().at;
         DLOG_TRY_ASSIGN(vertex, read_name());
         if (std::ranges::find(graph.vertices, vertex, &VertexTable::table) == graph.vertices.end())
-            return fail(Reason::kUndefinedVariable, at, vertex + " is none of the VERTEX TABLES");
+            return fail(Reason::kUndefinedVariable, at,
+                        vertex + " is not one of the VERTEX TABLES");
         return {};
     }
     Result<EdgeTable> read_edge(const PropertyGraph& graph) {
@@ -121,7 +122,8 @@ class DefinitionReader {
     std::size_t next_ = 0;
 };
 
-/// Keys are compared as text, so that an INTEGER may refer to a BIGINT. NULL refers to nothing.
+/// Keys are hashed as text, so that an INTEGER can reference a BIGINT. A NULL key references no
+/// row.
 std::string id_sql(const std::string& table, const std::vector<std::string>& key) {
     std::string all = "hash(" + sql_text(table);
     std::string known;

@@ -19,7 +19,7 @@ namespace dlog::cypher {
 struct VertexTable {
     std::string table = {};
     std::vector<std::string> key = {};  ///< empty for the table's PRIMARY KEY
-    std::string label = {};             ///< the table's name, if no other is given
+    std::string label = {};             ///< defaults to the table name
 };
 
 struct EdgeTable {
@@ -38,16 +38,17 @@ struct PropertyGraph {
 
 [[nodiscard]] Result<PropertyGraph> parse_property_graph(std::string_view text);
 
-/// A table of the graph, as SQL names it and as it identifies its rows.
+/// A table of the graph: its SQL name and the key columns that identify its rows.
 struct TableSource {
     std::string sql;
     std::vector<std::string> key;
-    /// The columns of its row `t`, as `decode_properties` reads them.
+    /// SQL that encodes the columns of row `t` as JSON for `decode_properties`.
     std::string properties = "to_json(t)::VARCHAR";
 };
 using FindTable = std::function<TableSource(const std::string& name)>;
 
-/// The rows of the tables as elements. An element's id is a hash of its table and its key.
+/// Returns SQL that presents the tables' rows as graph elements. An element's id is a hash of its
+/// table name and key.
 [[nodiscard]] GraphSql graph_of(const PropertyGraph& graph, const FindTable& find);
 
 }  // namespace dlog::cypher

@@ -1,5 +1,5 @@
-// Reads, binds and translates any bytes as a query. An error must name a place within them. Queries
-// do not run here, since a short one may use up its millions of rows.
+// Parses, binds and translates arbitrary bytes as a query. An error position must be within the
+// input. Queries are not run, since even a short one can produce millions of rows.
 #include <cstddef>
 #include <cstdint>
 #include <cstdlib>

@@ -19,7 +19,7 @@ void append_padded(std::string& to, std::int64_t value, std::size_t width) {
     to += digits;
 }
 
-/// ".142" without zeros at its end; nothing for 0.
+/// Appends a fraction such as ".142" without trailing zeros, or nothing if it is 0.
 void append_fraction(std::string& to, std::int64_t nanos) {
     if (nanos == 0) return;
     to += '.';
@@ -63,13 +63,13 @@ std::string offset_text(std::int32_t seconds) {
     return text;
 }
 
-/// A number of a duration with its unit, unless it is 0.
+/// Appends one duration component with its unit, unless it is 0.
 void append_part(std::string& to, std::int64_t value, char unit) {
     if (value != 0) to += std::to_string(value) + unit;
 }
 
-/// `seconds` in units of `per_second`, plus `rest` of these units. A result that does not fit in 64
-/// bits, as some centuries of nanoseconds, becomes the nearest number that does.
+/// Returns `seconds * per_second + rest`. Saturates on 64-bit overflow, which a few centuries of
+/// nanoseconds reach.
 std::int64_t in_units(std::int64_t seconds, std::int64_t per_second, std::int64_t rest) {
     std::int64_t all = 0;
     const bool is_too_much = __builtin_mul_overflow(seconds, per_second, &all) ||
@@ -157,7 +157,7 @@ std::string text_of(const Duration& duration) {
     append_part(text, duration.months / 12, 'Y');
     append_part(text, duration.months % 12, 'M');
     append_part(text, duration.days, 'D');
-    // Both parts of the seconds have one sign in the text.
+    // Whole seconds and the fraction must have the same sign in the output.
     const bool is_below = duration.seconds < 0 && duration.nanos > 0;
     const std::int64_t seconds = duration.seconds + (is_below ? 1 : 0);
     const std::int64_t nanos = is_below ? kNanosPerSecond - duration.nanos : duration.nanos;

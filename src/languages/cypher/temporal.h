@@ -6,17 +6,18 @@
 #include <string>
 #include <string_view>
 
+#include "base/calendar.h"
 #include "cypher/error.h"
 #include "cypher/value.h"
 
 namespace dlog::cypher {
 
-/// Knows the time zones of the world.
+/// Interface to the time zone database.
 class Zones {
   public:
     virtual ~Zones() = default;
-    /// How many seconds a zone is east of UTC at a moment, which is given in seconds since 1970 in
-    /// UTC. Nothing if there is no such zone.
+    /// Returns the zone's offset in seconds east of UTC at the given Unix time, or nullopt if the
+    /// zone is unknown.
     [[nodiscard]] virtual std::optional<std::int32_t> offset(std::string_view zone,
                                                              std::int64_t seconds) const = 0;
 };
@@ -27,44 +28,39 @@ struct Moment {
     std::int64_t nanos = 0;  ///< since midnight
 };
 [[nodiscard]] Moment moment_of(const Temporal& temporal);
-/// The length of a duration if all months had `kSecondsPerMonth`.
+/// Returns the duration in seconds, counting each month as `kSecondsPerMonth`.
 [[nodiscard]] std::int64_t average_seconds(const Duration& duration);
 
-/// The names of the kinds are those of their functions: "date", "localtime" and so on.
+/// Returns the name of the kind's constructor function: "date", "localtime" and so on.
 [[nodiscard]] std::string_view tag_of(TemporalKind kind);
 [[nodiscard]] std::optional<TemporalKind> temporal_kind(std::string_view tag);
 
-/// ISO 8601; a zone's name follows in brackets.
+/// Formats as ISO 8601, followed by the zone name in brackets if there is one.
 [[nodiscard]] std::string text_of(const Temporal& temporal);
 [[nodiscard]] std::string text_of(const Duration& duration);
-/// `zones` may be null if the text says the offset of the zone that it names.
+/// `zones` may be null if the text gives the UTC offset along with any zone name.
 [[nodiscard]] std::optional<Temporal> parse_temporal(TemporalKind kind, std::string_view text,
                                                      const Zones* zones);
 [[nodiscard]] std::optional<Duration> parse_duration(std::string_view text);
 
-/// `value.year` and so on; null if there is no such part.
+/// Returns a component such as `value.year`, or null if the value has no such component.
 [[nodiscard]] Value part_of(const Temporal& temporal, std::string_view name);
 [[nodiscard]] Value part_of(const Duration& duration, std::string_view name);
 
-/// Division that rounds down, also below zero.
-[[nodiscard]] constexpr std::int64_t floor_divide(std::int64_t value, std::int64_t by) {
-    return value / by - (value % by < 0 ? 1 : 0);
-}
-
 /// Monday is 1.
 [[nodiscard]] std::int64_t weekday_of(std::int64_t days);
-/// The Monday of a year's first week, which has the year's first Thursday.
+/// Returns the Monday of the year's first ISO week, which contains the year's first Thursday.
 [[nodiscard]] std::int64_t first_week_of(std::int64_t year);
-/// The year that a day's week belongs to.
+/// Returns the ISO week-based year of a day.
 [[nodiscard]] std::int64_t week_year_of(std::int64_t days);
 
-/// "Z", "+01:00", "+0100", "-02" or "+02:05:59" in seconds.
+/// Parses a UTC offset such as "Z", "+01:00", "+0100", "-02" or "+02:05:59" into seconds.
 [[nodiscard]] std::optional<std::int32_t> parse_offset(std::string_view text);
 
 constexpr std::int64_t kNanosPerSecond = 1'000'000'000;
 constexpr std::int64_t kSecondsPerDay = 86400;
 constexpr std::int64_t kNanosPerDay = kSecondsPerDay * kNanosPerSecond;
-/// A 4,800th of the 400 years after which the calendar repeats.
+/// The average month: 1/4,800 of the 400-year Gregorian cycle.
 constexpr std::int64_t kSecondsPerMonth = 2'629'746;
 
 }  // namespace dlog::cypher

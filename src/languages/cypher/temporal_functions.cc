@@ -11,13 +11,13 @@ namespace dlog::cypher {
 
 namespace {
 
-constexpr std::int64_t kYearMost = 999'999'999;
+constexpr std::int64_t kYearMax = 999'999'999;
 
 std::unexpected<Error> out_of_range(std::string_view what) {
     return fail(Reason::kNumberOutOfRange, 0, std::string(what) + " is out of range");
 }
 
-/// The members of a map that say a date or a time.
+/// Accessors for the date and time fields of a map argument.
 class Fields {
   public:
     explicit Fields(const Map& map) : map_(map) {}
@@ -27,8 +27,8 @@ class Fields {
         return found == map_.end() || found->second.is_null() ? nullptr : &found->second;
     }
     [[nodiscard]] bool has(std::string_view name) const { return find(name) != nullptr; }
-    /// The member, or `otherwise` if there is none. `wrong` names the first one that is no integer
-    /// from `least` to `most`.
+    /// Returns the field, or `otherwise` if it is absent. `wrong` reports the first field that is
+    /// not an integer from `least` to `most`.
     std::int64_t get(std::string_view name, std::int64_t otherwise, std::int64_t least,
                      std::int64_t most) {
         const Value* const value = find(name);
@@ -57,26 +57,27 @@ std::int64_t month_days(Fields& fields, const CivilDate& date, std::int64_t year
         month =
             (fields.get("quarter", 1, 1, 4) - 1) * 3 + (has_base ? (date.month - 1) % 3 : 0) + 1;
     month = fields.get("month", month, 1, 12);
-    // The last of January becomes the last of February.
+    // Clamp the day to the month's length: January 31 becomes the last day of February.
     const std::int64_t most = days_in_month(year, month);
     const std::int64_t day = std::min(has_base ? date.day : 1, most);
     return days_of({.year = year, .month = month, .day = fields.get("day", day, 1, most)});
 }
 
-/// The day that the fields name. Missing fields are those of `base`, or else the first possible.
+/// Returns the day that the fields specify. Missing fields default to those of `base`, or else to
+/// their minimum.
 std::int64_t read_days(Fields& fields, const std::int64_t* base) {
     const std::int64_t known = base == nullptr ? 0 : *base;
     const CivilDate date = date_of(known);
     if (fields.has("week") || fields.has("dayOfWeek")) {
         const std::int64_t of_base = week_year_of(known);
         const std::int64_t year =
-            fields.get("year", base == nullptr ? 1970 : of_base, -kYearMost, kYearMost);
+            fields.get("year", base == nullptr ? 1970 : of_base, -kYearMax, kYearMax);
         const std::int64_t week = base == nullptr ? 1 : (known - first_week_of(of_base)) / 7 + 1;
         const std::int64_t day = base == nullptr ? 1 : weekday_of(known);
         return first_week_of(year) + (fields.get("week", week, 1, 53) - 1) * 7 +
                fields.get("dayOfWeek", day, 1, 7) - 1;
     }
-    const std::int64_t year = fields.get("year", date.year, -kYearMost, kYearMost);
+    const std::int64_t year = fields.get("year", date.year, -kYearMax, kYearMax);
     const std::int64_t first = days_of({.year = year});
     if (fields.has("ordinalDay")) return first + fields.get("ordinalDay", 1, 1, 366) - 1;
     if (fields.has("dayOfQuarter")) {
@@ -96,7 +97,8 @@ std::int64_t read_nanos(Fields& fields, std::int64_t base) {
     const std::int64_t millis = fields.get("millisecond", rest / 1'000'000, 0, 999);
     const std::int64_t micros = fields.get("microsecond", rest / 1000 % 1000, 0, 999'999);
     const std::int64_t nanos = fields.get("nanosecond", rest % 1000, 0, 999'999'999);
-    // {nanosecond: 123456789} alone stands for milliseconds and microseconds as well.
+    // The nanosecond field may also carry milliseconds and microseconds, as in {nanosecond:
+    // 123456789}.
     const std::int64_t all = millis * 1'000'000 + micros * 1000 + nanos;
     return (hour * 3600 + minute * 60 + second) * kNanosPerSecond + all % kNanosPerSecond;
 }
@@ -115,19 +117,19 @@ Temporal as_of(const Moment& moment, std::int32_t offset_seconds, const Temporal
     return moved;
 }
 
-/// The offset at that moment in the zone of `like`.
+/// Returns the UTC offset at `moment` in the time zone of `like`.
 std::int32_t offset_at(const Moment& moment, const Temporal& like, const Zones* zones) {
     if (like.zone.empty() || zones == nullptr) return like.offset_seconds;
     return zones->offset(like.zone, seconds_of(moment)).value_or(like.offset_seconds);
 }
 
-/// Gives the time the zone that the text names. With `keeps_moment` it stays the same moment, and
-/// clocks there show another time.
+/// Sets the value's time zone to `name`. With `keeps_moment`, the instant is preserved and the
+/// local time changes.
 Result<void> move_to_zone(Temporal& temporal, const std::string& name, bool keeps_moment,
                           const Zones* zones) {
     const auto fixed = parse_offset(name);
     const auto unknown = [&] {
-        return fail(Reason::kInvalidArgumentValue, 0, "there is no time zone \"" + name + "\"");
+        return fail(Reason::kInvalidArgumentValue, 0, "unknown time zone \"" + name + "\"");
     };
     const Moment moment = moment_of(temporal);
     temporal.zone = fixed ? "" : name;
@@ -145,8 +147,8 @@ Result<void> move_to_zone(Temporal& temporal, const std::string& name, bool keep
     return {};
 }
 
-/// Makes a date or time from its fields. With `is_truncated`, these change a time that belongs to
-/// no zone yet.
+/// Builds a temporal value from its fields. With `is_truncated`, a timezone field replaces the zone
+/// without converting the local time.
 Result<Value> build(TemporalKind kind, Fields fields, const Zones* zones, bool is_truncated) {
     Temporal made{.kind = kind};
     const Temporal* const both = fields.temporal("datetime");
@@ -170,19 +172,19 @@ Result<Value> build(TemporalKind kind, Fields fields, const Zones* zones, bool i
     }
     if (!fields.wrong().empty()) return out_of_range(fields.wrong());
     if (!made.has_offset()) return Value(std::move(made));
-    // Another day may have another offset.
+    // The date may have changed, so look up the zone's offset again.
     if (!made.zone.empty() && !find_offset(made, zones, made.offset_seconds))
-        return fail(Reason::kInvalidArgumentValue, 0,
-                    "there is no time zone \"" + made.zone + "\"");
+        return fail(Reason::kInvalidArgumentValue, 0, "unknown time zone \"" + made.zone + "\"");
     if (const Value* const zone = fields.find("timezone")) {
         if (zone->kind() != Kind::kString)
-            return fail(Reason::kInvalidArgumentType, 0, "a time zone is a string");
+            return fail(Reason::kInvalidArgumentType, 0, "a time zone must be a string");
         DLOG_TRY(move_to_zone(made, zone->text(), has_zone && !is_truncated, zones));
     }
     return Value(std::move(made));
 }
 
-/// The first day of the period that a day is in; nothing if the unit is shorter than a day.
+/// Returns the first day of the `unit` period that contains the day, or nullopt if the unit is a
+/// day or shorter.
 std::optional<std::int64_t> first_day(std::string_view unit, std::int64_t days) {
     const CivilDate date = date_of(days);
     const auto round = [&](std::int64_t years) {
@@ -229,7 +231,7 @@ bool is_before(const Temporal& left, const Temporal& right) {
     return std::pair(left.days, left.nanos) < std::pair(right.days, right.nanos);
 }
 
-/// Adds `amount` of a unit of which a second has `per_second`. False if it is too much.
+/// Adds `amount` units of 1/`per_second` seconds. Returns false on overflow.
 bool add_fraction(DurationParts& parts, double amount, double per_second) {
     const double seconds = std::trunc(amount / per_second);
     if (!(std::abs(seconds) < 1e17)) return false;
@@ -251,7 +253,7 @@ Result<Duration> duration_of(const DurationParts& parts) {
                          std::abs(rest) < 1e17 &&
                          std::abs(static_cast<double>(parts.whole_seconds)) < 1e17;
     if (!is_sane) return out_of_range("the duration");
-    // Doubles get the tenth digit behind the point wrong, so nanoseconds are rounded.
+    // Round to nanoseconds, since doubles are inexact in the tenth decimal place.
     const double whole = std::floor(rest);
     std::int64_t nanos = static_cast<std::int64_t>(std::llround((rest - whole) * 1e9)) +
                          parts.nanos % kNanosPerSecond;
@@ -268,7 +270,8 @@ Result<Duration> duration_of(const DurationParts& parts) {
 
 bool find_offset(Temporal& temporal, const Zones* zones, std::optional<std::int32_t> preferred) {
     if (zones == nullptr) return false;
-    // No zone is a whole day from UTC, and none changes its clocks twice within three days.
+    // Assumes that every UTC offset is less than a day, and that no zone has two transitions within
+    // three days.
     const std::int64_t midnight = temporal.days * kSecondsPerDay;
     const auto before = zones->offset(temporal.zone, midnight - kSecondsPerDay);
     const auto after = zones->offset(temporal.zone, midnight + 2 * kSecondsPerDay);
@@ -291,10 +294,9 @@ Result<Value> make_temporal(TemporalKind kind, const Value& from, const Zones* z
         case Kind::kString:
             if (auto parsed = parse_temporal(kind, from.text(), zones))
                 return Value(*std::move(parsed));
-            return fail(
-                Reason::kInvalidArgumentValue, 0,
-                "\"" + from.text() + "\" is no " + std::string(tag_of(kind)) +
-                    (from.text().ends_with(']') ? ", or there is no time zone of that name" : ""));
+            return fail(Reason::kInvalidArgumentValue, 0,
+                        "\"" + from.text() + "\" is not a valid " + std::string(tag_of(kind)) +
+                            (from.text().ends_with(']') ? ", or has an unknown time zone" : ""));
         case Kind::kTemporal: {
             const Map fields = {{"datetime", from}};
             return build(kind, Fields(fields), zones, false);
@@ -311,7 +313,8 @@ Result<Value> make_duration(const Value& from) {
     if (from.kind() == Kind::kDuration) return from;
     if (from.kind() == Kind::kString) {
         if (const auto parsed = parse_duration(from.text())) return Value(*parsed);
-        return fail(Reason::kInvalidArgumentValue, 0, "\"" + from.text() + "\" is no duration");
+        return fail(Reason::kInvalidArgumentValue, 0,
+                    "\"" + from.text() + "\" is not a valid duration");
     }
     if (from.kind() != Kind::kMap)
         return fail(Reason::kInvalidArgumentType, 0, "duration() takes a string or a map");
@@ -344,7 +347,7 @@ Result<Value> make_duration(const Value& from) {
         else if (name == "nanoseconds")
             fits = add_fraction(parts, amount, 1e9);
         else
-            return fail(Reason::kInvalidArgumentValue, 0, "a duration has no " + name);
+            return fail(Reason::kInvalidArgumentValue, 0, "unknown duration component " + name);
         if (!fits) return out_of_range(name);
     }
     DLOG_TRY_ASSIGN(const Duration duration, duration_of(parts));
@@ -377,7 +380,7 @@ Result<Value> truncate(TemporalKind kind, std::string_view unit, const Temporal&
 Result<Temporal> add(const Temporal& temporal, const Duration& duration, int sign,
                      const Zones* zones) {
     Temporal sum = temporal;
-    // Months and days go by the calendar, and clocks there show the same time.
+    // Months and days use calendar arithmetic, which preserves the local time.
     const auto move_to = [&](std::int64_t day) {
         if (sum.days == day) return;
         sum.days = day;
@@ -387,7 +390,7 @@ Result<Temporal> add(const Temporal& temporal, const Duration& duration, int sig
         move_to(add_months(sum.days, sign * duration.months));
         move_to(sum.days + sign * duration.days);
     }
-    // Seconds are time that passes. A date goes on by the whole days that they have.
+    // Seconds are elapsed time. A date advances only by the whole days that they contain.
     std::int64_t days = duration.seconds / kSecondsPerDay * sign;
     if (temporal.has_time()) {
         sum.nanos += sign * (duration.seconds % kSecondsPerDay * kNanosPerSecond + duration.nanos);
@@ -396,7 +399,7 @@ Result<Temporal> add(const Temporal& temporal, const Duration& duration, int sig
         days += carry;
     }
     if (temporal.has_date()) sum.days += days;
-    if (std::abs(date_of(sum.days).year) > kYearMost) return out_of_range("the date");
+    if (std::abs(date_of(sum.days).year) > kYearMax) return out_of_range("the date");
     const Moment moment = moment_of(sum);
     return as_of(moment, offset_at(moment, sum, zones), sum);
 }
@@ -410,7 +413,7 @@ Result<Duration> add(const Duration& left, const Duration& right, int sign) {
 
 Result<Duration> multiply(const Duration& duration, double by) {
     if (!std::isfinite(by)) return out_of_range("the duration");
-    // Whole numbers are exact.
+    // Use exact integer arithmetic for small integer factors.
     if (by == std::trunc(by) && std::abs(by) < 1e6 && std::abs(duration.seconds) < 1'000'000'000) {
         const auto times = static_cast<std::int64_t>(by);
         return duration_of({.months = static_cast<double>(duration.months) * by,
@@ -419,10 +422,12 @@ Result<Duration> multiply(const Duration& duration, double by) {
                             .nanos = duration.nanos * times});
     }
     const double nanos = static_cast<double>(duration.nanos) * by;
-    return duration_of({.months = static_cast<double>(duration.months) * by,
-                        .days = static_cast<double>(duration.days) * by,
-                        .seconds = static_cast<double>(duration.seconds) * by,
-                        .nanos = std::abs(nanos) < 1e18 ? static_cast<std::int64_t>(nanos) : 0});
+    const bool fits = std::abs(nanos) < 1e18;
+    return duration_of(
+        {.months = static_cast<double>(duration.months) * by,
+         .days = static_cast<double>(duration.days) * by,
+         .seconds = static_cast<double>(duration.seconds) * by + (fits ? 0 : nanos / 1e9),
+         .nanos = fits ? static_cast<std::int64_t>(nanos) : 0});
 }
 
 Result<Duration> between(Temporal from, Temporal to, Between units, const Zones* zones) {
@@ -446,7 +451,7 @@ Result<Duration> between(Temporal from, Temporal to, Between units, const Zones*
             {.whole_seconds = (b.days - a.days) * kSecondsPerDay, .nanos = b.nanos - a.nanos});
     };
     if (units == Between::kSeconds) return seconds_to(from);
-    // Months and days are counted on the calendar of the first.
+    // Months and days are counted in the time zone of `from`.
     const Temporal end = as_of(moment_of(to), offset_at(moment_of(to), from, zones), to);
     const bool is_back = is_before(end, from);
     const std::int64_t sign = is_back ? -1 : 1;

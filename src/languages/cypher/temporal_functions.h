@@ -8,30 +8,31 @@
 
 namespace dlog::cypher {
 
-/// Amounts with fractions. Those of months go on to days, and those of days to seconds.
+/// Duration components that may be fractional. Fractions of months carry into days, and fractions
+/// of days into seconds.
 struct DurationParts {
     double months = 0;
     double days = 0;
     double seconds = 0;
     std::int64_t whole_seconds = 0;
-    std::int64_t nanos = 0;  ///< any number of them
+    std::int64_t nanos = 0;  ///< may exceed one second
 };
 [[nodiscard]] Result<Duration> duration_of(const DurationParts& parts);
 
-/// Sets the offset that the named zone has when clocks there show that time. If they show it twice,
-/// as in the night when they go back, it is the time of the `preferred` offset, or else the earlier
-/// one. If they never do, since they go forward past it, it moves forward by as much. False if
-/// nothing is known of the zone.
+/// Sets the UTC offset that the named zone has at this local time. If the local time is ambiguous
+/// (clocks go back), uses the `preferred` offset, or else the earlier instant. If it falls in a gap
+/// (clocks go forward), moves it forward by the length of the gap. Returns false if the zone is
+/// unknown.
 [[nodiscard]] bool find_offset(Temporal& temporal, const Zones* zones,
                                std::optional<std::int32_t> preferred = {});
 
-/// date(), time() and so on of a text, a map or another date or time.
+/// Implements date(), time() and so on for a string, a map or another temporal value.
 [[nodiscard]] Result<Value> make_temporal(TemporalKind kind, const Value& from, const Zones* zones);
-/// duration() of a text or a map.
+/// Implements duration() for a string or a map.
 [[nodiscard]] Result<Value> make_duration(const Value& from);
-/// datetime() and so on of a moment in UTC, given in seconds since 1970.
+/// Converts a Unix time to a temporal value of the given kind, in UTC.
 [[nodiscard]] Temporal moment_as(TemporalKind kind, std::int64_t seconds, std::int64_t nanos);
-/// The beginning of the millennium, the week and so on, changed by `fields`.
+/// Truncates `from` to the start of `unit` (millennium, week and so on), then applies `fields`.
 [[nodiscard]] Result<Value> truncate(TemporalKind kind, std::string_view unit, const Temporal& from,
                                      const Map& fields, const Zones* zones);
 
@@ -42,8 +43,8 @@ struct DurationParts {
 [[nodiscard]] Result<Duration> multiply(const Duration& duration, double by);
 
 enum class Between : std::uint8_t { kAll, kMonths, kDays, kSeconds };
-/// The duration from `from` to `to`, in the units asked for. If one has no date or no offset, that
-/// of the other counts.
+/// Returns the duration from `from` to `to` in the requested units. An operand without a date or an
+/// offset takes that of the other.
 [[nodiscard]] Result<Duration> between(Temporal from, Temporal to, Between units,
                                        const Zones* zones);
 

@@ -1,16 +1,17 @@
-/// Reads what `text_of` writes, and the other forms of ISO 8601.
+/// Parses the output of `text_of` and the other ISO 8601 formats.
 #include <array>
 
+#include "base/ascii.h"
 #include "base/calendar.h"
+#include "cypher/parser/tokens.h"
 #include "cypher/temporal.h"
 #include "cypher/temporal_functions.h"
-#include "cypher/parser/tokens.h"
 
 namespace dlog::cypher {
 
 namespace {
 
-/// Takes a text apart from its beginning.
+/// A cursor that consumes a string from left to right.
 class TemporalReader {
   public:
     explicit TemporalReader(std::string_view text) : text_(text) {}
@@ -28,7 +29,7 @@ class TemporalReader {
         while (count < text_.size() && is_digit(text_[count])) ++count;
         return count;
     }
-    /// Exactly so many digits.
+    /// Reads exactly `width` digits.
     std::optional<std::int64_t> number(std::size_t width) {
         if (digit_count() < width || width == 0 || width > 18) return std::nullopt;
         std::int64_t value = 0;
@@ -36,7 +37,7 @@ class TemporalReader {
         text_.remove_prefix(width);
         return value;
     }
-    /// The digits behind a point, as billionths.
+    /// Reads the digits after a decimal point, as billionths.
     std::int64_t billionths() {
         std::int64_t value = 0;
         std::int64_t unit = 100'000'000;
@@ -53,7 +54,7 @@ std::optional<std::int64_t> checked_date(std::int64_t year, std::int64_t month, 
     return days_of({.year = year, .month = month, .day = day});
 }
 
-/// "-W30-2" or "W302" behind a year.
+/// Parses an ISO week date after the year: "-W30-2" or "W302".
 std::optional<std::int64_t> read_week(TemporalReader& reader, std::int64_t year) {
     const auto week = reader.number(2);
     if (!week || *week < 1 || *week > 53) return std::nullopt;
@@ -107,10 +108,10 @@ std::optional<std::int64_t> read_time(std::string_view text) {
     return (parts[0] * 3600 + parts[1] * 60 + parts[2]) * kNanosPerSecond + nanos;
 }
 
-/// A number with its fraction, which is exact to a billionth.
+/// A decimal number with nine fractional digits.
 struct Amount {
     std::int64_t whole = 0;
-    std::int64_t billionths = 0;  ///< with the sign of the number
+    std::int64_t billionths = 0;  ///< same sign as the number
 
     [[nodiscard]] double value() const {
         return static_cast<double>(whole) + static_cast<double>(billionths) / 1e9;
@@ -125,7 +126,7 @@ std::optional<Amount> read_amount(TemporalReader& reader) {
     return is_negative ? Amount{-*whole, -rest} : Amount{*whole, rest};
 }
 
-/// Exact, as doubles are not beyond 2^53. False if it is too much.
+/// Uses integer arithmetic, since doubles are inexact above 2^53. Returns false on overflow.
 bool add_seconds(DurationParts& parts, const Amount& amount, std::int64_t unit) {
     std::int64_t whole = 0;
     parts.seconds += static_cast<double>(amount.billionths) / 1e9 * static_cast<double>(unit);
@@ -133,7 +134,8 @@ bool add_seconds(DurationParts& parts, const Amount& amount, std::int64_t unit) 
            !__builtin_add_overflow(parts.whole_seconds, whole, &parts.whole_seconds);
 }
 
-/// "P2012-02-02T14:37:21.545": each part of a date and a time is an amount.
+/// Parses the date-like duration format, "P2012-02-02T14:37:21.545", in which each field is an
+/// amount.
 std::optional<Duration> read_as_date(std::string_view text) {
     const std::size_t split = text.find('T');
     TemporalReader date(text.substr(0, split));

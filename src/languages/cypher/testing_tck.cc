@@ -121,7 +121,7 @@ class FeatureReader {
     std::size_t indent_ = 0;
 };
 
-/// Reads a value that the kit expects, and writes it as `tck_text` does.
+/// Parses an expected value from the TCK and normalizes it to the format of `tck_text`.
 class Expected {
   public:
     Expected(std::string_view text, bool sorts_lists) : text_(text), sorts_lists_(sorts_lists) {}
@@ -307,7 +307,7 @@ std::string joined(const std::vector<std::string>& lines) {
     return text.substr(0, 400);
 }
 
-std::optional<std::string> check_rows(const TckStep& step, const TckAnswer& answer) {
+std::optional<std::string> check_rows(const TckStep& step, const TckResult& answer) {
     if (step.text.ends_with("should be empty"))
         return answer.rows.empty() ? std::nullopt
                                    : std::optional<std::string>("rows, where none should be");
@@ -322,7 +322,7 @@ std::optional<std::string> check_rows(const TckStep& step, const TckAnswer& answ
     std::vector<Cells> found;
     for (const auto& values : answer.rows) {
         Cells& row = found.emplace_back();
-        // Written once more, for lists that are to be sorted.
+        // Format the values again, since their lists may need sorting.
         for (const Value& value : values) {
             std::string text = tck_text(value);
             if (sorts_lists) text = Expected(text, true).value();
@@ -377,9 +377,9 @@ Map read_parameters(const TckStep& step) {
 
 }  // namespace
 
-std::vector<TckScenario> read_tck(const std::string& folder) {
+std::vector<TckScenario> read_tck(const std::string& dir) {
     std::vector<std::filesystem::path> files;
-    for (const auto& entry : std::filesystem::recursive_directory_iterator(folder))
+    for (const auto& entry : std::filesystem::recursive_directory_iterator(dir))
         if (entry.path().extension() == ".feature") files.push_back(entry.path());
     std::ranges::sort(files);
     std::vector<TckScenario> all;
@@ -395,7 +395,7 @@ TckFailures::TckFailures(const std::string& page) {
     std::string line;
     while (std::getline(lines, line) && !line.starts_with("<!-- tck")) {
     }
-    std::getline(lines, line);  // the fence
+    std::getline(lines, line);  // skip the delimiter line
     while (std::getline(lines, line) && !line.starts_with("```"))
         if (line.starts_with(' ')) is_met_.emplace(dlog::trim(line), false);
 }
@@ -438,7 +438,7 @@ std::string tck_text(const Value& value) {
         case Kind::kPath:
             return tck_notation(value.path());
         case Kind::kFloat:
-            if (value.number() == 0) return "0.0";  // of either sign
+            if (value.number() == 0) return "0.0";  // both 0.0 and -0.0
             return text_of(value).value_or("");
         case Kind::kBoolean:
         case Kind::kInteger:
@@ -452,7 +452,7 @@ std::optional<std::string> run_tck(const TckScenario& scenario, TckSubject& subj
                                    const std::string& graphs) {
     subject.clear();
     Map parameters;
-    TckAnswer answer;
+    TckResult answer;
     TckSnapshot before;
     for (const TckStep& step : scenario.steps) {
         const std::string& text = step.text;

@@ -1,5 +1,6 @@
-/// openCypher's Technology Compatibility Kit (https://github.com/opencypher/openCypher, tck/), for
-/// tests of whatever runs Cypher.
+/// A runner for the openCypher Technology Compatibility Kit
+/// (https://github.com/opencypher/openCypher, tck/), shared by the tests of all Cypher
+/// implementations.
 #pragma once
 
 #include <map>
@@ -12,16 +13,16 @@
 
 namespace dlog::cypher {
 
-/// The result of a query, or the reason why it was refused.
-struct TckAnswer {
+/// The result of a query, or the error with which it was rejected.
+struct TckResult {
     std::vector<std::string> columns = {};
     std::vector<std::vector<Value>> rows = {};
-    /// A name of `Reason`.
+    /// The name of a `Reason`.
     std::string error = {};
     std::string message = {};
 };
 
-/// The elements of a graph, to tell what a query has changed.
+/// A snapshot of a graph's elements, used to compute a query's side effects.
 struct TckSnapshot {
     std::set<std::string> nodes = {};
     std::set<std::string> relationships = {};
@@ -29,12 +30,12 @@ struct TckSnapshot {
     std::set<std::string> properties = {};
 };
 
-/// One graph, and something that runs queries on it.
+/// The system under test: one graph and a way to run queries on it.
 class TckSubject {
   public:
     virtual ~TckSubject() = default;
     virtual void clear() = 0;
-    virtual TckAnswer run(const std::string& query, const Map& parameters) = 0;
+    virtual TckResult run(const std::string& query, const Map& parameters) = 0;
     virtual TckSnapshot snapshot() = 0;
 };
 
@@ -50,32 +51,33 @@ struct TckScenario {
     std::vector<TckStep> steps = {};
 };
 
-/// The scenarios below a folder, with the examples of outlines put in.
-[[nodiscard]] std::vector<TckScenario> read_tck(const std::string& folder);
+/// Reads all scenarios under a directory, expanding each scenario outline with its examples.
+[[nodiscard]] std::vector<TckScenario> read_tck(const std::string& dir);
 
-/// Returns nothing if the scenario holds; else the fault. `graphs` is the folder of named graphs.
+/// Returns nullopt if the scenario passes, otherwise a description of the failure. `graphs` is the
+/// directory of named graphs.
 [[nodiscard]] std::optional<std::string> run_tck(const TckScenario& scenario, TckSubject& subject,
                                                  const std::string& graphs);
 
-/// The scenarios that are known to fail. docs/graphs.md lists them below a line that begins with
-/// "<!-- tck": reasons, and below each the indented names of its scenarios. A name without the
-/// number of an example stands for all examples.
+/// The scenarios that are known to fail. docs/graphs.md lists them after a line that begins with
+/// "<!-- tck": each reason is followed by the indented names of its scenarios. A name without an
+/// example number covers all examples.
 class TckFailures {
   public:
     explicit TckFailures(const std::string& page);
 
-    /// `problem` is what `run_tck` has said. Nothing if the list says the same, else what to
-    /// change.
+    /// `problem` is the result of `run_tck`. Returns nullopt if it agrees with the list, otherwise
+    /// the change that the list needs.
     std::optional<std::string> check(const std::string& name,
                                      const std::optional<std::string>& problem);
-    /// The names in the list that `check` has never been called with, one a line.
+    /// Returns the listed names that were never passed to `check`, one per line.
     [[nodiscard]] std::string unmet() const;
 
   private:
     std::map<std::string, bool> is_met_;
 };
 
-/// A value as the kit writes it, with labels and keys in order.
+/// Formats a value in TCK notation, with sorted labels and keys.
 [[nodiscard]] std::string tck_text(const Value& value);
 
 }  // namespace dlog::cypher

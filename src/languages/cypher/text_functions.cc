@@ -12,21 +12,21 @@ namespace dlog::cypher {
 
 namespace {
 
-/// Where the character begins whose number the argument gives.
+/// Converts a character index to a byte offset.
 std::size_t byte_offset_of(std::string_view text, const Value& number) {
-    return place_of_character(text, static_cast<std::size_t>(number.integer()));
+    return character_position(text, static_cast<std::size_t>(number.integer()));
 }
 
-/// The first `texts` arguments are strings, and the others numbers of characters.
+/// Checks that the first `texts` arguments are strings and the rest are non-negative integers.
 Result<void> check(Arguments all, std::size_t texts) {
     for (std::size_t i = 0; i < all.size(); ++i) {
         if (all[i].kind() != (i < texts ? Kind::kString : Kind::kInteger))
             return fail(Reason::kInvalidArgumentType, 0,
-                        std::string(i < texts ? "a string" : "an integer") + " is needed, not " +
+                        std::string(i < texts ? "a string" : "an integer") + " is expected, not " +
                             std::string(describe(all[i].kind())));
         if (i >= texts && all[i].integer() < 0)
             return fail(Reason::kNegativeIntegerArgument, 0,
-                        "a number of characters is not negative");
+                        "a length or position must not be negative");
     }
     return {};
 }
@@ -56,7 +56,7 @@ Result<Value> right(Arguments all, const Environment& /*environment*/) {
     const std::string_view text = all[0].text();
     const std::size_t size = count_characters(text);
     const auto kept = std::min(size, static_cast<std::size_t>(all[1].integer()));
-    return Value(text.substr(place_of_character(text, size - kept)));
+    return Value(text.substr(character_position(text, size - kept)));
 }
 
 Result<Value> substring(Arguments all, const Environment& /*environment*/) {
@@ -76,7 +76,7 @@ Result<Value> replace(Arguments all, const Environment& /*environment*/) {
     for (std::size_t found = text.find(old); found != text.npos; found = text.find(old, at)) {
         (replaced += text.substr(at, found - at)) += all[2].text();
         at = found + old.size();
-        if (replaced.size() > kTextBytesMost)
+        if (replaced.size() > kTextBytesMax)
             return fail(Reason::kLimitExceeded, 0, "the string is too long");
     }
     return Value(replaced + text.substr(at));
@@ -88,12 +88,12 @@ Result<Value> split(Arguments all, const Environment& /*environment*/) {
     const std::string_view by = all[1].text();
     List parts;
     std::size_t at = 0;
-    // Without a separator, each character is a part.
+    // An empty separator splits the string into single characters.
     const auto next = [&] {
-        return by.empty() ? at + place_of_character(text.substr(at), 1) : text.find(by, at);
+        return by.empty() ? at + character_position(text.substr(at), 1) : text.find(by, at);
     };
     for (std::size_t end = next(); end < text.size(); end = next()) {
-        if (parts.size() == kListMost) return list_too_long();
+        if (parts.size() == kListMax) return list_too_long();
         parts.emplace_back(text.substr(at, end - at));
         at = end + by.size();
     }

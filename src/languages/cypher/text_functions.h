@@ -1,4 +1,4 @@
-/// Functions of strings, which count characters and not bytes.
+/// String functions. Lengths and positions count characters, not bytes.
 #pragma once
 
 #include <span>
@@ -13,12 +13,12 @@ namespace dlog::cypher {
 
 using Arguments = std::span<const Value>;
 
-/// The characters that trim() and conversions take off the ends of strings.
-inline constexpr std::string_view kBlanks = " \t\r\n\v\f";
+/// The characters that conversion functions strip from both ends of a string.
+inline constexpr std::string_view kWhitespace = " \t\r\n\v\f";
 
 [[nodiscard]] std::string reverse_characters(std::string_view text);
 
-// These are called as `Function::call`.
+// These functions have the signature of `Function::call`.
 Result<Value> left(std::span<const Value> all, const Environment& environment);
 Result<Value> right(std::span<const Value> all, const Environment& environment);
 Result<Value> substring(std::span<const Value> all, const Environment& environment);

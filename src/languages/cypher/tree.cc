@@ -80,7 +80,7 @@ bool Query::is_writing() const {
     return false;
 }
 
-bool sees_outside(const Call& call, const Part& part) {
+bool imports_outer(const Call& call, const Part& part) {
     const auto* const first = std::get_if<Projection>(&part.front().what);
     return call.has_imports || (first != nullptr && !first->is_return);
 }

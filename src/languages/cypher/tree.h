@@ -1,4 +1,4 @@
-/// The tree of a query, as `parse` reads it and `bind` completes it.
+/// The AST of a Cypher query. `parse` builds it and `bind` annotates it.
 #pragma once
 
 #include <cstddef>
@@ -14,12 +14,12 @@
 namespace dlog::cypher {
 
 enum class Operator : std::uint8_t {
-    // With one operand.
+    // Unary operators.
     kNot,
     kMinus,
     kIsNull,
     kIsNotNull,
-    // With two.
+    // Binary operators.
     kOr,
     kXor,
     kAnd,
@@ -42,28 +42,28 @@ enum class Operator : std::uint8_t {
     kPower,
 };
 
-/// The kinds of expressions, and where each has its parts.
+/// The kinds of expression, each with the `Expression` fields that it uses.
 enum class Form : std::uint8_t {
     kLiteral,
     kParameter,      ///< `name`
     kVariable,       ///< `name`
-    kProperty,       ///< `name` of parts[0]
+    kProperty,       ///< property `name` of parts[0]
     kHasLabels,      ///< whether parts[0] has all of `names`, or is a relationship of such a type
-    kIndex,          ///< parts[0] at parts[1]
-    kSlice,          ///< parts[0] from parts[1] to parts[2], which may be null
-    kList,           ///< of all parts
+    kIndex,          ///< parts[0] indexed by parts[1]
+    kSlice,          ///< parts[0] from parts[1] to parts[2]; either bound may be null
+    kList,           ///< elements in `parts`
     kMap,            ///< keys in `names`
     kOperator,       ///< `op`
-    kCall,           ///< the function `name`, in small letters; `is_distinct` for an aggregate
+    kCall,           ///< the function `name`, in lowercase; `is_distinct` for an aggregate
     kCountAll,       ///< count(*)
     kCase,           ///< pairs of condition and value, then the value of ELSE
-    kComprehension,  ///< names[0] in parts[0], where parts[1], mapped to parts[2]; both may be null
-    kQuantifier,     ///< all, any, none or single, as `name` says: as a comprehension without map
-    /// names[0] begins as parts[0], and becomes parts[2] for each names[1] in parts[1].
+    kComprehension,  ///< [names[0] IN parts[0] WHERE parts[1] | parts[2]]; the last two may be null
+    kQuantifier,     ///< `name` is all, any, none or single; like kComprehension without parts[2]
+    /// reduce(names[0] = parts[0], names[1] IN parts[1] | parts[2])
     kReduce,
-    /// A pattern that is found, or a whole query that has rows: `subquery`.
+    /// True if `subquery`, a pattern or a whole query, has at least one row.
     kExists,
-    /// For each match of `subquery`, parts[0].
+    /// The list of parts[0], evaluated for each match of `subquery`.
     kPatternComprehension,
 };
 
@@ -75,13 +75,13 @@ struct Expression {
     Form form = Form::kLiteral;
     Operator op = Operator::kNot;
     bool is_distinct = false;
-    /// A pattern that stands for itself, as in WHERE (a)-->(b).
+    /// The pattern is used directly as a predicate, as in WHERE (a)-->(b).
     bool is_bare_pattern = false;
-    /// Expressions within each other, this one and those of subqueries included.
+    /// Depth of the AST rooted at this node, including subqueries.
     std::uint16_t depth = 1;
-    /// Expressions in all. One in two places counts twice, as `b` does in a < b < c.
+    /// Number of nodes in the AST. A shared node counts once per use, as `b` does in a < b < c.
     std::uint64_t size = 1;
-    /// The byte of the query's text where it begins, or where its operator stands.
+    /// Byte offset in the query text of the expression's start, or of its operator.
     std::uint32_t at = 0;
     std::string name = {};
     std::vector<std::string> names = {};
@@ -90,8 +90,9 @@ struct Expression {
     std::shared_ptr<const Query> subquery = {};
 };
 
-/// The first part that sees the expression's own names; behind the last one if it has none.
-[[nodiscard]] inline std::size_t own_part_of(const Expression& expression) {
+/// Returns the index of the first subexpression in the scope of the expression's local variables,
+/// or `parts.size()` if it has none.
+[[nodiscard]] inline std::size_t first_scoped_part(const Expression& expression) {
     if (expression.form == Form::kReduce) return 2;
     const bool is_loop =
         expression.form == Form::kComprehension || expression.form == Form::kQuantifier;
@@ -106,8 +107,8 @@ enum class Direction : std::uint8_t { kRight, kLeft, kEither };
     return direction == Direction::kLeft ? Direction::kRight : Direction::kLeft;
 }
 
-/// All variables have names. Variables without a name in the query begin with a blank, and no
-/// clause after this one sees them.
+/// Every pattern element has a variable. An anonymous one gets a generated name that begins with a
+/// space and is not visible to later clauses.
 struct NodePattern {
     std::uint32_t at = 0;
     std::string variable = {};
@@ -115,7 +116,7 @@ struct NodePattern {
     ExpressionPtr properties = {};  ///< a map or a parameter; may be null
 };
 
-/// The number of relationships that `*2..3` in a pattern stands for.
+/// The length range of a variable-length relationship, such as `*2..3`.
 struct Hops {
     std::int64_t least = 1;
     std::optional<std::int64_t> most = {};
@@ -135,9 +136,9 @@ struct PathPattern {
     /// Empty if the path has no name.
     std::string variable = {};
     std::vector<NodePattern> nodes = {};
-    /// The one at [i] stands between nodes [i] and [i + 1].
+    /// Relationship [i] connects nodes [i] and [i + 1].
     std::vector<RelationshipPattern> relationships = {};
-    /// Only a shortest path between the two ends is found, or all that are as short.
+    /// kOne is shortestPath(), and kAll is allShortestPaths().
     enum class Shortest : std::uint8_t { kNo, kOne, kAll } shortest = Shortest::kNo;
 };
 
@@ -152,7 +153,7 @@ struct Unwind {
     std::string variable = {};
 };
 
-/// The type of a value, as far as it is known before the query runs.
+/// The static type of a value, as inferred before execution.
 enum class Type : std::uint8_t {
     kAny,
     kBoolean,
@@ -193,12 +194,12 @@ struct Projection {
     ExpressionPtr limit = {};
     ExpressionPtr where = {};
 
-    // `bind` fills in the rest. If there are aggregates, rows are grouped by `groups`, and the
-    // items are over the variables of both.
+    // `bind` sets the remaining fields. With aggregates, rows are grouped by `groups`, and the
+    // items refer to the variables of `groups` and `aggregates`.
     bool is_grouped = false;
     std::vector<Item> groups = {};
     std::vector<Item> aggregates = {};
-    /// ORDER BY sees the variables before the projection beside its items.
+    /// The input variables are in scope for ORDER BY, in addition to the items.
     bool sorts_by_input = false;
 };
 
@@ -240,14 +241,14 @@ struct Delete {
 /// FOREACH (x IN list | clauses)
 struct Foreach {
     Unwind each = {};
-    /// One part, whose clauses change the graph.
+    /// A single query part with only updating clauses.
     std::shared_ptr<const Query> body = {};
 };
 
-/// CALL { query }, which runs once for each row and adds its columns to it.
+/// CALL { query }, which runs once per input row and appends its result columns to the row.
 struct Call {
-    /// CALL (x, y) { query }: all clauses of the query see these variables, and no others. Without
-    /// the parentheses, a WITH at its beginning sees all, and nothing else sees any.
+    /// True for CALL (x, y) { query }, where exactly these outer variables are in scope in all
+    /// clauses. Without the parentheses, outer variables are in scope only in a leading WITH.
     bool has_imports = false;
     bool has_all = false;  ///< CALL (*), which `bind` replaces by names
     std::vector<std::string> imports = {};
@@ -266,7 +267,7 @@ struct Column {
     Type type = Type::kAny;
 };
 
-/// The clauses between two UNIONs.
+/// One operand of a UNION: a sequence of clauses.
 using Part = std::vector<Clause>;
 
 struct Query {
@@ -278,17 +279,16 @@ struct Query {
     [[nodiscard]] bool is_writing() const;
 };
 
-/// Whether a part of the query in CALL sees the variables around it.
-[[nodiscard]] bool sees_outside(const Call& call, const Part& part);
+/// Whether outer variables are in scope at the start of this part of a CALL subquery.
+[[nodiscard]] bool imports_outer(const Call& call, const Part& part);
 
-/// The expressions that stand in the clauses, without those within them. The clauses of CALL and
-/// FOREACH count too.
+/// Returns the top-level expressions of all clauses, including the clauses inside CALL and FOREACH.
 [[nodiscard]] std::vector<const Expression*> expressions_of(const Query& query);
 
-/// Adds the conditions that AND connects. `condition` may be null.
+/// Appends the conjuncts (AND operands) of `condition`, which may be null, to `all`.
 void split_conditions(const ExpressionPtr& condition, std::vector<ExpressionPtr>& all);
 
-/// Whether the query itself names the variable.
+/// Whether the variable was named in the query text, rather than generated by the parser.
 [[nodiscard]] inline bool is_named(const std::string& variable) {
     return !variable.empty() && variable.front() != ' ';
 }

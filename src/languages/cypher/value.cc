@@ -50,7 +50,7 @@ int three_way(const T& left, const T& right) {
     return left < right ? -1 : right < left ? 1 : 0;
 }
 
-/// An integer minus the double nearest to it; 0 for a float.
+/// Returns the rounding error of converting an integer to double, or 0 for a float.
 std::int64_t lost_by_double(const Value& value) {
     const double shared = value.number();
     if (value.kind() != Kind::kInteger || std::abs(shared) < 0x1p53) return 0;
@@ -58,7 +58,7 @@ std::int64_t lost_by_double(const Value& value) {
     return value.integer() - static_cast<std::int64_t>(shared);
 }
 
-/// Exact where a double cannot hold the integer.
+/// Compares exactly, even for integers that a double cannot represent.
 int order_numbers(const Value& left, const Value& right) {
     if (left.kind() == Kind::kInteger && right.kind() == Kind::kInteger)
         return three_way(left.integer(), right.integer());
@@ -68,7 +68,7 @@ int order_numbers(const Value& left, const Value& right) {
     return a == b ? three_way(lost_by_double(left), lost_by_double(right)) : three_way(a, b);
 }
 
-/// False if an element differs, null if one is unknown.
+/// Three-valued AND: false if any element differs, otherwise null if any is unknown.
 void join(std::optional<bool>& all, std::optional<bool> one) {
     if (all == false) return;
     if (one != true) all = one;
@@ -141,7 +141,7 @@ void append_double(std::string& to, double value) {
     append_big_endian(to, (bits >> 63) != 0 ? ~bits : bits | (std::uint64_t{1} << 63));
 }
 
-/// Ends with a byte that is less than all that could follow.
+/// Escapes NUL bytes and appends a terminator that sorts before any continuation of the string.
 void append_text(std::string& to, std::string_view text) {
     for (const char c : text) {
         to += c;

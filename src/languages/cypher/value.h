@@ -1,4 +1,4 @@
-/// The values of Cypher: what properties hold, and what queries compute.
+/// Cypher's runtime values, used for both properties and query results.
 #pragma once
 
 #include <concepts>
@@ -22,13 +22,13 @@ using Map = std::map<std::string, Value, std::less<>>;
 struct Node;
 struct Relationship;
 struct Path;
-/// Shared by all values that mean the same element, so that each sees what SET changes.
+/// Shared by all values that refer to the same element, so that they all see the effect of SET.
 using NodePtr = std::shared_ptr<Node>;
 using RelationshipPtr = std::shared_ptr<Relationship>;
 
 enum class TemporalKind : std::uint8_t { kDate, kLocalTime, kTime, kLocalDateTime, kDateTime };
 
-/// A date, a time of day, or both, as a calendar and a clock on the wall show them.
+/// A date, a time of day or both, in local (wall clock) time.
 struct Temporal {
     TemporalKind kind = TemporalKind::kDate;
     std::int64_t days = 0;            ///< since 1970-01-01
@@ -45,12 +45,12 @@ struct Temporal {
     }
 };
 
-/// Months and days have no fixed length, so they are kept apart.
+/// Months and days have no fixed length, so they are stored separately from seconds.
 struct Duration {
     std::int64_t months = 0;
     std::int64_t days = 0;
     std::int64_t seconds = 0;
-    std::int64_t nanos = 0;  ///< from 0 to 999,999,999, also if `seconds` is negative
+    std::int64_t nanos = 0;  ///< 0 to 999,999,999, even if `seconds` is negative
 
     bool operator==(const Duration&) const = default;
 };
@@ -71,14 +71,15 @@ enum class Kind : std::uint8_t {
     kDuration,
 };
 
-/// How much a value holds. A part that stands in it twice counts twice, though it is stored once.
+/// The logical size of a value. A shared part counts once per occurrence, although it is stored
+/// once.
 struct Extent {
-    std::size_t depth = 0;  ///< lists and maps within each other
-    std::size_t count = 0;  ///< values in all of them
-    std::size_t bytes = 0;  ///< `text_bytes` of all of them
+    std::size_t depth = 0;  ///< nesting depth of lists and maps
+    std::size_t count = 0;  ///< number of nested values
+    std::size_t bytes = 0;  ///< total `text_bytes` of nested values
 };
 
-/// Cheap to copy: what is large is shared, and never changes.
+/// Cheap to copy, since large contents are shared and immutable.
 class Value {
   public:
     Value() = default;
@@ -98,7 +99,7 @@ class Value {
     explicit Value(Temporal temporal)
         : data_(std::make_shared<const Temporal>(std::move(temporal))) {}
     explicit Value(Duration duration) : data_(duration) {}
-    /// The result of a comparison. Without one, the value is null.
+    /// Wraps a three-valued result. nullopt becomes null.
     explicit Value(std::optional<bool> truth) {
         if (truth) data_ = *truth;
     }
@@ -118,8 +119,8 @@ class Value {
         return {};
     }
 
-    /// The memory that texts take by this value. Those of a list or a map that others hold as well
-    /// are not counted.
+    /// Returns the string memory owned by this value. Lists and maps that are shared with other
+    /// values count as 0.
     [[nodiscard]] std::size_t text_bytes() const {
         if (const auto* const text = std::get_if<std::string>(&data_)) return text->size();
         const auto* const list = std::get_if<ListPtr>(&data_);
@@ -128,10 +129,10 @@ class Value {
         return map != nullptr && map->use_count() == 1 ? (*map)->extent.bytes : 0;
     }
 
-    // Each may be called only if `kind` says so.
+    // Each accessor requires the matching `kind`.
     [[nodiscard]] bool boolean() const { return std::get<bool>(data_); }
     [[nodiscard]] std::int64_t integer() const { return std::get<std::int64_t>(data_); }
-    /// An integer is converted.
+    /// Converts an integer to double.
     [[nodiscard]] double number() const {
         return kind() == Kind::kInteger ? static_cast<double>(integer()) : std::get<double>(data_);
     }
@@ -164,10 +165,11 @@ class Value {
 
 struct Node {
     std::int64_t id = 0;
-    std::vector<std::string> labels = {};  ///< in order, each once
+    std::vector<std::string> labels = {};  ///< sorted, without duplicates
     Map properties = {};
     bool is_deleted = false;
-    /// Only the id is known: it stands at the end of a relationship that was read by itself.
+    /// Only the id is known, because the node is an end of a relationship that was loaded without
+    /// it.
     bool is_stub = false;
 
     [[nodiscard]] bool has_label(std::string_view label) const;
@@ -176,30 +178,33 @@ struct Node {
 struct Relationship {
     std::int64_t id = 0;
     std::string type = {};
-    /// They may be stubs.
+    /// The end nodes may be stubs.
     NodePtr from = {};
     NodePtr to = {};
     Map properties = {};
     bool is_deleted = false;
 };
 
-/// One node more than relationships, which may be walked against their direction.
+/// A path has one more node than relationships. It may traverse a relationship against its
+/// direction.
 struct Path {
     std::vector<NodePtr> nodes;
     std::vector<RelationshipPtr> relationships;
 };
 
-/// The name that messages have for a value of this kind: "a list".
+/// Returns the kind's name for error messages, such as "a list".
 [[nodiscard]] std::string_view describe(Kind kind);
 
-/// Whether two values are equal; nothing if that is unknown, as it is for null.
+/// Cypher equality. Returns nullopt if the result is unknown, as it is with null.
 [[nodiscard]] std::optional<bool> equals(const Value& left, const Value& right);
-/// The order of ORDER BY, which all values have: negative, zero or positive. Null comes last.
+/// The total order that ORDER BY uses. Returns a negative number, zero or a positive number. Null
+/// sorts last.
 [[nodiscard]] int order(const Value& left, const Value& right);
-/// The order of `<`: nothing if values of these kinds have none, or one is null. `is_unordered` is
-/// set for NaN, which is neither less nor greater.
+/// Compares for `<` and `>`. Returns nullopt if the kinds are not comparable or a value is null.
+/// Sets `is_unordered` for NaN, which is neither less nor greater.
 [[nodiscard]] std::optional<int> compare(const Value& left, const Value& right, bool& is_unordered);
-/// Bytes that sort as `order` does. Equal for equal values, as 1 and 1.0.
+/// Returns a binary key that sorts like `order`. Equal values, such as 1 and 1.0, have the same
+/// key.
 [[nodiscard]] std::string sort_key(const Value& value);
 
 }  // namespace dlog::cypher

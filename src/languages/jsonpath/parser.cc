@@ -5,6 +5,7 @@
 #include <system_error>
 #include <utility>
 
+#include "base/ascii.h"
 #include "base/result.h"
 #include "jsonpath/text_literal.h"
 
@@ -12,15 +13,15 @@ namespace dlog::jsonpath {
 
 namespace {
 
-/// Whole numbers that every double holds exactly (RFC 7493 §2.2).
-constexpr std::int64_t kIntegerMost = (std::int64_t{1} << 53) - 1;
+/// The largest integer in the range that doubles represent exactly (RFC 7493 §2.2).
+constexpr std::int64_t kIntegerMax = (std::int64_t{1} << 53) - 1;
 
 struct Signature {
     std::string_view name;
     Function function = Function::kLength;
-    /// A letter each: 'v' for a value, 'n' for the nodes of a query.
+    /// One letter per parameter: 'v' for a value, 'n' for a nodelist.
     std::string_view parameters;
-    /// Gives true or false, which is no value (RFC 9535 §2.4.1).
+    /// The function returns LogicalType, which is not a value (RFC 9535 §2.4.1).
     bool is_test = false;
 };
 
@@ -33,7 +34,7 @@ constexpr std::array kSignatures = {
     Signature{"value", Function::kValue, "n", false},
 };
 
-/// Longer ones first, so that `<=` is not taken for `<`.
+/// Longer operators come first, so that `<=` is not parsed as `<`.
 constexpr std::array<std::pair<std::string_view, Relation>, 6> kRelations = {{
     {"==", Relation::kEqual},
     {"!=", Relation::kNotEqual},
@@ -43,17 +44,13 @@ constexpr std::array<std::pair<std::string_view, Relation>, 6> kRelations = {{
     {">", Relation::kGreater},
 }};
 
-bool is_digit(char c) {
-    return c >= '0' && c <= '9';
-}
-
 bool is_lower(char c) {
     return c >= 'a' && c <= 'z';
 }
 
-/// RFC 9535 §2.5.1.1, name-first. All beyond ASCII is a letter.
+/// RFC 9535 §2.5.1.1, name-first. Every non-ASCII character counts as a letter.
 bool begins_name(char c) {
-    return is_lower(c) || (c >= 'A' && c <= 'Z') || c == '_' || static_cast<unsigned char>(c) > 127;
+    return is_letter(c) || c == '_' || static_cast<unsigned char>(c) > 127;
 }
 
 bool is_singular(const Segment& segment) {
@@ -66,23 +63,24 @@ const Signature& signature_of(const Call& call) {
     return kSignatures[static_cast<std::size_t>(call.function)];
 }
 
-/// Descends by recursion, so `depth_` is bounded.
+/// A recursive descent parser, so `depth_` is limited.
 class Parser {
   public:
     explicit Parser(std::string_view text) : text_(text) {}
 
     Result<Query> read_path() {
-        if (text_.size() > kPathBytesMost)
-            return fail_at(kPathBytesMost,
-                           "a path has at most " + std::to_string(kPathBytesMost) + " bytes");
-        if (peek() != '$') return fail("a path begins with $");
+        if (text_.size() > kPathBytesMax)
+            return fail_at(kPathBytesMax,
+                           "a path can have at most " + std::to_string(kPathBytesMax) + " bytes");
+        if (peek() != '$') return fail("a path must begin with $");
         DLOG_TRY_ASSIGN(Query query, read_query());
-        if (at_ < text_.size()) return fail("a path goes on with . or [, and ends without a blank");
+        if (at_ < text_.size())
+            return fail("expected . or [, or the end of the path without trailing whitespace");
         return query;
     }
 
   private:
-    /// NUL at the end, where no token has one.
+    /// Returns NUL past the end of the input. No token contains NUL.
     [[nodiscard]] char peek(std::size_t ahead = 0) const {
         return at_ + ahead < text_.size() ? text_[at_ + ahead] : '\0';
     }
@@ -91,7 +89,7 @@ class Parser {
         at_ += token.size();
         return true;
     }
-    void skip_blanks() {
+    void skip_whitespace() {
         while (peek() == ' ' || peek() == '\t' || peek() == '\n' || peek() == '\r') ++at_;
     }
     static std::unexpected<Error> fail_at(std::size_t at, std::string message) {
@@ -101,8 +99,9 @@ class Parser {
         return fail_at(at_, std::move(message));
     }
     Result<void> descend() {
-        if (depth_ == kDepthMost)
-            return fail("a path is nested at most " + std::to_string(kDepthMost) + " deep");
+        if (depth_ == kDepthMax)
+            return fail("a path can be nested at most " + std::to_string(kDepthMax) +
+                        " levels deep");
         ++depth_;
         return {};
     }
@@ -131,19 +130,19 @@ class Parser {
     int segments_ = 0;
 };
 
-/// Stands at `$` or `@`.
+/// The current character must be `$` or `@`.
 Result<Query> Parser::read_query() {
     Query query{.is_relative = peek() == '@'};
     ++at_;
     while (true) {
         const std::size_t end = at_;
-        skip_blanks();
+        skip_whitespace();
         if (peek() != '.' && peek() != '[') {
             at_ = end;
             return query;
         }
-        if (++segments_ > kSegmentsMost)
-            return fail("a path has at most " + std::to_string(kSegmentsMost) + " segments");
+        if (++segments_ > kSegmentsMax)
+            return fail("a path can have at most " + std::to_string(kSegmentsMax) + " segments");
         DLOG_TRY_ASSIGN(Segment segment, read_segment());
         query.is_singular = query.is_singular && is_singular(segment);
         query.segments.push_back(std::move(segment));
@@ -160,16 +159,16 @@ Result<Segment> Parser::read_segment() {
     }
     do {
         ++at_;
-        skip_blanks();
+        skip_whitespace();
         DLOG_TRY_ASSIGN(Selector selector, read_selector());
         segment.selectors.push_back(std::move(selector));
-        skip_blanks();
+        skip_whitespace();
     } while (peek() == ',');
     if (!take("]")) return fail("expected , or ]");
     return segment;
 }
 
-/// Behind a dot.
+/// Parses the shorthand selector after a dot.
 Result<Selector> Parser::read_short_selector() {
     if (take("*")) return Wildcard();
     if (!begins_name(peek()))
@@ -200,20 +199,20 @@ Result<Selector> Parser::read_index_or_slice() {
     if (peek() != ':') {
         DLOG_TRY_ASSIGN(slice.start, read_integer());
         const std::size_t end = at_;
-        skip_blanks();
+        skip_whitespace();
         if (peek() != ':') {
             at_ = end;
             return Index{*slice.start};
         }
     }
     const auto has_number = [&] {
-        skip_blanks();
+        skip_whitespace();
         return peek() == '-' || is_digit(peek());
     };
     ++at_;
     if (has_number()) {
         DLOG_TRY_ASSIGN(slice.end, read_integer());
-        skip_blanks();
+        skip_whitespace();
     }
     if (take(":") && has_number()) {
         DLOG_TRY_ASSIGN(slice.step, read_integer());
@@ -226,30 +225,30 @@ Result<std::int64_t> Parser::read_integer() {
     if (peek() == '-') ++at_;
     if (!is_digit(peek())) return fail("expected a digit");
     if (peek() == '0' && (at_ > start || is_digit(peek(1))))
-        return fail_at(start, "a whole number begins with no 0, and 0 has no sign");
+        return fail_at(start, "an integer cannot have a leading 0 or be -0");
     while (is_digit(peek())) ++at_;
     std::int64_t number = 0;
     const auto [end, failed] = std::from_chars(text_.data() + start, text_.data() + at_, number);
-    if (failed != std::errc() || number > kIntegerMost || number < -kIntegerMost)
-        return fail_at(start, "an index lies between -2^53 and 2^53");
+    if (failed != std::errc() || number > kIntegerMax || number < -kIntegerMax)
+        return fail_at(start, "an index must be between -2^53 and 2^53");
     return number;
 }
 
 Result<std::string> Parser::read_text() {
-    TextLiteral literal = read_text_literal(text_.substr(at_));
+    StringLiteral literal = read_string_literal(text_.substr(at_));
     at_ += literal.size;
     if (literal.problem != nullptr) return fail(literal.problem);
     return std::move(literal.text);
 }
 
-/// Conditions between `||` if `is_any`, else between `&&`, which binds closer.
+/// Parses conditions joined by `||` if `is_any`, otherwise by `&&`, which has higher precedence.
 Result<Condition> Parser::read_condition(bool is_any) {
     Junction junction{.is_any = is_any};
     do {
-        skip_blanks();
+        skip_whitespace();
         DLOG_TRY_ASSIGN(Condition part, is_any ? read_condition(false) : read_basic_condition());
         junction.parts.push_back(std::move(part));
-        skip_blanks();
+        skip_whitespace();
     } while (take(is_any ? "||" : "&&"));
     if (junction.parts.size() == 1) return std::move(junction.parts[0]);
     return Condition{.test = std::move(junction)};
@@ -257,7 +256,7 @@ Result<Condition> Parser::read_condition(bool is_any) {
 
 Result<Condition> Parser::read_basic_condition() {
     const bool is_negated = take("!");
-    if (is_negated) skip_blanks();
+    if (is_negated) skip_whitespace();
     if (!take("(")) return read_test(is_negated);
     DLOG_TRY(descend());
     DLOG_TRY_ASSIGN(Condition condition, read_condition(true));
@@ -267,26 +266,26 @@ Result<Condition> Parser::read_basic_condition() {
     return condition;
 }
 
-/// An operand alone, or two with a relation, which `!` cannot stand before.
+/// Parses a test expression or a comparison. A comparison cannot directly follow `!`.
 Result<Condition> Parser::read_test(bool is_negated) {
     const std::size_t start = at_;
     DLOG_TRY_ASSIGN(Operand left, read_operand());
-    skip_blanks();
+    skip_whitespace();
     for (const auto& [token, relation] : kRelations) {
         if (is_negated || !take(token)) continue;
         DLOG_TRY(check_comparable(left, start));
-        skip_blanks();
+        skip_whitespace();
         const std::size_t right_start = at_;
         DLOG_TRY_ASSIGN(Operand right, read_operand());
         DLOG_TRY(check_comparable(right, right_start));
         return Condition{.test = Comparison{std::move(left), relation, std::move(right)}};
     }
     if (std::holds_alternative<Literal>(left.value))
-        return fail_at(start, "a value alone is no condition: compare it with something");
+        return fail_at(start, "a literal is not a condition: compare it with something");
     if (const auto* const call = std::get_if<Call>(&left.value);
         call != nullptr && !signature_of(*call).is_test)
         return fail_at(start, std::string(signature_of(*call).name) +
-                                  "() gives a value: compare it with something");
+                                  "() returns a value, not a condition: compare it with something");
     return Condition{.is_negated = is_negated, .test = std::move(left)};
 }
 
@@ -302,10 +301,10 @@ Result<Operand> Parser::read_operand() {
     }
     if (c == '-' || is_digit(c)) return read_number();
     if (is_lower(c)) return read_word();
-    return fail("expected @, $, a function, a number, a text in quotes, true, false or null");
+    return fail("expected @, $, a function, a number, a quoted string, true, false or null");
 }
 
-/// As in JSON, which has -0 also (RFC 9535 §2.3.5.1, number).
+/// Parses a JSON number, including -0 (RFC 9535 §2.3.5.1, number).
 Result<Operand> Parser::read_number() {
     const std::size_t start = at_;
     bool is_whole = true;
@@ -315,17 +314,17 @@ Result<Operand> Parser::read_number() {
         return at_ > first;
     };
     if (peek() == '-') ++at_;
-    if (peek() == '0' && is_digit(peek(1))) return fail("a number begins with no 0");
+    if (peek() == '0' && is_digit(peek(1))) return fail("a number cannot have a leading 0");
     if (!skip_digits()) return fail("expected a digit");
     if (take(".")) {
         is_whole = false;
-        if (!skip_digits()) return fail("expected a digit behind the point");
+        if (!skip_digits()) return fail("expected a digit after the decimal point");
     }
     if (peek() == 'e' || peek() == 'E') {
         is_whole = false;
         ++at_;
         if (peek() == '-' || peek() == '+') ++at_;
-        if (!skip_digits()) return fail("expected a digit of the exponent");
+        if (!skip_digits()) return fail("expected a digit in the exponent");
     }
     const char* const first = text_.data() + start;
     const char* const last = text_.data() + at_;
@@ -337,7 +336,7 @@ Result<Operand> Parser::read_number() {
     return Operand{Literal(number)};
 }
 
-/// true, false, null or a function.
+/// Parses true, false, null or a function call.
 Result<Operand> Parser::read_word() {
     const std::size_t start = at_;
     while (is_lower(peek()) || is_digit(peek()) || peek() == '_') ++at_;
@@ -345,30 +344,29 @@ Result<Operand> Parser::read_word() {
     if (take("(")) return read_call(word, start);
     if (word == "true" || word == "false") return Operand{Literal(word == "true")};
     if (word == "null") return Operand{Literal()};
-    return fail_at(start, "expected true, false, null or a function; a text stands in quotes");
+    return fail_at(start, "expected true, false, null or a function; strings need quotes");
 }
 
-/// Behind the opening bracket. `start` is where the name stands.
+/// Parses the arguments after the opening parenthesis. `start` is the offset of the function name.
 Result<Operand> Parser::read_call(std::string_view name, std::size_t start) {
     const Signature* signature = nullptr;
     for (const Signature& each : kSignatures)
         if (each.name == name) signature = &each;
     if (signature == nullptr)
-        return fail_at(start,
-                       "there is no such function: length, count, match, search and value are");
+        return fail_at(start, "unknown function: use length, count, match, search or value");
     DLOG_TRY(descend());
     Call call{.function = signature->function};
     for (const char type : signature->parameters) {
         if (!call.arguments.empty() && !take(","))
             return fail("expected , and another argument of " + std::string(name) + "()");
-        skip_blanks();
+        skip_whitespace();
         const std::size_t argument_start = at_;
         DLOG_TRY_ASSIGN(Operand argument, read_operand());
         DLOG_TRY(check_argument(type, argument, argument_start));
         call.arguments.push_back(std::move(argument));
-        skip_blanks();
+        skip_whitespace();
     }
-    if (!take(")")) return fail("expected ) behind the arguments of " + std::string(name) + "()");
+    if (!take(")")) return fail("expected ) after the arguments of " + std::string(name) + "()");
     --depth_;
     return Operand{std::move(call)};
 }
@@ -380,7 +378,7 @@ Result<void> Parser::check_argument(char type, const Operand& argument, std::siz
     return {};
 }
 
-/// Only what gives one value at most can be compared.
+/// Only operands that produce at most one value are comparable.
 Result<void> Parser::check_comparable(const Operand& operand, std::size_t at) {
     if (const auto* const query = std::get_if<Query>(&operand.value);
         query != nullptr && !query->is_singular)
@@ -388,8 +386,8 @@ Result<void> Parser::check_comparable(const Operand& operand, std::size_t at) {
                        "this query may select several values: only names and indexes select one");
     if (const auto* const call = std::get_if<Call>(&operand.value);
         call != nullptr && signature_of(*call).is_test)
-        return fail_at(at, std::string(signature_of(*call).name) +
-                               "() is a condition of its own and gives no value");
+        return fail_at(
+            at, std::string(signature_of(*call).name) + "() returns a logical result, not a value");
     return {};
 }
 

@@ -1,4 +1,4 @@
-/// Reads JSONPath queries: syntax, and the types of functions (RFC 9535 §2.1, §2.4.3).
+/// Parses JSONPath queries and type-checks their function calls (RFC 9535 §2.1, §2.4.3).
 #pragma once
 
 #include <cstddef>
@@ -10,15 +10,15 @@
 
 namespace dlog::jsonpath {
 
-/// In bytes.
-inline constexpr std::size_t kPathBytesMost = 64 << 10;
-/// Filters, brackets and functions within each other.
-inline constexpr int kDepthMost = 64;
-/// In the whole path, those of its filters included.
-inline constexpr int kSegmentsMost = 1000;
+/// Maximum length of a path, in bytes.
+inline constexpr std::size_t kPathBytesMax = 64 << 10;
+/// Maximum nesting depth of filters, parentheses and function calls.
+inline constexpr int kDepthMax = 64;
+/// Maximum number of segments in a path, including those in its filters.
+inline constexpr int kSegmentsMax = 1000;
 
 struct Error {
-    /// The byte of the path that cannot stand where it stands.
+    /// Byte offset of the error in the path.
     std::size_t at = 0;
     std::string message;
 };

@@ -59,20 +59,20 @@ TEST_CASE("&& binds closer than ||, and ! closest") {
 
 TEST_CASE("an error names the place and what belongs there") {
     for (const auto& [path, expected] : std::array<std::pair<const char*, const char*>, 14>{{
-             {"items", "0: a path begins with $"},
-             {"$.items ", "7: a path goes on with . or ["},
+             {"items", "0: a path must begin with $"},
+             {"$.items ", "7: expected . or ["},
              {"$.1a", "2: expected a name or *"},
              {"$[a]", "2: expected a name in quotes"},
              {"$[0", "3: expected , or ]"},
-             {"$[01]", "2: a whole number begins with no 0"},
-             {"$[9007199254740992]", "2: an index lies between"},
-             {"$['a]", "5: the text has no closing quote"},
-             {"$['\\ud800']", "9: half of a surrogate pair"},
+             {"$[01]", "2: an integer cannot have a leading 0"},
+             {"$[9007199254740992]", "2: an index must be between"},
+             {"$['a]", "5: the string has no closing quote"},
+             {"$['\\ud800']", "9: unpaired surrogate"},
              {"$[?@.* == 1]", "3: this query may select several values"},
-             {"$[?1]", "3: a value alone is no condition"},
-             {"$[?length(@)]", "3: length() gives a value"},
-             {"$[?match(@, 'a') == true]", "3: match() is a condition"},
-             {"$[?sum(@.*) > 1]", "3: there is no such function"},
+             {"$[?1]", "3: a literal is not a condition"},
+             {"$[?length(@)]", "3: length() returns a value"},
+             {"$[?match(@, 'a') == true]", "3: match() returns a logical result"},
+             {"$[?sum(@.*) > 1]", "3: unknown function"},
          }})
         CHECK_MESSAGE(problem(path).starts_with(expected), std::string(path)
                                                                << " -> " << problem(path));
@@ -82,22 +82,22 @@ TEST_CASE("length, depth and segments are bounded") {
     const auto bracketed = [](int depth) {
         return "$[?" + repeated("(", depth) + "@" + repeated(")", depth) + "]";
     };
-    CHECK(problem(bracketed(kDepthMost - 1)) == "");
-    CHECK(problem(bracketed(kDepthMost)).find("nested at most") != std::string::npos);
+    CHECK(problem(bracketed(kDepthMax - 1)) == "");
+    CHECK(problem(bracketed(kDepthMax)).find("nested at most") != std::string::npos);
     CHECK(problem(bracketed(10000)).find("nested at most") != std::string::npos);
-    CHECK(problem("$" + repeated(".a", kSegmentsMost)) == "");
-    CHECK(problem("$" + repeated(".a", kSegmentsMost + 1)).find("segments") != std::string::npos);
-    CHECK(problem("$." + std::string(kPathBytesMost, 'a')).find("bytes") != std::string::npos);
+    CHECK(problem("$" + repeated(".a", kSegmentsMax)) == "");
+    CHECK(problem("$" + repeated(".a", kSegmentsMax + 1)).find("segments") != std::string::npos);
+    CHECK(problem("$." + std::string(kPathBytesMax, 'a')).find("bytes") != std::string::npos);
 }
 
 TEST_CASE("texts in quotes say every character") {
-    const TextLiteral literal = read_text_literal(R"('a\'"\u00e9\uD83D\ude00\n' rest)");
+    const StringLiteral literal = read_string_literal(R"('a\'"\u00e9\uD83D\ude00\n' rest)");
     CHECK(literal.problem == nullptr);
     CHECK(literal.text == "a'\"\u00e9\U0001F600\n");
     CHECK(literal.size == 26);
-    CHECK(read_text_literal(R"("\'")").problem != nullptr);
-    CHECK(read_text_literal("'\t'").problem != nullptr);
-    CHECK(read_text_literal(R"('\u12g4')").problem != nullptr);
+    CHECK(read_string_literal(R"("\'")").problem != nullptr);
+    CHECK(read_string_literal("'\t'").problem != nullptr);
+    CHECK(read_string_literal(R"('\u12g4')").problem != nullptr);
 }
 
 }  // namespace

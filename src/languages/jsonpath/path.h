@@ -1,4 +1,4 @@
-/// The tree of a JSONPath query (RFC 9535).
+/// The AST of a JSONPath query (RFC 9535).
 #pragma once
 
 #include <cstdint>
@@ -20,7 +20,7 @@ struct Wildcard {};
 struct Index {
     std::int64_t value = 0;
 };
-/// Elements of an array, as Python's `[start:end:step]` takes them (RFC 9535 §2.3.4).
+/// An array slice, like Python's `[start:end:step]` (RFC 9535 §2.3.4).
 struct Slice {
     std::optional<std::int64_t> start;
     std::optional<std::int64_t> end;
@@ -33,7 +33,7 @@ struct Filter {
 using Selector = std::variant<Name, Wildcard, Index, Slice, Filter>;
 
 struct Segment {
-    /// Selects from a value and from all that is in it, not from the value only.
+    /// A descendant segment (`..`) selects from a value and all its descendants.
     bool is_descendant = false;
     std::vector<Selector> selectors;
 };
@@ -46,7 +46,7 @@ struct Query {
     std::vector<Segment> segments;
 };
 
-/// `std::monostate` is null. Whole numbers within 64 bits are exact.
+/// `monostate` is null. Integers that fit in 64 bits are exact.
 using Literal = std::variant<std::monostate, bool, std::int64_t, double, std::string>;
 
 enum class Function : std::uint8_t { kLength, kCount, kMatch, kSearch, kValue };
@@ -56,7 +56,7 @@ struct Call {
     Function function = Function::kLength;
     std::vector<Operand> arguments;
 };
-/// A value that is compared, tested, or given to a function.
+/// An operand of a comparison, a test or a function call.
 struct Operand {
     std::variant<Literal, Query, Call> value;
 };
@@ -74,14 +74,15 @@ struct Comparison {
     Relation relation = Relation::kEqual;
     Operand right;
 };
-/// Conditions between `||` or between `&&`.
+/// Conditions joined by `||` or by `&&`.
 struct Junction {
     bool is_any = false;  ///< `||`
     std::vector<Condition> parts;
 };
 struct Condition {
     bool is_negated = false;
-    /// An operand alone holds if its query selects something, or if its function says so.
+    /// A lone operand is true if its query selects at least one node, or if its function returns
+    /// true.
     std::variant<Operand, Comparison, Junction> test;
 };
 

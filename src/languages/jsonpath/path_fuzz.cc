@@ -1,5 +1,5 @@
-// Paths in any bytes: they are refused at a place within them, or read to a tree that keeps its
-// bounds.
+// Parses arbitrary bytes as a path. Either the error position is within the input, or the AST
+// respects its limits.
 #include <cstddef>
 #include <cstdint>
 #include <cstdlib>
@@ -11,7 +11,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     using namespace dlog::jsonpath;
     const auto path = parse({reinterpret_cast<const char*>(data), size});
     if (!path && (path.error().at > size || path.error().message.empty())) std::abort();
-    if (path && (path->is_relative || path->segments.size() > std::size_t{kSegmentsMost}))
+    if (path && (path->is_relative || path->segments.size() > std::size_t{kSegmentsMax}))
         std::abort();
     return 0;
 }

@@ -1,4 +1,4 @@
-/// Texts in quotes as JSONPath writes them (RFC 9535 §2.3.1.1).
+/// Parses JSONPath string literals (RFC 9535 §2.3.1.1).
 #pragma once
 
 #include <cstddef>
@@ -7,15 +7,15 @@
 
 namespace dlog::jsonpath {
 
-struct TextLiteral {
+struct StringLiteral {
     std::string text;
-    /// How many bytes it takes with its quotes; up to the problem if there is one.
+    /// Number of bytes consumed, including the quotes. After an error, the offset of the error.
     std::size_t size = 0;
-    /// Why it is none, in words, or null.
+    /// The error message, or null if the literal is valid.
     const char* problem = nullptr;
 };
 
 /// `from` begins with the opening quote, ' or ".
-[[nodiscard]] TextLiteral read_text_literal(std::string_view from);
+[[nodiscard]] StringLiteral read_string_literal(std::string_view from);
 
 }  // namespace dlog::jsonpath

@@ -1,19 +1,14 @@
-/// Which characters SPARQL has where.
+/// Character classes and escapes of the SPARQL grammar.
 #pragma once
 
 namespace dlog::sparql {
 
-constexpr bool is_digit(char c) {
-    return c >= '0' && c <= '9';
-}
-constexpr bool is_letter(char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
-}
 constexpr bool is_blank(char c) {
     return c == ' ' || c == '\t' || c == '\n' || c == '\r';
 }
 
-/// The character that `c` stands for behind a backslash; 0 if there is no such escape.
+/// Returns the character that a backslash followed by `c` stands for, or 0 if the escape is
+/// invalid.
 constexpr char escaped_character(char c) {
     switch (c) {
         case 't':

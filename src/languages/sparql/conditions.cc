@@ -1,5 +1,6 @@
-// Expressions as SQL. Parts for the optimizer become plain SQL: comparisons of terms, `&&`, `||`
-// and `!`, whose errors are NULL in the same way (SPARQL §17.2). The functions do the rest.
+// Translates expressions to SQL. Term comparisons, `&&`, `||` and `!` become plain SQL that the
+// optimizer can use, since NULL propagates like a SPARQL error (SPARQL §17.2). Everything else
+// calls the sparql_* functions.
 #include <algorithm>
 #include <utility>
 
@@ -21,7 +22,7 @@ bool is_iri(const Expression& expression) {
     return expression.op == Operator::kTerm && expression.term.starts_with('<');
 }
 
-/// Whether it is a literal without language and type.
+/// Whether the expression is a simple literal, without a language tag or datatype.
 bool is_plain_text(const Expression& expression) {
     if (expression.op != Operator::kTerm) return false;
     const auto view = view_term(expression.term);
@@ -46,7 +47,8 @@ std::string Translator::variable_value(int variable, const Rows& rows) {
     return column == nullptr ? "NULL::VARCHAR" : "l." + column_name(variable);
 }
 
-/// Replaces NOW() by its value, and gives BNODE(text) the solution's own text as another argument.
+/// Replaces NOW() with its value, and passes the solution's unique id to BNODE(text) as a second
+/// argument.
 Expression Translator::without_now(Expression expression) const {
     for (Expression& argument : expression.arguments) argument = without_now(std::move(argument));
     if (expression.op != Operator::kCall) return expression;
@@ -129,11 +131,12 @@ std::string Translator::comparison(const Expression& expression, Rows& rows, con
     if (is_variable(*a)) {
         const std::string left = "(" + value(*a, rows, scope);
         if (is_iri(*b)) return left + (is_equal ? " = " : " <> ") + quoted(b->term) + ")";
-        // For a value of an unknown type, SPARQL has an error where SQL has false: neither is true.
+        // For an unknown datatype, SPARQL raises an error where SQL returns false. With
+        // `only_truth`, the caller treats both alike, so SQL's `=` is safe.
         if (is_plain_text(*b) && is_equal && only_truth)
             return left + " = " + quoted(b->term) + ")";
         if (is_variable(*b) && is_equal && only_truth) {
-            // Lets the optimizer join by it.
+            // The key equality lets the optimizer use a hash join.
             return "(sparql_key" + left + ") = sparql_key(" + value(*b, rows, scope) + ") AND " +
                    call("sparql_test", expression, rows, scope) + ")";
         }
@@ -153,11 +156,12 @@ std::string Translator::membership(const Expression& expression, Rows& rows, con
     return sql + "))";
 }
 
-/// A group that depends on the outer row only by the values of its variables is found once, and
-/// joined. Any other begins with the outer rows (§18.6: the row's values are put into the pattern).
+/// Translates EXISTS. A group that depends on the outer row only through shared variables is
+/// evaluated once and joined. Any other group starts from the outer rows (§18.6: the row's bindings
+/// are substituted into the pattern).
 std::string Translator::exists(const Expression& expression, Rows& rows, const Scope& scope) {
     const std::string no = expression.op == Operator::kNotExists ? "NOT " : "";
-    // Aggregates, the only other expressions that come here, were replaced by variables before.
+    // Only EXISTS reaches this point, since aggregates have already been replaced with variables.
     DLOG_ASSERT(expression.group != nullptr);
     const bool was_open = std::exchange(is_open_, false);
     Relation inner = group(*expression.group, {.graph = scope.graph});

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cmath>
 
-#include "sparql/characters.h"
+#include "base/ascii.h"
 #include "sparql/decimal_arithmetic.h"
 
 namespace dlog::sparql {
@@ -40,7 +40,7 @@ std::optional<Decimal> Decimal::parse(std::string_view text) {
 }
 
 std::optional<Decimal> Decimal::from(double number) {
-    // Also refuses NaN.
+    // The negated comparison also rejects NaN.
     if (!(std::abs(number) < 1e20)) return std::nullopt;
     const double whole = std::trunc(number);
     const auto fraction = static_cast<std::int64_t>((number - whole) * 1e15);
@@ -54,7 +54,7 @@ std::string Decimal::text() const {
         if (i == kDigits) digits += '.';
         const char digit = static_cast<char>('0' + static_cast<int>(left % 10));
         left /= 10;
-        // Zeros at the end of the fraction say nothing.
+        // Omit trailing zeros of the fraction.
         if (i >= kDigits || digit != '0' || !digits.empty()) digits += digit;
     }
     if (digits.size() <= static_cast<std::size_t>(kDigits) && !digits.contains('.')) {

@@ -1,4 +1,4 @@
-/// Decimal numbers with 18 digits behind the point (xsd:decimal), exact up to 10^20.
+/// Fixed-point numbers with 18 fractional digits (xsd:decimal), exact up to 10^20.
 #pragma once
 
 #include <compare>
@@ -16,17 +16,17 @@ class Decimal {
     Decimal() = default;
     explicit Decimal(std::int64_t whole) : units_(Units{whole} * kOne) {}
 
-    /// Reads digits, which may have a sign and a point. Returns nothing if the text has anything
-    /// else, or if the number is too large. Cuts the fraction off behind its 18th digit.
+    /// Parses digits with an optional sign and decimal point, truncating the fraction to 18 digits.
+    /// Returns nullopt for invalid syntax or on overflow.
     [[nodiscard]] static std::optional<Decimal> parse(std::string_view text);
     [[nodiscard]] static std::optional<Decimal> from(double number);
-    /// "12.5"; "3" for a whole number.
+    /// Formats as "12.5", or as "3" for an integer.
     [[nodiscard]] std::string text() const;
     [[nodiscard]] double number() const;
-    /// The digits before the point; nothing if they do not fit.
+    /// Returns the integer part, or nullopt if it does not fit in 64 bits.
     [[nodiscard]] std::optional<std::int64_t> whole() const;
 
-    // Returns nothing if the result is too large, or there is none.
+    // These return nullopt on overflow or division by zero.
     [[nodiscard]] std::optional<Decimal> plus(Decimal other) const;
     [[nodiscard]] std::optional<Decimal> minus(Decimal other) const;
     [[nodiscard]] std::optional<Decimal> times(Decimal other) const;
@@ -41,12 +41,12 @@ class Decimal {
     static constexpr int kDigits = 18;
     static constexpr std::int64_t kOne = 1'000'000'000'000'000'000;
 
-    /// This is far enough from the end of `Units` that the next whole number has a place too.
-    static constexpr Units kMost = Units{kOne} * kOne * 100;
+    /// Leaves enough headroom in `Units` to round to the next integer.
+    static constexpr Units kMax = Units{kOne} * kOne * 100;
 
     /// Returns nothing if the number is too large.
     static std::optional<Decimal> of_units(Units units) {
-        if (units > kMost || units < -kMost) return std::nullopt;
+        if (units > kMax || units < -kMax) return std::nullopt;
         Decimal decimal;
         decimal.units_ = units;
         return decimal;

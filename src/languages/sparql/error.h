@@ -1,4 +1,4 @@
-/// An error in a text of SPARQL or RDF.
+/// An error in a SPARQL query or an RDF document.
 #pragma once
 
 #include <cstddef>
@@ -8,7 +8,7 @@
 namespace dlog::sparql {
 
 struct Error {
-    /// The byte of the text that cannot stand where it stands.
+    /// Byte offset of the error in the input.
     std::size_t at = 0;
     std::string message;
 };

@@ -1,12 +1,11 @@
 #include "sparql/evaluator.h"
 
 #include <algorithm>
-#include <array>
 #include <bit>
 #include <cmath>
 
 #include "base/hex.h"
-#include "sparql/moment.h"
+#include "sparql/date_time.h"
 #include "sparql/term.h"
 
 namespace dlog::sparql {
@@ -36,7 +35,7 @@ std::optional<std::partial_ordering> compare_dates(const Value& a, const Value& 
     return compare(*first, *second);
 }
 
-/// One row's evaluation.
+/// Evaluates an expression for one row.
 class Evaluation {
   public:
     Evaluation(std::span<const Argument> arguments, Environment& environment)
@@ -81,7 +80,7 @@ class Evaluation {
                 return calculate(expression.op, evaluate(expression.arguments[0]),
                                  evaluate(expression.arguments[1]));
             default:
-                return {};  // `expression_text` writes no others
+                return {};  // `expression_text` emits no other operators
         }
     }
 
@@ -96,7 +95,8 @@ class Evaluation {
         return read_value(*arguments_[index]);
     }
 
-    /// && and ||: an error counts only if the others do not decide (§17.2).
+    /// Evaluates && and ||. An error propagates only if no other operand decides the result
+    /// (§17.2).
     std::optional<bool> join(const Expression& expression) {
         const bool decisive = expression.op == Operator::kOr;
         bool has_error = false;
@@ -165,10 +165,10 @@ class Evaluation {
     Environment& environment_;
 };
 
-/// The number in hexadecimal digits that sort like it.
+/// Encodes a number as hex digits that sort in numeric order.
 std::string sorted_digits(double number) {
     constexpr std::uint64_t kSign = std::uint64_t{1} << 63U;
-    if (number == 0) number = 0;  // not -0
+    if (number == 0) number = 0;  // normalize -0
     const auto bits = std::bit_cast<std::uint64_t>(number);
     const std::uint64_t sorted = (bits & kSign) != 0 ? ~bits : bits | kSign;
     return hex(sorted, 16);
@@ -193,7 +193,7 @@ std::optional<bool> is_equal(const Value& a, const Value& b) {
         const bool has_language =
             a.kind == ValueKind::kLanguageText || b.kind == ValueKind::kLanguageText;
         if (!a.is_literal() || !b.is_literal() || has_language) return false;
-        // It is not known whether two values of unknown types are equal.
+        // Different literals of unknown datatypes may still have equal values, so that is an error.
         return term_of(a) == term_of(b) ? std::optional(true) : std::nullopt;
     }
     if (a.kind != b.kind) return false;
@@ -247,7 +247,7 @@ std::string order_key(std::string_view term) {
         case ValueKind::kText:
             return "33" + text;
         case ValueKind::kLanguageText:
-            // Among the others: the language decides only between equal texts.
+            // Sorts together with simple literals. The language tag only breaks ties.
             return "33" + text + "\x01" + language_of(value);
         default:
             return "34" + text + "^^" + datatype_of(value);
@@ -259,7 +259,8 @@ std::string equality_key(std::string_view term) {
     if (value.is_number()) return sorted_digits(number_of(value));
     if (value.kind == ValueKind::kBoolean) return value.integer == 0 ? "false" : "true";
     if (value.kind == ValueKind::kDateTime || value.kind == ValueKind::kDate) {
-        // A time without a zone may be equal to one that has another text.
+        // Equal times can be written differently, with or without a zone, so all dates and times
+        // share one join key.
         return "time";
     }
     return std::string(term);

@@ -1,5 +1,5 @@
-/// Evaluates expressions over terms as SPARQL 1.1 defines them (§17). An `Environment`
-/// gives it chance and regular expressions.
+/// Evaluates expressions over RDF terms as defined in SPARQL 1.1 §17. An `Environment` provides
+/// random numbers and regular expressions.
 #pragma once
 
 #include <compare>
@@ -8,7 +8,6 @@
 #include <span>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "sparql/query.h"
 #include "sparql/value.h"
@@ -19,8 +18,8 @@ class Environment {
   public:
     virtual ~Environment() = default;
     [[nodiscard]] virtual std::uint64_t random() = 0;
-    /// Whether the pattern is found in the text; nothing if it is no pattern. `flags` are those of
-    /// XPath's fn:matches.
+    /// Whether the pattern occurs in the text, or nullopt if the pattern is invalid. `flags` are
+    /// those of XPath's fn:matches.
     [[nodiscard]] virtual std::optional<bool> matches(std::string_view text,
                                                       std::string_view pattern,
                                                       std::string_view flags) = 0;
@@ -31,33 +30,34 @@ class Environment {
                                                              std::string_view flags) = 0;
 };
 
-/// A term, or nothing for an unbound variable.
+/// An RDF term, or nullopt for an unbound variable.
 using Argument = std::optional<std::string_view>;
 
-/// The value may point into the arguments and the expression.
+/// The result may point into `arguments` and `expression`.
 [[nodiscard]] Value evaluate(const Expression& expression, std::span<const Argument> arguments,
                              Environment& environment);
 
-/// `=`; nothing for an error.
+/// Implements `=`. Returns nullopt for a type error.
 [[nodiscard]] std::optional<bool> is_equal(const Value& a, const Value& b);
-/// `<` and `>`; nothing for an error. NaN is unordered.
+/// Implements `<` and `>`. Returns nullopt for a type error. NaN is unordered.
 [[nodiscard]] std::optional<std::partial_ordering> compare(const Value& a, const Value& b);
 
 /// Calls a function. None of the arguments may be an error.
 [[nodiscard]] Value call(Function function, std::span<const Value> arguments,
                          Environment& environment);
-/// `xsd:integer(...)` and so on; `datatype` is the type's IRI.
+/// Implements casts such as `xsd:integer(...)`. `datatype` is the target type's IRI.
 [[nodiscard]] Value cast(const Value& value, std::string_view datatype);
 
-/// +, -, * and /.
+/// Implements +, -, * and /.
 [[nodiscard]] Value calculate(Operator op, const Value& a, const Value& b);
 
-/// A text that sorts as ORDER BY sorts the term (§15.1).
+/// Returns a string key that sorts like the term does in ORDER BY (§15.1).
 [[nodiscard]] std::string order_key(std::string_view term);
-/// A text that terms with equal values share. Others seldom do, so that SQL can join by it.
+/// Returns a join key for SQL. Terms with equal values have the same key, and other terms rarely
+/// do.
 [[nodiscard]] std::string equality_key(std::string_view term);
 
-/// SUM and AVG of a group's values (§18.5.1): one that is missing makes an error.
+/// SUM and AVG over a group's values (§18.5.1). An unbound value makes the result an error.
 [[nodiscard]] Value sum_of(std::span<const Argument> terms);
 [[nodiscard]] Value average_of(std::span<const Argument> terms);
 [[nodiscard]] Value concatenation_of(std::span<const Argument> terms, std::string_view separator);

@@ -10,7 +10,7 @@
 namespace dlog::sparql {
 namespace {
 
-/// Regular expressions are plain texts here, and chance is always the same.
+/// A stub that treats regular expressions as plain strings and returns a fixed random number.
 class PlainEnvironment final : public Environment {
     std::uint64_t random() override { return std::uint64_t{1} << 63U; }
     std::optional<bool> matches(std::string_view text, std::string_view pattern,
@@ -25,7 +25,7 @@ class PlainEnvironment final : public Environment {
     }
 };
 
-/// The expression's value. `xsd:` stands for the long name of XML Schema.
+/// Evaluates an expression. `xsd:` abbreviates the XML Schema namespace.
 std::string value_of(std::string_view text, std::span<const Argument> arguments = {}) {
     const auto expression = parse_expression(text);
     if (!expression) return expression.error().message;

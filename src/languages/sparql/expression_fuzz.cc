@@ -1,4 +1,4 @@
-// Expressions in any bytes, evaluated over terms that may be none.
+// Evaluates arbitrary bytes as an expression, over arguments that may not be valid terms.
 #include <array>
 #include <cstddef>
 #include <cstdint>

@@ -1,4 +1,4 @@
-/// Expressions as text again, for SQL functions that evaluate them row by row.
+/// Serializes expressions for the SQL functions that evaluate them row by row.
 #pragma once
 
 #include <functional>
@@ -8,8 +8,8 @@
 
 namespace dlog::sparql {
 
-/// Writes a text for `parse_expression`. `argument` returns the number of the argument that has the
-/// value of a variable or of EXISTS. Aggregates must have been replaced by variables.
+/// Serializes an expression for `parse_expression`. `argument` maps a variable or an EXISTS to the
+/// index of the argument that holds its value. Aggregates must already be replaced with variables.
 [[nodiscard]] std::string expression_text(const Expression& expression,
                                           const std::function<int(const Expression&)>& argument);
 

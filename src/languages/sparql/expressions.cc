@@ -4,8 +4,8 @@
 #include <charconv>
 #include <utility>
 
+#include "base/ascii.h"
 #include "base/result.h"
-#include "sparql/characters.h"
 #include "sparql/signatures.h"
 #include "sparql/syntax.h"
 #include "sparql/term.h"
@@ -14,7 +14,7 @@ namespace dlog::sparql {
 
 namespace {
 
-/// Operators that bind more and more closely. Comparisons are between the second and the third.
+/// Binary operators by increasing precedence. Comparisons rank between the second and third level.
 constexpr std::array<std::array<Operator, 2>, 4> kLevels = {
     {{Operator::kOr, Operator::kOr},
      {Operator::kAnd, Operator::kAnd},
@@ -59,16 +59,16 @@ Result<Expression> Parser::read_infixes(int level) {
             return left;
         }
         advance();
-        DLOG_TRY(count(expressions_, kExpressionsMost, "operators and terms"));
+        DLOG_TRY(count(expressions_, kExpressionsMax, "operators and terms"));
         DLOG_TRY_ASSIGN(Expression right, read_operand());
-        // a || b || c is one list, so that long ones are not deep.
+        // Flatten a || b || c into one node, so that long chains do not make the AST deep.
         const bool is_list = infix->op == Operator::kOr || infix->op == Operator::kAnd;
         if (is_list && left.op == infix->op) {
             left.arguments.push_back(std::move(right));
             continue;
         }
         left = make(infix->op, {std::move(left), std::move(right)});
-        if (!is_list) DLOG_TRY(count(chain_, kChainMost, "sums and products in a chain"));
+        if (!is_list) DLOG_TRY(count(chain_, kChainMax, "chained arithmetic operators"));
     }
 }
 
@@ -83,7 +83,7 @@ Result<Expression> Parser::read_relation() {
     }
     const bool is_negated = take_word("NOT");
     if (!take_word("IN")) {
-        if (is_negated) return fail("expected IN behind NOT");
+        if (is_negated) return fail("expected IN after NOT");
         return left;
     }
     Expression in = make(is_negated ? Operator::kNotIn : Operator::kIn, {std::move(left)});
@@ -92,7 +92,7 @@ Result<Expression> Parser::read_relation() {
 }
 
 Result<Expression> Parser::read_unary() {
-    DLOG_TRY(count(expressions_, kExpressionsMost, "operators and terms"));
+    DLOG_TRY(count(expressions_, kExpressionsMax, "operators and terms"));
     if (begins_literal()) {
         DLOG_TRY_ASSIGN(std::string term, read_literal());
         return Expression{.op = Operator::kTerm, .term = std::move(term)};
@@ -116,7 +116,7 @@ Result<Expression> Parser::read_primary() {
         if (is_inner_) {
             const std::string& digits = token_.text;
             std::from_chars(digits.data(), digits.data() + digits.size(), read.variable);
-            if (read.variable < 0) return fail("a variable is a number here");
+            if (read.variable < 0) return fail("expected a numbered variable");
         } else {
             read.variable = variable(token_.text);
         }
@@ -141,7 +141,7 @@ Result<Expression> Parser::read_constraint() {
     if (is_sign("(")) return read_bracketed();
     const bool is_name = token_.kind == TokenKind::kIri || token_.kind == TokenKind::kName;
     DLOG_TRY_ASSIGN(Expression call, read_call());
-    if (is_name && call.op == Operator::kTerm) return fail("expected ( behind a function's name");
+    if (is_name && call.op == Operator::kTerm) return fail("expected ( after the function name");
     return call;
 }
 
@@ -170,7 +170,7 @@ Result<Expression> Parser::read_call() {
     DLOG_TRY(read_arguments(call));
     const auto given = static_cast<int>(call.arguments.size());
     if (given < found->least || given > (is_inner_ ? found->most_inside : found->most)) {
-        return fail_at(at, std::string(found->name) + " takes another number of arguments");
+        return fail_at(at, std::string(found->name) + " has the wrong number of arguments");
     }
     if (call.function == Function::kBound && call.arguments[0].op != Operator::kVariable) {
         return fail_at(at, "BOUND takes a variable");
@@ -189,7 +189,8 @@ Result<Expression> Parser::read_exists(bool is_negated) {
 
 Result<Expression> Parser::read_aggregate(Aggregate aggregate) {
     if (!has_aggregates_) {
-        return fail("an aggregate stands in SELECT, HAVING or ORDER BY, and in no other aggregate");
+        return fail(
+            "aggregates are allowed only in SELECT, HAVING and ORDER BY, and cannot be nested");
     }
     advance();
     Expression read{.op = Operator::kAggregate, .aggregate = aggregate};
@@ -208,7 +209,7 @@ Result<Expression> Parser::read_aggregate(Aggregate aggregate) {
         if (take_sign(";")) {
             DLOG_TRY(expect_word("SEPARATOR"));
             DLOG_TRY(expect_sign("="));
-            if (token_.kind != TokenKind::kString) return fail("expected a text");
+            if (token_.kind != TokenKind::kString) return fail("expected a string");
             read.term = token_.text;
             advance();
         }
@@ -233,7 +234,7 @@ bool Parser::begins_literal() const {
     if (token_.kind == TokenKind::kString || token_.is_number()) return true;
     if (is_word("true") || is_word("false")) return true;
     if (!is_sign("+") && !is_sign("-")) return false;
-    // A sign belongs to a number that follows at once.
+    // A sign is part of the literal only if a number follows immediately.
     const char next = token_.end < text_.size() ? text_[token_.end] : '\0';
     const char after = token_.end + 1 < text_.size() ? text_[token_.end + 1] : '\0';
     return is_digit(next) || (next == '.' && is_digit(after));

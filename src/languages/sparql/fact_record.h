@@ -1,4 +1,5 @@
-/// Facts as the records of their topic: the primary key as a JSON array, the row as a JSON object.
+/// Encodes RDF triples as topic records: the key is a JSON array of the primary key, and the value
+/// is the row as a JSON object.
 #pragma once
 
 #include <string>
@@ -8,13 +9,14 @@
 
 namespace dlog::sparql {
 
-/// Returns the one spelling under which facts have a term, of the several that N-Triples allows:
-/// `"a"@en` for `"a"@EN`. A text that is no term stays as it is.
+/// Returns the canonical N-Triples form in which a term is stored, such as `"a"@en` for `"a"@EN`. A
+/// string that is not a term is returned unchanged.
 [[nodiscard]] std::string stored_term(std::string_view term);
 
-/// The key has the engine's spelling, since another text would be another key.
+/// The key must match the engine's encoding byte for byte, or it would identify a different row.
 [[nodiscard]] std::string record_key(const Fact& fact);
-/// `author` is who states the fact, `source` where it comes from; an empty one is left out.
+/// `author` is the user who asserts the triple, and `source` is its provenance. Each is omitted if
+/// empty.
 [[nodiscard]] std::string record_value(const Fact& fact, std::string_view author,
                                        std::string_view source);
 

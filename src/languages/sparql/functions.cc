@@ -1,6 +1,5 @@
 // SPARQL's functions and casts (§17.4, §17.5), and arithmetic (§17.3).
 #include <algorithm>
-#include <array>
 #include <cmath>
 
 #include "base/ascii.h"
@@ -10,8 +9,8 @@
 #include "digest/hash.h"
 #include "digest/named_hash.h"
 #include "sparql/characters.h"
+#include "sparql/date_time.h"
 #include "sparql/evaluator.h"
-#include "sparql/moment.h"
 #include "sparql/term.h"
 #include "unicode/text.h"
 
@@ -21,19 +20,19 @@ namespace {
 
 using Arguments = std::span<const Value>;
 
-/// A text in the same language as another one, if that has any.
+/// Returns a string literal with the language tag of `model`, if it has one.
 Value text_like(const Value& model, std::string text) {
     if (model.kind != ValueKind::kLanguageText) return text_value(std::move(text));
     return language_value(std::move(text), language_of(model));
 }
 
-/// Whether a text can be looked for in the other (§17.4.3.1.2).
+/// Whether two string arguments are compatible for a substring search (§17.4.3.1.2).
 bool are_compatible(const Value& text, const Value& part) {
     if (!text.is_text() || !part.is_text()) return false;
     return part.kind == ValueKind::kText || language_of(part) == language_of(text);
 }
 
-/// 32 random digits, for labels and UUIDs.
+/// Returns 32 random hex digits, for blank node labels and UUIDs.
 std::string random_hex(Environment& environment) {
     const std::string half = hex(environment.random(), 16);
     return half + hex(environment.random(), 16);
@@ -46,21 +45,6 @@ std::string random_uuid(Environment& environment) {
     digits[16] = "89ab"[environment.random() & 3U];
     for (const std::size_t at : {20U, 16U, 12U, 8U}) digits.insert(at, 1, '-');
     return digits;
-}
-
-std::string encode_for_uri(std::string_view text) {
-    std::string result;
-    for (const char c : text) {
-        if (is_letter(c) || is_digit(c) || std::string_view("-_.~").contains(c)) {
-            result += c;
-            continue;
-        }
-        const auto byte = static_cast<unsigned char>(c);
-        result += '%';
-        result += "0123456789ABCDEF"[byte >> 4U];
-        result += "0123456789ABCDEF"[byte & 15U];
-    }
-    return result;
 }
 
 /// RFC 4647 §3.3.1.
@@ -85,9 +69,9 @@ Value substring(Arguments arguments) {
     // Also false if one of them is NaN.
     if (!(begin < end)) return text_like(arguments[0], {});
     const std::string_view rest = std::string_view(text).substr(
-        place_of_character(text, static_cast<std::size_t>(begin) - 1));
+        character_position(text, static_cast<std::size_t>(begin) - 1));
     const std::size_t size_of_part =
-        place_of_character(rest, static_cast<std::size_t>(end - begin));
+        character_position(rest, static_cast<std::size_t>(end - begin));
     return text_like(arguments[0], std::string(rest.substr(0, size_of_part)));
 }
 
@@ -123,7 +107,7 @@ Value concatenate(Arguments arguments) {
     return is_one_language ? text_like(arguments[0], std::move(text)) : text_value(std::move(text));
 }
 
-/// An error if the system forbids the hash.
+/// Returns an error value if the system's crypto policy disables the hash algorithm.
 Value hash_text(Function function, std::string_view text) {
     using digest::NamedHash;
     const NamedHash name = function == Function::kMd5      ? NamedHash::kMd5
@@ -146,7 +130,7 @@ Value change_text(Function function, const Value& value) {
         case Function::kLcase:
             return text_like(value, unicode::to_lower(text));
         case Function::kEncodeForUri:
-            return text_value(encode_for_uri(text));
+            return text_value(percent_encoded(text));
         default:
             break;
     }
@@ -219,7 +203,8 @@ Value make_iri(Arguments arguments) {
     return is_iri_text(iri) ? iri_value(std::move(iri)) : Value();
 }
 
-/// Equal texts give one node within a solution. The second argument tells solutions apart.
+/// Implements BNODE(). Within one solution, equal strings give the same blank node. The second
+/// argument identifies the solution.
 Value make_blank(Arguments arguments, Environment& environment) {
     constexpr std::size_t kLabelBytes = 16;
     Value node{.kind = ValueKind::kBlank};
@@ -351,7 +336,7 @@ Value cast(const Value& value, std::string_view datatype) {
     }
     const std::string_view name = datatype.substr(kXsd.size());
     if (name == "string") {
-        // Numbers in their shortest form, whatever their text was.
+        // Numbers and booleans use their canonical form, not their original lexical form.
         Value plain = value;
         const bool is_canonical = value.is_number() || value.kind == ValueKind::kBoolean;
         if (is_canonical) {
@@ -376,7 +361,7 @@ Value cast(const Value& value, std::string_view datatype) {
     }
     Value result = typed_value(std::move(text), datatype);
     if (result.kind == ValueKind::kOther) return {};
-    // "1" as a boolean is true.
+    // Drop the lexical form, so that "1" cast to boolean prints as true.
     if (result.is_number() || result.kind == ValueKind::kBoolean) result.text.clear();
     return result;
 }
@@ -415,7 +400,7 @@ Value call(Function function, std::span<const Value> arguments, Environment& env
             return use_pattern(function, arguments, environment);
         case Function::kSubstr:
             return substring(arguments);
-        case Function::kNow:  // a constant by now
+        case Function::kNow:  // already replaced with a constant
         case Function::kCoalesce:
         case Function::kIf:
             return {};

@@ -1,4 +1,4 @@
-// The parts of groups as SQL (SPARQL §18.5).
+// Translates group graph patterns to SQL (SPARQL §18.5).
 #include <algorithm>
 #include <utility>
 
@@ -15,7 +15,7 @@ std::string list_of(const std::vector<std::string>& terms) {
     return "(" + joined(terms, ", ", quoted) + ")";
 }
 
-/// The columns of a join of `l` and `r`, of which one may lack a value that the other has.
+/// The output columns of a join of `l` and `r`, where a variable may be bound on only one side.
 struct Joined {
     std::string list;
     std::vector<Column> columns;
@@ -57,7 +57,7 @@ bool are_certain(const Relation& relation, const Expression& expression) {
 
 }  // namespace
 
-// ---- What a graph holds
+// ---- Datasets
 
 std::string Translator::dataset_condition(const Scope& scope) const {
     const Node& graph = scope.graph;
@@ -77,7 +77,7 @@ std::string Translator::dataset_condition(const Scope& scope) const {
 
 std::string Translator::triples_where(const Scope& scope, const std::string& condition) const {
     const bool is_default = !scope.graph.is_variable() && scope.graph.term.empty();
-    // A triple of several graphs is one triple of their merge.
+    // A triple that is in several graphs appears only once in their RDF merge.
     const bool is_merged = is_default && dataset_.default_graphs.size() > 1;
     std::string sql = is_merged ? "SELECT DISTINCT " : "SELECT ";
     sql += "subject, predicate, object";
@@ -96,7 +96,7 @@ Relation Translator::graph_names(int variable) const {
 // ---- Groups
 
 Relation Translator::group(const Group& group, const Scope& scope, bool has_filters) {
-    if (++groups_ > kGroupsMost) return unit_relation();
+    if (++groups_ > kGroupsMax) return unit_relation();
     Relation all = scope.start != nullptr ? *scope.start : unit_relation();
     const bool begins_with_triples =
         !group.parts.empty() && std::holds_alternative<Triples>(group.parts.front());
@@ -141,7 +141,7 @@ Relation Translator::add(Relation all, const Values& part, const Scope& /*scope*
         };
         return "(" + joined(row, ", ", term_sql) + ")";
     };
-    // SQL's VALUES cannot be without rows.
+    // SQL's VALUES needs at least one row.
     const bool is_empty = part.rows.empty();
     values.sql =
         "SELECT * FROM (VALUES " +
@@ -188,17 +188,18 @@ Relation Translator::add(Relation all, const GraphPart& part, const Scope& scope
     if (!part.graph.is_variable()) {
         const Scope inside{.graph = part.graph, .start = scope.start};
         Relation inner = group(*part.group, inside);
-        // An empty pattern has a solution only in a graph that is there.
+        // An empty pattern has a solution only if the graph exists.
         if (inner.is_unit) {
             inner.is_unit = false;
             inner.sql = "SELECT 1 AS one FROM (" + triples_where(inside, {}) + " LIMIT 1)";
         }
         return join(std::move(all), std::move(inner));
     }
-    // The pattern may use the same variable for other things, so the graph has one of its own.
+    // The pattern may also use the graph variable elsewhere, so bind the graph name to a new
+    // variable.
     const int graph = new_variable();
     Relation inner = group(*part.group, {.graph = {.variable = graph}, .start = scope.start});
-    // Each solution of a group within a graph says which graph that is.
+    // Every solution inside GRAPH binds the graph name.
     DLOG_ASSERT(is_too_large() || inner.is_certain(graph), graph);
     const std::string name = column_name(part.graph.variable);
     const Column* const own = inner.find(part.graph.variable);
@@ -221,7 +222,8 @@ Relation Translator::add(Relation all, const GraphPart& part, const Scope& scope
 Relation Translator::add(Relation all, const OptionalPart& part, const Scope& scope) {
     is_open_ = true;
     Relation right = group(*part.group, scope, false);
-    // The group's filters are the join's condition, so they see the left side too (§18.2.2.6).
+    // The group's filters are the join condition, so the left side's variables are in scope
+    // (§18.2.2.6).
     const auto& filters = part.group->filters;
     const bool is_plain = std::ranges::all_of(
         filters, [&](const Expression& each) { return are_certain(right, each); });
@@ -236,7 +238,7 @@ Relation Translator::add(Relation all, const OptionalPart& part, const Scope& sc
                        right.sql + ") r ON " + compatibility(all, right),
                 .columns = std::move(joined.columns)};
     }
-    // Otherwise the pairs are found first, and the left rows that are in none are added.
+    // Otherwise, compute the matching pairs first, then add the left rows that have no match.
     Rows rows(std::move(all), new_variable());
     const Relation matches = filter(join(rows.numbered(), std::move(right)), filters, scope);
     Joined joined = joined_columns(rows.relation(), matches, true);
@@ -260,7 +262,7 @@ Relation Translator::add(Relation all, const Minus& part, const Scope& scope) {
         shared += (shared.empty() ? "l." : " OR l.") + name + " = r." + name;
         is_certain = is_certain && !column.may_be_unbound && !other->may_be_unbound;
     }
-    // MINUS removes no solution that it shares no variable with (§8.3.3).
+    // MINUS removes nothing if the two sides share no variable (§8.3.3).
     if (shared.empty()) return all;
     const Rows rows(all, kNoVariable);
     const std::string condition = compatibility(all, right);
@@ -290,8 +292,8 @@ Relation Translator::join(Relation l, Relation r) {
     return loose == kNoVariable ? joined : join_loosely(l, r, loose, std::move(joined));
 }
 
-/// `a = b OR a IS NULL` alone makes DuckDB compare every row with every other one. The rows without
-/// a value are few, so they are joined apart.
+/// The condition `a = b OR a IS NULL` forces DuckDB into a nested loop join. Rows where the
+/// variable is unbound are few, so they are joined separately.
 Relation Translator::join_loosely(const Relation& l, const Relation& r, int variable,
                                   Relation joined) {
     const std::string left = "rows" + std::to_string(new_variable());

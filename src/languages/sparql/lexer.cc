@@ -26,7 +26,7 @@ constexpr bool is_name_part(char c) {
     return is_variable_part(c) || c == '-';
 }
 
-/// Longer ones first, so that `<=` is not taken for `<`.
+/// Longer punctuation comes first, so that `<=` is not read as `<`.
 constexpr std::array<std::string_view, 26> kSigns = {
     "^^", "&&", "||", "!=", "<=", ">=", "(", ")", "{", "}", "[", "]", ".",
     ";",  ",",  "|",  "/",  "^",  "*",  "+", "-", "?", "!", "=", "<", ">"};
@@ -40,7 +40,7 @@ bool Token::is_word(std::string_view word) const {
 }
 
 Result<Token> Lexer::next() {
-    skip_blanks();
+    skip_whitespace();
     Token token{.at = at_, .end = at_};
     if (at_ == text_.size()) return token;
     DLOG_TRY(read(token));
@@ -48,7 +48,7 @@ Result<Token> Lexer::next() {
     return token;
 }
 
-void Lexer::skip_blanks() {
+void Lexer::skip_whitespace() {
     while (is_blank(peek()) || peek() == '#') {
         if (peek() == '#')
             at_ = std::min(text_.find_first_of("\r\n", at_), text_.size());
@@ -115,7 +115,7 @@ Result<bool> Lexer::read_iri(Token& token) {
         return false;
     }
     if (!is_iri_text(iri)) {
-        return std::unexpected(Error{begin, "an escape stands for a character that no IRI has"});
+        return std::unexpected(Error{begin, "an escaped character is not allowed in an IRI"});
     }
     ++at_;
     token.kind = TokenKind::kIri;
@@ -133,7 +133,7 @@ Result<void> Lexer::read_string(Token& token) {
     while (!text_.substr(at_).starts_with(end)) {
         const char c = peek();
         if (c == '\0' || (!is_long && (c == '\n' || c == '\r'))) {
-            return std::unexpected(Error{begin, "this text has no quote at its end"});
+            return std::unexpected(Error{begin, "unterminated string"});
         }
         ++at_;
         if (c == '\\')
@@ -161,7 +161,7 @@ Result<void> Lexer::read_escape(std::string& to, bool only_numbers) {
         character = character << 4U | static_cast<std::uint32_t>(digit);
     }
     if (digits == 0 || character == 0 || !is_character(character)) {
-        return std::unexpected(Error{at_, "there is no such escape"});
+        return std::unexpected(Error{at_, "invalid escape sequence"});
     }
     append_utf8(to, character);
     at_ += digits + 1;
@@ -213,7 +213,7 @@ void Lexer::read_word(Token& token) {
 }
 
 void Lexer::read_local_name(Token& token) {
-    // Dots at the end are no part of the name.
+    // Trailing dots are not part of the name.
     std::size_t kept_at = at_;
     std::size_t kept_size = token.text.size();
     if (peek() == '-' || peek() == '.') return;
@@ -242,7 +242,7 @@ Result<void> Lexer::read_sign(Token& token) {
         at_ += sign.size();
         return {};
     }
-    return std::unexpected(Error{at_, "nothing begins with this character"});
+    return std::unexpected(Error{at_, "unexpected character"});
 }
 
 }  // namespace dlog::sparql

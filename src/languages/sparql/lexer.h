@@ -1,4 +1,4 @@
-/// Words and signs of SPARQL and Turtle, which share most of them (SPARQL §19.8, Turtle §6.5).
+/// The lexer for SPARQL and Turtle, which share most of their tokens (SPARQL §19.8, Turtle §6.5).
 #pragma once
 
 #include <cstddef>
@@ -12,26 +12,26 @@ namespace dlog::sparql {
 
 enum class TokenKind : std::uint8_t {
     kEnd,
-    kWord,      ///< a keyword, a function's name, `a` or `true`
-    kName,      ///< with a prefix: `foaf:name`, or `foaf:` alone
+    kWord,      ///< a keyword, a function name, `a` or `true`
+    kName,      ///< a prefixed name: `foaf:name`, or just `foaf:`
     kIri,       ///< `<http://example.org/>`
     kVariable,  ///< `?x` or `$x`
     kBlank,     ///< `_:x`
     kString,
-    kInteger,  ///< numbers have no sign
+    kInteger,  ///< number tokens exclude the sign
     kDecimal,
     kDouble,
     kTag,   ///< `@en`, and `@prefix` in Turtle
-    kSign,  ///< `(`, `&&`, `^^` and so on
+    kSign,  ///< punctuation: `(`, `&&`, `^^` and so on
 };
 
 struct Token {
     TokenKind kind = TokenKind::kEnd;
-    /// Where it begins, and the byte behind it.
+    /// Byte offsets of the token's start and (exclusive) end.
     std::size_t at = 0;
     std::size_t end = 0;
-    /// The text between quotes or angle brackets, with its escapes resolved. A variable's name is
-    /// without its sign. Any other token is as it is written.
+    /// For strings and IRIs, the unescaped content. For variables, the name without `?` or `$`. For
+    /// other tokens, the source text.
     std::string text = {};
 
     [[nodiscard]] bool is_sign(std::string_view sign) const {
@@ -47,25 +47,26 @@ class Lexer {
   public:
     explicit Lexer(std::string_view text, std::size_t at = 0) : text_(text), at_(at) {}
 
-    /// The next token; kEnd behind the last one.
+    /// Returns the next token, or kEnd at the end of the input.
     [[nodiscard]] Result<Token> next();
 
   private:
     [[nodiscard]] char peek(std::size_t ahead = 0) const {
         return at_ + ahead < text_.size() ? text_[at_ + ahead] : '\0';
     }
-    void skip_blanks();
+    void skip_whitespace();
     [[nodiscard]] Result<void> read(Token& token);
-    /// False if what begins with `<` is a comparison.
+    /// Returns false if the `<` is a comparison operator rather than the start of an IRI.
     [[nodiscard]] Result<bool> read_iri(Token& token);
     [[nodiscard]] Result<void> read_string(Token& token);
-    /// Reads what stands behind a backslash.
+    /// Reads the escape sequence after a backslash.
     [[nodiscard]] Result<void> read_escape(std::string& to, bool only_numbers);
     void read_number(Token& token);
     void read_word(Token& token);
     void read_local_name(Token& token);
     [[nodiscard]] Result<void> read_sign(Token& token);
-    /// The end of a run of letters, digits and so on from `from` on; dots only within.
+    /// Returns the end of the name that starts at `from`. A name may contain dots but not end with
+    /// one.
     [[nodiscard]] std::size_t end_of_name(std::size_t from) const;
 
     std::string_view text_;

@@ -29,33 +29,15 @@ Result<void> Parser::expect_word(std::string_view word) {
 
 Result<void> Parser::count(int& counter, int most, const char* what) {
     if (++counter <= most) return {};
-    return fail("a query has at most " + std::to_string(most) + " " + what);
+    return fail("a query can have at most " + std::to_string(most) + " " + what);
 }
 
 Result<void> Parser::check_variables() const {
-    if (variable_numbers_.size() <= kVariablesMost) return {};
-    return fail("a query has at most " + std::to_string(kVariablesMost) + " variables");
+    if (variable_numbers_.size() <= kVariablesMax) return {};
+    return fail("a query can have at most " + std::to_string(kVariablesMax) + " variables");
 }
 
 // ---- Names
-
-Result<std::string> Parser::read_iri() {
-    std::string iri;
-    if (token_.kind == TokenKind::kIri) {
-        iri = resolve_iri(base_, token_.text);
-    } else if (token_.kind == TokenKind::kName) {
-        const std::size_t colon = token_.text.find(':');
-        const auto prefix = prefixes_.find(std::string_view(token_.text).substr(0, colon));
-        if (prefix == prefixes_.end())
-            return fail("nothing says what this prefix stands for: PREFIX " +
-                        token_.text.substr(0, colon + 1) + " <http://...>");
-        iri = prefix->second + token_.text.substr(colon + 1);
-    } else {
-        return fail("expected an IRI, <http://...> or prefix:name");
-    }
-    advance();
-    return iri_term(iri);
-}
 
 int Parser::variable(const std::string& name) {
     const auto [known, is_new] = variable_numbers_.try_emplace(name, 0);
@@ -95,9 +77,9 @@ Result<void> Parser::read_prologue() {
 }
 
 Result<Request> Parser::read_request() {
-    if (text_.size() > kTextBytesMost)
-        return fail_at(kTextBytesMost,
-                       "a text has at most " + std::to_string(kTextBytesMost >> 20) + " MiB");
+    if (text_.size() > kTextBytesMax)
+        return fail_at(kTextBytesMax, "a request can have at most " +
+                                          std::to_string(kTextBytesMax >> 20) + " MiB");
     advance();
     DLOG_TRY(read_prologue());
     for (const char* const word : {"SELECT", "ASK", "CONSTRUCT", "DESCRIBE"}) {
@@ -175,7 +157,7 @@ Result<void> Parser::read_describe(Query& query) {
         DLOG_TRY_ASSIGN(Node node, read_variable_or_iri());
         query.described.push_back(std::move(node));
     }
-    if (!is_all && query.described.empty()) return fail("expected what to describe");
+    if (!is_all && query.described.empty()) return fail("expected a variable, an IRI or *");
     DLOG_TRY(read_dataset(query.dataset, "FROM"));
     if (is_word("WHERE") || is_sign("{")) {
         DLOG_TRY(read_where(query.select));
@@ -274,7 +256,7 @@ Result<void> Parser::read_group_keys(Select& select) {
                 if (token_.kind != TokenKind::kVariable) return fail("expected a variable");
                 key.variable = variable(token_.text);
                 if (select.where->visible.contains(key.variable))
-                    return fail("this variable has a value already");
+                    return fail("the variable after AS is already bound in WHERE");
                 advance();
             }
             DLOG_TRY(expect_sign(")"));
@@ -342,7 +324,8 @@ Result<void> Parser::finish_select(Select& select, bool is_all, std::size_t at) 
     for (const Expression& condition : select.having) find_aggregates(condition);
     for (const OrderKey& key : select.order) find_aggregates(key.expression);
     if (is_all) {
-        if (select.is_grouped) return fail_at(at, "SELECT * is not possible with groups");
+        if (select.is_grouped)
+            return fail_at(at, "SELECT * is not allowed with GROUP BY or aggregates");
         for (const int variable : select.where->visible)
             select.projections.push_back({.variable = variable});
         return {};
@@ -354,7 +337,7 @@ Result<void> Parser::finish_select(Select& select, bool is_all, std::size_t at) 
                                                         named.contains(variable));
         if (is_taken)
             return fail_at(at, "the variable ?" + variables_[static_cast<std::size_t>(variable)] +
-                                   " has a value already");
+                                   " is already bound");
         named.insert(variable);
     }
     // SELECT ?x ?x has one column.
@@ -364,7 +347,7 @@ Result<void> Parser::finish_select(Select& select, bool is_all, std::size_t at) 
     return select.is_grouped ? check_grouping(select, at) : Result<void>();
 }
 
-/// Only the keys of a group have a single value in it (§19.8, note 12).
+/// A grouped query may project only grouping keys and aggregates (§19.8, note 12).
 Result<void> Parser::check_grouping(const Select& select, std::size_t at) const {
     std::set<int> known;
     for (const GroupKey& key : select.keys) known.insert(key.variable);
@@ -382,8 +365,7 @@ Result<void> Parser::check_grouping(const Select& select, std::size_t at) const 
     }
     if (unknown == kNoVariable) return {};
     return fail_at(at, "?" + variables_[static_cast<std::size_t>(unknown)] +
-                           " has several values in a group: name it in GROUP BY, or take one by an "
-                           "aggregate");
+                           " is not a grouping key: add it to GROUP BY, or use it in an aggregate");
 }
 
 Result<std::shared_ptr<const Select>> Parser::read_subselect() {
@@ -401,7 +383,8 @@ Result<Expression> Parser::read_inner_expression() {
     is_inner_ = true;
     advance();
     DLOG_TRY_ASSIGN(Expression expression, read_expression());
-    if (token_.kind != TokenKind::kEnd || broken_) return fail("expected the end of the text");
+    if (token_.kind != TokenKind::kEnd || broken_)
+        return fail("expected the end of the expression");
     return expression;
 }
 

@@ -1,4 +1,5 @@
-/// Reads SPARQL 1.1 queries and updates: syntax, and the rules on names (SPARQL §18.2, §19.8).
+/// Parses SPARQL 1.1 queries and updates, and checks the variable scope rules (SPARQL §18.2,
+/// §19.8).
 #pragma once
 
 #include <cstddef>
@@ -10,23 +11,23 @@
 
 namespace dlog::sparql {
 
-/// The longest text. Only INSERT DATA and VALUES need so much.
-inline constexpr std::size_t kTextBytesMost = 16 << 20;
-/// Groups, brackets, functions and paths within each other.
-inline constexpr int kDepthMost = 48;
-/// Triples of patterns and templates, and groups.
-inline constexpr int kPatternsMost = 256;
-/// Operators, functions and terms of all expressions.
-inline constexpr int kExpressionsMost = 4096;
-/// Variables with a name. Translating them takes the square of their number.
-inline constexpr std::size_t kVariablesMost = 1000;
+/// Maximum request size. Only INSERT DATA and VALUES need this much.
+inline constexpr std::size_t kTextBytesMax = 16 << 20;
+/// Maximum nesting depth of groups, brackets, function calls and property paths.
+inline constexpr int kDepthMax = 48;
+/// Maximum total number of groups, triple patterns and template triples.
+inline constexpr int kPatternsMax = 256;
+/// Maximum total number of operators, function calls and terms in all expressions.
+inline constexpr int kExpressionsMax = 4096;
+/// Maximum number of named variables. Translation time is quadratic in their number.
+inline constexpr std::size_t kVariablesMax = 1000;
 
 using Request = std::variant<Query, Update>;
 
-/// `base` is what relative IRIs are relative to, unless the text has a BASE.
+/// Relative IRIs are resolved against `base`, unless the request has a BASE declaration.
 [[nodiscard]] Result<Request> parse(std::string_view text, std::string_view base = {});
 
-/// Reads what `expression_text` has written. The variable `?0` is argument 0.
+/// Parses the output of `expression_text`. The variable `?0` is argument 0.
 [[nodiscard]] Result<Expression> parse_expression(std::string_view text);
 
 }  // namespace dlog::sparql

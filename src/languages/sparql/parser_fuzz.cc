@@ -1,5 +1,5 @@
-// Queries and updates in any bytes: they are refused at a place within them, or read to a tree that
-// becomes SQL.
+// Parses arbitrary bytes as a query or update. Either the error position is within the input, or
+// the AST translates to SQL.
 #include <cstddef>
 #include <cstdint>
 #include <cstdlib>

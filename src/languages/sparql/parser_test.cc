@@ -15,8 +15,8 @@ std::string repeated(std::string_view text, int count) {
     return all;
 }
 
-/// Why the text is refused: "12: expected ...".
-std::string refusal(std::string_view text) {
+/// Returns the parse error, such as "12: expected ...".
+std::string rejection(std::string_view text) {
     const auto request = parse(text);
     if (request) return "it was read";
     return std::to_string(request.error().at) + ": " + request.error().message;
@@ -43,38 +43,41 @@ TEST_CASE("a query becomes a tree") {
 }
 
 TEST_CASE("an error names the place and what is expected there") {
-    CHECK(refusal("SELECT ?x { ?x foaf:name ?y }") ==
-          "15: nothing says what this prefix stands for: PREFIX foaf: <http://...>");
-    CHECK(refusal("SELECT ?x { ?x <p> }") == "19: expected an IRI, <http://...> or prefix:name");
-    CHECK(refusal("SELECT ?x { ?x <p> 'a }") == "19: this text has no quote at its end");
-    CHECK(refusal("SELECT ?x { ?x <p> ?y") == "21: expected triples, a part of a pattern, or }");
-    CHECK(refusal("SELEKT ?x {}") ==
+    CHECK(rejection("SELECT ?x { ?x foaf:name ?y }") ==
+          "15: undeclared prefix; add PREFIX foaf: <http://...>");
+    CHECK(rejection("SELECT ?x { ?x <p> }") == "19: expected an IRI, <http://...> or prefix:name");
+    CHECK(rejection("SELECT ?x { ?x <p> 'a }") == "19: unterminated string");
+    CHECK(rejection("SELECT ?x { ?x <p> ?y") == "21: expected triples, a graph pattern, or }");
+    CHECK(rejection("SELEKT ?x {}") ==
           "0: expected a query, such as SELECT, or an update, such as INSERT DATA");
-    CHECK(refusal("SELECT ?x { ?y <p> ?z } GROUP BY ?y").starts_with("0: ?x has several values"));
-    CHECK(refusal("SELECT ?x { SERVICE <http://e/> { ?x ?y ?z } }").starts_with("12: "));
-    CHECK(refusal("ASK { <a\\u003Eb> ?y ?z }").starts_with("6: an escape"));
+    CHECK(rejection("SELECT ?x { ?y <p> ?z } GROUP BY ?y").starts_with("0: ?x is not a grouping"));
+    CHECK(rejection("SELECT ?x { SERVICE <http://e/> { ?x ?y ?z } }").starts_with("12: "));
+    CHECK(rejection("ASK { <a\\u003Eb> ?y ?z }").starts_with("6: an escape"));
 }
 
 TEST_CASE("depth and size are bounded") {
     const std::string deep = repeated("{", 5000) + repeated("}", 5000);
-    CHECK(refusal("SELECT * " + deep).ends_with("nested at most 48 deep"));
+    CHECK(rejection("SELECT * " + deep).ends_with("nested at most 48 levels deep"));
     const std::string brackets = repeated("(", 5000) + "1" + repeated(")", 5000);
-    CHECK(refusal("SELECT * { FILTER" + brackets + "}").ends_with("nested at most 48 deep"));
-    CHECK(refusal("SELECT * { FILTER(" + repeated("!", 5000) + "1)}").ends_with("48 deep"));
-    CHECK(refusal("SELECT * { ?a (" + repeated("(", 5000) + "<p>").ends_with("48 deep"));
-    CHECK(refusal("SELECT * { " + repeated("?a <p> ?b . ", 300) + "}").contains("at most 256"));
-    CHECK(refusal("SELECT * { FILTER(1" + repeated("+1", 5000) + ")}").contains("at most"));
+    CHECK(
+        rejection("SELECT * { FILTER" + brackets + "}").ends_with("nested at most 48 levels deep"));
+    CHECK(
+        rejection("SELECT * { FILTER(" + repeated("!", 5000) + "1)}").ends_with("48 levels deep"));
+    CHECK(rejection("SELECT * { ?a (" + repeated("(", 5000) + "<p>").ends_with("48 levels deep"));
+    CHECK(rejection("SELECT * { " + repeated("?a <p> ?b . ", 300) + "}").contains("at most 256"));
+    CHECK(rejection("SELECT * { FILTER(1" + repeated("+1", 5000) + ")}").contains("at most"));
     const std::string sum = "(1" + repeated("+1", 30) + ")";
-    CHECK(refusal("SELECT * { FILTER(" + sum + repeated("*2", 30) + ")}")
-              .ends_with("at most 48 sums and products in a chain"));
-    CHECK(refusal("SELECT * { FILTER(" + sum + " > " + sum + " + 1) " +
-                  repeated("FILTER(?a + 1 IN (?b * 2, ?c / 2)) ", 100) + "}") == "it was read");
-    CHECK(refusal("DELETE WHERE { " + repeated("?a <p> ?b . ", 300) + "}").contains("at most 256"));
+    CHECK(rejection("SELECT * { FILTER(" + sum + repeated("*2", 30) + ")}")
+              .ends_with("at most 48 chained arithmetic operators"));
+    CHECK(rejection("SELECT * { FILTER(" + sum + " > " + sum + " + 1) " +
+                    repeated("FILTER(?a + 1 IN (?b * 2, ?c / 2)) ", 100) + "}") == "it was read");
+    CHECK(
+        rejection("DELETE WHERE { " + repeated("?a <p> ?b . ", 300) + "}").contains("at most 256"));
     std::string variables;
     for (int i = 0; i < 2000; ++i) variables += "?v" + std::to_string(i) + " ";
-    CHECK(refusal("SELECT " + variables + "{}").ends_with("at most 1000 variables"));
-    // Data may be long.
-    CHECK(refusal("INSERT DATA { " + repeated("<a> <p> 1 . ", 5000) + "}") == "it was read");
+    CHECK(rejection("SELECT " + variables + "{}").ends_with("at most 1000 variables"));
+    // INSERT DATA is exempt from the pattern limit.
+    CHECK(rejection("INSERT DATA { " + repeated("<a> <p> 1 . ", 5000) + "}") == "it was read");
 }
 
 TEST_CASE("expressions are written as they are read") {

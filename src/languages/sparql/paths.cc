@@ -1,4 +1,4 @@
-// Triples and property paths as SQL (SPARQL §18.4, §18.5).
+// Translates triple patterns and property paths to SQL (SPARQL §18.4, §18.5).
 #include <algorithm>
 #include <utility>
 
@@ -9,7 +9,8 @@ namespace dlog::sparql {
 
 namespace {
 
-/// Gathers what a list of scans gives: where each variable is found first, and what must be equal.
+/// Collects the variable bindings of a list of scans: the first column for each variable, and
+/// equality conditions for the others.
 class Places {
   public:
     void add(int variable, const std::string& sql) {
@@ -46,8 +47,8 @@ bool is_closure(const Path& path) {
 
 }  // namespace
 
-/// Sequences and inverses become triples, with new variables between them, so that the optimizer
-/// may join them in any order.
+/// Rewrites sequence and inverse paths as triple patterns with new intermediate variables, so that
+/// the optimizer can choose the join order.
 void Translator::flatten(Triple triple, std::vector<Triple>& simple, std::vector<Triple>& paths) {
     if (!triple.path) {
         simple.push_back(std::move(triple));
@@ -87,7 +88,7 @@ Relation Translator::add(Relation all, const Triples& part, const Scope& scope) 
         graph_nodes.insert(triple.subject.variable);
         graph_nodes.insert(triple.object.variable);
     }
-    // Paths with a known end come first.
+    // Translate paths with a bound end first.
     const auto is_known = [&](const Node& node) {
         return !node.is_variable() || graph_nodes.contains(node.variable);
     };
@@ -129,7 +130,7 @@ Relation Translator::add_path(Relation all, const Triple& triple, const Scope& s
     Path path = *triple.path;
     Node from = triple.subject;
     Node to = triple.object;
-    // A closure begins at an end that is known, and not at every node.
+    // Start a closure at a bound end if there is one, rather than at every node.
     const auto is_known = [&](const Node& node) {
         return !node.is_variable() ||
                (all.is_certain(node.variable) && graph_nodes.contains(node.variable));
@@ -166,7 +167,7 @@ Relation Translator::add_path(Relation all, const Triple& triple, const Scope& s
     Relation found = places.select("(" + pairs(path, scope, start, ends) + ") p");
     graph_nodes.insert({from.variable, to.variable});
     if (start.empty() || !from.is_variable()) return join(rows.relation(), std::move(found));
-    // The start is read from the rows so far, which stand before the join.
+    // The start nodes come from the rows so far, so their CTE must precede the join.
     Relation joined = join(rows.numbered(), std::move(found));
     std::erase_if(joined.columns,
                   [&](const Column& column) { return column.variable == rows.number(); });
@@ -225,7 +226,7 @@ std::string Translator::pairs_of_none(const Path& path, const Scope& scope) cons
         return std::string("SELECT ") + columns + graph + " FROM (" +
                triples_where(scope, condition) + ")";
     };
-    // Triples are followed backwards only if the set has an inverse (§18.4).
+    // Follow triples in reverse only if the negated set contains an inverse property (§18.4).
     std::string sql;
     if (!forward.empty() || backward.empty()) sql = select("subject AS a, object AS b", forward);
     if (backward.empty()) return sql;
@@ -233,8 +234,8 @@ std::string Translator::pairs_of_none(const Path& path, const Scope& scope) cons
     return sql + select("object AS a, subject AS b", backward);
 }
 
-/// Each node with itself: those of the graph, and constants at the path's ends even if it lacks
-/// them.
+/// Returns the zero-length paths, which pair each node with itself. Constants at the path's ends
+/// count even if they are not in the graph.
 std::string Translator::zero_length(const Scope& scope, const std::string& start,
                                     const std::vector<std::string>& ends) const {
     if (!start.empty()) return "SELECT n AS a, n AS b FROM (" + start + ")";
@@ -250,7 +251,7 @@ std::string Translator::zero_length(const Scope& scope, const std::string& start
     return nodes;
 }
 
-/// `path?`, `path*` and `path+` are sets of pairs, however many ways lead from one node to another.
+/// `path?`, `path*` and `path+` return each pair of nodes once, however many paths connect them.
 std::string Translator::closure(const Path& path, const Scope& scope, const std::string& start,
                                 const std::vector<std::string>& ends) {
     const bool has_graph = scope.graph.is_variable();

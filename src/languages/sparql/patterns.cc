@@ -1,5 +1,4 @@
 // Groups, triples and paths (SPARQL §19.8, rules 53 to 105).
-#include <algorithm>
 #include <span>
 #include <utility>
 
@@ -10,9 +9,9 @@
 namespace dlog::sparql {
 
 Result<void> Parser::count_pattern() {
-    // Data may be long, patterns and templates may not.
+    // The limit applies to patterns and templates, but not to INSERT DATA and DELETE DATA.
     if (!has_variables_) return {};
-    return count(patterns_, kPatternsMost, "triples and groups in its patterns");
+    return count(patterns_, kPatternsMax, "triples and groups in its patterns");
 }
 
 // ---- Groups
@@ -55,7 +54,7 @@ Result<void> Parser::read_parts(Group& group) {
             continue;
         }
         --basic_pattern_;
-        if (!begins_triples()) return fail("expected triples, a part of a pattern, or }");
+        if (!begins_triples()) return fail("expected triples, a graph pattern, or }");
         if (group.parts.empty() || !std::holds_alternative<Triples>(group.parts.back()))
             group.parts.emplace_back(Triples());
         auto& triples = std::get<Triples>(group.parts.back()).triples;
@@ -102,7 +101,7 @@ Result<bool> Parser::read_part(Group& group) {
         group.parts.emplace_back(std::move(values));
         return true;
     }
-    if (is_word("SERVICE")) return fail("other services are not asked from here");
+    if (is_word("SERVICE")) return fail("SERVICE (federated query) is not supported");
     return false;
 }
 
@@ -138,7 +137,7 @@ Result<void> Parser::read_bind(Group& group) {
     if (token_.kind != TokenKind::kVariable) return fail("expected a variable");
     bind.variable = variable(token_.text);
     if (!group.visible.insert(bind.variable).second)
-        return fail("this variable has a value already");
+        return fail("the variable after AS is already bound in this group");
     advance();
     group.parts.emplace_back(std::move(bind));
     return expect_sign(")");
@@ -205,7 +204,7 @@ bool Parser::begins_triples() const {
 Result<void> Parser::read_same_subject(std::vector<Triple>& to) {
     const std::size_t before = to.size();
     DLOG_TRY_ASSIGN(const Node subject, read_graph_node(to));
-    // [ :p 1 ] is a statement by itself.
+    // A blank node property list such as [ :p 1 ] is a complete statement.
     if (to.size() > before && !begins_verb()) return {};
     return read_properties(subject, to);
 }
@@ -289,7 +288,7 @@ Result<Node> Parser::read_node() {
 
 Result<Node> Parser::read_variable_or_iri() {
     if (token_.kind == TokenKind::kVariable) {
-        if (!has_variables_) return fail("data has no variables");
+        if (!has_variables_) return fail("variables are not allowed in INSERT DATA or DELETE DATA");
         const Node node{.variable = variable(token_.text)};
         advance();
         return node;
@@ -298,13 +297,13 @@ Result<Node> Parser::read_variable_or_iri() {
     return Node{.term = std::move(term)};
 }
 
-/// An empty label is another node each time.
+/// An empty label creates a new blank node on each call.
 Result<Node> Parser::make_blank(const std::string& label) {
-    if (blank_ == Blank::kForbidden) return fail("a blank node cannot say what is to be deleted");
+    if (blank_ == Blank::kForbidden) return fail("blank nodes are not allowed in DELETE");
     if (label.empty()) {
         const int number = new_variable();
         if (blank_ == Blank::kVariable) return Node{.variable = number};
-        // No label that people write begins with a dash.
+        // A user-written label cannot begin with a dash, so this cannot collide.
         return Node{.term = "_:-" + std::to_string(number)};
     }
     const bool is_template = blank_ == Blank::kNew;
@@ -312,7 +311,8 @@ Result<Node> Parser::make_blank(const std::string& label) {
     const auto [known, is_new] = blank_patterns_.try_emplace(label, basic_pattern_, 0);
     if (is_new) known->second.second = new_variable();
     if (known->second.first != basic_pattern_)
-        return fail("a blank node's label belongs to one pattern, or to one INSERT DATA");
+        return fail(
+            "a blank node label cannot be shared between patterns or INSERT DATA operations");
     if (is_template) return Node{.term = "_:" + label};
     return Node{.variable = known->second.second};
 }

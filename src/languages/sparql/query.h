@@ -1,4 +1,4 @@
-/// The tree of a SPARQL 1.1 query or update.
+/// The AST of a SPARQL 1.1 query or update.
 #pragma once
 
 #include <cstddef>
@@ -12,11 +12,11 @@
 
 namespace dlog::sparql {
 
-/// Variables are numbers; `Query::variables` has their names. Blank nodes of patterns are variables
-/// without a name.
+/// Variables are indexes into `Query::variables`, which holds their names. Blank nodes in patterns
+/// are anonymous variables.
 inline constexpr int kNoVariable = -1;
 
-/// A place in a pattern: a variable, or a term as N-Triples writes it.
+/// One position of a triple pattern: a variable, or an RDF term in N-Triples syntax.
 struct Node {
     int variable = kNoVariable;
     std::string term = {};
@@ -37,7 +37,7 @@ struct Path {
         kNoneOf,        ///< `!(iri|^iri)`: the parts are kIri, or kInverse of it
     };
     Kind kind = Kind::kIri;
-    std::string iri = {};  ///< a term, of kIri
+    std::string iri = {};  ///< the IRI term, for kIri
     std::vector<Path> parts = {};
 };
 
@@ -45,11 +45,11 @@ struct Triple {
     Node subject;
     Node predicate;
     Node object;
-    /// If set, it stands in place of the predicate.
+    /// If set, this property path replaces the predicate.
     std::optional<Path> path = {};
 };
 
-/// A triple of a template, with the graph that it goes to. The default graph's term is empty.
+/// A template triple and its target graph. The default graph's term is empty.
 struct Quad {
     Triple triple;
     Node graph;
@@ -75,10 +75,10 @@ enum class Operator : std::uint8_t {
     kMultiply,
     kDivide,
     kNegate,
-    kIn,  ///< the first argument among the others
+    kIn,  ///< the first argument is among the others
     kNotIn,
     kCall,
-    kCast,  ///< a function that an IRI names
+    kCast,  ///< a function named by an IRI
     kExists,
     kNotExists,
     kAggregate,
@@ -149,10 +149,10 @@ struct Expression {
     bool is_distinct = false;
     /// Empty for COUNT(*).
     std::vector<Expression> arguments = {};
-    std::shared_ptr<const Group> group = {};  ///< of kExists and kNotExists
+    std::shared_ptr<const Group> group = {};  ///< for kExists and kNotExists
 };
 
-// ---- The parts of a group, in their order
+// ---- The elements of a group graph pattern
 
 struct Triples {
     std::vector<Triple> triples;
@@ -179,7 +179,7 @@ struct Bind {
 };
 struct Values {
     std::vector<int> variables;
-    /// Terms; nothing for UNDEF.
+    /// Each cell is a term, or nullopt for UNDEF.
     std::vector<std::vector<std::optional<std::string>>> rows;
 };
 struct Subselect {
@@ -190,9 +190,9 @@ using Part =
 
 struct Group {
     std::vector<Part> parts;
-    /// They hold for the whole group, wherever they stand in it.
+    /// Filters apply to the whole group, regardless of their position in it.
     std::vector<Expression> filters;
-    /// Variables that a solution may have (§18.2.1).
+    /// The in-scope variables (§18.2.1).
     std::set<int> visible;
 };
 
@@ -211,7 +211,7 @@ struct OrderKey {
 };
 
 struct Select {
-    /// `SELECT *` has all visible variables here.
+    /// `SELECT *` is expanded to all in-scope variables.
     std::vector<Projection> projections;
     bool is_distinct = false;
     std::shared_ptr<const Group> where;
@@ -221,11 +221,11 @@ struct Select {
     std::optional<std::uint64_t> limit;
     std::uint64_t offset = 0;
     std::optional<Values> values;
-    /// There are keys, or aggregates somewhere.
+    /// The query has GROUP BY or an aggregate.
     bool is_grouped = false;
 };
 
-/// FROM and FROM NAMED, or USING, as terms.
+/// The graph IRIs of FROM and FROM NAMED, or of USING, as terms.
 struct Dataset {
     std::vector<std::string> default_graphs;
     std::vector<std::string> named_graphs;
@@ -241,7 +241,7 @@ struct Query {
     /// The nodes that DESCRIBE names.
     std::vector<Node> described;
     Dataset dataset;
-    /// Their names; empty for blank nodes.
+    /// Variable names by index. The name is empty for blank nodes.
     std::vector<std::string> variables;
 };
 
@@ -249,10 +249,10 @@ struct Query {
 struct Operation {
     enum class Kind : std::uint8_t {
         kData,    ///< quads without variables, to be added or removed
-        kModify,  ///< templates for the solutions of a group
+        kModify,  ///< templates instantiated for each solution
         kClear,   ///< also DROP
         kCopy,    ///< also ADD and MOVE
-        kLoad,    ///< fails: a node fetches nothing from elsewhere
+        kLoad,    ///< always fails: the server does not fetch URLs
         kNothing  ///< CREATE, and LOAD SILENT
     };
     enum class Target : std::uint8_t { kGraph, kDefault, kNamed, kAll };
@@ -265,12 +265,12 @@ struct Operation {
     /// The graph that WITH names, as a term.
     std::string default_graph;
     Target target = Target::kGraph;
-    /// Terms; the default graph's is empty. kClear empties `to`.
+    /// The source and target graphs as terms, empty for the default graph. kClear empties `to`.
     std::string from;
     std::string to;
     bool clears_target = false;  ///< COPY and MOVE
     bool clears_source = false;  ///< MOVE
-    std::size_t at = 0;          ///< of kLoad
+    std::size_t at = 0;          ///< source position, for kLoad
 };
 
 struct Update {

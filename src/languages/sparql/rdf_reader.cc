@@ -20,7 +20,7 @@ Result<std::size_t> RdfReader::read(std::string_view text, bool is_last, std::ve
         start(text, end_);
         const bool is_end = token_.kind == TokenKind::kEnd && !broken_;
         const auto statement = is_end ? Result<void>() : read_statement();
-        // A statement at the end of the text may go on in the next piece.
+        // A statement at the end of this chunk may continue in the next.
         const bool may_go_on = !is_last && (!statement || is_end || end_ == text.size());
         if (may_go_on) {
             facts.resize(count);
@@ -31,7 +31,7 @@ Result<std::size_t> RdfReader::read(std::string_view text, bool is_last, std::ve
         }
         if (!statement) return std::unexpected(statement.error());
         if (!is_end) continue;
-        if (is_in_graph_) return fail("the graph has no } at its end");
+        if (is_in_graph_) return fail("the graph has no closing }");
         return text.size();
     }
 }
@@ -44,7 +44,7 @@ Result<void> RdfReader::read_statement() {
         return {};
     }
     const auto begin_graph = [&]() -> Result<void> {
-        if (is_in_graph_) return fail("a graph holds no other graph");
+        if (is_in_graph_) return fail("graphs cannot be nested");
         is_in_graph_ = true;
         end_ = token_.end;
         return {};
@@ -78,7 +78,7 @@ Result<void> RdfReader::read_directive(bool is_prefix, bool has_dot) {
     end_ = token_.end;
     if (has_dot) {
         advance();
-        if (!token_.is_sign(".")) return fail("expected . behind @prefix or @base");
+        if (!token_.is_sign(".")) return fail("expected . after @prefix or @base");
         end_ = token_.end;
     }
     (is_prefix ? prefixes_[name] : base_) = std::move(iri);
@@ -140,22 +140,6 @@ void RdfReader::add(std::string subject, std::string predicate, std::string obje
     facts_->push_back({std::move(subject), std::move(predicate), std::move(object), graph_});
 }
 
-Result<std::string> RdfReader::read_iri() {
-    std::string iri;
-    if (token_.kind == TokenKind::kIri) {
-        iri = resolve_iri(base_, token_.text);
-    } else if (token_.kind == TokenKind::kName) {
-        const std::size_t colon = token_.text.find(':');
-        const auto prefix = prefixes_.find(std::string_view(token_.text).substr(0, colon));
-        if (prefix == prefixes_.end()) return fail("nothing says what this prefix stands for");
-        iri = prefix->second + token_.text.substr(colon + 1);
-    } else {
-        return fail("expected an IRI, <http://...> or prefix:name");
-    }
-    advance();
-    return iri_term(iri);
-}
-
 Result<std::string> RdfReader::read_node(bool is_object) {
     if (token_.kind == TokenKind::kBlank) {
         std::string term = "_:" + blank_prefix_ + token_.text;
@@ -163,8 +147,9 @@ Result<std::string> RdfReader::read_node(bool is_object) {
         return term;
     }
     if (token_.is_sign("[") || token_.is_sign("(")) {
-        if (depth_ == kDepthMost)
-            return fail("brackets are nested at most " + std::to_string(kDepthMost) + " deep");
+        if (depth_ == kDepthMax)
+            return fail("brackets can be nested at most " + std::to_string(kDepthMax) +
+                        " levels deep");
         ++depth_;
         auto node = token_.is_sign("[") ? read_blank_properties() : read_collection();
         --depth_;

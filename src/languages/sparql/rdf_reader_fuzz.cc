@@ -1,4 +1,4 @@
-// RDF files in any bytes: however they are cut into pieces, they give the same facts.
+// Parses arbitrary bytes as RDF. The triples must not depend on how the input is split into chunks.
 #include <cstddef>
 #include <cstdint>
 #include <cstdlib>

@@ -55,9 +55,9 @@ TEST_CASE("graphs are named as TriG and as N-Quads do") {
 
 TEST_CASE("an error names its place") {
     CHECK(read("<a:s> <a:p> <a:o> <a:g> <a:h> .") == "24: expected . at the end of a statement");
-    CHECK(read("<a:s> <a:p> x:o .") == "12: nothing says what this prefix stands for");
+    CHECK(read("<a:s> <a:p> x:o .") == "12: undeclared prefix; add PREFIX x: <http://...>");
     CHECK(read("<a:s> { <a:s> <a:p> <a:o>") == "25: expected . at the end of a statement");
-    CHECK(read("<a:s> <a:p> " + std::string(1000, '(')).ends_with("nested at most 64 deep"));
+    CHECK(read("<a:s> <a:p> " + std::string(1000, '(')).ends_with("nested at most 64 levels deep"));
 }
 
 TEST_CASE("a file is the same however it comes in pieces") {

@@ -42,7 +42,7 @@ std::string Rows::columns() const {
 }
 
 std::string Rows::with(std::string_view select) const {
-    // Only `numbered` reads the rows that are defined here.
+    // This CTE is needed only if `numbered` was called.
     DLOG_ASSERT(!numbered_.columns.empty());
     const std::string number = std::to_string(number_);
     std::string sql = "WITH rows" + number + " AS MATERIALIZED (SELECT *, row_number() OVER () AS ";

@@ -1,4 +1,4 @@
-/// SQL for solutions, which all parts of the translator take and return.
+/// The SQL representation of a solution sequence, which all translator functions take and return.
 #pragma once
 
 #include <string>
@@ -9,9 +9,9 @@
 
 namespace dlog::sparql {
 
-/// 'text' for SQL.
+/// Quotes a string as an SQL literal.
 [[nodiscard]] std::string quoted(std::string_view text);
-/// The column of a variable: `v7`.
+/// Returns a variable's column name, such as `v7`.
 [[nodiscard]] std::string column_name(int variable);
 
 struct Column {
@@ -20,11 +20,11 @@ struct Column {
     bool may_be_unbound = false;
 };
 
-/// Solutions as a SELECT with a column for each variable.
+/// A solution sequence, as a SELECT with one column per variable.
 struct Relation {
     std::string sql;
     std::vector<Column> columns;
-    /// It is one solution without variables, so joining it changes nothing.
+    /// The relation is the join identity: a single solution without bindings.
     bool is_unit = false;
 
     [[nodiscard]] const Column* find(int variable) const;
@@ -36,21 +36,23 @@ struct Relation {
 
 [[nodiscard]] Relation unit_relation();
 
-/// The rows that expressions are evaluated over; SQL calls them `l`.
+/// The input rows of an expression, aliased `l` in the SQL.
 class Rows {
   public:
-    /// `number` is a new variable.
+    /// `number` is an unused variable for the row number column.
     Rows(Relation relation, int number) : relation_(std::move(relation)), number_(number) {}
 
     [[nodiscard]] const Relation& relation() const { return relation_; }
     [[nodiscard]] int number() const { return number_; }
-    /// The rows with a number each, for a group that begins with them. SQL computes them once.
+    /// Returns the rows with a row number column, as the input of a nested group. They are
+    /// materialized once.
     [[nodiscard]] const Relation& numbered();
-    /// `l.v0, l.v1`.
+    /// Returns the column list, such as `l.v0, l.v1`.
     [[nodiscard]] std::string columns() const;
-    /// "SELECT list FROM the rows rest". Call it last: it depends on whether they are numbered.
+    /// Returns "SELECT list FROM <rows> rest". Call it last, since the SQL depends on whether
+    /// `numbered` was called.
     [[nodiscard]] std::string select(std::string_view list, std::string_view rest = {}) const;
-    /// A SELECT that reads `numbered`, with what it reads before it.
+    /// Prefixes a SELECT that reads `numbered` with the WITH clause that defines those rows.
     [[nodiscard]] std::string with(std::string_view select) const;
 
   private:
@@ -59,7 +61,8 @@ class Rows {
     Relation numbered_;
 };
 
-/// The condition under which solutions `l` and `r` go together: no variable has two values.
+/// Returns the SQL condition that solutions `l` and `r` are compatible: no variable is bound to
+/// different values.
 [[nodiscard]] std::string compatibility(const Relation& l, const Relation& r);
 
 }  // namespace dlog::sparql

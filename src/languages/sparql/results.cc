@@ -59,7 +59,7 @@ class JsonWriter final : public ResultWriter {
     bool has_rows_ = false;
 };
 
-/// Characters that XML 1.0 cannot have are left out.
+/// Escapes a string for XML, dropping characters that XML 1.0 does not allow.
 std::string xml_text(std::string_view text) {
     std::string escaped;
     for (const char c : text) {
@@ -192,7 +192,7 @@ std::unique_ptr<ResultWriter> make_result_writer(ResultFormat format) {
     }
 }
 
-std::string truth_text(ResultFormat format, bool answer) {
+std::string ask_result_text(ResultFormat format, bool answer) {
     const std::string text = answer ? "true" : "false";
     if (format == ResultFormat::kJson) return R"({"head":{},"boolean":)" + text + "}\n";
     if (format != ResultFormat::kXml) return text + "\n";

@@ -1,4 +1,5 @@
-/// Answers in the formats of the W3C: JSON, XML, CSV and TSV for solutions, N-Triples for triples.
+/// Serializes query results in the W3C formats: JSON, XML, CSV and TSV for solutions, and N-Triples
+/// for triples.
 #pragma once
 
 #include <memory>
@@ -12,10 +13,10 @@ namespace dlog::sparql {
 
 enum class ResultFormat : std::uint8_t { kJson, kXml, kCsv, kTsv, kNTriples };
 
-/// Writes one answer; each call returns what comes next.
+/// Serializes one query result incrementally. Each call returns the next chunk of output.
 class ResultWriter {
   public:
-    /// A term, or nothing for a variable without a value.
+    /// An RDF term, or nullopt for an unbound variable.
     using Term = std::optional<std::string_view>;
 
     virtual ~ResultWriter() = default;
@@ -26,7 +27,7 @@ class ResultWriter {
 
 [[nodiscard]] std::unique_ptr<ResultWriter> make_result_writer(ResultFormat format);
 
-/// The whole answer of an ASK.
-[[nodiscard]] std::string truth_text(ResultFormat format, bool answer);
+/// Returns the complete serialized result of an ASK query.
+[[nodiscard]] std::string ask_result_text(ResultFormat format, bool answer);
 
 }  // namespace dlog::sparql

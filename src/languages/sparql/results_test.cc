@@ -34,7 +34,7 @@ TEST_CASE("an answer is written in each format of the W3C") {
     CHECK(written(ResultFormat::kCsv) == "x,y\r\nhttp://e/?a&b,\"a, \"\"b\"\"\"\r\n,5\r\n");
     CHECK(written(ResultFormat::kTsv) ==
           "?x\t?y\n<http://e/?a&b>\t\"a, \\\"b\\\"\"@en\n\t\"5\"^^<http://e/t>\n");
-    CHECK(truth_text(ResultFormat::kJson, true) == "{\"head\":{},\"boolean\":true}\n");
+    CHECK(ask_result_text(ResultFormat::kJson, true) == "{\"head\":{},\"boolean\":true}\n");
 }
 
 }  // namespace

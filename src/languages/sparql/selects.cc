@@ -1,4 +1,4 @@
-// SELECT: groups, aggregates and what gives solutions their order (SPARQL §18.2.4, §18.2.5).
+// Translates SELECT: grouping, aggregates and solution modifiers (SPARQL §18.2.4, §18.2.5).
 #include <algorithm>
 #include <utility>
 
@@ -15,7 +15,7 @@ std::string integer_sql(const std::string& number) {
            quoted(xsd_term("", "integer").substr(1));  // "5"^^<...integer>
 }
 
-/// Columns of the rows `l` as SQL, with NULL for variables that they lack.
+/// A select list over the rows `l`, with NULL for variables that have no column.
 struct Selection {
     std::string list;
     std::string by;  ///< without those NULLs, for GROUP BY
@@ -73,7 +73,7 @@ Relation Translator::grouped(Relation all, const Select& select, const Aggregate
     std::vector<int> keys;
     for (const GroupKey& key : select.keys) {
         int variable = key.variable;
-        // `GROUP BY (?x)` needs no other name.
+        // `GROUP BY (?x)` reuses the variable ?x.
         if (variable == kNoVariable) variable = key.expression.variable;
         if (variable == kNoVariable) variable = new_variable();
         if (variable != key.expression.variable)
@@ -82,7 +82,7 @@ Relation Translator::grouped(Relation all, const Select& select, const Aggregate
     }
     std::string filter;
     if (scope.graph.is_variable()) {
-        // Without keys, a graph without solutions has one group too: an empty one.
+        // Without grouping keys, a named graph with no solutions still forms one empty group.
         if (keys.empty()) {
             const int mark = new_variable();
             all =
@@ -103,7 +103,7 @@ Relation Translator::grouped(Relation all, const Select& select, const Aggregate
         columns.push_back({variable, true});
     }
     std::string rest = by.empty() ? "" : " GROUP BY " + by;
-    // Keys that no solution has make one group, if there is any solution.
+    // Keys that are never bound form a single group, but only if there is a solution.
     if (by.empty() && !keys.empty()) rest = " HAVING count(*) > 0";
     return {.sql = rows.select(list.empty() ? "1 AS one" : list, rest),
             .columns = std::move(columns)};
@@ -138,7 +138,7 @@ std::string Translator::aggregate(const Expression& expression, Rows& rows, cons
         default:
             break;
     }
-    // An error in one value is an error of the whole.
+    // An error in any value makes the whole aggregate an error.
     const std::string function = expression.aggregate == Aggregate::kMin ? "arg_min(" : "arg_max(";
     return "CASE WHEN count(*)" + filter + " = count(" + argument + ")" + filter + " THEN " +
            function + argument + ", sparql_order(" + argument + "))" + filter + " END";
@@ -158,7 +158,7 @@ Relation Translator::arrange(Relation all, const Select& select, const std::vect
     std::string rest = is_grouped ? " GROUP BY " + by : "";
     for (const OrderKey& key : order) {
         std::string sql = "sparql_order(" + value(key.expression, rows, scope) + ")";
-        // If solutions are equal, the first one counts.
+        // Duplicate solutions take the position of their first occurrence.
         if (is_grouped) sql = (key.is_descending ? "max(" : "min(") + sql + ")";
         rest += &key == order.data() ? " ORDER BY " : ", ";
         rest += sql + (key.is_descending ? " DESC NULLS LAST" : " ASC NULLS FIRST");

@@ -13,14 +13,14 @@ struct Signature {
     Function function = Function::kStr;
     int least = 1;
     int most = 1;
-    /// Replaces `most` in texts that `expression_text` has written: there IRI() also takes the
-    /// base, and BNODE() the solution.
+    /// The maximum argument count in `expression_text` output, where IRI() also takes the base IRI
+    /// and BNODE() the solution id.
     int most_inside = most;
 };
 
 inline constexpr int kAnyNumber = 10'000;
 
-/// SPARQL §17.4. Names that are not the first of their function are other spellings.
+/// SPARQL §17.4. If a function has several entries, the later ones are aliases.
 inline constexpr std::array kSignatures = {
     Signature{"STR", Function::kStr},
     Signature{"LANG", Function::kLang},
@@ -76,7 +76,7 @@ inline constexpr std::array kSignatures = {
     Signature{"REPLACE", Function::kReplace, 3, 4},
 };
 
-/// The operators between two expressions, as they are written.
+/// A binary operator and its token.
 struct Infix {
     std::string_view sign;
     Operator op = Operator::kOr;

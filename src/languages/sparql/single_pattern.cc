@@ -8,7 +8,7 @@ namespace dlog::sparql {
 
 namespace {
 
-/// Null if the SELECT has anything but one triple.
+/// Returns null unless the SELECT consists of a single triple pattern.
 const Triple* only_triple(const Select& select) {
     const Group& group = *select.where;
     if (select.is_distinct || select.is_grouped || !select.having.empty() ||

@@ -1,4 +1,4 @@
-/// Queries that do no more than pick facts by one triple pattern, so that they need no SQL.
+/// Detects queries that consist of a single triple pattern and can run without SQL.
 #pragma once
 
 #include <optional>
@@ -9,7 +9,7 @@
 
 namespace dlog::sparql {
 
-/// The columns are those of a table of facts, as in `translator.h`.
+/// Column names refer to a table of RDF triples, as described in `translator.h`.
 struct SinglePattern {
     struct Condition {
         std::string column;
@@ -23,7 +23,7 @@ struct SinglePattern {
     std::vector<Output> outputs;
 };
 
-/// Returns nothing unless the query has one solution for each fact that meets the conditions.
+/// Returns nullopt unless the query has exactly one solution per triple that meets the conditions.
 [[nodiscard]] std::optional<SinglePattern> single_pattern(const Query& query);
 
 }  // namespace dlog::sparql

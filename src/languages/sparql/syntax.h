@@ -1,5 +1,5 @@
-/// The parser's inside, over several files: one function for each rule of the grammar (SPARQL
-/// §19.8).
+/// Declares the Parser class, which spans several files and has one function per grammar rule
+/// (SPARQL §19.8).
 #pragma once
 
 #include <map>
@@ -15,28 +15,29 @@
 
 namespace dlog::sparql {
 
-/// Descends by recursion, so `depth_` is bounded.
+/// A recursive descent parser, so `depth_` is limited.
 class Parser final : TokenReader {
   public:
     Parser(std::string_view text, std::string_view base)
-        : TokenReader(text), text_(text), base_(base) {}
+        : TokenReader(text, std::string(base)), text_(text) {}
 
     Result<Request> read_request();
     Result<Expression> read_inner_expression();
 
   private:
-    /// `expression_text` puts each operator between brackets.
-    static constexpr int kInnerDepthMost = 3 * kDepthMost;
-    /// Sums and products within each other. `1 + 2 + 3` is such a chain, since its left side is the
-    /// sum `1 + 2`.
-    static constexpr int kChainMost = kDepthMost;
+    /// Serialized expressions need a higher limit, since `expression_text` parenthesizes each
+    /// operator.
+    static constexpr int kInnerDepthMax = 3 * kDepthMax;
+    /// Maximum depth of a chain of arithmetic operators. `1 + 2 + 3` is nested, since its left
+    /// operand is `1 + 2`.
+    static constexpr int kChainMax = kDepthMax;
 
     using GroupPtr = std::shared_ptr<const Group>;
-    /// Blank nodes are read in one of these ways, by the place of their triples.
+    /// How blank nodes are interpreted, which depends on the enclosing clause.
     enum class Blank : std::uint8_t {
         kVariable,   ///< in a pattern
         kNew,        ///< in a template
-        kForbidden,  ///< in what is to be deleted
+        kForbidden,  ///< in DELETE
     };
 
     // ---- Tokens
@@ -52,8 +53,9 @@ class Parser final : TokenReader {
     /// Calls `read` one level deeper.
     template <class Read>
     auto descend(const Read& read) -> decltype(read()) {
-        if (depth_ == (is_inner_ ? kInnerDepthMost : kDepthMost))
-            return fail("a query is nested at most " + std::to_string(kDepthMost) + " deep");
+        if (depth_ == (is_inner_ ? kInnerDepthMax : kDepthMax))
+            return fail("a query can be nested at most " + std::to_string(kDepthMax) +
+                        " levels deep");
         ++depth_;
         auto result = read();
         --depth_;
@@ -81,11 +83,11 @@ class Parser final : TokenReader {
 
     // ---- patterns.cc
 
-    /// Counts a triple, a group or a step of a path.
+    /// Counts a triple, a group or a path step against `kPatternsMax`.
     Result<void> count_pattern();
     Result<GroupPtr> read_group();
     Result<void> read_parts(Group& group);
-    /// False if no part that begins with a word is here.
+    /// Parses a group element other than triples or FILTER. Returns false if none starts here.
     Result<bool> read_part(Group& group);
     Result<void> read_bind(Group& group);
     Result<void> read_unions(Group& group);
@@ -119,7 +121,7 @@ class Parser final : TokenReader {
     Result<Expression> read_unary();
     Result<Expression> read_primary();
     Result<Expression> read_bracketed();
-    /// Reads what may follow FILTER.
+    /// Parses a Constraint, the argument of FILTER.
     Result<Expression> read_constraint();
     Result<Expression> read_call();
     Result<Expression> read_exists(bool is_negated);
@@ -133,7 +135,7 @@ class Parser final : TokenReader {
     Result<Operation> read_operation();
     Result<Operation> read_data(bool is_insert);
     Result<Operation> read_delete_where();
-    /// Reads on behind INSERT or DELETE, or from WITH on.
+    /// Parses a modify operation, starting at WITH or just after INSERT or DELETE.
     Result<Operation> read_modify(bool is_insert);
     Result<Operation> read_clear();
     Result<Operation> read_copy(bool clears_target, bool clears_source);
@@ -143,13 +145,10 @@ class Parser final : TokenReader {
 
     // ---- Names
 
-    Result<std::string> read_iri() override;
     int variable(const std::string& name);
     int new_variable();
 
     std::string_view text_;
-    std::string base_;
-    std::map<std::string, std::string, std::less<>> prefixes_;
     int depth_ = 0;
     int patterns_ = 0;
     int expressions_ = 0;
@@ -162,14 +161,14 @@ class Parser final : TokenReader {
     bool has_paths_ = true;
     bool has_variables_ = true;
     bool has_aggregates_ = false;
-    /// `expression_text` has written the text.
+    /// The input was serialized by `expression_text`.
     bool is_inner_ = false;
-    /// A label belongs to one basic graph pattern (§5.1.1), or to one INSERT DATA.
+    /// A blank node label is scoped to one basic graph pattern (§5.1.1) or one INSERT DATA.
     int basic_pattern_ = 0;
     std::map<std::string, std::pair<int, int>, std::less<>> blank_patterns_;
 };
 
-/// Calls `use` with the expression and all within it, but for the arguments of aggregates.
+/// Calls `use` with the expression and all its subexpressions, except the arguments of aggregates.
 template <class Use>
 void for_each_expression(const Expression& expression, const Use& use) {
     use(expression);

@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::string_view kXsdString = "http://www.w3.org/2001/XMLSchema#string";
 
-/// The parts of an IRI. One after the other, they are the IRI again.
+/// The components of an IRI. Concatenating them gives the original IRI.
 struct IriParts {
     std::string_view scheme = {};     ///< with its colon
     std::string_view authority = {};  ///< with `//`
@@ -90,7 +90,7 @@ std::optional<TermView> view_term(std::string_view text) {
         if (text[1] != ':' || text.size() == 2) return std::nullopt;
         return TermView{.kind = TermKind::kBlank, .text = text.substr(2)};
     }
-    // Neither a language nor a type has a quote.
+    // A language tag or datatype cannot contain a quote, so the last quote closes the literal.
     const std::size_t end = text.rfind('"');
     if (text.front() != '"' || end == 0) return std::nullopt;
     TermView view{.kind = TermKind::kLiteral, .text = text.substr(1, end - 1)};
@@ -193,9 +193,9 @@ std::string resolve_iri(std::string_view base, std::string_view reference) {
     std::string path(own.path);
     if (!path.starts_with('/')) {
         const std::size_t slash = from.path.rfind('/');
-        const std::string_view folder =
+        const std::string_view dir =
             slash == std::string_view::npos ? "" : from.path.substr(0, slash + 1);
-        path.insert(0, folder.empty() && !from.authority.empty() ? "/" : folder);
+        path.insert(0, dir.empty() && !from.authority.empty() ? "/" : dir);
     }
     return joined(from.scheme, from.authority, without_dots(path), own.query, own.fragment);
 }

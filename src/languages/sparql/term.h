@@ -1,5 +1,5 @@
-/// RDF terms as N-Triples writes them, which is also how facts are stored: `<iri>`, `_:label`,
-/// `"text"`, `"text"@en`, `"5"^^<http://www.w3.org/2001/XMLSchema#integer>`.
+/// RDF terms in N-Triples syntax, which is also their storage format: `<iri>`, `_:label`, `"text"`,
+/// `"text"@en`, `"5"^^<http://www.w3.org/2001/XMLSchema#integer>`.
 #pragma once
 
 #include <cstdint>
@@ -14,37 +14,37 @@ inline constexpr std::string_view kRdf = "http://www.w3.org/1999/02/22-rdf-synta
 
 enum class TermKind : std::uint8_t { kIri, kBlank, kLiteral };
 
-/// A term taken apart. The views point into its text.
+/// The components of a term. The string views point into the term's text.
 struct TermView {
     TermKind kind = TermKind::kIri;
-    /// The IRI, the blank node's label, or the literal's text with its escapes.
+    /// The IRI, the blank node label, or the literal's lexical form, still escaped.
     std::string_view text;
-    /// The IRI of a literal's type. Empty for a plain text (xsd:string) and one in a language.
+    /// A literal's datatype IRI. Empty for xsd:string and for language-tagged strings.
     std::string_view datatype = {};
     std::string_view language = {};
 };
 
-/// Returns nothing if the text is no term.
+/// Returns nullopt if the text is not a valid term.
 [[nodiscard]] std::optional<TermView> view_term(std::string_view text);
 
-/// Resolves the escapes of a literal's text.
+/// Decodes the escape sequences in a literal's lexical form.
 [[nodiscard]] std::string unescaped(std::string_view text);
-/// Appends a text as N-Triples has it between quotes: only quotes, backslashes and ends of lines
-/// are escaped, so that each term has one spelling.
+/// Appends a string in N-Triples escaping. Only quotes, backslashes and line breaks are escaped, so
+/// that each term has one canonical form.
 void append_escaped(std::string& to, std::string_view text);
 
 [[nodiscard]] std::string iri_term(std::string_view iri);
 [[nodiscard]] std::string text_term(std::string_view text);
-/// `language` becomes lower case: RDF 1.1 §3.3 lets tags differ in case only.
+/// Lowercases `language`, since language tags are case-insensitive (RDF 1.1 §3.3).
 [[nodiscard]] std::string language_term(std::string_view text, std::string_view language);
-/// xsd:string is left out.
+/// Omits the datatype if it is xsd:string.
 [[nodiscard]] std::string typed_term(std::string_view text, std::string_view datatype);
-/// With a type of XML Schema, such as "integer".
+/// Returns a literal with the XML Schema datatype `name`, such as "integer".
 [[nodiscard]] std::string xsd_term(std::string_view text, std::string_view name);
 
-/// Whether the text may stand between `<` and `>`.
+/// Whether all characters are allowed between `<` and `>`.
 [[nodiscard]] bool is_iri_text(std::string_view text);
-/// RFC 3986 §5.2. Without a base the reference stays as it is.
+/// Resolves a relative IRI (RFC 3986 §5.2). With an empty base, returns the reference unchanged.
 [[nodiscard]] std::string resolve_iri(std::string_view base, std::string_view reference);
 
 }  // namespace dlog::sparql

@@ -4,7 +4,6 @@
 
 #include "base/ascii.h"
 #include "base/result.h"
-#include "sparql/characters.h"
 #include "sparql/term.h"
 
 namespace dlog::sparql {
@@ -66,6 +65,24 @@ Result<std::string> TokenReader::read_literal() {
     if (!take_sign("^^")) return text_term(text);
     DLOG_TRY_ASSIGN(const std::string datatype, read_iri());
     return typed_term(text, std::string_view(datatype).substr(1, datatype.size() - 2));
+}
+
+Result<std::string> TokenReader::read_iri() {
+    std::string iri;
+    if (token_.kind == TokenKind::kIri) {
+        iri = resolve_iri(base_, token_.text);
+    } else if (token_.kind == TokenKind::kName) {
+        const std::size_t colon = token_.text.find(':');
+        const auto prefix = prefixes_.find(std::string_view(token_.text).substr(0, colon));
+        if (prefix == prefixes_.end())
+            return fail("undeclared prefix; add PREFIX " + token_.text.substr(0, colon + 1) +
+                        " <http://...>");
+        iri = prefix->second + token_.text.substr(colon + 1);
+    } else {
+        return fail("expected an IRI, <http://...> or prefix:name");
+    }
+    advance();
+    return iri_term(iri);
 }
 
 }  // namespace dlog::sparql

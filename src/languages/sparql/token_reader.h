@@ -1,43 +1,42 @@
-/// Goes through a text token by token, and reads the literals that SPARQL and Turtle share.
+/// A token cursor that also parses the literals and IRIs common to SPARQL and Turtle.
 #pragma once
 
 #include <cstddef>
 #include <expected>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "sparql/error.h"
 #include "sparql/lexer.h"
 
 namespace dlog::sparql {
 
-/// The base class of both readers. A token that cannot be read counts as the end of
-/// the text, until `fail` tells why.
+/// The base class of the SPARQL and RDF parsers. A lexer error appears as the end of the input, and
+/// `fail` then reports that error.
 class TokenReader {
   protected:
-    explicit TokenReader(std::string_view text = {}) : lexer_(text) {}
-    TokenReader(const TokenReader&) = default;
-    TokenReader(TokenReader&&) = default;
-    TokenReader& operator=(const TokenReader&) = default;
-    TokenReader& operator=(TokenReader&&) = default;
-    ~TokenReader() = default;
+    TokenReader(std::string_view text, std::string base) : base_(std::move(base)), lexer_(text) {}
 
-    /// Goes to the first token of `text` from the byte `at` on, and forgets what was wrong before.
+    /// Restarts at the first token from byte `at` of `text`, and clears any lexer error.
     void start(std::string_view text, std::size_t at);
     void advance();
     bool take_sign(std::string_view sign);
     [[nodiscard]] std::unexpected<Error> fail(std::string message) const;
 
-    /// Reads a literal and returns its term. The current token must begin a text or a number, which
-    /// may have a sign, or be the word true or false.
+    /// Reads a literal and returns its term. The current token must start a string or an optionally
+    /// signed number, or be the keyword true or false.
     Result<std::string> read_literal();
     /// Reads an IRI and returns its term, `<http://...>`.
-    virtual Result<std::string> read_iri() = 0;
+    Result<std::string> read_iri();
 
-    /// The one that is read next.
+    /// The current token, not yet consumed.
     Token token_;
     std::optional<Error> broken_;
+    std::string base_;
+    std::map<std::string, std::string, std::less<>> prefixes_;
 
   private:
     Lexer lexer_;

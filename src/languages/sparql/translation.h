@@ -1,5 +1,6 @@
-/// The translator's inside, over several files: a function for each part of a pattern gives a
-/// `Relation`. The rules that are easy to get wrong are named where they hold.
+/// Declares the Translator class, which spans several files. Each kind of graph pattern has a
+/// function that returns a `Relation`. Subtle rules of the specification are cited where they
+/// apply.
 #pragma once
 
 #include <functional>
@@ -16,36 +17,37 @@ namespace dlog::sparql {
 
 class Translator {
   public:
-    /// `variables` are the names of the request's.
+    /// `variables` holds the request's variable names.
     Translator(const std::vector<std::string>& variables, const Source& source, Dataset dataset)
         : names_(variables),
           source_(source),
           dataset_(std::move(dataset)),
           next_variable_(static_cast<int>(variables.size())) {}
 
-    /// Where a group is evaluated.
+    /// The context in which a group is evaluated.
     struct Scope {
-        /// The default graph if it is empty, one graph, or a variable for each of the named ones.
-        /// Every solution has that variable's value then.
+        /// The active graph: empty for the default graph, an IRI, or a variable that ranges over
+        /// the named graphs. Every solution binds that variable.
         Node graph = {};
-        /// The solutions that the group begins with. Null stands for one without variables.
+        /// The group's input solutions. Null means a single solution without bindings.
         const Relation* start = nullptr;
     };
 
-    /// The solutions of a SELECT, in its order.
+    /// Returns the solutions of a SELECT, in result order.
     Relation select(const Select& select, const Scope& scope);
     Relation group(const Group& group, const Scope& scope, bool has_filters = true);
 
-    /// "SELECT subject, predicate, object FROM ... WHERE condition" for the scope's graph; with the
-    /// column `graph` if that is a variable.
+    /// Returns "SELECT subject, predicate, object FROM ... WHERE condition" for the active graph.
+    /// Also selects `graph` if the active graph is a variable.
     [[nodiscard]] std::string triples_where(const Scope& scope, const std::string& condition) const;
 
     [[nodiscard]] int new_variable() { return next_variable_++; }
-    /// The patterns are so nested that their SQL would have no end.
-    [[nodiscard]] bool is_too_large() const { return groups_ > kGroupsMost; }
+    /// Whether nesting has expanded the query beyond `kGroupsMax` groups, so that translation
+    /// stopped.
+    [[nodiscard]] bool is_too_large() const { return groups_ > kGroupsMax; }
 
   private:
-    static constexpr int kGroupsMost = 2000;
+    static constexpr int kGroupsMax = 2000;
 
     // ---- groups.cc
 
@@ -65,7 +67,7 @@ class Translator {
     Relation extend(Relation from, int variable, const Expression& expression, const Scope& scope);
     [[nodiscard]] std::string dataset_condition(const Scope& scope) const;
     Relation graph_names(int variable) const;
-    /// Whether an outer row may see the variable.
+    /// Whether the variable is visible outside its group.
     [[nodiscard]] bool is_shown(int variable, const Scope& scope) const;
 
     // ---- paths.cc
@@ -74,8 +76,8 @@ class Translator {
     Relation basic_pattern(const std::vector<Triple>& triples, const Scope& scope) const;
     Relation add_path(Relation all, const Triple& triple, const Scope& scope,
                       std::set<int>& graph_nodes);
-    /// Pairs of nodes as columns a and b, and g if the graph is a variable. `start` is SQL for the
-    /// nodes (n) that a closure begins at; empty: all.
+    /// Returns SQL for the path's node pairs as columns a and b, plus g if the graph is a variable.
+    /// `start` is SQL for a closure's start nodes (column n), or empty for all nodes.
     std::string pairs(const Path& path, const Scope& scope, const std::string& start,
                       const std::vector<std::string>& ends);
     std::string pairs_of_none(const Path& path, const Scope& scope) const;
@@ -86,10 +88,10 @@ class Translator {
 
     // ---- conditions.cc
 
-    /// SQL for the expression's term, or NULL for an error.
+    /// Returns SQL that computes the expression's term, or NULL for an error.
     std::string value(const Expression& expression, Rows& rows, const Scope& scope);
-    /// SQL for a BOOLEAN, or NULL for an error. If `only_truth`, false and NULL may stand for each
-    /// other.
+    /// Returns SQL that computes a BOOLEAN, or NULL for an error. With `only_truth`, false and NULL
+    /// are interchangeable.
     std::string condition(const Expression& expression, Rows& rows, const Scope& scope,
                           bool only_truth);
     std::string comparison(const Expression& expression, Rows& rows, const Scope& scope,
@@ -104,7 +106,7 @@ class Translator {
     // ---- selects.cc
 
     using Aggregates = std::vector<std::pair<int, Expression>>;
-    /// Puts a new variable in the place of each aggregate.
+    /// Replaces each aggregate with a new variable.
     Expression lift(Expression expression, Aggregates& aggregates);
     Relation grouped(Relation all, const Select& select, const Aggregates& aggregates,
                      const Scope& scope);
@@ -118,10 +120,12 @@ class Translator {
     const Dataset dataset_;
     int next_variable_;
     int groups_ = 0;
-    /// An expression has asked for a variable that its own group does not always bind, or a part
-    /// depends on what is not there: within EXISTS the outer row decides then.
+    /// Set if an expression uses a variable that its group may leave unbound, or if a pattern
+    /// depends on a missing match (OPTIONAL, MINUS). Inside EXISTS, the result then depends on the
+    /// outer row.
     bool is_open_ = false;
-    /// A text for each solution, that BNODE(text) depends on; kNoVariable if none is needed yet.
+    /// The variable with a unique id per solution, used by BNODE(text). kNoVariable until one is
+    /// needed.
     int solution_ = kNoVariable;
 };
 

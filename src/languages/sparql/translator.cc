@@ -1,6 +1,5 @@
 #include "sparql/translator.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "base/assert.h"
@@ -19,14 +18,14 @@ std::unexpected<Error> too_large() {
     return std::unexpected(Error{0, "the patterns within EXISTS are nested too deeply"});
 }
 
-/// Makes triples of a template for each of the solutions `l`. Their column `fresh` is a random
-/// text, by which each solution has blank nodes of its own.
+/// Instantiates template triples for each solution in `l`. The column `fresh` holds a random string
+/// that gives each solution its own blank nodes.
 class Template {
   public:
     explicit Template(const Relation& solutions) : solutions_(solutions) {}
 
-    /// "SELECT subject, predicate, object[, graph] FROM `from` l": only those that are triples,
-    /// since others are left out (§16.2).
+    /// Returns "SELECT subject, predicate, object[, graph] FROM `from` l", omitting rows that are
+    /// not valid RDF triples (§16.2).
     std::string rows(const Triple& triple, const Node* graph, const std::string& from) {
         where_.clear();
         std::string list = place(triple.subject, "subject", Allowed::kNodes);
@@ -73,7 +72,7 @@ class Template {
 std::string select_sql(const Relation& solutions, const Query& query, bool has_terms) {
     std::string list;
     for (const Projection& projection : query.select.projections) {
-        // The variables that the translator adds have no names, and are never part of the result.
+        // Variables added by the translator have no names and are never projected.
         DLOG_ASSERT(std::cmp_less(projection.variable, query.variables.size()),
                     projection.variable);
         const std::string column = "l." + column_name(projection.variable);
@@ -82,7 +81,7 @@ std::string select_sql(const Relation& solutions, const Query& query, bool has_t
         list += (list.empty() ? "" : ", ") + (has_terms ? column : "sparql_text(" + column + ")") +
                 " AS " + name;
     }
-    // The rows say how many solutions there are.
+    // Without variables, return a dummy column so that the row count is preserved.
     if (list.empty()) list = "1 AS \"_\"";
     return "SELECT " + list + " FROM (" + solutions.sql + ") l";
 }
@@ -99,7 +98,8 @@ std::string construct_sql(const Relation& solutions, const Query& query) {
            " AS fresh FROM (" + solutions.sql + ")) SELECT DISTINCT * FROM (" + triples + ")";
 }
 
-/// The triples of each node, and of the blank nodes that they lead to.
+/// Returns SQL for the triples of each described node and, recursively, of the blank nodes that
+/// they refer to.
 std::string describe_sql(Translator& translator, const Relation& solutions, const Query& query) {
     std::string nodes;
     for (const Node& node : query.described) {
@@ -124,7 +124,8 @@ constexpr const char* kSameQuad =
     " ON t.subject = c.subject AND t.predicate = c.predicate AND t.object = c.object AND t.graph = "
     "c.graph ";
 
-/// `changes` has the quads, and `is_new` for those to be added, which win over those to be removed.
+/// `changes` selects the quads, with `is_new` set for insertions. An insertion overrides a deletion
+/// of the same quad.
 std::string merge_sql(const std::string& table, const std::string& changes) {
     return "MERGE INTO " + table +
            " AS t USING (SELECT subject, predicate, object, graph, bool_or(is_new) AS is_new FROM "
@@ -136,7 +137,7 @@ std::string merge_sql(const std::string& table, const std::string& changes) {
 }
 
 std::string data_sql(const Operation& operation) {
-    // An operation with data adds quads or removes them. SQL has no VALUES without rows.
+    // A DATA operation either inserts or deletes quads, and SQL's VALUES needs at least one row.
     DLOG_ASSERT(operation.removed.empty() != operation.added.empty());
     const bool is_new = operation.removed.empty();
     const auto& quads = is_new ? operation.added : operation.removed;
@@ -154,7 +155,7 @@ std::string data_sql(const Operation& operation) {
     const std::string from = "(VALUES " + rows + ") d(subject, predicate, object, graph)";
     const std::string mark = is_new ? ", true AS is_new" : ", false AS is_new";
     if (!has_blanks) return "SELECT *" + mark + " FROM " + from;
-    // Each request makes new blank nodes, even if it has the labels of an earlier one.
+    // Each request creates new blank nodes, even if it reuses the labels of an earlier request.
     const auto renamed = [](const std::string& column) {
         return "CASE WHEN starts_with(" + column + ", '_:') THEN '_:b' || fresh || substr(" +
                column + ", 3) ELSE " + column + " END AS " + column;
@@ -208,7 +209,7 @@ std::string clear_sql(const Operation& operation, const std::string& table) {
             return sql;
         case Operation::Target::kNamed:
             return sql + " WHERE graph <> ''";
-        default:  // the default graph has no name
+        default:  // the default graph is stored with an empty name
             return sql + " WHERE graph = " + quoted(operation.to);
     }
 }
@@ -241,9 +242,8 @@ Result<std::vector<std::string>> to_sql(const Update& update, const Source& sour
             case Operation::Kind::kNothing:
                 break;
             case Operation::Kind::kLoad:
-                return std::unexpected(Error{operation.at,
-                                             "a node fetches nothing from elsewhere: dlog facts "
-                                             "import reads files"});
+                return std::unexpected(Error{
+                    operation.at, "LOAD is not supported: use dlog facts import to load files"});
             case Operation::Kind::kClear:
                 statements.push_back(clear_sql(operation, table));
                 break;

@@ -1,14 +1,14 @@
-/// From SPARQL to DuckDB's SQL, over any table with the columns subject, predicate, object and
-/// graph, whose values are terms as N-Triples writes them. The default graph's name is empty.
+/// Translates SPARQL to DuckDB SQL over any table with the columns subject, predicate, object and
+/// graph, which hold terms in N-Triples syntax. The default graph's name is empty.
 ///
-/// The SQL calls these functions, which the engine has (`graphs/sparql_functions`). Unbound variables
-/// and errors are NULL:
-///   sparql_value(expression, arguments...)         a term
-///   sparql_random_value(expression, arguments...)  another one for each row
-///   sparql_test(expression, arguments...)          whether it is true
+/// The SQL calls these engine functions (`graphs/sparql_functions`). Unbound variables and errors
+/// are NULL:
+///   sparql_value(expression, arguments...)         the resulting term
+///   sparql_random_value(expression, arguments...)  volatile: evaluated for each row
+///   sparql_test(expression, arguments...)          the effective boolean value
 ///   sparql_order(term), sparql_key(term)           `order_key` and `equality_key`
-///   sparql_sum(terms), sparql_average(terms), sparql_join(terms, separator)   of a list
-///   sparql_text(term)                              the term without quotes and type
+///   sparql_sum(terms), sparql_average(terms), sparql_join(terms, separator)   over a list
+///   sparql_text(term)                              the term without quotes and datatype
 #pragma once
 
 #include <string>
@@ -20,19 +20,19 @@
 namespace dlog::sparql {
 
 struct Source {
-    /// The table or query that stands behind FROM.
+    /// The table or subquery to use in FROM.
     std::string quads;
     /// The term that NOW() returns.
     std::string now;
 };
 
-/// A SELECT. For SPARQL's SELECT it has a column for each variable: plain text, or terms if
-/// `has_terms`; without variables it has one column that means nothing. For ASK it has the column
-/// `answer`, a BOOLEAN; otherwise `subject`, `predicate` and `object`, which are terms.
+/// Returns an SQL SELECT. A SPARQL SELECT gets one column per variable (plain text, or terms if
+/// `has_terms`), or one dummy column if it has no variables. ASK gets the BOOLEAN column `answer`.
+/// CONSTRUCT and DESCRIBE get the term columns `subject`, `predicate` and `object`.
 [[nodiscard]] Result<std::string> to_sql(const Query& query, const Source& source, bool has_terms);
 
-/// A statement for each operation; together they are to be one transaction. `table` is written to,
-/// and has a column `author` too. `source` is the same table, for reading.
+/// Returns one SQL statement per operation, to be run in a single transaction. `table` is the write
+/// target and also has an `author` column. `source` reads the same table.
 [[nodiscard]] Result<std::vector<std::string>> to_sql(const Update& update, const Source& source,
                                                       const std::string& table);
 

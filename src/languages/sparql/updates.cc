@@ -38,7 +38,7 @@ Result<Operation> Parser::read_operation() {
     if (take_word("CREATE")) {
         static_cast<void>(take_word("SILENT"));
         DLOG_TRY(expect_word("GRAPH"));
-        // A graph is there as long as something is in it.
+        // CREATE is a no-op, since a graph exists exactly when it contains a triple.
         DLOG_TRY(read_iri());
         return Operation{.kind = Operation::Kind::kNothing};
     }
@@ -136,7 +136,7 @@ Result<std::vector<Quad>> Parser::read_quads(const Node& default_graph, Blank bl
         DLOG_TRY(read_triples_block(triples));
         for (Triple& triple : triples) {
             if (triple.subject.term.starts_with('"'))
-                return fail("a literal has no properties: it stands at the end of a triple");
+                return fail("a literal cannot be the subject of a triple");
             quads.push_back({std::move(triple), graph});
         }
         return {};
@@ -166,7 +166,7 @@ Result<std::vector<Quad>> Parser::read_quads(const Node& default_graph, Blank bl
     return quads;
 }
 
-/// The pattern that DELETE WHERE means.
+/// Returns the graph pattern that DELETE WHERE implies.
 Parser::GroupPtr Parser::group_of(const std::vector<Quad>& quads) {
     auto group = std::make_shared<Group>();
     for (const Quad& quad : quads) {

@@ -8,15 +8,14 @@
 
 #include "base/ascii.h"
 #include "base/trim.h"
-#include "sparql/characters.h"
-#include "sparql/moment.h"
+#include "sparql/date_time.h"
 #include "sparql/term.h"
 
 namespace dlog::sparql {
 
 namespace {
 
-/// A type of XML Schema that the functions know, with the bounds of integers.
+/// A supported XML Schema datatype, with its value range if it is an integer type.
 struct KnownType {
     std::string_view name;
     ValueKind kind = ValueKind::kOther;
@@ -61,7 +60,7 @@ bool read_integer(std::string_view text, const KnownType& type, Value& value) {
     if (read.ec == std::errc()) {
         return read.ptr == end && value.integer >= type.least && value.integer <= type.most;
     }
-    // Larger ones are exact as decimals, as far as those go.
+    // Integers beyond 64 bits are stored as decimals, within the range of `Decimal`.
     const auto decimal = text.contains('.') ? std::nullopt : Decimal::parse(text);
     if (!decimal) return false;
     value.kind = ValueKind::kDecimal;
@@ -83,7 +82,7 @@ bool read_double(std::string_view text, double& value) {
     if (text.starts_with('+')) text.remove_prefix(1);
     const auto read = std::from_chars(text.data(), text.data() + text.size(), value);
     if (read.ec == std::errc::result_out_of_range) {
-        // Too close to 0, or too far from it.
+        // Underflow becomes 0, and overflow becomes infinity.
         const bool is_small = text.find("e-") != text.npos || text.find("E-") != text.npos;
         value = is_small ? 0 : std::numeric_limits<double>::infinity();
         if (text.starts_with('-')) value = -value;
@@ -92,7 +91,7 @@ bool read_double(std::string_view text, double& value) {
     return read.ec == std::errc() && read.ptr == text.data() + text.size();
 }
 
-/// Fills in what the text of a literal means; false if it does not fit the type.
+/// Parses a literal's lexical form into `value`. Returns false if it is invalid for the datatype.
 bool understand(std::string_view text, const KnownType& type, Value& value) {
     value.kind = type.kind;
     text = trim(text);
@@ -212,7 +211,7 @@ std::string lexical_text(const Value& value) {
             std::array<char, 32> digits{};
             const auto number = static_cast<float>(value.number);
             if (!std::isfinite(number)) return double_text(value.number);
-            // The shortest text that gives the same float.
+            // Use the shortest representation that round-trips as a float.
             const auto end =
                 std::to_chars(digits.data(), digits.data() + digits.size(), number).ptr;
             double short_number = 0;
@@ -273,7 +272,7 @@ std::optional<bool> truth_of(const Value& value) {
         case ValueKind::kText:
             return !lexical_text(value).empty();
         case ValueKind::kOther: {
-            // A boolean or a number whose text does not fit is false.
+            // An ill-typed boolean or number is false.
             const KnownType* const type = find_type(datatype_of(value));
             if (type != nullptr && type->kind >= ValueKind::kBoolean &&
                 type->kind <= ValueKind::kDouble) {

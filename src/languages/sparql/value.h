@@ -1,4 +1,4 @@
-/// The values that expressions compute with, as they are read from terms.
+/// The typed values that expressions operate on, parsed from RDF terms.
 #pragma once
 
 #include <cstdint>
@@ -10,9 +10,9 @@
 
 namespace dlog::sparql {
 
-/// The numbers stand in the order in which one kind is promoted to the next (SPARQL §17.3).
+/// The numeric kinds are in type promotion order (SPARQL §17.3).
 enum class ValueKind : std::uint8_t {
-    kError,  ///< also what a variable without a value gives
+    kError,  ///< also the value of an unbound variable
     kIri,
     kBlank,
     kText,
@@ -24,21 +24,21 @@ enum class ValueKind : std::uint8_t {
     kDouble,
     kDateTime,
     kDate,
-    kOther,  ///< a literal of another type, or one whose text does not fit its type
+    kOther,  ///< a literal of an unknown datatype, or an ill-typed literal
 };
 
-/// Dates keep their text, which `parse_moment` reads.
+/// Dates keep their lexical form, which `parse_moment` parses on demand.
 struct Value {
     ValueKind kind = ValueKind::kError;
-    /// The term that the value was read from. `text` and `tag` are empty then.
+    /// The term that the value was parsed from. If set, `text` and `tag` are empty.
     std::string_view source = {};
-    /// The IRI, the label, or the literal's text. Empty for booleans and numbers.
+    /// The IRI, the blank node label, or the lexical form. Empty for booleans and numbers.
     std::string text = {};
-    /// The language, or the type of kOther.
+    /// The language tag, or the datatype for kOther.
     std::string tag = {};
-    std::int64_t integer = 0;  ///< also of kBoolean
+    std::int64_t integer = 0;  ///< also used for kBoolean
     Decimal decimal = {};
-    double number = 0;  ///< of kFloat and kDouble
+    double number = 0;  ///< for kFloat and kDouble
 
     [[nodiscard]] bool is_error() const { return kind == ValueKind::kError; }
     [[nodiscard]] bool is_number() const {
@@ -50,9 +50,9 @@ struct Value {
     }
 };
 
-/// kError if the text is no term. The value points into it.
+/// Returns kError if `term` is not a valid term. The result points into `term`.
 [[nodiscard]] Value read_value(std::string_view term);
-/// A literal of this type: of kind kOther if the text does not fit.
+/// Returns a literal of this datatype. Its kind is kOther if the lexical form is invalid.
 [[nodiscard]] Value typed_value(std::string text, std::string_view datatype);
 
 [[nodiscard]] Value text_value(std::string text);
@@ -63,22 +63,22 @@ struct Value {
 [[nodiscard]] Value decimal_value(Decimal value);
 [[nodiscard]] Value double_value(double value, ValueKind kind = ValueKind::kDouble);
 
-/// The text that STR() returns.
+/// Returns the string that STR() yields.
 [[nodiscard]] std::string lexical_text(const Value& value);
-/// In lower case; empty if there is none.
+/// Returns the lowercase language tag, or an empty string if there is none.
 [[nodiscard]] std::string language_of(const Value& value);
-/// The IRI of a literal's type.
+/// Returns a literal's datatype IRI.
 [[nodiscard]] std::string datatype_of(const Value& value);
 [[nodiscard]] std::string term_of(const Value& value);
 
-/// As a double, whatever number it is.
+/// Converts any numeric value to double.
 [[nodiscard]] double number_of(const Value& value);
 /// The value must be an integer or a decimal.
 [[nodiscard]] Decimal decimal_of(const Value& value);
-/// The text of a double as XPath casts it to a string: "1.5", "1.0E10", "INF".
+/// Formats a double as XPath casts it to a string: "1.5", "1.0E10", "INF".
 [[nodiscard]] std::string double_text(double value);
 
-/// The effective boolean value (SPARQL §17.2.2); nothing for an error.
+/// Returns the effective boolean value (SPARQL §17.2.2), or nullopt for a type error.
 [[nodiscard]] std::optional<bool> truth_of(const Value& value);
 
 }  // namespace dlog::sparql

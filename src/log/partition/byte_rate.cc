@@ -9,15 +9,15 @@ namespace dlog::partition {
 void ByteRate::set(double bytes_per_second) {
     DLOG_ASSERT(bytes_per_second > 0);
     const std::lock_guard lock(mutex_);
-    // Debts from a lower rate are forgiven.
+    // Raising the rate cancels the wait accumulated at the lower rate.
     if (bytes_per_second > bytes_per_second_) paid_at_ = {};
     bytes_per_second_ = bytes_per_second;
 }
 
 Instant ByteRate::spend(Instant now, std::uint64_t size_bytes) {
     const std::lock_guard lock(mutex_);
-    if (bytes_per_second_ > kMost) return now;
-    // No debt of more than an hour, whatever the rate.
+    if (bytes_per_second_ > kMax) return now;
+    // One call adds at most an hour of waiting, whatever the rate.
     const double debt_s = std::min(static_cast<double>(size_bytes) / bytes_per_second_, 3600.0);
     paid_at_ = std::max(now, paid_at_) + Duration{static_cast<std::int64_t>(debt_s * 1e9)};
     return paid_at_;

@@ -1,4 +1,4 @@
-/// Limits the bytes that all cores of a node together move in a second.
+/// A node-wide rate limiter, in bytes per second.
 #pragma once
 
 #include <cstdint>
@@ -8,17 +8,17 @@
 
 namespace dlog::partition {
 
-/// Shared by the cores, behind a lock that is held for a few instructions.
+/// Thread-safe: the cores share it through a briefly held mutex.
 class ByteRate {
   public:
-    /// Above this it is no limit.
-    static constexpr double kMost = 1e12;
+    /// Rates above this are unlimited.
+    static constexpr double kMax = 1e12;
 
-    explicit ByteRate(double bytes_per_second = 2 * kMost) : bytes_per_second_(bytes_per_second) {}
+    explicit ByteRate(double bytes_per_second = 2 * kMax) : bytes_per_second_(bytes_per_second) {}
 
     void set(double bytes_per_second);
-    /// `size_bytes` are moved. Nothing more may be before the time returned: what is spent is paid
-    /// for by waiting, and nothing is saved up.
+    /// Charges `size_bytes` and returns the time until which the caller must wait. Idle time earns
+    /// no burst credit.
     [[nodiscard]] Instant spend(Instant now, std::uint64_t size_bytes);
 
   private:

@@ -1,4 +1,4 @@
-/// Limits the compaction of all cores together: memory for keys, and bytes a second.
+/// Node-wide limits for compaction: offset map memory and I/O rate.
 #pragma once
 
 #include <cstddef>
@@ -10,14 +10,14 @@
 
 namespace dlog::partition {
 
-/// Shared by the cores of a node, behind a lock that is held for a few instructions. A core that
-/// cleans has what the others leave, so that one busy core can use all of it.
+/// Thread-safe: the cores share it through a briefly held mutex. A core may take what the others do
+/// not use, so one busy core can get most of the budget.
 class CleanerBudget {
   public:
     CleanerBudget(std::size_t map_bytes, double bytes_per_second, std::uint32_t core_count);
 
-    /// Memory that a round of cleaning has until it drops this, which it does before the budget
-    /// goes.
+    /// A memory reservation for one compaction pass over a partition. It must not outlive the
+    /// budget.
     class Memory {
       public:
         Memory(CleanerBudget& budget, std::size_t size_bytes)
@@ -31,8 +31,8 @@ class CleanerBudget {
         CleanerBudget& budget_;
         std::size_t size_bytes_;
     };
-    /// Gives as much of `wanted_bytes` as is free, but keeps a quarter of an even share for each
-    /// core that does not clean now: no core waits for the memory of another.
+    /// Reserves up to `wanted_bytes`, but leaves a quarter of an even share for each idle core, so
+    /// that no core waits for another's memory.
     [[nodiscard]] Memory take(std::size_t wanted_bytes);
 
     [[nodiscard]] ByteRate& rate() { return rate_; }
@@ -42,7 +42,7 @@ class CleanerBudget {
 
     ByteRate rate_;
     const std::uint32_t core_count_;
-    const std::size_t reserve_bytes_;  ///< for each core that does not clean
+    const std::size_t reserve_bytes_;  ///< for each core that is not compacting
     std::mutex mutex_;
     std::size_t free_bytes_;
     std::uint32_t rounds_ = 0;

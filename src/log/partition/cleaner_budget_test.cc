@@ -21,7 +21,7 @@ TEST_CASE("a core alone has all memory but a quarter of the others' shares") {
         CHECK(budget.take(SIZE_MAX).size_bytes() == 140);
     }
     CHECK(budget.take(SIZE_MAX).size_bytes() == 100);
-    // More rounds than cores share what is left, if only nothing.
+    // With more rounds than cores, the extra ones get the remainder, which may be zero.
     const auto third = budget.take(SIZE_MAX);
     const auto fourth = budget.take(SIZE_MAX);
     CHECK(fourth.size_bytes() == 100);
@@ -38,7 +38,7 @@ TEST_CASE("all cores together move no more than the rate, and one alone as much"
     const Instant start{5'000'000'000};
     CHECK(budget.rate().spend(start, 500) == start + milliseconds(500));
     CHECK(budget.rate().spend(start, 500) == start + seconds(1));
-    // Time that nobody used is lost.
+    // Idle time earns no credit.
     CHECK(budget.rate().spend(start + seconds(10), 1000) == start + seconds(11));
     CHECK(budget.rate().spend(start + seconds(10), UINT64_MAX) == start + seconds(3611));
     CleanerBudget unlimited(0, 1e300, 2);

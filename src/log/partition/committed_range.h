@@ -1,4 +1,4 @@
-/// The records of a partition that a reader of committed records sees.
+/// The offset range of a partition that is visible at the read_committed isolation level.
 #pragma once
 
 #include <algorithm>
@@ -15,7 +15,7 @@ struct CommittedRange {
     Offset end;
     /// Not set if the records have to be read to count them.
     std::optional<std::int64_t> record_count;
-    LeaderEpoch epoch;  ///< of the last record
+    LeaderEpoch epoch;  ///< The leader epoch of the last record.
 };
 
 [[nodiscard]] inline CommittedRange committed_range(const Partition& partition) {

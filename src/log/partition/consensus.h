@@ -1,6 +1,6 @@
-/// Decides which part of a partition's log is committed, where several nodes hold it. The partition
-/// tells it what became of the log; it tells the partition what is committed and who leads. Raft
-/// stands behind it (replicas/replica.h); nothing here is Raft's alone.
+/// The interface between a replicated partition and its consensus protocol. The partition reports
+/// log changes, and the consensus sets the commit position and the leader. Raft implements it
+/// (replicas/replica.h), but the interface is not specific to Raft.
 #pragma once
 
 #include <cstddef>
@@ -15,48 +15,51 @@ namespace dlog::partition {
 
 class Partition;
 
-/// The partition's leader, as this replica knows.
+/// The partition's leadership as known to this replica.
 struct Leadership {
     LeaderEpoch epoch = kNoEpoch;
     std::optional<NodeId> leader;
-    bool is_here = false;          ///< This replica leads.
-    bool accepts_appends = false;  ///< False also of a leader that hands over.
-    /// It leads and the high watermark has all that earlier leaders committed.
+    bool is_here = false;  ///< This replica is the leader.
+    /// This replica is the leader, and no leadership transfer is in progress.
+    bool accepts_appends = false;
+    /// This replica is the leader, and its high watermark covers all commits of earlier leaders.
     bool knows_committed = false;
     bool operator==(const Leadership&) const = default;
 };
 
-/// Called on the partition's core, at any moment: it takes note and acts later.
+/// Called on the partition's core at any time. Implementations must defer their work.
 class Consensus {
   public:
     virtual ~Consensus() = default;
     /// The leader's log grew.
     virtual void appended() = 0;
-    /// More of the log may be counted on: it is on stable storage, or written under write.caching.
+    /// The stored offset advanced: more records are synced, or written under write.caching.
     virtual void stored() = 0;
-    /// The log was cut off at its new end: what lay behind could not be written.
+    /// The log was truncated because a write or fsync failed.
     virtual void lost() = 0;
-    /// The log's start moved.
+    /// The log start offset advanced.
     virtual void trimmed() = 0;
-    /// On a leader: records before this offset are gone for good, whoever leads next.
+    /// Leader only: returns the log start offset that a quorum has. Earlier records stay deleted
+    /// under any future leader.
     [[nodiscard]] virtual Offset start_of_quorum() const = 0;
-    /// Every replica has the records before it: compaction forgets no deletion behind it, or a
-    /// replica that lacks it would keep what was deleted.
+    /// Every replica has the records before this offset. Compaction must keep later tombstones, or
+    /// a lagging replica would keep the deleted keys.
     [[nodiscard]] virtual Offset held_by_all() const = 0;
-    /// No loss of power takes the records before it: a write quorum has synced them. Only known of
-    /// a compacted log under write.caching, where committed records may still be lost.
+    /// A write quorum has synced the records before this offset, so they survive a power failure.
+    /// Tracked only for a compacted log under write.caching, where committed records can be lost.
     [[nodiscard]] virtual Offset synced_by_quorum() const = 0;
     [[nodiscard]] virtual bool has_other_replicas() const = 0;
-    /// False when what was read may be out of date: another may have taken over.
+    /// False if reads may be stale because another replica may have become leader.
     [[nodiscard]] virtual bool may_serve_reads() const = 0;
-    /// See `Partition::promise_reads`. By default nothing is promised.
+    /// Returns the expiry of the leader's read lease (see `Partition::promise_reads`). By default
+    /// there is no lease.
     [[nodiscard]] virtual Instant promise_reads() { return {}; }
     /// On a leader: the number of replicas, itself included, that can take an append now.
     [[nodiscard]] virtual std::size_t live_replicas() const = 0;
 };
 
-/// Hears of replicas as their leaders change. Called on their core, from within a replica's step:
-/// it takes note and acts later.
+/// Receives leadership changes. Called on the replica's core during a Raft step, so implementations
+/// must defer their work.
 class LeadershipListener {
   public:
     virtual ~LeadershipListener() = default;

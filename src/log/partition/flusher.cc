@@ -24,7 +24,7 @@ port::Task<port::DiskResult<void>> Flusher::sync(std::vector<port::FilePtr> file
 }
 
 port::Task<void> Flusher::run(Flusher& self) {
-    // Other coroutines that are ready on this core join the first round too.
+    // Yield, so that other ready coroutines on this core can add their files to the first sync.
     co_await port::yield(self.ports_.spawn);
     while (self.gathering_ != nullptr) {
         const RoundPtr round = std::exchange(self.gathering_, nullptr);
@@ -50,8 +50,8 @@ port::Task<void> Flusher::fulfil(RoundPtr round) {
             part.result = synced;
             continue;
         }
-        // Each part is tried alone: a caller whose sync fails gives up records, and under
-        // write.caching acknowledged ones.
+        // After a failed group sync, retry each request separately, so that only the affected
+        // caller fails. That caller drops records, under write.caching even acknowledged ones.
         ++syncs_;
         part.result = co_await ports_.disk.sync(std::move(part.files), std::move(part.directories));
     }

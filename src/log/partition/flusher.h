@@ -1,5 +1,5 @@
-/// Gathers the syncs of one core: all that are asked for while one is under way go out together as
-/// the next.
+/// Group commit for one core: sync requests that arrive during a sync are batched into the next
+/// one.
 #pragma once
 
 #include <cstdint>
@@ -13,16 +13,16 @@
 
 namespace dlog::partition {
 
-/// Belongs to one core. Under load a thousand partitions cost a few calls of Disk::sync, because
-/// everyone who comes while the device is busy shares the next call.
+/// Owned by one core. Under load, a thousand partitions need only a few Disk::sync calls, because
+/// all requests that arrive while the device is busy share the next call.
 class Flusher {
   public:
     explicit Flusher(const port::Ports& ports) : ports_(ports) {}
     Flusher(const Flusher&) = delete;
     Flusher& operator=(const Flusher&) = delete;
 
-    /// Returns when what was written to `files` and the names in `directories` are on stable
-    /// storage. A failure is that of these: nobody hears of another's who shared the call.
+    /// Returns when `files` and the entries of `directories` are durable. An error concerns only
+    /// these, never the files of another caller in the same batch.
     [[nodiscard]] port::Task<port::DiskResult<void>> sync(std::vector<port::FilePtr> files,
                                                           std::vector<std::string> directories);
 

@@ -27,20 +27,21 @@ using storage::Segment;
 
 namespace {
 
-/// Added to the urgency of a partition whose max.compaction.lag.ms has passed: it is cleaned before
-/// those that only have many old records.
+/// Added to the urgency of a partition past max.compaction.lag.ms, so that it is compacted before
+/// partitions that only have a high dirty ratio.
 constexpr double kOverdue = 1;
-/// A partition whose files are still being swapped comes first.
+/// The compaction priority of a partition that is midway through replacing segments. It is the
+/// highest.
 constexpr double kSwapping = 3;
-/// A round that failed puts off the next, at most so long.
+/// The maximum backoff after a failed round.
 constexpr Duration kDelayMax = seconds(3600);
-/// Rewritten bytes are synced in steps of this size: a sync of a whole segment at once would delay
-/// those of the producers.
+/// Rewritten bytes are synced in steps of this size, because syncing a whole segment at once would
+/// delay the producers' syncs.
 constexpr std::uint64_t kSyncBytes = std::uint64_t{8} << 20;
-/// How long a throttled round sleeps before it looks whether its partition closes.
+/// How often a throttled round checks whether its partition is closing.
 constexpr Duration kPaceStep = milliseconds(100);
-/// Compaction slows clients down while it works: after each piece it rests so many times as long,
-/// until it has not caught up for a while.
+/// Compaction adds client latency, so after each chunk it sleeps kRestTimes as long as the chunk
+/// took. The sleeps stop once a compaction backlog has lasted for kRestsFor.
 constexpr std::int64_t kRestTimes = 3;
 constexpr Duration kRestsFor = seconds(300);
 
@@ -53,9 +54,9 @@ storage::SwapFileName swap_name(const Segment& segment) {
 LogCleaner::LogCleaner(PartitionState& state, LogWriter& writer)
     : state_(state), services_(state.services), log_(*state.log), writer_(writer) {}
 
-/// The segments that may be compacted: a follower's log may still lose uncommitted records, and the
-/// outcome of an open transaction is not known yet. Under write.caching a committed record may be
-/// lost too, until it is synced. If it had replaced an older one, the key would have neither.
+/// Returns the segments that may be compacted. It excludes uncommitted records, which a follower
+/// may still lose, and open transactions. Under write.caching it also excludes unsynced records: if
+/// one replaced an older record and was then lost, the key would have neither.
 std::span<const Segment> LogCleaner::committed_segments() const {
     Offset end = std::min(state_.last_stable_offset(), state_.kept_from);
     if (state_.config().write_caching) {
@@ -80,7 +81,7 @@ Task<double> LogCleaner::urgency() {
     if (auto rolled = log_.roll_for_compaction(now)) {
         std::vector<storage::WriteStep> steps;
         steps.emplace_back(*std::move(rolled));
-        (void)co_await state_.folder.perform(std::move(steps));
+        (void)co_await state_.dir.perform(std::move(steps));
     }
     const storage::Cleanable cleanable = find_cleanable(now);
     if (cleanable.is_empty()) co_return 0;
@@ -93,7 +94,7 @@ Task<double> LogCleaner::urgency() {
     if (dirty == sealed.end()) co_return 0;
     const Segment first = *dirty;
     const auto bytes =
-        co_await state_.folder.read_segment(first.base_offset, 0, record::kBatchHeaderSize);
+        co_await state_.dir.read_segment(first.base_offset, 0, record::kBatchHeaderSize);
     if (!bytes) co_return 0;
     const auto header = record::read_batch_header(bytes->view());
     const bool has_time = header && header->max_timestamp.ms >= 0;
@@ -154,7 +155,7 @@ Task<bool> LogCleaner::clean_once() {
     storage::DirtyScan scan({dirty, segments.end()}, cleanable.dirty_from, std::move(aborted),
                             *map);
     const bool was_cleaned = co_await clean_segments(segments, now, &scan, &*map);
-    // Many pages take the system some milliseconds to take back.
+    // Freeing a large offset map takes milliseconds, so do it in the thread pool.
     co_await services_.ports.spawn.offload([&map] { map.reset(); });
     co_return was_cleaned;
 }
@@ -184,14 +185,15 @@ Task<bool> LogCleaner::clean_segments(std::vector<Segment> segments, Timestamp n
     co_return true;
 }
 
-/// Damage is never cleaned away: what is known of it stops the round before it begins.
+/// Compaction must never remove evidence of corruption, so it does not start on a log with known
+/// corruption.
 bool LogCleaner::begin_round(const std::vector<Segment>& segments) {
-    for (const storage::Damage& damage : log_.verified().damages()) {
-        if (damage.first_offset >= segments.back().end_offset ||
-            damage.next_offset <= segments.front().base_offset) {
+    for (const storage::Corruption& corruption : log_.verified().damages()) {
+        if (corruption.first_offset >= segments.back().end_offset ||
+            corruption.next_offset <= segments.front().base_offset) {
             continue;
         }
-        give_up(damage);
+        give_up(corruption);
         return false;
     }
     for (std::size_t i = 1; i < segments.size(); ++i) {
@@ -200,39 +202,39 @@ bool LogCleaner::begin_round(const std::vector<Segment>& segments) {
         give_up({.segment = expected,
                  .first_offset = expected,
                  .next_offset = segments[i].base_offset,
-                 .reason = storage::DamageReason::kMissingFile});
+                 .reason = storage::CorruptionReason::kMissingFile});
         return false;
     }
     return true;
 }
 
-void LogCleaner::give_up(const storage::Damage& damage) {
+void LogCleaner::give_up(const storage::Corruption& corruption) {
     is_uncleanable_ = true;
     ++services_.metrics.cleaner_failures;
     services_.ports.log.error(
-        "damaged data stops the compaction of a partition; tried again later",
-        {{"file", state_.folder.file_path(damage.segment, storage::FileKind::kLog)},
-         {"position", damage.position},
-         {"first_offset", damage.first_offset},
-         {"reason", storage::damage_reason_text(damage.reason)}});
+        "compaction of a partition stopped at corrupt data; will retry later",
+        {{"file", state_.dir.file_path(corruption.segment, storage::FileKind::kLog)},
+         {"position", corruption.position},
+         {"first_offset", corruption.first_offset},
+         {"reason", storage::corruption_reason_text(corruption.reason)}});
 }
 
 void LogCleaner::failed(DiskError error) {
     ++services_.metrics.cleaner_failures;
     services_.ports.log.warn(
-        "a partition could not be compacted; it is tried again",
-        {{"folder", state_.folder.path()}, {"error", port::disk_error_name(error)}});
+        "a partition could not be compacted; will retry",
+        {{"folder", state_.dir.path()}, {"error", port::disk_error_name(error)}});
 }
 
-/// Returns nothing if the round cannot go on.
+/// Returns nullopt if the round cannot continue.
 Task<std::optional<Buffer>> LogCleaner::read(storage::NeedBytes need) {
     if (breaks_off()) co_return std::nullopt;
-    auto bytes = co_await state_.folder.read_segment(need.segment, need.position, need.size_bytes);
+    auto bytes = co_await state_.dir.read_segment(need.segment, need.position, need.size_bytes);
     if (bytes) {
         services_.metrics.cleaner_read_bytes += bytes->size();
         co_return *std::move(bytes);
     }
-    // Retention took it in the meantime.
+    // Retention deleted the segment during the read.
     if (need.segment < log_.segments().front().base_offset) co_return std::nullopt;
     if (bytes.error() == DiskError::kIo || bytes.error() == DiskError::kNotFound) {
         const bool is_missing = bytes.error() == DiskError::kNotFound;
@@ -240,8 +242,8 @@ Task<std::optional<Buffer>> LogCleaner::read(storage::NeedBytes need) {
                  .position = need.position,
                  .first_offset = need.segment,
                  .next_offset = need.segment,
-                 .reason = is_missing ? storage::DamageReason::kMissingFile
-                                      : storage::DamageReason::kUnreadable});
+                 .reason = is_missing ? storage::CorruptionReason::kMissingFile
+                                      : storage::CorruptionReason::kUnreadable});
     } else {
         failed(bytes.error());
     }
@@ -274,15 +276,15 @@ Task<bool> LogCleaner::scan_keys(storage::DirtyScan* scan) {
         co_await services_.ports.spawn.offload_steps([&] { return scan->step(); });
         co_await pace(began, bytes->size());
     }
-    if (scan->damage()) give_up(*scan->damage());
-    co_return !scan->damage();
+    if (scan->corruption()) give_up(*scan->corruption());
+    co_return !scan->corruption();
 }
 
 Task<bool> LogCleaner::clean_group(std::vector<Segment> group, storage::CleaningRules rules,
                                    storage::OffsetMap* map) {
     storage::GroupCleaner cleaner(group, std::move(rules), *map);
     const storage::SwapFileName name{group.front().base_offset, group.back().end_offset};
-    const auto file = co_await state_.folder.create_cleaned(name.base_offset);
+    const auto file = co_await state_.dir.create_cleaned(name.base_offset);
     if (!file) {
         failed(file.error());
         co_return false;
@@ -292,7 +294,7 @@ Task<bool> LogCleaner::clean_group(std::vector<Segment> group, storage::Cleaning
         co_return co_await swap_in(std::move(group), &cleaner, *file);
     }
     if (is_rewritten) log_.forget_aborted(cleaner.emptied_markers());
-    co_await state_.folder.remove_rewritten(name);
+    co_await state_.dir.remove_rewritten(name);
     co_return is_rewritten;
 }
 
@@ -327,43 +329,44 @@ Task<bool> LogCleaner::rewrite(storage::GroupCleaner* cleaner, FilePtr file) {
         }
         co_await pace(began, bytes->size() + output_bytes);
     }
-    if (cleaner->damage()) give_up(*cleaner->damage());
-    co_return !cleaner->damage();
+    if (cleaner->corruption()) give_up(*cleaner->corruption());
+    co_return !cleaner->corruption();
 }
 
 Task<bool> LogCleaner::swap_in(std::vector<Segment> group, storage::GroupCleaner* cleaner,
                                FilePtr file) {
     const Segment segment = cleaner->segment();
-    const auto offered = co_await state_.folder.offer_swap(swap_name(segment), file);
+    const auto offered = co_await state_.dir.offer_swap(swap_name(segment), file);
     const std::size_t held_before = log_.tail_bytes_held();
     if (!offered || breaks_off() || !log_.replace_segments(group, segment)) {
         if (!offered) failed(offered.error());
-        co_await state_.folder.remove_rewritten(swap_name(segment));
+        co_await state_.dir.remove_rewritten(swap_name(segment));
         co_return false;
     }
     log_.forget_aborted(cleaner->emptied_markers());
     services_.tail_bytes_held -= held_before - log_.tail_bytes_held();
-    state_.folder.read_from(segment.base_offset, std::move(file));
+    state_.dir.read_from(segment.base_offset, std::move(file));
     for (const Segment& old : group) {
-        services_.indexes.erase(state_.folder.file_path(old.base_offset, storage::FileKind::kLog));
+        services_.indexes.erase(state_.dir.file_path(old.base_offset, storage::FileKind::kLog));
     }
     const auto index = std::make_shared<const storage::SegmentIndex>(cleaner->take_index());
-    services_.indexes.put(state_.folder.file_path(segment.base_offset, storage::FileKind::kLog),
-                          index, index->memory_bytes());
+    services_.indexes.put(state_.dir.file_path(segment.base_offset, storage::FileKind::kLog), index,
+                          index->memory_bytes());
     services_.metrics.cleaner_removed_records += cleaner->removed_records();
     state_.notify_readers();
     if (!co_await finish_swap()) co_return false;
     std::vector<storage::WriteStep> steps;
     steps.emplace_back(storage::SealSegment{segment.base_offset, index});
-    (void)co_await state_.folder.perform(std::move(steps));
+    (void)co_await state_.dir.perform(std::move(steps));
     co_return (co_await writer_.write_checkpoint(false)).has_value();
 }
 
-/// The log speaks of the rewritten segment already: the checkpoint, then the names follow. After a
-/// failure the next round, or the next start, goes on here.
+/// The in-memory log already uses the rewritten segment. Writes the checkpoint, then renames the
+/// files. After a failure, the next round or the next startup resumes the swap.
 Task<bool> LogCleaner::finish_swap() {
     if (!co_await writer_.write_checkpoint(false)) co_return false;
-    const auto finished = co_await state_.folder.finish_swap(swap_name(*log_.swapping()));
+    DLOG_ASSERT(log_.swapping().has_value() && log_.is_swap_noted());
+    const auto finished = co_await state_.dir.finish_swap(swap_name(*log_.swapping()));
     if (!finished) {
         failed(finished.error());
         co_return false;

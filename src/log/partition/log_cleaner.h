@@ -1,5 +1,4 @@
-/// Compacts a partition's log: rewrites finished segments without the records that later ones of
-/// the same key replace.
+/// Compacts a partition's log: rewrites sealed segments without superseded records.
 #pragma once
 
 #include <cstdint>
@@ -12,8 +11,8 @@
 #include "port/disk.h"
 #include "port/task.h"
 #include "storage/fwd.h"
-#include "storage/scanner.h"
 #include "storage/segment.h"
+#include "storage/segment_scanner.h"
 
 namespace dlog::partition {
 
@@ -21,23 +20,26 @@ class LogWriter;
 struct PartitionState;
 struct ShardServices;
 
-/// Belongs to one core. Feeds the storage machines of cleaner.h from the partition's files, on the
-/// pool for long computations, and puts what they rewrite in place.
+/// Owned by one core. Drives the state machines of storage/cleaner.h with the partition's files,
+/// runs long computations in the thread pool, and swaps in the rewritten segments.
 class LogCleaner {
   public:
     LogCleaner(PartitionState& state, LogWriter& writer);
 
-    /// See `Partition::compaction_urgency`, `compact` and `is_uncleanable`.
+    /// The next three functions implement `Partition::compaction_urgency`, `compact` and
+    /// `is_uncleanable`.
     [[nodiscard]] port::Task<double> urgency();
     [[nodiscard]] port::Task<bool> clean();
     [[nodiscard]] bool is_uncleanable() const { return is_uncleanable_; }
 
-    /// A round under way breaks off, and no other begins until `resume`. Returns when none runs.
+    /// Aborts the current compaction round and waits for it to end. No new round starts until
+    /// `resume`.
     [[nodiscard]] port::Task<void> suspend();
     void resume() { is_suspended_ = false; }
 
   private:
-    // A bool that comes back is false when the round cannot go on now.
+    // The steps of a compaction round. Those that return bool return false if the round cannot
+    // continue.
     [[nodiscard]] port::Task<bool> clean_once();
     [[nodiscard]] std::span<const storage::Segment> committed_segments() const;
     [[nodiscard]] storage::Cleanable find_cleanable(Timestamp now) const;
@@ -57,7 +59,7 @@ class LogCleaner {
     [[nodiscard]] port::Task<bool> finish_swap();
     [[nodiscard]] port::Task<std::optional<Buffer>> read(storage::NeedBytes need);
     [[nodiscard]] port::Task<void> pace(Instant piece_began, std::uint64_t size_bytes);
-    void give_up(const storage::Damage& damage);
+    void give_up(const storage::Corruption& corruption);
     void failed(port::DiskError error);
 
     PartitionState& state_;
@@ -67,8 +69,8 @@ class LogCleaner {
     bool is_cleaning_ = false;
     bool is_suspended_ = false;
     bool is_uncleanable_ = false;
-    Duration delay_{0};       ///< How long a failed round put off the next.
-    Instant wanted_from_{0};  ///< Before this no round is wanted.
+    Duration delay_{0};       ///< The backoff after the last failed round.
+    Instant wanted_from_{0};  ///< The earliest time for the next round.
 };
 
 }  // namespace dlog::partition

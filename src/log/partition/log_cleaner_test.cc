@@ -1,4 +1,4 @@
-// Compaction through a shard in the simulated world: what it leaves, and what faults leave of it.
+// Tests compaction through a simulated shard, with and without faults.
 
 #include <doctest/doctest.h>
 
@@ -60,7 +60,7 @@ class CleanerHarness {
     void append(std::string key, std::optional<std::string> value) {
         run(append_task(*this, std::move(key), std::move(value)));
     }
-    /// Twenty keys, `versions` times, and what closes the last segment that has any of them.
+    /// Writes twenty keys `versions` times, then seals the last segment that contains them.
     void fill(int versions) {
         for (int version = 0; version < versions; ++version) {
             for (int key = 0; key < 20; ++key) {
@@ -86,13 +86,13 @@ class CleanerHarness {
     }
 
     using Records = std::vector<std::pair<Offset, std::string>>;
-    /// Whether a replica that has nothing gets every offset, and none twice.
+    /// True if an empty replica would receive every offset exactly once.
     bool is_whole_for_replicas() {
         bool is_whole = true;
         run(copy_task(*this, is_whole));
         return is_whole;
     }
-    /// The keys by offset, and by key the value that came last.
+    /// Returns the keys by offset, and the last value of each key.
     Records read_all() {
         read.clear();
         values.clear();
@@ -213,7 +213,7 @@ TEST_CASE("a compacted partition keeps the latest value of each key and gives sp
 TEST_CASE("a read goes on behind segments that compaction left nothing of") {
     CleanerHarness harness(11, {.backoff = seconds(30)});
     harness.open();
-    // Each segment has one key again and again: all but the last are empty when they are cleaned.
+    // Every segment repeats one key, so compaction empties all but the last.
     for (int i = 0; i < 400; ++i) harness.append("key", std::string(100, '.'));
     harness.append("end", std::string(3'900, 'e'));
     harness.append("end", std::string(3'900, 'e'));
@@ -237,7 +237,7 @@ TEST_CASE("damage behind segments that compaction left nothing of is told from t
     harness.restart(true);
     Offset segment = last_key;
     const auto path = [&segment] {
-        return partition_folder("data", kKey) + "/" +
+        return partition_dir("data", kKey) + "/" +
                storage::segment_file_name(segment, storage::FileKind::kLog);
     };
     while (harness.disk().contents(path()).empty()) {
@@ -318,7 +318,7 @@ TEST_CASE("damage stops compaction, is counted and stays, and is looked at more 
     harness.open(uncompacted());
     harness.fill(6);
     harness.restart(true);
-    const std::string path = partition_folder("data", kKey) + "/" +
+    const std::string path = partition_dir("data", kKey) + "/" +
                              storage::segment_file_name(Offset{0}, storage::FileKind::kLog);
     REQUIRE(harness.disk().flip_bit(path, 100, 1));
     const auto before = harness.disk().contents(path);
@@ -359,7 +359,7 @@ TEST_CASE("a partition that cannot be compacted does not keep another from it") 
     harness.fill(6);
     harness.restart(true);
     REQUIRE(
-        harness.disk().flip_bit(partition_folder("data", kKey) + "/" +
+        harness.disk().flip_bit(partition_dir("data", kKey) + "/" +
                                     storage::segment_file_name(Offset{0}, storage::FileKind::kLog),
                                 100, 1));
     harness.open();
@@ -415,7 +415,7 @@ TEST_CASE("a throttled compaction moves no more than it may, and a stop does not
     const double moved =
         static_cast<double>(after.cleaner_read_bytes + after.cleaner_written_bytes) -
         static_cast<double>(before.cleaner_read_bytes + before.cleaner_written_bytes);
-    // A piece is paid for after it was moved.
+    // The limiter charges a chunk after it has been processed.
     CHECK(moved < 2'000.0 * (harness.world.now() - start).seconds() + 10'000);
     CHECK(after.cleaner_read_bytes > 0);
     const Instant stop = harness.world.now();

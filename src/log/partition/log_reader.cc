@@ -6,7 +6,7 @@
 
 #include "base/assert.h"
 #include "base/result.h"
-#include "partition/decoding.h"
+#include "partition/decode_offload.h"
 #include "partition/partition_state.h"
 #include "partition/segment_reader.h"
 #include "partition/services.h"
@@ -25,11 +25,12 @@ namespace {
 
 /// How much one step of a search by timestamp reads.
 constexpr std::size_t kScanBytes = 1 << 20;
-/// Several times what it takes when one of the other replicas answers.
-constexpr Duration kMendPatience = seconds(10);
+/// How long reads of corrupt data get a retriable error: several times the duration of a repair
+/// from a reachable replica.
+constexpr Duration kRepairPatience = seconds(10);
 
-/// True of one batch that compaction has emptied. A segment may be no more than that, and a reader
-/// that gets nothing to read many times in a row takes its limits for too small (librdkafka).
+/// True if the result is one batch that compaction has emptied. A segment may contain nothing else,
+/// and after many such responses librdkafka concludes that its fetch size is too small.
 bool is_without_records(const ReadResult& result) {
     return result.size_bytes == record::kBatchHeaderSize;
 }
@@ -70,25 +71,24 @@ ReadResult LogReader::empty_read() const {
             .log_start_offset = log_.log_start_offset()};
 }
 
-/// To be called before compaction can come in between: it drops aborted records, and what is known
-/// of them with them.
+/// Must be called before compaction can run, because it drops aborted records and their metadata.
 void LogReader::add_aborted(const ReadRequest& request, ReadResult& result) const {
     if (request.isolation != Isolation::kCommitted || result.size_bytes == 0) return;
     result.aborted = log_.transactions().aborted_in(request.from, result.next_offset);
 }
 
 std::optional<Result<ReadResult>> LogReader::read_now(const ReadRequest& request) {
-    // Another replica takes the log as it is.
+    // A request with a limit comes from replication, which copies placeholder batches unchanged.
     if (!request.limit && may_be_outlined(request.from)) return std::nullopt;
     auto read = read_held_now(request);
-    const bool is_damaged = read && !*read && read->error() == Error::kCorrupt;
-    return is_damaged ? std::nullopt : std::move(read);
+    const bool is_corrupt = read && !*read && read->error() == Error::kCorrupt;
+    return is_corrupt ? std::nullopt : std::move(read);
 }
 
 Task<Result<ReadResult>> LogReader::read(ReadRequest request) {
-    // Another replica takes the log as it is.
+    // A request with a limit comes from replication, which copies the log unchanged.
     if (request.limit) return read_held(request);
-    return state_.config().spreads_records ? read_spread(request) : read_behind_emptied(request);
+    return state_.config().spreads_records ? read_spread(request) : read_skipping_empty(request);
 }
 
 std::optional<Result<ReadResult>> LogReader::read_held_now(const ReadRequest& request) {
@@ -100,7 +100,7 @@ std::optional<Result<ReadResult>> LogReader::read_held_now(const ReadRequest& re
                            .includes_deleted = request.limit.has_value()});
     if (!plan) return Result<ReadResult>(unexpected(Error::kOffsetOutOfRange));
     if (std::holds_alternative<storage::FileRead>(*plan)) return std::nullopt;
-    if (std::holds_alternative<storage::DamagedRead>(*plan)) {
+    if (std::holds_alternative<storage::CorruptRead>(*plan)) {
         return Result<ReadResult>(unexpected(Error::kCorrupt));
     }
     ReadResult result = empty_read();
@@ -124,19 +124,20 @@ Task<Result<ReadResult>> LogReader::read_held(ReadRequest request) {
     }
 }
 
-/// Not of a log with outlines, which look like batches without records.
-Task<Result<ReadResult>> LogReader::read_behind_emptied(ReadRequest request) {
+/// Skips batches that compaction has emptied. Not for logs with placeholder batches, which look the
+/// same.
+Task<Result<ReadResult>> LogReader::read_skipping_empty(ReadRequest request) {
     DLOG_ASSERT(!state_.config().spreads_records);
     const PartitionState::Work work = state_.begin_work();
-    // The last batch without records that the read went on behind. A fault that stops the read
-    // there does not concern the offsets up to there: they are answered with that batch.
+    // The last empty batch that was skipped. If the next read fails, this batch is returned,
+    // because the error does not concern its offsets.
     std::optional<ReadResult> passed;
     while (true) {
         auto result = co_await read_held(request);
         if (passed && (!result || result->size_bytes == 0)) co_return *std::move(passed);
         if (!result && result.error() == Error::kCorrupt) {
             result = co_await read_whole(request);
-            if (!result) co_return unexpected(refuse_damaged());
+            if (!result) co_return unexpected(reject_corrupt());
             co_return std::move(result);
         }
         if (!result || !is_without_records(*result) || result->next_offset >= limit_of(request)) {
@@ -147,7 +148,7 @@ Task<Result<ReadResult>> LogReader::read_behind_emptied(ReadRequest request) {
     }
 }
 
-/// Reads records that are not in memory; kReplaced if compaction came in between.
+/// Reads records that are not in memory. Returns kReplaced if compaction replaced the segment.
 Task<Result<ReadResult>> LogReader::read_file(ReadRequest request) {
     auto plan = log_.read({.from = request.from,
                            .limit = limit_of(request),
@@ -175,17 +176,17 @@ Task<Result<ReadResult>> LogReader::read_file(ReadRequest request) {
     co_return result;
 }
 
-/// A client that is told of damage gives up, or goes on behind it: it is to ask again as long as
-/// another replica may well mend it.
-Error LogReader::refuse_damaged() {
+/// A client that gets a corruption error gives up or skips the data, so return a retriable error
+/// while a repair from another replica is likely.
+Error LogReader::reject_corrupt() {
     const Consensus* consensus = state_.consensus;
     if (consensus == nullptr || !consensus->has_other_replicas()) return Error::kCorrupt;
     const Instant now = services_.ports.clock.now();
-    if (mended_until_ == Instant{}) mended_until_ = now + kMendPatience;
-    return now < mended_until_ ? Error::kOutOfReach : Error::kCorrupt;
+    if (repaired_until_ == Instant{}) repaired_until_ = now + kRepairPatience;
+    return now < repaired_until_ ? Error::kOutOfReach : Error::kCorrupt;
 }
 
-// Timestamps.
+// The functions below look up offsets by timestamp.
 
 Task<Result<TimestampOffset>> LogReader::scan_time(storage::TimeScan scan, Offload offload) {
     const PartitionState::Work work = state_.begin_work();
@@ -215,7 +216,7 @@ Task<Result<TimestampOffset>> LogReader::scan_time(storage::TimeScan scan, Offlo
             from = (*item)->header.next_offset();
             if ((*item)->header.max_timestamp < scan.time) continue;
             co_await port::yield_if_due(services_.ports);
-            // The start may have moved since.
+            // The log start may have advanced during the scan.
             const Offset first = std::max(scan.from, log_.log_start_offset());
             const ByteView batch = (*item)->bytes;
             Result<std::optional<TimestampOffset>> found;

@@ -1,5 +1,5 @@
-/// Reads a partition's log: from memory, from its files, and from other replicas what this one
-/// lacks.
+/// Reads a partition's log from memory, from segment files, or from other replicas if this one
+/// lacks the records.
 #pragma once
 
 #include <optional>
@@ -7,7 +7,7 @@
 #include "base/buffer.h"
 #include "base/ids.h"
 #include "base/time.h"
-#include "partition/decoding.h"
+#include "partition/decode_offload.h"
 #include "partition/partition_types.h"
 #include "port/task.h"
 #include "storage/fwd.h"
@@ -18,7 +18,7 @@ class SegmentReader;
 struct PartitionState;
 struct ShardServices;
 
-/// Belongs to one core. `Partition` describes the calls that have its names.
+/// Owned by one core. Methods are documented at their counterparts in `Partition`.
 class LogReader {
   public:
     LogReader(PartitionState& state, SegmentReader& segments);
@@ -26,30 +26,33 @@ class LogReader {
     [[nodiscard]] std::optional<Result<ReadResult>> read_now(const ReadRequest& request);
     [[nodiscard]] port::Task<Result<ReadResult>> read(ReadRequest request);
     [[nodiscard]] port::Task<Result<Buffer>> read_records(ReadRequest request);
-    /// Reads the log as this replica has it: outlines and emptied batches included.
+    /// Reads the local log as stored, including placeholder batches and batches emptied by
+    /// compaction.
     [[nodiscard]] port::Task<Result<ReadResult>> read_held(ReadRequest request);
 
     [[nodiscard]] port::Task<Result<TimestampOffset>> offset_for_timestamp(Timestamp time,
                                                                            Offload offload);
     [[nodiscard]] port::Task<Result<TimestampOffset>> offset_of_max_timestamp(Offload offload);
 
-    /// The latest batch, which ends at `end`, is an outline.
+    /// Records that the latest batch, which ends at `end`, is a placeholder (header without
+    /// records).
     void note_outline(Offset end) { outlined_to_ = end; }
-    /// Damage was mended: the next that is met has as much time again.
-    void note_mended() { mended_until_ = {}; }
+    /// Call after a repair. It resets the period during which reads of corrupt data get a retriable
+    /// error.
+    void note_repaired() { repaired_until_ = {}; }
 
   private:
     [[nodiscard]] std::optional<Result<ReadResult>> read_held_now(const ReadRequest& request);
-    [[nodiscard]] port::Task<Result<ReadResult>> read_behind_emptied(ReadRequest request);
+    [[nodiscard]] port::Task<Result<ReadResult>> read_skipping_empty(ReadRequest request);
     [[nodiscard]] port::Task<Result<ReadResult>> read_file(ReadRequest request);
-    [[nodiscard]] Error refuse_damaged();
+    [[nodiscard]] Error reject_corrupt();
     [[nodiscard]] ReadResult empty_read() const;
     [[nodiscard]] Offset limit_of(const ReadRequest& request) const;
     void add_aborted(const ReadRequest& request, ReadResult& result) const;
     [[nodiscard]] port::Task<Result<TimestampOffset>> scan_time(storage::TimeScan scan,
                                                                 Offload offload);
 
-    // Where records are spread over the replicas, in log_reader_spread.cc.
+    // The functions below serve reads under replication.mode=record (log_reader_remote.cc).
     [[nodiscard]] bool may_be_outlined(Offset from) const;
     [[nodiscard]] port::Task<Result<ReadResult>> read_spread(ReadRequest request);
     [[nodiscard]] port::Task<Result<ReadResult>> read_whole(ReadRequest request);
@@ -58,9 +61,11 @@ class LogReader {
     ShardServices& services_;
     storage::Log& log_;
     SegmentReader& segments_;
-    Offset outlined_to_;  ///< No batch behind it is an outline.
-    Instant mended_until_{
-        0};  ///< Readers of damage are to ask again until then; 0: there were none.
+    Offset outlined_to_;  ///< There are no placeholder batches after this offset.
+    Instant repaired_until_{
+        /// Until this time, reads of corrupt data get a retriable error. 0 if there was no such
+        /// read.
+        0};
 };
 
 }  // namespace dlog::partition

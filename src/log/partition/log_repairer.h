@@ -1,4 +1,4 @@
-/// Looks for damage in a partition's files, and writes over it what another replica has.
+/// Scrubs a partition's files for corruption and repairs it with data from another replica.
 #pragma once
 
 #include <optional>
@@ -8,23 +8,23 @@
 #include "partition/partition_types.h"
 #include "port/task.h"
 #include "storage/fwd.h"
-#include "storage/scanner.h"
+#include "storage/segment_scanner.h"
 
 namespace dlog::partition {
 
 class LogReader;
 struct PartitionState;
 
-/// Belongs to one core. `Partition` describes the calls.
-class LogMender {
+/// Owned by one core. Methods are documented in `Partition`.
+class LogRepairer {
   public:
-    LogMender(PartitionState& state, LogReader& reader);
+    LogRepairer(PartitionState& state, LogReader& reader);
 
     [[nodiscard]] port::Task<std::optional<Scrubbed>> scrub(Offset from);
-    [[nodiscard]] port::Task<bool> mend(storage::Damage damage, Buffer bytes);
+    [[nodiscard]] port::Task<bool> repair(storage::Corruption corruption, Buffer bytes);
 
   private:
-    [[nodiscard]] port::Task<bool> write_piece(storage::Damage damage, Buffer bytes);
+    [[nodiscard]] port::Task<bool> write_piece(storage::Corruption corruption, Buffer bytes);
 
     PartitionState& state_;
     storage::Log& log_;

@@ -14,16 +14,15 @@
 #include "partition/services.h"
 #include "port/clock.h"
 #include "storage/checkpoint.h"
-#include "storage/truncation_scan.h"
 #include "storage/log.h"
+#include "storage/truncation_scan.h"
 
 namespace dlog::partition {
 
-using port::DiskError;
 using port::Task;
 
-LogCutter::LogCutter(PartitionState& state, LogWriter& writer, SegmentReader& segments,
-                     LogCleaner& cleaner)
+LogTruncator::LogTruncator(PartitionState& state, LogWriter& writer, SegmentReader& segments,
+                           LogCleaner& cleaner)
     : state_(state),
       services_(state.services),
       log_(*state.log),
@@ -31,7 +30,7 @@ LogCutter::LogCutter(PartitionState& state, LogWriter& writer, SegmentReader& se
       segments_(segments),
       cleaner_(cleaner) {}
 
-Task<Result<void>> LogCutter::truncate_to(Offset end) {
+Task<Result<void>> LogTruncator::truncate_to(Offset end) {
     if (state_.is_closed) co_return unexpected(Error::kClosed);
     const PartitionState::Work work = state_.begin_work();
     co_await writer_.take_over();
@@ -40,18 +39,18 @@ Task<Result<void>> LogCutter::truncate_to(Offset end) {
     co_return done;
 }
 
-Task<Result<void>> LogCutter::reset_to(Offset start) {
+Task<Result<void>> LogTruncator::reset_to(Offset start) {
     if (state_.is_closed) co_return unexpected(Error::kClosed);
     const PartitionState::Work work = state_.begin_work();
     co_await cleaner_.suspend();
     co_await writer_.take_over();
-    const Result<void> done = co_await begin_anew(start);
+    const Result<void> done = co_await restart_empty(start);
     writer_.hand_back();
     cleaner_.resume();
     co_return done;
 }
 
-Task<Result<void>> LogCutter::cut_off(Offset end) {
+Task<Result<void>> LogTruncator::cut_off(Offset end) {
     DLOG_ASSERT(end >= state_.high_watermark || state_.config().write_caching, end,
                 state_.high_watermark);
     if (end < log_.log_start_offset() || end > log_.log_end_offset()) {
@@ -60,25 +59,25 @@ Task<Result<void>> LogCutter::cut_off(Offset end) {
     state_.high_watermark = std::min(state_.high_watermark, end);
     if (end < log_.log_end_offset()) {
         DLOG_CO_TRY(co_await store(end));
-        DLOG_CO_TRY_ASSIGN(storage::LogCut cut, co_await find_cut(end));
+        DLOG_CO_TRY_ASSIGN(storage::Truncation cut, co_await find_cut(end));
         const std::size_t held_before = log_.tail_bytes_held();
         services_.indexes.erase(
-            state_.folder.file_path(cut.active.base_offset, storage::FileKind::kLog));
+            state_.dir.file_path(cut.active.base_offset, storage::FileKind::kLog));
         const storage::LostRange lost = log_.truncate(std::move(cut));
         services_.tail_bytes_held -= held_before - log_.tail_bytes_held();
-        lose_history(lost);
+        note_truncation(lost);
     }
-    co_return co_await make_cuts_last();
+    co_return co_await sync_truncations();
 }
 
-Task<Result<void>> LogCutter::begin_anew(Offset start) {
+Task<Result<void>> LogTruncator::restart_empty(Offset start) {
     DLOG_ASSERT(start >= state_.high_watermark || state_.config().write_caching, start,
                 state_.high_watermark);
     if (start < log_.log_start_offset() || start > storage::kOffsetMax) {
         co_return unexpected(Error::kOffsetOutOfRange);
     }
-    // A file of the name that the first segment will have would be taken for it after a crash. Its
-    // records are not needed: the leader's records there are others, and committed.
+    // After a crash, an existing segment file with base offset `start` would be mistaken for the
+    // new first segment. Its records can be dropped: the leader has committed different ones there.
     const auto& segments = log_.segments();
     const auto same = std::ranges::find(segments, start, &storage::Segment::base_offset);
     if (same != segments.end() && !same->is_empty()) DLOG_CO_TRY(co_await cut_off(start));
@@ -87,18 +86,18 @@ Task<Result<void>> LogCutter::begin_anew(Offset start) {
     const std::size_t held_before = log_.tail_bytes_held();
     const storage::LostRange lost = log_.reset(start);
     services_.tail_bytes_held -= held_before - log_.tail_bytes_held();
-    state_.folder.read_by_names();
+    state_.dir.read_by_names();
     state_.high_watermark = start;
-    lose_history(lost);
-    DLOG_CO_TRY(co_await make_cuts_last());
+    note_truncation(lost);
+    DLOG_CO_TRY(co_await sync_truncations());
     if (swapping) {
-        co_await state_.folder.remove_rewritten({swapping->base_offset, swapping->end_offset});
+        co_await state_.dir.remove_rewritten({swapping->base_offset, swapping->end_offset});
     }
     co_return {};
 }
 
-/// Brings everything to the files and what is before `end` to stable storage.
-Task<Result<void>> LogCutter::store(Offset end) {
+/// Writes all pending batches and syncs the log up to `end`.
+Task<Result<void>> LogTruncator::store(Offset end) {
     while (log_.has_unwritten()) {
         const auto written = co_await writer_.write_pending();
         if (!written) co_return unexpected(error_of(written.error()));
@@ -112,57 +111,57 @@ Task<Result<void>> LogCutter::store(Offset end) {
     co_return {};
 }
 
-Task<Result<storage::LogCut>> LogCutter::find_cut(Offset end) {
+Task<Result<storage::Truncation>> LogTruncator::find_cut(Offset end) {
     while (true) {
         const std::uint64_t replacements = log_.replacements();
-        const auto file = co_await state_.folder.read_checkpoint();
+        const auto file = co_await state_.dir.read_checkpoint();
         std::optional<storage::LogImage> checkpoint;
-        // While files are swapped it may speak of those that were.
+        // During a segment swap, the checkpoint may still describe the old segments.
         if (file && *file && !log_.swapping()) {
             auto decoded = storage::decode_checkpoint((*file)->view());
             if (decoded) checkpoint = *std::move(decoded);
         }
-        storage::CutScan scan(log_.segments(), checkpoint ? &*checkpoint : nullptr, end,
-                              state_.config(), services_.ports.clock.wall_now());
+        storage::TruncationScan scan(log_.segments(), checkpoint ? &*checkpoint : nullptr, end,
+                                     state_.config(), services_.ports.clock.wall_now());
         while (const auto need = scan.need()) {
-            const auto bytes = co_await state_.folder.read_segment(need->segment, need->position,
-                                                                   need->size_bytes);
+            const auto bytes =
+                co_await state_.dir.read_segment(need->segment, need->position, need->size_bytes);
             if (state_.is_closed) co_return unexpected(Error::kClosed);
             if (log_.replacements() != replacements) break;
             if (bytes) {
                 scan.feed(bytes->view());
             } else {
-                scan.feed_unreadable(bytes.error() == DiskError::kNotFound
-                                         ? storage::DamageReason::kMissingFile
-                                         : storage::DamageReason::kUnreadable);
+                scan.feed_unreadable(bytes.error() == port::DiskError::kNotFound
+                                         ? storage::CorruptionReason::kMissingFile
+                                         : storage::CorruptionReason::kUnreadable);
             }
         }
         if (log_.replacements() != replacements) continue;
-        if (!scan.damage()) co_return scan.finish();
-        segments_.report(*scan.damage());
+        if (!scan.corruption()) co_return scan.finish();
+        segments_.report(*scan.corruption());
         co_return unexpected(Error::kCorrupt);
     }
 }
 
-void LogCutter::lose_history(const storage::LostRange& lost) {
+void LogTruncator::note_truncation(const storage::LostRange& lost) {
     is_cutting_ = true;
     state_.lost_appends.note(log_.generation(), lost.begin_offset, Error::kNotLeader);
-    services_.ports.log.info("the end of a log is cut off: the leader's goes on otherwise",
-                             {{"folder", state_.folder.path()},
+    services_.ports.log.info("truncating a log that diverges from the leader's",
+                             {{"folder", state_.dir.path()},
                               {"from_offset", lost.begin_offset},
                               {"to_offset", lost.end_offset}});
     state_.notify_readers();
 }
 
-/// Brings the cuts to stable storage.
-Task<Result<void>> LogCutter::make_cuts_last() {
+/// Makes pending truncations durable.
+Task<Result<void>> LogTruncator::sync_truncations() {
     while (log_.has_unwritten()) {
         const auto written = co_await writer_.write_pending();
         if (!written) co_return unexpected(error_of(written.error()));
     }
-    // Names that are gone count too: of those the folder knows whether they are synced.
+    // File deletions must be durable too. PartitionDirectory::sync syncs the directory if needed.
     const storage::SyncTarget target = log_.cut_target();
-    const auto synced = co_await state_.folder.sync(target.segments);
+    const auto synced = co_await state_.dir.sync(target.segments);
     if (!synced) co_return unexpected(error_of(synced.error()));
     log_.persisted(target);
     is_cutting_ = false;

@@ -1,4 +1,4 @@
-/// Cuts off the end of a follower's log where the leader's goes on otherwise, or begins it anew.
+/// Truncates a follower's log where it diverges from the leader's, or resets it.
 #pragma once
 
 #include "base/ids.h"
@@ -14,24 +14,24 @@ class SegmentReader;
 struct PartitionState;
 struct ShardServices;
 
-/// Belongs to one core. `Partition` describes the calls.
-class LogCutter {
+/// Owned by one core. Methods are documented in `Partition`.
+class LogTruncator {
   public:
-    LogCutter(PartitionState& state, LogWriter& writer, SegmentReader& segments,
-              LogCleaner& cleaner);
+    LogTruncator(PartitionState& state, LogWriter& writer, SegmentReader& segments,
+                 LogCleaner& cleaner);
 
     [[nodiscard]] port::Task<Result<void>> truncate_to(Offset end);
     [[nodiscard]] port::Task<Result<void>> reset_to(Offset start);
-    /// True while records that were cut off could still come back: nothing may be appended.
+    /// True while a crash could restore truncated records. Appends are not allowed meanwhile.
     [[nodiscard]] bool is_cutting() const { return is_cutting_; }
 
   private:
     [[nodiscard]] port::Task<Result<void>> cut_off(Offset end);
-    [[nodiscard]] port::Task<Result<void>> begin_anew(Offset start);
+    [[nodiscard]] port::Task<Result<void>> restart_empty(Offset start);
     [[nodiscard]] port::Task<Result<void>> store(Offset end);
-    [[nodiscard]] port::Task<Result<storage::LogCut>> find_cut(Offset end);
-    void lose_history(const storage::LostRange& lost);
-    [[nodiscard]] port::Task<Result<void>> make_cuts_last();
+    [[nodiscard]] port::Task<Result<storage::Truncation>> find_cut(Offset end);
+    void note_truncation(const storage::LostRange& lost);
+    [[nodiscard]] port::Task<Result<void>> sync_truncations();
 
     PartitionState& state_;
     ShardServices& services_;

@@ -1,5 +1,5 @@
-// A follower's partition in the simulated world: batches as the leader has them, the log's end cut
-// off or the log begun anew, with power loss, failing disks and readers in between.
+// Tests a simulated follower partition: replicated appends, truncation and reset, with power loss,
+// disk failures and concurrent readers.
 
 #include <doctest/doctest.h>
 
@@ -88,7 +88,7 @@ class CutterHarness {
         world.restart(host_);
         open();
     }
-    /// Appends the leader's batch of one record; false when it was refused.
+    /// Appends a one-record batch from the leader. Returns false if it is rejected.
     bool append(const std::string& text, int epoch, std::int64_t sequence = -1) {
         record::BatchSpec spec{.base_offset = end(), .leader_epoch = LeaderEpoch(epoch)};
         if (sequence >= 0) {
@@ -100,7 +100,7 @@ class CutterHarness {
         builder.append(Timestamp{1000}, as_bytes(text), as_bytes(text));
         return partition->append_replicated(*builder.build()).has_value();
     }
-    /// `count` records of a leader, on stable storage.
+    /// Appends and syncs `count` replicated records.
     void fill(int count, int epoch) {
         for (int i = 0; i < count; ++i) {
             REQUIRE(append(text_at(end(), epoch), epoch, end().value));
@@ -169,12 +169,12 @@ class CutterHarness {
         }
     }
 
-    static Task<void> mend(CutterHarness& self, storage::Damage damage, Buffer bytes) {
+    static Task<void> repair(CutterHarness& self, storage::Corruption corruption, Buffer bytes) {
         const PartitionPtr partition = self.partition;
-        REQUIRE(co_await partition->mend(damage, std::move(bytes)));
+        REQUIRE(co_await partition->repair(corruption, std::move(bytes)));
     }
 
-    /// As a consumer does.
+    /// Reads as a consumer does.
     static Task<void> read_on(CutterHarness& self, Offset from) {
         const PartitionPtr partition = self.partition;
         const auto result = co_await partition->read({.from = from, .max_bytes = 900});
@@ -246,23 +246,23 @@ TEST_CASE("what lies on a page that the device cannot read is damaged and is wri
     CutterHarness harness(5, config);
     harness.fill(100, 1);
     harness.partition->set_committed(Offset{100});
-    const std::string file = partition_folder("data", kKey) + "/00000000000000000000.log";
+    const std::string file = partition_dir("data", kKey) + "/00000000000000000000.log";
     const std::vector<std::uint8_t> intact = harness.disk().contents(file);
     const Records all = harness.read_all();
     harness.restart(false);
     harness.partition->set_committed(Offset{100});
-    REQUIRE(harness.disk().spoil_page(file, 5'000));
+    REQUIRE(harness.disk().corrupt_page(file, 5'000));
 
     CHECK(harness.read_all().size() < 20);
     CHECK(harness.errors == std::vector{Error::kCorrupt});
-    int mended = 0;
-    for (; !harness.partition->damages().empty() && mended < 20; ++mended) {
-        const storage::Damage damage = harness.partition->damages().front();
-        const Buffer bytes = Buffer::copy_of(
-            ByteView(intact).subspan(damage.position, damage.end_position - damage.position));
-        harness.run(CutterHarness::mend(harness, damage, bytes));
+    int repaired = 0;
+    for (; !harness.partition->damages().empty() && repaired < 20; ++repaired) {
+        const storage::Corruption corruption = harness.partition->damages().front();
+        const Buffer bytes = Buffer::copy_of(ByteView(intact).subspan(
+            corruption.position, corruption.end_position - corruption.position));
+        harness.run(CutterHarness::repair(harness, corruption, bytes));
     }
-    CHECK(mended > 1);
+    CHECK(repaired > 1);
     CHECK(harness.disk().contents(file) == intact);
     CHECK(harness.read_all() == all);
     CHECK(harness.errors.empty());
@@ -275,9 +275,9 @@ TEST_CASE("a reader never gets what lies behind records that only others have") 
     harness.fill(1, 1);
     record::BatchBuilder builder({.base_offset = Offset{1}, .leader_epoch = LeaderEpoch{1}});
     builder.append(Timestamp{1000}, std::nullopt, as_bytes("elsewhere"));
-    const Buffer outline = *record::outline_of(builder.build()->view());
+    const Buffer outline = *record::placeholders_of(builder.build()->view());
     REQUIRE(harness.partition->append_replicated(outline).has_value());
-    // The outline is the last batch of its segment, which is all that one read of the file brings.
+    // The placeholder is the last batch of its segment, and one file read returns one segment.
     REQUIRE(harness.append(std::string(800, '.'), 1));
     harness.wait_stored();
     harness.partition->set_committed(harness.end());
@@ -293,7 +293,7 @@ TEST_CASE("an epoch's records give way to another's, wherever the log is cut") {
         CAPTURE(to);
         CutterHarness harness(static_cast<std::uint64_t>(to));
         harness.fill(to % 2 == 0 ? 12 : 20, 1);
-        // A checkpoint that vouches for more than is kept, or for less.
+        // Vary whether the checkpoint is before or after the truncation point.
         if (to % 3 != 0) harness.world.run_for(milliseconds(50));
         const Offset old_end = harness.end();
         harness.fill(24 - static_cast<int>(old_end.value), 1);
@@ -303,7 +303,7 @@ TEST_CASE("an epoch's records give way to another's, wherever the log is cut") {
         harness.partition->set_committed(Offset{4});
         REQUIRE(harness.truncate(Offset{to}) == Result<void>());
         CHECK(harness.end() == Offset{to});
-        CHECK_FALSE(harness.partition->is_end_unsettled());
+        CHECK_FALSE(harness.partition->has_unsynced_truncation());
         CHECK(harness.last_sequence() == to - 1);
         const Records kept = CutterHarness::records_of(Offset{to}, 1, Offset{to});
         CHECK(harness.read_all() == kept);
@@ -322,7 +322,7 @@ TEST_CASE("an epoch's records give way to another's, wherever the log is cut") {
     }
 }
 
-/// A crash `after` a cut began: what the node finds is what it had, or a part of it.
+/// Crashes `after` a truncation began. Recovery must find a prefix of the original log.
 void crash_in_a_cut(CutterHarness& harness, Offset to, Duration after, bool with_power_loss) {
     harness.fill(24, 1);
     harness.start(CutterHarness::truncate_task(harness, to));
@@ -354,7 +354,7 @@ TEST_CASE("a crash at any moment of a cut leaves no hole, and nothing comes back
 }
 
 TEST_CASE("a disk that fails or is full does not let a cut end, and appends wait for its end") {
-    int refusals = 0;
+    int rejections = 0;
     for (std::uint64_t seed = 1; seed <= 40; ++seed) {
         CAPTURE(seed);
         CutterHarness harness(seed);
@@ -365,9 +365,9 @@ TEST_CASE("a disk that fails or is full does not let a cut end, and appends wait
         const Offset to{5 + static_cast<std::int64_t>(seed % 15)};
         auto answer = harness.truncate(to);
         if (!*answer) {
-            ++refusals;
+            ++rejections;
             const bool is_cut = harness.end() == to;
-            if (is_cut) CHECK(harness.partition->is_end_unsettled());
+            if (is_cut) CHECK(harness.partition->has_unsynced_truncation());
             if (is_cut) CHECK_FALSE(harness.append("too early", 2));
             if (seed % 2 == 0) {
                 harness.world.heal();
@@ -387,7 +387,7 @@ TEST_CASE("a disk that fails or is full does not let a cut end, and appends wait
         REQUIRE(harness.read_all() == CutterHarness::records_of(to, 2, to + 8));
         REQUIRE(harness.errors.empty());
     }
-    CHECK(refusals > 10);
+    CHECK(rejections > 10);
 }
 
 TEST_CASE("an append that a cut takes is told that another leads") {
@@ -421,7 +421,7 @@ TEST_CASE("readers of what is committed go on while the end of the log is cut") 
         config.index_interval_bytes = 4'096;  // Reads then check more than they serve.
         CutterHarness harness(seed, config, seed % 2 == 0 ? 0 : 64 << 10);
         harness.fill(24, 1);
-        // Records that a start finds are checked when they are first read.
+        // Recovered records are verified on their first read.
         harness.restart(false);
         harness.partition->set_committed(Offset{15});
         harness.disk().options.read.most = milliseconds(20);
@@ -448,8 +448,8 @@ Task<void> delete_and_count(PartitionPtr partition, Offset before, int& deletion
     ++deletions;
 }
 
-Task<void> keep_house(PartitionPtr partition) {
-    partition->keep_house();
+Task<void> housekeep(PartitionPtr partition) {
+    partition->housekeep();
     co_await partition->apply_retention();
 }
 
@@ -465,7 +465,7 @@ TEST_CASE("records are deleted and old segments dropped while the end of the log
         harness.start(CutterHarness::truncate_task(harness, Offset{16}));
         harness.world.run_for(microseconds(50 * static_cast<int>(seed)));
         harness.start(delete_and_count(harness.partition, Offset{9}, deletions));
-        harness.start(keep_house(harness.partition));
+        harness.start(housekeep(harness.partition));
         REQUIRE(harness.world.run_until(
             [&] { return harness.answer.has_value() && deletions == 1; }, seconds(60)));
         REQUIRE(*harness.answer == Result<void>());
@@ -491,7 +491,7 @@ TEST_CASE("a log that begins anew is the old one or the new one after a crash at
         CAPTURE(moment);
         CutterHarness harness(static_cast<std::uint64_t>(moment + 1));
         harness.fill(24, 1);
-        // Within the log, where one of its segments begins, at its end, or behind it.
+        // The new start is inside the log, at a segment boundary, at the log end, or past it.
         const Offset start{moment % 3 == 0 ? 24 + moment % 9 : 4 + moment % 20};
         harness.start(CutterHarness::reset_task(harness, start));
         harness.world.run_for(microseconds(90 * moment));
@@ -550,7 +550,7 @@ TEST_CASE("a log that is being compacted begins anew") {
         CHECK(harness.errors.empty());
         CHECK(harness.shard().metrics().uncleanable_partitions == 0);
     }
-    // Some of them came before it had rewritten anything, some after.
+    // Some of these happened before compaction had rewritten anything, and some after.
     CHECK(rounds > 5);
     CHECK(rounds < 55);
 }

@@ -20,8 +20,8 @@ using port::Task;
 
 namespace {
 
-/// Under write.caching a sync begins at this many bytes, or sooner (flush.bytes). Appends wait for
-/// one that has much to write (docs/decisions/0015-short-syncs.md).
+/// Under write.caching a sync starts at this many unsynced bytes, or earlier (flush.bytes), because
+/// a large sync blocks appends (docs/decisions/0015-short-syncs.md).
 constexpr std::int64_t kUnsyncedBytesMax = 16 << 20;
 
 }  // namespace
@@ -33,7 +33,7 @@ LogWriter::LogWriter(PartitionState& state)
       persisted_start_(log_.log_start_offset()),
       marker_(services_, state.key) {}
 
-// From memory to the files.
+// The write loop moves batches from memory to the segment files.
 
 void LogWriter::start_writing() {
     if (is_writing_) return;
@@ -43,31 +43,32 @@ void LogWriter::start_writing() {
 
 Task<void> LogWriter::write_loop() {
     const PartitionState::Work work = state_.begin_work();
-    // Appends of the same turn of the loop go out together.
+    // Yield, so that appends from the same event loop iteration are written together.
     co_await port::yield(services_.ports.spawn);
     while (log_.has_unwritten()) {
         const auto written = co_await write_pending();
-        // The next append tries again, also one that came meanwhile: space may have returned.
+        // Stop after a failure unless more was appended. The next append retries, since space may
+        // have been freed.
         if (!written && log_.log_end_offset() == log_.written_offset()) break;
     }
     is_writing_ = false;
     if (pauses_wanted_ > 0) state_.progress.notify_all();
 }
 
-/// The caller is the only one who writes (`is_writing_`).
+/// The caller must have exclusive write access (`is_writing_`).
 Task<DiskResult<void>> LogWriter::write_pending() {
-    // Recovery knows a log of one segment without a checkpoint for a young one. Of a longer one
-    // it could not tell a batch that was torn before it was acknowledged from one that was
-    // damaged later, and would have to keep a hole where it lies: without one it does not grow.
+    // Write a checkpoint before the log gets a second segment. Without one, recovery of a
+    // multi-segment log cannot distinguish an unacknowledged torn write from corruption, and would
+    // have to leave an offset gap. A single segment is simply treated as a new log.
     const bool is_young = log_.segments().size() == 1;
     DiskResult<void> written;
-    if (log_.needs_checkpoint() || (!is_young && !state_.folder.has_checkpoint())) {
+    if (log_.needs_checkpoint() || (!is_young && !state_.dir.has_checkpoint())) {
         written = co_await write_checkpoint(false);
     }
     storage::WritePlan plan = log_.take_writes();
     if (plan.empty()) co_return {};
     if (written && removes_segments(plan.steps)) written = co_await unmark();
-    if (written) written = co_await state_.folder.perform(std::move(plan.steps));
+    if (written) written = co_await state_.dir.perform(std::move(plan.steps));
     if (!written) {
         ++services_.metrics.write_failures;
         after_lost(log_.write_failed(), written.error(), "a write failed");
@@ -83,7 +84,7 @@ Task<DiskResult<void>> LogWriter::write_pending() {
     co_return written;
 }
 
-Task<void> LogWriter::pause_of_writes() {
+Task<void> LogWriter::wait_for_write_gap() {
     ++pauses_wanted_;
     while (log_.is_writing()) co_await state_.progress.wait();
     --pauses_wanted_;
@@ -113,7 +114,7 @@ void LogWriter::after_written() {
     if (state_.consensus != nullptr) state_.progress.notify_all();
     const auto flush_bytes =
         static_cast<std::uint64_t>(std::min(state_.config().flush_bytes, kUnsyncedBytesMax));
-    // A finished segment is synced at once, as Kafka does: no number of them waits with open files.
+    // Sync a sealed segment immediately, as Kafka does, so that open files do not accumulate.
     if (log_.unsynced_records() >= state_.config().flush_messages ||
         log_.unsynced_bytes() >= flush_bytes || log_.has_unsynced_sealed()) {
         start_syncing();
@@ -128,7 +129,7 @@ void LogWriter::after_lost(const storage::LostRange& lost, DiskError error, std:
     const bool lost_committed = lost.begin_offset < state_.high_watermark;
     state_.lost_appends.note(log_.generation(), lost.begin_offset, error_of(error));
     state_.high_watermark = std::min(state_.high_watermark, lost.begin_offset);
-    services_.ports.log.error(what, {{"folder", state_.folder.path()},
+    services_.ports.log.error(what, {{"folder", state_.dir.path()},
                                      {"error", port::disk_error_name(error)},
                                      {"lost_from_offset", lost.begin_offset},
                                      {"lost_to_offset", lost.end_offset},
@@ -137,10 +138,10 @@ void LogWriter::after_lost(const storage::LostRange& lost, DiskError error, std:
     state_.notify_readers();
 }
 
-// Syncing: from the files to stable storage.
+// The sync loop flushes the segment files to stable storage.
 
 void LogWriter::start_syncing() {
-    // After a failed sync nothing may be called persisted before the log has gone back.
+    // After a failed sync, nothing may count as persisted until the log has been rolled back.
     if (is_syncing_ || has_failed_sync_) return;
     is_syncing_ = true;
     services_.ports.spawn.spawn(sync_loop());
@@ -152,17 +153,17 @@ Task<void> LogWriter::sync_loop() {
         const storage::SyncTarget target = log_.sync_target();
         if (target.segments.empty()) break;
         const std::uint64_t generation = log_.generation();
-        const auto synced = co_await state_.folder.sync(target.segments);
+        const auto synced = co_await state_.dir.sync(target.segments);
         ++services_.metrics.synced_partitions;
         if (!synced) {
-            // While a write is under way, the log cannot go back; the write loop does it then.
+            // The log cannot be rolled back during a write, so the write loop does it afterwards.
             if (log_.is_writing()) {
                 has_failed_sync_ = true;
             } else {
                 after_lost(log_.sync_failed(), synced.error(), "a sync failed");
-                // Bytes that a failed sync left in the system's cache read as if they were safe,
-                // and another sync would not write them again: they must be gone from the files
-                // before this node or the next one looks there.
+                // After a failed fsync, the bytes stay readable in the page cache, but a retry
+                // would not write them. Truncate them before this process or the next one reads the
+                // files.
                 if (log_.has_unwritten()) start_writing();
             }
             break;
@@ -173,7 +174,7 @@ Task<void> LogWriter::sync_loop() {
         if (generation == log_.generation()) log_.persisted(target);
         const Offset visible = state_.high_watermark;
         note_stored();
-        // Under write.caching the high watermark was there before what was synced.
+        // Under write.caching the high watermark does not move on a sync, so wake the waiters here.
         if (visible == state_.high_watermark) state_.progress.notify_all();
         if (log_.checkpoint_need() == storage::CheckpointNeed::kNow) start_checkpoint();
         if (state_.config().write_caching) break;
@@ -196,8 +197,9 @@ void LogWriter::note_stored() {
     }
 }
 
-// The marker of the last segment. A `mark` that begins while `unmark` runs belongs to the log's new
-// generation, so it names a segment that stays.
+// `mark` and `unmark` write and remove the file that names the log's last segment. A `mark` that
+// begins while `unmark` runs refers to the log after the truncation, so its segment is not being
+// deleted.
 
 Task<void> LogWriter::mark(Offset segment) {
     is_marking_ = true;
@@ -214,7 +216,7 @@ Task<DiskResult<void>> LogWriter::unmark() {
     co_return removed;
 }
 
-// Checkpoints.
+// The functions below write log.checkpoint, from which a restart begins its recovery scan.
 
 void LogWriter::start_checkpoint() {
     if (is_checkpointing_ || state_.is_closed) return;
@@ -230,15 +232,15 @@ Task<DiskResult<void>> LogWriter::write_checkpoint(bool is_clean) {
     while (is_checkpointing_) co_await state_.progress.wait();
     is_checkpointing_ = true;
     const storage::LogImage image = log_.image(is_clean);
-    const auto written = co_await state_.folder.write_checkpoint(storage::encode_checkpoint(image));
+    const auto written = co_await state_.dir.write_checkpoint(storage::encode_checkpoint(image));
     is_checkpointing_ = false;
     if (written) {
         log_.checkpointed(image);
         persisted_start_ = std::max(persisted_start_, image.log_start_offset);
     } else {
         services_.ports.log.warn(
-            "a checkpoint could not be written; a restart will scan more",
-            {{"folder", state_.folder.path()}, {"error", port::disk_error_name(written.error())}});
+            "cannot write a log checkpoint; recovery at restart will take longer",
+            {{"folder", state_.dir.path()}, {"error", port::disk_error_name(written.error())}});
     }
     state_.progress.notify_all();
     co_return written;

@@ -1,5 +1,5 @@
-/// Brings a partition's log from memory to its files, from there to stable storage, and notes in
-/// the checkpoint how far that went.
+/// Writes a partition's log to its segment files, syncs them, and records the recovery point in the
+/// checkpoint.
 #pragma once
 
 #include <optional>
@@ -16,29 +16,29 @@ namespace dlog::partition {
 struct PartitionState;
 struct ShardServices;
 
-/// Belongs to one core. Three loops move bytes, each at most once at a time. Each ends when it has
-/// nothing to do and is started by the step before it.
+/// Owned by one core. Runs three loops (write, sync, checkpoint), at most one instance of each. A
+/// loop exits when it is idle, and the preceding stage restarts it.
 class LogWriter {
   public:
     explicit LogWriter(PartitionState& state);
 
-    /// Each starts its loop unless that runs.
+    /// Each starts its loop unless it is already running.
     void start_writing();
     void start_syncing();
     void start_checkpoint();
 
-    /// Writes a checkpoint of the log as it is now, after one that is under way. `is_clean`: the
-    /// log ends with it, and the next start need not look for more.
+    /// Checkpoints the current log state, after any checkpoint in progress. `is_clean` marks a
+    /// clean shutdown: the log ends at this checkpoint.
     [[nodiscard]] port::Task<port::DiskResult<void>> write_checkpoint(bool is_clean);
-    /// The log's start that the next start of the node finds.
+    /// Returns the log start offset that would survive a restart.
     [[nodiscard]] Offset persisted_start() const { return persisted_start_; }
 
-    /// Returns at a moment when no write is under way, however many follow each other.
-    [[nodiscard]] port::Task<void> pause_of_writes();
-    /// From its return to `hand_back` nobody but the caller writes, by `write_pending`.
+    /// Waits until no write is in progress. It returns even under continuous appends.
+    [[nodiscard]] port::Task<void> wait_for_write_gap();
+    /// Gives the caller exclusive write access, through `write_pending`, until `hand_back`.
     [[nodiscard]] port::Task<void> take_over();
     void hand_back();
-    /// Writes what the log has in memory for the files, or a first part of it.
+    /// Writes the unwritten batches, or a first part of them, to the segment files.
     [[nodiscard]] port::Task<port::DiskResult<void>> write_pending();
 
   private:
@@ -57,14 +57,14 @@ class LogWriter {
     storage::Log& log_;
     Offset persisted_start_;
     SegmentMarker marker_;
-    std::optional<Offset> marked_;  ///< The segment that this writer has last put into the marker.
+    std::optional<Offset> marked_;  ///< The segment that the last-segment marker file names.
     bool is_marking_ = false;
-    int pauses_wanted_ = 0;  ///< By those who wait for a moment between two writes.
+    int pauses_wanted_ = 0;  ///< The number of callers waiting for a gap between writes.
     bool is_writing_ = false;
     bool is_syncing_ = false;
     bool is_checkpointing_ = false;
     bool is_sync_scheduled_ = false;
-    bool has_failed_sync_ = false;  ///< The log goes back once the write under way has ended.
+    bool has_failed_sync_ = false;  ///< Roll back the log when the current write ends.
 };
 
 }  // namespace dlog::partition

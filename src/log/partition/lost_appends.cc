@@ -20,7 +20,7 @@ std::optional<Error> LostAppends::find(const Admitted& admitted, std::uint64_t g
             return loss.error;
         }
     }
-    // The append is so old that it is not known whether it was kept.
+    // Only the last few rollbacks are kept, so the outcome of a very old append is unknown.
     const bool is_forgotten =
         losses_.empty() || losses_.front().generation > admitted.generation + 1;
     return is_forgotten ? std::optional(Error::kStorageFailed) : std::nullopt;

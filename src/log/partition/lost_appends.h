@@ -1,4 +1,4 @@
-/// Remembers appends that were lost before they were committed.
+/// Tracks appends that were lost before they were committed.
 #pragma once
 
 #include <cstdint>
@@ -10,12 +10,13 @@
 
 namespace dlog::partition {
 
-/// Remembers the latest few losses for those who have not asked for their append's outcome yet.
+/// Keeps the last few log rollbacks, for callers that have not yet checked their append's outcome.
 class LostAppends {
   public:
-    /// The log went back to `begin`; `generation` is its history from then on.
+    /// Records that the log was rolled back to `begin`. `generation` is the log's rollback counter
+    /// afterwards.
     void note(std::uint64_t generation, Offset begin, Error error);
-    /// Why the append was lost, as seen from `generation`; nothing when it was not.
+    /// Returns why the append was lost, or nullopt if it was not. `generation` is the current one.
     [[nodiscard]] std::optional<Error> find(const Admitted& admitted,
                                             std::uint64_t generation) const;
 

@@ -13,8 +13,8 @@ port::Task<port::DiskResult<port::FilePtr>> OpenFiles::get(std::string path, boo
     const std::uint64_t changes = changes_;
     DLOG_CO_TRY_ASSIGN(port::FilePtr file, co_await disk_.open(path, mode));
     DLOG_ASSERT(file != nullptr);
-    // Another coroutine may have opened the same path in the meantime: both objects are good, the
-    // later one is kept. A file that was forgotten while it was being opened must not come back.
+    // If another coroutine opened the same path meanwhile, both handles are valid and the later one
+    // is cached. A file that was invalidated during the open must not be cached.
     if (changes == changes_) files_.put(std::move(path), file);
     co_return file;
 }

@@ -1,10 +1,9 @@
-/// The open files of one core's partitions, bounded: the least recently used is closed first.
+/// An LRU cache of the open files of one core's partitions.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <string>
-#include <string_view>
 
 #include "base/lru.h"
 #include "port/disk.h"
@@ -12,23 +11,22 @@
 
 namespace dlog::partition {
 
-/// Belongs to one core. A file that somebody still uses stays open after it was dropped from here.
+/// Owned by one core. An evicted file stays open while it is in use.
 class OpenFiles {
   public:
     OpenFiles(port::Disk& disk, std::size_t capacity) : disk_(disk), files_(capacity) {}
 
-    /// The file under `path`, opened for reading and writing unless it is open already; made when
-    /// `may_create`.
+    /// Returns the file at `path`, open for reading and writing. Creates it if `may_create` is set.
     [[nodiscard]] port::Task<port::DiskResult<port::FilePtr>> get(std::string path,
                                                                   bool may_create = false);
-    /// The file under `path` is another one, or none, from now on.
+    /// Invalidates the entry for a file that is replaced or deleted.
     void forget(const std::string& path) {
         files_.erase(path);
         ++changes_;
     }
-    /// Drops what lies in `folder`, which is being removed.
-    void forget_folder(const std::string& folder) {
-        files_.erase_prefix(folder + "/");
+    /// Invalidates all entries under `dir`, which is being removed.
+    void forget_dir(const std::string& dir) {
+        files_.erase_prefix(dir + "/");
         ++changes_;
     }
 

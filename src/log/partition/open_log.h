@@ -1,4 +1,4 @@
-/// Opens a partition's log: reads the checkpoint and what may be torn behind it, repairs, syncs.
+/// Opens a partition's log: reads the checkpoint, scans the data after it, repairs and syncs.
 #pragma once
 
 #include <memory>
@@ -17,11 +17,11 @@ namespace dlog::partition {
 
 struct ShardServices;
 
-/// Logs with file and position what recovery found. kStorageFailed when the device refuses; nothing
-/// on the disk is deleted but a torn tail, and the log says so. kFilesMissing, with nothing
-/// changed, if the log ends before the segment that `marker` names.
+/// Logs each recovery finding with its file and position. Deletes only a torn tail, and logs that.
+/// Returns kStorageFailed on an I/O error, and kFilesMissing, with nothing changed, if the log ends
+/// before the segment that `marker` names.
 [[nodiscard]] port::Task<Result<std::unique_ptr<storage::Log>>> open_log(ShardServices& services,
-                                                                         PartitionFolder& folder,
+                                                                         PartitionDirectory& dir,
                                                                          SegmentMarker marker,
                                                                          storage::LogConfig config);
 

@@ -4,13 +4,13 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "partition/latest_key_index.h"
 #include "partition/log_cleaner.h"
-#include "partition/log_truncator.h"
-#include "partition/log_keys.h"
-#include "partition/log_repairer.h"
 #include "partition/log_reader.h"
-#include "partition/log_retention.h"
+#include "partition/log_repairer.h"
+#include "partition/log_truncator.h"
 #include "partition/log_writer.h"
+#include "partition/segment_deleter.h"
 #include "partition/segment_reader.h"
 #include "partition/services.h"
 #include "port/clock.h"
@@ -26,9 +26,10 @@ using port::Task;
 
 namespace {
 
-/// For so long after a change of leaders producers may still have to send again.
+/// For this long after a leader change, a sequence gap may only mean that the producer is still
+/// resending batches.
 constexpr Duration kGapsClose = seconds(5);
-/// No leader was before the one of this epoch.
+/// The epoch of a partition's first leader.
 constexpr LeaderEpoch kFirstEpoch{0};
 
 Error from_storage(storage::Error error) {
@@ -50,20 +51,19 @@ Error from_storage(storage::Error error) {
     }
 }
 
-/// A batch amid the sequence of a producer of which the log has nothing. The leader before may have
-/// known more than retention left to this one, and so have refused a batch in front of it.
+/// True for a batch with a nonzero sequence from an unknown producer. The previous leader may have
+/// had producer state that retention removed here, and may have rejected the preceding batch.
 bool is_amid_unknown(const storage::Log& log, ByteView batch) {
     const auto header = record::read_batch_header(batch);
     return header && header->has_producer() && header->base_sequence > 0 &&
            !log.producers().states().contains(header->producer_id);
 }
 
-/// The ways in which a copy treats a batch that does not come from its source.
+/// How a mirror topic treats a batch that does not come from its source.
 enum class OwnBatch : std::uint8_t { kRefused, kAdmitted, kIgnored };
 
-/// A topic that becomes a copy may have work under way: a producer sends a batch again whose answer
-/// it has missed, and a coordinator ends its transactions. Only a marker that ends one here may
-/// take an offset, since the other log has no place for it.
+/// A topic that becomes a mirror may still receive producer retries and transaction end markers.
+/// Its offsets must match the source's, so only a marker that ends an open transaction is appended.
 OwnBatch judge_for_copy(const storage::Log& log, ByteView batch) {
     const auto header = record::read_batch_header(batch);
     if (!header) return OwnBatch::kRefused;
@@ -94,13 +94,13 @@ std::string_view error_name(Error error) {
         case Error::kOffsetOutOfRange:
             return "the offset is out of range";
         case Error::kCorrupt:
-            return "the data is damaged";
+            return "the data is corrupt";
         case Error::kOutOfOrderSequence:
             return "the producer's sequence number is out of order";
         case Error::kFencedProducer:
-            return "a newer epoch of the producer has written";
+            return "the producer was fenced by a newer epoch";
         case Error::kFencedCoordinator:
-            return "a newer transaction coordinator has ended a transaction of the producer";
+            return "the transaction coordinator was fenced by a newer one";
         case Error::kInvalidTransactionState:
             return "the batch is not part of the producer's open transaction";
         case Error::kBatchTooLarge:
@@ -112,10 +112,10 @@ std::string_view error_name(Error error) {
         case Error::kNotLeader:
             return "another replica leads the partition";
         case Error::kOutOfReach:
-            return "no replica answers that has the records";
+            return "no replica with the records is reachable";
         case Error::kReadOnly:
-            return "the topic is a copy of another log (mirror.source), and takes no writes: write "
-                   "to the site that leads or the topic that took over, or finish the restore";
+            return "the topic is a read-only copy of another log (mirror.source): write to the "
+                   "active cluster or the failover topic, or finish the restore";
         case Error::kFilesMissing:
             return "its directory or its last segment is missing";
         case Error::kReplaced:
@@ -124,14 +124,14 @@ std::string_view error_name(Error error) {
     return "unknown error";
 }
 
-/// Each works on the state and calls those above it.
+/// Each component shares the PartitionState and calls only components declared before it.
 struct Partition::Parts {
     explicit Parts(PartitionState& state)
         : writer(state),
           segments(state),
           reader(state, segments),
           keys(state, reader),
-          mender(state, reader),
+          repairer(state, reader),
           cleaner(state, writer),
           retention(state, writer),
           cutter(state, writer, segments, cleaner) {}
@@ -140,15 +140,15 @@ struct Partition::Parts {
     SegmentReader segments;
     LogReader reader;
     LogKeys keys;
-    LogMender mender;
+    LogRepairer repairer;
     LogCleaner cleaner;
     LogRetention retention;
-    LogCutter cutter;
+    LogTruncator cutter;
 };
 
-Partition::Partition(ShardServices& services, PartitionKey key, PartitionFolder folder,
+Partition::Partition(ShardServices& services, PartitionKey key, PartitionDirectory dir,
                      std::unique_ptr<storage::Log> log, LeaderEpoch epoch)
-    : state_(*this, services, std::move(key), std::move(folder), std::move(log)),
+    : state_(*this, services, std::move(key), std::move(dir), std::move(log)),
       services_(services),
       log_(*state_.log),
       parts_(std::make_unique<Parts>(state_)) {
@@ -174,7 +174,8 @@ void Partition::set_config(const storage::LogConfig& config) {
     const bool begins_to_wait = config.write_caching && config.compacts &&
                                 !(log_.config().write_caching && log_.config().compacts);
     log_.set_config(config);
-    // Compaction now waits for the replicas to tell of their syncs, and no write may come.
+    // Compaction now depends on the replicas' synced offsets. Request them without waiting for a
+    // write.
     if (begins_to_wait && state_.consensus != nullptr) state_.consensus->stored();
 }
 std::optional<std::int64_t> Partition::count_committed(Offset end) const {
@@ -230,13 +231,13 @@ std::vector<ProducerStatus> Partition::producers() const {
     return producers;
 }
 
-// Appending.
+// The functions below append batches to the log.
 
-/// A producer has several batches on their way (KIP-98). When a leader refuses the first because it
-/// leads no more, and the next ones meet the new leader, or the same one elected again, these find
-/// a gap that closes as soon as the producer sends all of them again. Told of a gap, librdkafka
-/// would begin a new epoch and could write twice what the old leader had passed on.
-bool Partition::may_be_behind_gap(ByteView batch) const {
+/// A producer has several batches in flight (KIP-98). If a deposed leader rejects the first, the
+/// others can reach the new leader with a sequence gap, which closes when the producer resends them
+/// all. On a sequence error, librdkafka would bump its epoch and could duplicate batches that the
+/// old leader had replicated.
+bool Partition::may_follow_gap(ByteView batch) const {
     return is_new_leader() && is_amid_unknown(log_, batch);
 }
 
@@ -249,14 +250,13 @@ Result<Admitted> Partition::append(Buffer batch, Timestamp now, const storage::B
         if (verdict == OwnBatch::kRefused) return unexpected(Error::kReadOnly);
         if (verdict == OwnBatch::kIgnored) return whole_log();
     }
-    if (may_be_behind_gap(batch.view())) return unexpected(Error::kNotLeader);
+    if (may_follow_gap(batch.view())) return unexpected(Error::kNotLeader);
     std::unique_ptr<const storage::BatchKeys> own_keys;
     if (keys == nullptr ||
         (log_.config().strategy.is_ranked() && keys->ranks.size() != keys->written.size())) {
         own_keys = parts_->keys.read(batch.view());
         keys = own_keys.get();
     }
-    const std::size_t size_bytes = batch.size();
     const std::size_t held_before = log_.tail_bytes_held();
     const auto appended = log_.append(std::move(batch), state_.leadership.epoch, now);
     if (!appended) {
@@ -265,7 +265,7 @@ Result<Admitted> Partition::append(Buffer batch, Timestamp now, const storage::B
                                                     : from_storage(appended.error()));
     }
     if (!appended->is_duplicate) {
-        note_appended(size_bytes, held_before);
+        note_appended(held_before);
         parts_->keys.appended(keys, appended->base_offset, appended->log_append_time);
         if (state_.consensus != nullptr) state_.consensus->appended();
     }
@@ -294,7 +294,7 @@ Result<Admitted> Partition::append_copy(std::span<record::RunBatch> batches) {
         const std::size_t held_before = log_.tail_bytes_held();
         const auto appended = log_.append_replicated(batch.bytes, now);
         DLOG_ASSERT(appended.has_value(), batch.header.base_offset, log_.log_end_offset());
-        note_appended(batch.bytes.size(), held_before);
+        note_appended(held_before);
     }
     if (state_.consensus != nullptr) state_.consensus->appended();
     Admitted admitted = whole_log();
@@ -302,10 +302,9 @@ Result<Admitted> Partition::append_copy(std::span<record::RunBatch> batches) {
     return admitted;
 }
 
-void Partition::note_appended(std::size_t size_bytes, std::size_t tail_held_before) {
+void Partition::note_appended(std::size_t tail_held_before) {
     services_.tail_bytes_held += log_.tail_bytes_held() - tail_held_before;
     services_.metrics.appended_batches += 1;
-    services_.metrics.appended_bytes += size_bytes;
     parts_->writer.start_writing();
 }
 
@@ -320,15 +319,15 @@ Result<Admitted> Partition::append_replicated(const Buffer& batch) {
     const auto appended = log_.append_replicated(batch, services_.ports.clock.wall_now());
     if (!appended) return unexpected(Error::kCorrupt);
     const auto header = record::read_batch_header(batch.view());
-    if (header->is_outline()) parts_->reader.note_outline(appended->next_offset);
-    note_appended(batch.size(), held_before);
+    if (header->is_placeholder()) parts_->reader.note_outline(appended->next_offset);
+    note_appended(held_before);
     return Admitted{.base_offset = appended->base_offset,
                     .next_offset = appended->next_offset,
                     .log_start_offset = log_.log_start_offset(),
                     .generation = log_.generation()};
 }
 
-// Conditional records.
+// The functions below check conditional writes against the latest record of each key.
 
 bool Partition::knows_keys() const {
     return parts_->keys.is_ready();
@@ -343,13 +342,13 @@ storage::HashKey Partition::key_secret() {
 std::vector<storage::Unmet> Partition::judge(ByteView batch, const storage::BatchKeys& keys) const {
     const auto header = record::read_batch_header(batch);
     DLOG_ASSERT(header.has_value());
-    if (may_be_behind_gap(batch)) return {};
+    if (may_follow_gap(batch)) return {};
     const auto earlier = log_.producers().check(*header);
     if (!earlier || *earlier) return {};
     return parts_->keys.judge(keys);
 }
 
-// The outcomes of appends.
+// The functions below report whether an append was committed or lost.
 
 std::optional<Result<void>> Partition::outcome_of(const Admitted& admitted, Offset reached) const {
     DLOG_ASSERT(admitted.generation <= log_.generation(), admitted.generation);
@@ -402,7 +401,7 @@ Task<Result<void>> Partition::start_committed(Offset start, Instant deadline) {
     co_return {};
 }
 
-// Consensus.
+// The functions below connect the partition to its Raft replica.
 
 void Partition::join(Consensus& consensus) {
     DLOG_ASSERT(state_.consensus == nullptr);
@@ -424,7 +423,8 @@ void Partition::set_leadership(const Leadership& leadership) {
         state_.leadership.accepts_appends && state_.leadership.epoch == leadership.epoch;
     if (leadership.accepts_appends && !was_accepting) {
         const Instant now = services_.ports.clock.now();
-        // Before the first leader takes its first batch nobody has refused any.
+        // Under the partition's first leader no earlier leader can have rejected a batch, so no
+        // sequence gaps are expected.
         const bool is_first = leadership.epoch == kFirstEpoch && accepts_since_ == Instant{};
         accepts_since_ = is_first ? now - kGapsClose : now;
     }
@@ -450,7 +450,7 @@ Result<EpochEnd> Partition::end_of_epoch(LeaderEpoch epoch) const {
     if (epoch > state_.leadership.epoch) return unexpected(Error::kEpochTooNew);
     // This leader's epoch ends at the log's end even before it wrote anything.
     if (epoch == state_.leadership.epoch) return EpochEnd{epoch, log_.log_end_offset()};
-    // A reader may know an epoch whose records a rescue has lost. It goes on at the log's end.
+    // A consumer may know an epoch that was lost in an unclean recovery. It resumes at the log end.
     const LeaderEpoch latest = log_.epochs().latest();
     if (latest != kNoEpoch && epoch > latest) return EpochEnd{latest, log_.log_end_offset()};
     const storage::EpochEnd end = log_.epochs().end_of(epoch, log_.log_end_offset());
@@ -461,7 +461,7 @@ LeaderEpoch Partition::epoch_of(Offset offset) const {
     return log_.epochs().epoch_of(offset);
 }
 
-// The work of its parts.
+// The functions below delegate to the partition's components, such as its reader and cleaner.
 
 std::optional<Result<ReadResult>> Partition::read_now(const ReadRequest& request) {
     return parts_->reader.read_now(request);
@@ -497,24 +497,24 @@ Task<bool> Partition::compact() {
     return parts_->cleaner.clean();
 }
 Task<std::optional<Scrubbed>> Partition::scrub(Offset from) {
-    return parts_->mender.scrub(from);
+    return parts_->repairer.scrub(from);
 }
-Task<bool> Partition::mend(storage::Damage damage, Buffer bytes) {
-    return parts_->mender.mend(damage, std::move(bytes));
+Task<bool> Partition::repair(storage::Corruption corruption, Buffer bytes) {
+    return parts_->repairer.repair(corruption, std::move(bytes));
 }
 bool Partition::is_uncleanable() const {
     return parts_->cleaner.is_uncleanable();
 }
-bool Partition::is_end_unsettled() const {
+bool Partition::has_unsynced_truncation() const {
     return parts_->cutter.is_cutting() || log_.has_pending_cuts();
 }
-std::vector<storage::Damage> Partition::damages() const {
+std::vector<storage::Corruption> Partition::damages() const {
     return log_.verified().damages();
 }
 
-// Housekeeping and the end.
+// The functions below run periodic maintenance and shut the partition down.
 
-void Partition::keep_house() {
+void Partition::housekeep() {
     if (state_.is_closed) return;
     if (log_.unsynced_bytes() > 0) parts_->writer.start_syncing();
     if (log_.checkpoint_need() != storage::CheckpointNeed::kNone) parts_->writer.start_checkpoint();
@@ -541,7 +541,8 @@ Task<void> Partition::drain(bool is_clean) {
     DLOG_ASSERT(state_.is_closed);
     while (state_.work.held() > 0) co_await state_.work.left().wait();
     if (is_clean) {
-        // A cut that failed after a loss is tried again; what it would leave must not come back.
+        // Retry a truncation that failed after a rollback, so that the lost records cannot
+        // reappear.
         if (log_.has_unwritten()) parts_->writer.start_writing();
         while (state_.work.held() > 0) co_await state_.work.left().wait();
         // Under write.caching the last bytes may still be unsynced.

@@ -1,5 +1,4 @@
-/// One replica of one partition on its owner core: appending, flushing, committing and serving as
-/// separate steps.
+/// One replica of a partition. Appending, flushing, committing and reading are separate steps.
 #pragma once
 
 #include <cstdint>
@@ -7,25 +6,23 @@
 #include <optional>
 #include <span>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "base/buffer.h"
 #include "base/ids.h"
 #include "base/time.h"
 #include "partition/consensus.h"
-#include "partition/decoding.h"
+#include "partition/decode_offload.h"
 #include "partition/partition_directory.h"
 #include "partition/partition_state.h"
 #include "partition/partition_types.h"
-#include "port/disk.h"
 #include "port/sync.h"
 #include "port/task.h"
 #include "storage/error.h"
 #include "storage/fwd.h"
 #include "storage/log_config.h"
-#include "storage/scanner.h"
 #include "storage/segment.h"
+#include "storage/segment_scanner.h"
 
 namespace dlog::record {
 struct RunBatch;
@@ -35,15 +32,15 @@ namespace dlog::partition {
 
 struct ShardServices;
 
-/// Belongs to one core: every call, and the last release, happen there. A call that waits ends with
-/// kClosed when the partition closes.
+/// Owned by one core: every call and the release of the last reference must happen there. A waiting
+/// call fails with kClosed when the partition closes.
 ///
-/// It takes appends, knows who leads and what is committed, and leaves the rest to its parts: each
-/// has one task (log_writer.h, log_reader.h, log_cleaner.h and so on) over the same PartitionState.
+/// It accepts appends and tracks the leader and the high watermark. It delegates the rest to
+/// components (log_writer.h, log_reader.h, log_cleaner.h, ...) that share one PartitionState.
 class Partition : public std::enable_shared_from_this<Partition> {
   public:
-    /// Led here in `epoch`; by kNoEpoch nowhere, until a consensus has joined and says where.
-    Partition(ShardServices& services, PartitionKey key, PartitionFolder folder,
+    /// This replica leads in `epoch`. With kNoEpoch, there is no leader until a Consensus sets one.
+    Partition(ShardServices& services, PartitionKey key, PartitionDirectory dir,
               std::unique_ptr<storage::Log> log, LeaderEpoch epoch);
     Partition(const Partition&) = delete;
     Partition& operator=(const Partition&) = delete;
@@ -51,14 +48,14 @@ class Partition : public std::enable_shared_from_this<Partition> {
 
     [[nodiscard]] const PartitionKey& key() const { return state_.key; }
     [[nodiscard]] LeaderEpoch leader_epoch() const { return state_.leadership.epoch; }
-    /// A partition without other replicas is always led here.
+    /// An unreplicated partition is always its own leader.
     [[nodiscard]] const Leadership& leadership() const { return state_.leadership; }
-    /// False when another may lead by now and what is read may be out of date.
+    /// False if reads may be stale because another replica may have become leader.
     [[nodiscard]] bool may_serve_reads() const {
         return state_.consensus == nullptr || state_.consensus->may_serve_reads();
     }
-    /// Returns the time until which no other replica will lead, unless `bounds` is notified before.
-    /// It lies in the past if this replica may not serve reads now.
+    /// Returns the expiry of the read lease: no other replica becomes leader before then, unless
+    /// `bounds()` is signalled first. The time is in the past if this replica may not serve reads.
     [[nodiscard]] Instant promise_reads() {
         if (state_.is_closed || !leadership().is_here || !leadership().knows_committed) return {};
         return state_.consensus == nullptr ? kNever : state_.consensus->promise_reads();
@@ -70,100 +67,100 @@ class Partition : public std::enable_shared_from_this<Partition> {
     [[nodiscard]] const storage::LogConfig& config() const;
     void set_config(const storage::LogConfig& config);
 
-    /// Takes one batch that `record::validate_for_produce` accepted, or one of
-    /// `record::build_end_marker`, gives it offsets and this leader's epoch (in place: the caller's
-    /// frame is patched) and queues it for the disk. Never waits. A duplicate of an idempotent
-    /// producer's recent batch is admitted with the offsets it got the first time. `keys` are those
-    /// of the batch, if the caller has read them. A copy refuses new records with kReadOnly.
+    /// Appends a batch from `record::validate_for_produce` or `record::build_end_marker`. Assigns
+    /// offsets and the leader epoch in the caller's buffer, and queues the write. Never waits. A
+    /// duplicate of an idempotent producer's recent batch gets its original offsets. `keys` are the
+    /// batch's keys, if already extracted. A mirror topic rejects new records with kReadOnly.
     [[nodiscard]] Result<Admitted> append(Buffer batch, Timestamp now,
                                           const storage::BatchKeys* keys = nullptr);
 
-    /// Takes batches of another log that continue this one (`record::split_copy`), for a topic with
-    /// mirror.source. They keep everything but their leader epoch, which is patched in place. Never
-    /// waits. Returns the whole log; with no batches that is all it does.
+    /// Appends batches from the source log of a topic with mirror.source. They must continue this
+    /// log (`record::split_copy`). Only their leader epoch is changed, in place. Never waits. The
+    /// result covers the log up to its end, even if `batches` is empty.
     [[nodiscard]] Result<Admitted> append_copy(std::span<record::RunBatch> batches);
 
-    /// Waits until everything up to `admitted` is committed: on stable storage, or in the system's
-    /// cache under write.caching, and of as many replicas as the topic asks for. Fails when it was
-    /// lost on the way (kStorageFull, kStorageFailed, kClosed), is undecided at the deadline
-    /// (kTimedOut) or when its leader was deposed (kNotLeader): then it may still be committed.
+    /// Waits until the log up to `admitted` is committed: synced (or in the page cache under
+    /// write.caching) on as many replicas as the topic requires. Fails with kStorageFull,
+    /// kStorageFailed or kClosed if the append was lost. After kTimedOut or kNotLeader it may still
+    /// be committed.
     [[nodiscard]] port::Task<Result<void>> committed(Admitted admitted, Instant deadline = kNever);
     /// Like `committed`, but never waits: nullopt while it is undecided.
     [[nodiscard]] std::optional<Result<void>> outcome_of(const Admitted& admitted) const {
         return outcome_of(admitted, state_.high_watermark);
     }
-    /// All of the log, as if its last batch had been appended now.
+    /// Returns an Admitted that covers the log up to its current end.
     [[nodiscard]] Admitted whole_log() const;
-    /// Waits until this replica alone has it as safe as it keeps anything (acks=1).
+    /// Waits until this replica has stored the append, without waiting for others (acks=1).
     [[nodiscard]] port::Task<Result<void>> stored(Admitted admitted);
 
-    /// If not, the producer's next batch may have any sequence number (KAFKA-5793).
+    /// Returns true if the partition has state for the producer. If not, its next batch may have
+    /// any sequence number (KAFKA-5793).
     [[nodiscard]] bool knows_producer(ProducerId producer) const;
 
-    // Conditional records (docs/conditional-records.md): the leader judges what a batch expects
-    // right before it appends it.
+    // Conditional records (docs/conditional-records.md): the leader checks a batch's conditions
+    // immediately before it appends the batch.
 
-    /// The latest record of each key is known, and every append is looked at.
+    /// True if the key index is built and is updated on every append.
     [[nodiscard]] bool knows_keys() const;
-    /// Reads the log until the keys are known. kTimedOut: it goes on, ask again.
+    /// Builds the key index by scanning the log. After kTimedOut the scan continues; call again.
     [[nodiscard]] port::Task<Result<void>> learn_keys(Instant deadline);
-    /// The key for the hashes in this partition's `storage::BatchKeys`.
+    /// Returns the secret for the key hashes in this partition's `storage::BatchKeys`.
     [[nodiscard]] storage::HashKey key_secret();
-    /// The expectations of the records in `batch` that are not met; the keys are known. Empty for a
-    /// batch that `append` has already, or refuses in any case.
+    /// Returns the unmet conditions of the records in `batch`. Requires `knows_keys()`. Empty for a
+    /// duplicate, and for a batch that `append` would reject anyway.
     [[nodiscard]] std::vector<storage::Unmet> judge(ByteView batch,
                                                     const storage::BatchKeys& keys) const;
 
-    /// Committed batches from the one that holds `request.from`, or from a later one where
-    /// compaction left no records in between; empty at the high watermark. Records that only other
-    /// replicas have come from there. When the bytes are in memory, `read_now` answers without
-    /// waiting; otherwise it is nullopt and `read` goes to the disk.
+    /// Returns committed batches, starting with the one that contains `request.from`, or a later
+    /// one if compaction emptied those in between. Empty at the high watermark. Records that only
+    /// other replicas hold are fetched from them. `read_now` never waits: it returns nullopt if the
+    /// data is not in memory, and `read` then reads it from disk.
     [[nodiscard]] std::optional<Result<ReadResult>> read_now(const ReadRequest& request);
     [[nodiscard]] port::Task<Result<ReadResult>> read(ReadRequest request);
-    /// Like `read`, but as one piece that has a batch at least, where there is any; with a limit,
-    /// of the whole log. kOutOfReach when no replica that has the records answers.
+    /// Like `read`, but returns one buffer with at least one batch if any exists. With a limit, it
+    /// reads past the high watermark. Returns kOutOfReach if no replica with the records responds.
     [[nodiscard]] port::Task<Result<Buffer>> read_records(ReadRequest request);
 
     /// Signalled when the high watermark, the log start or the leadership changed, an append was
     /// lost, or the partition closed.
     [[nodiscard]] port::Notifier& progress() { return state_.progress; }
-    /// Signalled when readers may find other records, or a promise of reads ends early. Its
-    /// listeners know before any producer is answered. They take note, and change nothing here.
+    /// Signalled when the readable range changes or a read lease ends early. Listeners run before
+    /// any producer gets its response, and must not modify the partition.
     [[nodiscard]] port::Notifier& bounds() { return state_.bounds; }
     [[nodiscard]] bool is_closed() const { return state_.is_closed; }
 
     [[nodiscard]] Offset log_start_offset() const;
     [[nodiscard]] Offset high_watermark() const { return state_.high_watermark; }
-    /// Where the oldest open transaction begins, at most the high watermark. Before it every
-    /// transaction has ended, and the end is committed. It moves when the high watermark does.
+    /// Returns the start of the oldest open transaction, at most the high watermark. All
+    /// transactions before it have a committed end marker. It advances with the high watermark.
     [[nodiscard]] Offset last_stable_offset() const { return state_.last_stable_offset(); }
-    /// How many records a reader of committed records finds from the log's start to `end`; nothing
-    /// if only reading them can tell, or if `end` lies behind the last stable offset.
+    /// Counts the read_committed records from the log start to `end`. Returns nullopt if that would
+    /// require reading them, or if `end` is past the last stable offset.
     [[nodiscard]] std::optional<std::int64_t> count_committed(Offset end) const;
-    /// The offset up to which such a reader sees the log.
+    /// Returns the end of the log as visible at the given isolation level.
     [[nodiscard]] Offset readable_to(Isolation isolation) const {
         return state_.readable_to(isolation);
     }
-    /// Records of a transaction of this producer's epoch are here, and no end marker yet.
+    /// True if this producer epoch has transactional records here without an end marker.
     [[nodiscard]] bool has_open_transaction(ProducerId producer, ProducerEpoch epoch) const;
     [[nodiscard]] Offset log_end_offset() const;
     [[nodiscard]] PartitionStatus status() const;
-    /// In order of id.
+    /// Sorted by producer id.
     [[nodiscard]] std::vector<ProducerStatus> producers() const;
-    /// False if no transaction that is remembered has written here.
+    /// False if no known transaction has written to this partition.
     [[nodiscard]] bool has_transactions() const;
 
-    /// The first committed record whose timestamp is at or after `time`; offset kNoOffset when
-    /// there is none. Expensive batches are searched by `offload`.
+    /// Returns the first committed record with a timestamp at or after `time`, or offset kNoOffset.
+    /// Batches that are expensive to decode are searched through `offload`.
     [[nodiscard]] port::Task<Result<TimestampOffset>> offset_for_timestamp(Timestamp time,
                                                                            Offload offload);
     /// The committed record with the largest timestamp (KIP-734).
     [[nodiscard]] port::Task<Result<TimestampOffset>> offset_of_max_timestamp(Offload offload);
-    /// Records before `before` (nothing: the high watermark) are deleted: the log's start is there,
-    /// and stays there once this returns it. A start that lies behind `before` already stays.
-    /// kOffsetOutOfRange above the high watermark.
+    /// Deletes the records before `before` (default: the high watermark) and returns the new,
+    /// durable log start offset. The start never moves backwards. Returns kOffsetOutOfRange above
+    /// the high watermark.
     [[nodiscard]] port::Task<Result<Offset>> delete_records(std::optional<Offset> before);
-    /// A leader's log starts at `start`: returns when no next leader's can start before it.
+    /// Leader only: waits until no future leader's log can start before `start`.
     [[nodiscard]] port::Task<Result<void>> start_committed(Offset start, Instant deadline);
 
     /// The largest epoch not above `epoch` and where it ends (KIP-101, KIP-320).
@@ -171,79 +168,84 @@ class Partition : public std::enable_shared_from_this<Partition> {
     /// The epoch under which `offset` was written.
     [[nodiscard]] LeaderEpoch epoch_of(Offset offset) const;
 
-    // For what is kept beside the log in its folder.
+    // The functions below serve components that keep their own files in the partition directory.
 
-    /// Held while somebody else writes there: `drain` waits for that. Not taken once it is closed.
-    [[nodiscard]] port::Gate::Hold use_folder() { return state_.work.enter(); }
-    /// From now on neither retention nor compaction takes records from `start` on. Clients may
-    /// still delete them.
+    /// Hold this while writing to the directory; `drain` waits for it. Do not call after `close`.
+    [[nodiscard]] port::Gate::Hold use_dir() { return state_.work.enter(); }
+    /// Protects the records from `start` on against retention and compaction. Clients can still
+    /// delete them.
     void keep_from(Offset start) { state_.kept_from = start; }
 
-    // For its replica.
+    // The partition's Raft replica calls the functions below.
 
-    /// From now on `consensus` decides what is committed and who leads: nothing and nobody so far.
-    /// Of a partition that was opened with kNoEpoch.
+    /// Lets `consensus` control the high watermark and the leadership. The partition must have been
+    /// opened with kNoEpoch, so nothing is committed and there is no leader yet.
     void join(Consensus& consensus);
-    /// It decides no more.
+    /// Detaches the consensus.
     void leave();
     void set_leadership(const Leadership& leadership);
-    /// Everything before `end` is committed; ignored when that is known.
+    /// Advances the high watermark to `end`. A lower value is ignored.
     void set_committed(Offset end) { state_.set_committed(end); }
-    /// Up to here the log may be counted on: on stable storage, or written under write.caching.
+    /// Returns the synced offset, or the written offset under write.caching.
     [[nodiscard]] Offset stored_offset() const { return state_.stored_offset(); }
-    /// Up to here the log is on stable storage, also under write.caching.
+    /// Returns the offset up to which the log is durable, even under write.caching.
     [[nodiscard]] Offset synced_offset() const;
-    /// Where the log's first segment begins: at a batch, which the log's start need not.
+    /// Returns the first segment's base offset. Unlike the log start, it is always a batch
+    /// boundary.
     [[nodiscard]] Offset first_offset() const;
     /// The epochs that wrote records here, ascending.
     [[nodiscard]] std::span<const storage::EpochStart> epochs() const;
 
-    // For a follower. One of these at a time, and no append meanwhile:
-    // after an error no append is taken until a call has succeeded.
+    // Only followers call the functions below, one at a time and with no concurrent append. After
+    // an error, appends are rejected until a call succeeds.
 
-    /// Takes one batch of the leader's as it is and queues it for the disk (see
-    /// Log::append_replicated; record::split_run has checked it). Never waits. kCorrupt when it
-    /// does not continue the log, kStorageFailed while a cut has not succeeded.
+    /// Queues one of the leader's batches unchanged (see Log::append_replicated; record::split_run
+    /// has validated it). Never waits. Returns kCorrupt if it does not continue the log, and
+    /// kStorageFailed while a truncation is incomplete.
     [[nodiscard]] Result<Admitted> append_replicated(const Buffer& batch);
-    /// Everything at or behind `end` goes: a batch that `end` lies in goes whole. When this
-    /// returns, no crash brings any of it back; before, all or some of it may be there. `end` lies
-    /// between the high watermark and the log's end, where it may be repeated after an error.
-    /// kOffsetOutOfRange outside the log; kCorrupt, and nothing has changed, when damage before
-    /// `end` hides where it lies; kStorageFull, kStorageFailed.
+    /// Durably removes all records from `end` on, including a whole batch that contains `end`. A
+    /// crash before it returns may leave some or all of them. `end` must be between the high
+    /// watermark and the log end, so a failed call can be repeated. Errors: kOffsetOutOfRange
+    /// outside the log; kCorrupt, with nothing changed, if corruption before `end` hides its
+    /// position; kStorageFull; kStorageFailed.
     [[nodiscard]] port::Task<Result<void>> truncate_to(Offset end);
-    /// Records that were cut off behind the log's end, after a failed write too, could come back:
-    /// before another history goes on there, `truncate_to(log_end_offset())` prevents that.
-    [[nodiscard]] bool is_end_unsettled() const;
-    /// The log begins anew, empty, at `start`, which is committed: the leader has nothing older
-    /// (Kafka's truncateFullyAndStartAt). Not before the high watermark. A crash finds all or none.
+    /// True if a crash could restore records that were truncated, including after a failed write.
+    /// Call `truncate_to(log_end_offset())` before appending different records at those offsets.
+    [[nodiscard]] bool has_unsynced_truncation() const;
+    /// Empties the log and restarts it at `start`, because the leader has nothing older (Kafka's
+    /// truncateFullyAndStartAt). `start` must be committed and not below the high watermark. The
+    /// reset is crash-atomic.
     [[nodiscard]] port::Task<Result<void>> reset_to(Offset start);
 
-    // For the shard.
+    // The Shard, which manages a core's partitions, calls the functions below.
 
-    /// Lets go of old batches in memory; returns how many bytes are still held.
+    /// Evicts old batches from the cache of recent batches, and returns the number of bytes still
+    /// cached.
     std::size_t evict_tail(std::size_t target_bytes);
     /// Starts a checkpoint when one is worth writing; under write.caching also a sync.
-    void keep_house();
-    /// Drops segments that retention no longer covers, or that lie before the log's start.
+    void housekeep();
+    /// Deletes segments that are past retention or before the log start.
     [[nodiscard]] port::Task<void> apply_retention();
-    /// How much the partition wants to be compacted: its dirty ratio when that is above
-    /// min.cleanable.dirty.ratio, more when max.compaction.lag.ms has passed, 0 for not at all.
+    /// Returns the compaction priority: the dirty ratio if it exceeds min.cleanable.dirty.ratio, a
+    /// higher value after max.compaction.lag.ms, or 0 if no compaction is needed.
     [[nodiscard]] port::Task<double> compaction_urgency();
-    /// One round of cleaning: all keys that fit in the offset map. True when it came to its end;
-    /// otherwise the partition wants no other for a while, twice as long each time.
+    /// Runs one compaction round over as many keys as fit in the offset map. Returns true if it
+    /// completed. Otherwise the partition backs off exponentially.
     [[nodiscard]] port::Task<bool> compact();
-    /// Looks for damage in a piece of the finished segments, from `from` on; nothing at their end.
+    /// Checks one chunk of the sealed segments for corruption, starting at `from`. Returns nullopt
+    /// at their end.
     [[nodiscard]] port::Task<std::optional<Scrubbed>> scrub(Offset from);
-    /// Stretches of the files that were found damaged and are not served.
-    [[nodiscard]] std::vector<storage::Damage> damages() const;
-    /// Writes over one what another replica has there. False when that is other bytes, or fails.
-    [[nodiscard]] port::Task<bool> mend(storage::Damage damage, Buffer bytes);
-    /// Damage stopped the last round of compaction here.
+    /// Returns the known corrupt ranges, which are not served.
+    [[nodiscard]] std::vector<storage::Corruption> damages() const;
+    /// Overwrites a corrupt range with another replica's bytes. Returns false if they do not fit
+    /// the range or the write fails.
+    [[nodiscard]] port::Task<bool> repair(storage::Corruption corruption, Buffer bytes);
+    /// True if corruption stopped the last compaction round.
     [[nodiscard]] bool is_uncleanable() const;
-    /// Refuses appends from now on and wakes everyone who waits.
+    /// Rejects further appends and wakes all waiters.
     void close();
-    /// After `close`: returns when nothing is under way any more. With `is_clean`, everything that
-    /// was appended is flushed first and the checkpoint says so.
+    /// Call after `close`. Waits for all operations to finish. With `is_clean`, also flushes the
+    /// log and writes a clean-shutdown checkpoint.
     [[nodiscard]] port::Task<void> drain(bool is_clean);
 
   private:
@@ -252,14 +254,14 @@ class Partition : public std::enable_shared_from_this<Partition> {
     [[nodiscard]] std::optional<Result<void>> outcome_of(const Admitted& admitted,
                                                          Offset reached) const;
     [[nodiscard]] bool is_new_leader() const;
-    [[nodiscard]] bool may_be_behind_gap(ByteView batch) const;
-    void note_appended(std::size_t size_bytes, std::size_t tail_held_before);
+    [[nodiscard]] bool may_follow_gap(ByteView batch) const;
+    void note_appended(std::size_t tail_held_before);
 
     PartitionState state_;
     ShardServices& services_;
     storage::Log& log_;
     std::unique_ptr<Parts> parts_;
-    Instant accepts_since_;  ///< When it last began to accept appends.
+    Instant accepts_since_;  ///< When this replica last began to accept appends.
     bool is_drained_ = false;
 };
 using PartitionPtr = std::shared_ptr<Partition>;

@@ -19,26 +19,26 @@ using storage::FileKind;
 
 namespace {
 
-/// Larger files of these kinds are not ours.
+/// DLog never writes larger index or checkpoint files.
 constexpr std::uint64_t kIndexFileBytesMax = std::uint64_t{1} << 30;
 constexpr std::uint64_t kCheckpointBytesMax = std::uint64_t{1} << 30;
 constexpr std::size_t kUnsyncedIndexesMax = 32;
-/// The bytes that a device reads or refuses as one: the unit of the system's cache.
+/// The page cache unit. A read error affects a whole page.
 constexpr std::uint64_t kPageBytes = 4096;
 constexpr std::string_view kReplacementName = "repair.tmp";
 
 }  // namespace
 
-std::string PartitionFolder::file_path(Offset segment, FileKind kind) const {
+std::string PartitionDirectory::file_path(Offset segment, FileKind kind) const {
     return path_ + "/" + storage::segment_file_name(segment, kind);
 }
 
-Task<DiskResult<void>> PartitionFolder::perform(std::vector<storage::WriteStep> steps) {
+Task<DiskResult<void>> PartitionDirectory::perform(std::vector<storage::WriteStep> steps) {
     for (storage::WriteStep& step : steps) DLOG_CO_TRY(co_await perform_one(std::move(step)));
     co_return {};
 }
 
-Task<DiskResult<void>> PartitionFolder::perform_one(storage::WriteStep step) {
+Task<DiskResult<void>> PartitionDirectory::perform_one(storage::WriteStep step) {
     if (auto* write = std::get_if<storage::WriteBytes>(&step)) {
         DLOG_CO_TRY_ASSIGN(FilePtr file, co_await open_segment(write->segment));
         co_return co_await services_.ports.disk.write(std::move(file), write->position,
@@ -68,11 +68,11 @@ Task<DiskResult<void>> PartitionFolder::perform_one(storage::WriteStep step) {
     co_return renamed;
 }
 
-Task<DiskResult<void>> PartitionFolder::create(Offset segment) {
+Task<DiskResult<void>> PartitionDirectory::create(Offset segment) {
     if (!is_made_) {
         DLOG_CO_TRY(co_await services_.ports.disk.make_directories(path_));
         is_made_ = true;
-        ++folder_changes_;
+        ++dir_changes_;
     }
     DLOG_CO_TRY_ASSIGN(FilePtr file,
                        co_await services_.files.get(file_path(segment, FileKind::kLog), true));
@@ -80,7 +80,7 @@ Task<DiskResult<void>> PartitionFolder::create(Offset segment) {
     co_return co_await services_.ports.disk.truncate(std::move(file), 0);
 }
 
-Task<DiskResult<void>> PartitionFolder::seal(storage::SealSegment step) {
+Task<DiskResult<void>> PartitionDirectory::seal(storage::SealSegment step) {
     DLOG_ASSERT(step.index != nullptr);
     if (!step.index->is_complete()) co_return {};
     const Buffer contents[] = {step.index->encode_offsets(), step.index->encode_times()};
@@ -90,20 +90,19 @@ Task<DiskResult<void>> PartitionFolder::seal(storage::SealSegment step) {
         auto written = co_await port::write_file(services_.ports.disk, path, contents[i]);
         if (!written) {
             services_.ports.log.warn(
-                "an index could not be written; it will be rebuilt when wanted",
+                "an index could not be written; it will be rebuilt on demand",
                 {{"file", path}, {"error", port::disk_error_name(written.error())}});
             break;
         }
         ++name_changes_;
         unsynced_indexes_.push_back(*std::move(written));
     }
-    // An index that is lost is built anew: holding its file open is not worth a descriptor for
-    // long.
+    // A lost index can be rebuilt, so limit the file descriptors held for syncing indexes.
     if (unsynced_indexes_.size() > kUnsyncedIndexesMax) unsynced_indexes_.clear();
     co_return {};
 }
 
-Task<DiskResult<void>> PartitionFolder::remove_files(Offset segment, bool with_log) {
+Task<DiskResult<void>> PartitionDirectory::remove_files(Offset segment, bool with_log) {
     for (const FileKind kind : {FileKind::kLog, FileKind::kIndex, FileKind::kTimeIndex}) {
         if (kind == FileKind::kLog && !with_log) continue;
         const std::string path = file_path(segment, kind);
@@ -118,7 +117,7 @@ Task<DiskResult<void>> PartitionFolder::remove_files(Offset segment, bool with_l
     co_return {};
 }
 
-Task<DiskResult<void>> PartitionFolder::sync(std::vector<Offset> segments) {
+Task<DiskResult<void>> PartitionDirectory::sync(std::vector<Offset> segments) {
     std::vector<FilePtr> files;
     for (const Offset segment : segments) {
         auto file = co_await open_segment(segment);
@@ -128,10 +127,10 @@ Task<DiskResult<void>> PartitionFolder::sync(std::vector<Offset> segments) {
     }
     for (FilePtr& index : std::exchange(unsynced_indexes_, {})) files.push_back(std::move(index));
     const std::uint64_t name_changes = name_changes_;
-    const std::uint64_t folder_changes = folder_changes_;
+    const std::uint64_t dir_changes = dir_changes_;
     std::vector<std::string> directories;
     if (name_changes > name_changes_synced_) directories.push_back(path_);
-    if (folder_changes > folder_changes_synced_) {
+    if (dir_changes > dir_changes_synced_) {
         const std::string topic = port::parent_path(path_);
         directories.push_back(topic);
         directories.push_back(port::parent_path(topic));
@@ -144,10 +143,10 @@ Task<DiskResult<void>> PartitionFolder::sync(std::vector<Offset> segments) {
     const auto synced = co_await services_.flusher.sync(std::move(files), std::move(directories));
     if (synced) {
         name_changes_synced_ = std::max(name_changes_synced_, name_changes);
-        folder_changes_synced_ = std::max(folder_changes_synced_, folder_changes);
-        if (folder_changes > 0) services_.is_data_dir_synced = true;
+        dir_changes_synced_ = std::max(dir_changes_synced_, dir_changes);
+        if (dir_changes > 0) services_.is_data_dir_synced = true;
     } else {
-        // A file that the device refused is of use only when it is opened anew.
+        // After a failed sync, a file must be reopened before it can be used.
         for (const Offset segment : segments) {
             services_.files.forget(file_path(segment, FileKind::kLog));
         }
@@ -155,13 +154,13 @@ Task<DiskResult<void>> PartitionFolder::sync(std::vector<Offset> segments) {
     co_return synced;
 }
 
-Task<DiskResult<FilePtr>> PartitionFolder::open_segment(Offset segment) {
+Task<DiskResult<FilePtr>> PartitionDirectory::open_segment(Offset segment) {
     if (swapped_ && swapped_->segment == segment) co_return swapped_->file;
     co_return co_await services_.files.get(file_path(segment, FileKind::kLog));
 }
 
-Task<DiskResult<Buffer>> PartitionFolder::read_segment(Offset segment, std::uint64_t position,
-                                                       std::size_t size_bytes) {
+Task<DiskResult<Buffer>> PartitionDirectory::read_segment(Offset segment, std::uint64_t position,
+                                                          std::size_t size_bytes) {
     DLOG_CO_TRY_ASSIGN(FilePtr file, co_await open_segment(segment));
     Buffer bytes = Buffer::allocate(size_bytes);
     DLOG_CO_TRY_ASSIGN(
@@ -171,8 +170,8 @@ Task<DiskResult<Buffer>> PartitionFolder::read_segment(Offset segment, std::uint
     co_return count == size_bytes ? bytes : bytes.slice(0, count);
 }
 
-Task<DiskResult<Buffer>> PartitionFolder::salvage_segment(Offset segment, std::uint64_t position,
-                                                          std::size_t size_bytes) {
+Task<DiskResult<Buffer>> PartitionDirectory::salvage_segment(Offset segment, std::uint64_t position,
+                                                             std::size_t size_bytes) {
     Buffer bytes = Buffer::allocate(size_bytes);
     const MutableBytes into = bytes.mutable_view();
     std::size_t done = 0;
@@ -192,16 +191,16 @@ Task<DiskResult<Buffer>> PartitionFolder::salvage_segment(Offset segment, std::u
     co_return bytes;
 }
 
-Task<DiskResult<void>> PartitionFolder::write_over(Offset segment, std::uint64_t position,
-                                                   Buffer bytes) {
+Task<DiskResult<void>> PartitionDirectory::write_over(Offset segment, std::uint64_t position,
+                                                      Buffer bytes) {
     DLOG_CO_TRY_ASSIGN(FilePtr file, co_await open_segment(segment));
     std::vector<Buffer> parts;
     parts.push_back(std::move(bytes));
     co_return co_await services_.ports.disk.write(std::move(file), position, std::move(parts));
 }
 
-Task<DiskResult<void>> PartitionFolder::write_pages(Offset segment, std::uint64_t position,
-                                                    Buffer bytes) {
+Task<DiskResult<void>> PartitionDirectory::write_pages(Offset segment, std::uint64_t position,
+                                                       Buffer bytes) {
     const std::uint64_t before = position % kPageBytes;
     const std::uint64_t end = position + bytes.size();
     const std::uint64_t behind = (kPageBytes - end % kPageBytes) % kPageBytes;
@@ -216,7 +215,7 @@ Task<DiskResult<void>> PartitionFolder::write_pages(Offset segment, std::uint64_
                                                   std::move(parts));
 }
 
-Task<DiskResult<void>> PartitionFolder::write_replacement(std::uint64_t position, Buffer bytes) {
+Task<DiskResult<void>> PartitionDirectory::write_replacement(std::uint64_t position, Buffer bytes) {
     port::Disk& disk = services_.ports.disk;
     const auto mode = position == 0 ? port::OpenMode::kCreate : port::OpenMode::kReadWrite;
     DLOG_CO_TRY_ASSIGN(FilePtr file, co_await disk.open(path_of(kReplacementName), mode));
@@ -227,7 +226,7 @@ Task<DiskResult<void>> PartitionFolder::write_replacement(std::uint64_t position
     co_return co_await services_.flusher.sync(std::move(files), {});
 }
 
-Task<DiskResult<void>> PartitionFolder::install_replacement(Offset segment) {
+Task<DiskResult<void>> PartitionDirectory::install_replacement(Offset segment) {
     const std::string path = file_path(segment, FileKind::kLog);
     const auto renamed = co_await services_.ports.disk.rename(path_of(kReplacementName), path);
     services_.files.forget(path);
@@ -235,12 +234,12 @@ Task<DiskResult<void>> PartitionFolder::install_replacement(Offset segment) {
     co_return renamed;
 }
 
-Task<void> PartitionFolder::remove_replacement() {
+Task<void> PartitionDirectory::remove_replacement() {
     (void)co_await services_.ports.disk.remove(path_of(kReplacementName));
 }
 
-Task<DiskResult<void>> PartitionFolder::write_again(Offset segment, std::uint64_t begin,
-                                                    std::uint64_t end) {
+Task<DiskResult<void>> PartitionDirectory::write_again(Offset segment, std::uint64_t begin,
+                                                       std::uint64_t end) {
     constexpr std::uint64_t kStepBytes = std::uint64_t{1} << 20;
     while (begin < end) {
         const std::uint64_t size_bytes = std::min(end - begin, kStepBytes);
@@ -252,7 +251,7 @@ Task<DiskResult<void>> PartitionFolder::write_again(Offset segment, std::uint64_
     co_return {};
 }
 
-Task<std::shared_ptr<const storage::SegmentIndex>> PartitionFolder::read_index(Offset segment) {
+Task<std::shared_ptr<const storage::SegmentIndex>> PartitionDirectory::read_index(Offset segment) {
     const std::string path = file_path(segment, FileKind::kIndex);
     port::Disk& disk = services_.ports.disk;
     const auto offsets = co_await port::read_file(disk, path, kIndexFileBytesMax);
@@ -262,13 +261,13 @@ Task<std::shared_ptr<const storage::SegmentIndex>> PartitionFolder::read_index(O
     if (!times) co_return nullptr;
     auto index = storage::SegmentIndex::decode(offsets->view(), times->view());
     if (!index || index->base_offset() != segment) {
-        services_.ports.log.warn("an index is damaged and will be rebuilt", {{"file", path}});
+        services_.ports.log.warn("an index is corrupt and will be rebuilt", {{"file", path}});
         co_return nullptr;
     }
     co_return std::make_shared<const storage::SegmentIndex>(*std::move(index));
 }
 
-Task<DiskResult<std::optional<Buffer>>> PartitionFolder::read_checkpoint() {
+Task<DiskResult<std::optional<Buffer>>> PartitionDirectory::read_checkpoint() {
     const std::string path = path_ + "/" + std::string(storage::kCheckpointFileName);
     auto contents = co_await port::read_file(services_.ports.disk, path, kCheckpointBytesMax);
     if (contents) {
@@ -279,13 +278,13 @@ Task<DiskResult<std::optional<Buffer>>> PartitionFolder::read_checkpoint() {
     co_return unexpected(contents.error());
 }
 
-Task<DiskResult<void>> PartitionFolder::write_checkpoint(Buffer contents) {
+Task<DiskResult<void>> PartitionDirectory::write_checkpoint(Buffer contents) {
     const std::string path = path_ + "/" + std::string(storage::kCheckpointFileName);
     const std::string temporary = path + ".tmp";
     if (!is_made_) {
         DLOG_CO_TRY(co_await services_.ports.disk.make_directories(path_));
         is_made_ = true;
-        ++folder_changes_;
+        ++dir_changes_;
     }
     DLOG_CO_TRY_ASSIGN(FilePtr file, co_await port::write_file(services_.ports.disk, temporary,
                                                                std::move(contents)));
@@ -299,20 +298,20 @@ Task<DiskResult<void>> PartitionFolder::write_checkpoint(Buffer contents) {
     co_return synced;
 }
 
-Task<DiskResult<std::optional<std::vector<std::string>>>> PartitionFolder::names() {
+Task<DiskResult<std::optional<std::vector<std::string>>>> PartitionDirectory::names() {
     auto names = co_await services_.ports.disk.list(path_);
     if (names) {
         is_made_ = true;
         ++name_changes_;
-        ++folder_changes_;
+        ++dir_changes_;
         co_return std::optional<std::vector<std::string>>(*std::move(names));
     }
     if (names.error() == DiskError::kNotFound) co_return std::optional<std::vector<std::string>>();
     co_return unexpected(names.error());
 }
 
-Task<DiskResult<void>> PartitionFolder::remove() {
-    services_.files.forget_folder(path_);
+Task<DiskResult<void>> PartitionDirectory::remove() {
+    services_.files.forget_dir(path_);
     services_.indexes.erase_prefix(path_ + "/");
     const auto removed = co_await services_.ports.disk.remove_all(path_);
     if (!removed && removed.error() != DiskError::kNotFound) co_return removed;

@@ -1,4 +1,4 @@
-/// A partition's folder: performs the storage machine's steps on files and reads what it asks for.
+/// A partition's directory. Performs the file operations that the storage state machines request.
 #pragma once
 
 #include <cstddef>
@@ -15,17 +15,17 @@
 #include "port/task.h"
 #include "storage/index.h"
 #include "storage/segment.h"
-#include "storage/swap.h"
+#include "storage/swap_recovery.h"
 #include "storage/write_plan.h"
 
 namespace dlog::partition {
 
 struct ShardServices;
 
-/// Belongs to one core. Knows names and files; decides nothing.
-class PartitionFolder {
+/// Owned by one core. It manages files and their names, and makes no decisions about the log.
+class PartitionDirectory {
   public:
-    PartitionFolder(ShardServices& services, std::string path)
+    PartitionDirectory(ShardServices& services, std::string path)
         : services_(services), path_(std::move(path)) {}
 
     [[nodiscard]] const std::string& path() const { return path_; }
@@ -33,12 +33,12 @@ class PartitionFolder {
 
     /// Performs the steps in order; stops at the first that fails.
     [[nodiscard]] port::Task<port::DiskResult<void>> perform(std::vector<storage::WriteStep> steps);
-    /// Syncs the .log files of `segments`, and the names in the folder when perform has changed any
-    /// since the last time. A segment whose file is gone is passed over.
+    /// Syncs the .log files of `segments`, and the directory if its entries have changed since the
+    /// last sync. Skips segments whose files are gone.
     [[nodiscard]] port::Task<port::DiskResult<void>> sync(std::vector<Offset> segments);
 
     [[nodiscard]] port::Task<port::DiskResult<port::FilePtr>> open_segment(Offset segment);
-    /// Fewer bytes only at the end of the file.
+    /// Returns fewer bytes only at the end of the file.
     [[nodiscard]] port::Task<port::DiskResult<Buffer>> read_segment(Offset segment,
                                                                     std::uint64_t position,
                                                                     std::size_t size_bytes);
@@ -47,16 +47,16 @@ class PartitionFolder {
     [[nodiscard]] port::Task<port::DiskResult<Buffer>> salvage_segment(Offset segment,
                                                                        std::uint64_t position,
                                                                        std::size_t size_bytes);
-    /// Writes the bytes [begin, end) of a .log over themselves.
+    /// Rewrites the bytes [begin, end) of a .log file in place, so that the next sync writes them.
     [[nodiscard]] port::Task<port::DiskResult<void>> write_again(Offset segment,
                                                                  std::uint64_t begin,
                                                                  std::uint64_t end);
-    /// Replaces bytes of a .log that are there; the next sync covers them.
+    /// Overwrites existing bytes of a .log file. The next sync makes them durable.
     [[nodiscard]] port::Task<port::DiskResult<void>> write_over(Offset segment,
                                                                 std::uint64_t position,
                                                                 Buffer bytes);
-    /// Like `write_over`, but in whole pages, which makes a device forget that it could not read
-    /// them. Unreadable bytes beside `bytes` become zeros. Not where others write meanwhile.
+    /// Like `write_over`, but writes whole pages, which clears a device's read errors. Unreadable
+    /// bytes next to `bytes` become zeros. Not safe with concurrent writes to those pages.
     [[nodiscard]] port::Task<port::DiskResult<void>> write_pages(Offset segment,
                                                                  std::uint64_t position,
                                                                  Buffer bytes);
@@ -64,40 +64,40 @@ class PartitionFolder {
     /// partial file would hide the loss from the next start.
     [[nodiscard]] port::Task<port::DiskResult<void>> write_replacement(std::uint64_t position,
                                                                        Buffer bytes);
-    /// Gives the complete file the segment's name; the next sync covers that.
+    /// Renames the complete file to the segment's name. The next sync makes that durable.
     [[nodiscard]] port::Task<port::DiskResult<void>> install_replacement(Offset segment);
     [[nodiscard]] port::Task<void> remove_replacement();
 
-    // Compaction: a segment is written under another name and takes its own in steps (swap.h).
+    // Compaction writes a segment under a temporary name and swaps it in (partition_swap.cc).
 
-    /// An empty file for the rewritten segment.
+    /// Creates an empty file for the rewritten segment.
     [[nodiscard]] port::Task<port::DiskResult<port::FilePtr>> create_cleaned(Offset segment);
-    /// The rewritten segment will not be used.
+    /// Discards the rewritten segment.
     [[nodiscard]] port::Task<void> remove_rewritten(storage::SwapFileName segment);
-    /// The rewritten segment is whole: syncs it and gives it the name under which a start finds it.
+    /// Syncs the complete rewritten segment and renames it to its swap name, which recovery checks.
     [[nodiscard]] port::Task<port::DiskResult<void>> offer_swap(storage::SwapFileName segment,
                                                                 port::FilePtr file);
-    /// From now on `segment` is read from `file`, whatever the names say.
+    /// Redirects reads of `segment` to `file`, regardless of the file names.
     void read_from(Offset segment, port::FilePtr file) { swapped_ = {segment, std::move(file)}; }
-    /// No segment is any longer.
+    /// Cancels the redirection of `read_from`.
     void read_by_names() { swapped_.reset(); }
-    /// Removes what the rewritten segment takes the place of and gives it its name, each step
-    /// synced. May be called again after a failure.
+    /// Deletes the replaced segments, then gives the rewritten segment its final name, syncing
+    /// after each step. Can be retried after a failure.
     [[nodiscard]] port::Task<port::DiskResult<void>> finish_swap(storage::SwapFileName segment);
-    /// Brings what a compaction left to its end or back, before a start looks at the folder.
+    /// Finishes or rolls back an interrupted compaction. Runs before log recovery.
     [[nodiscard]] port::Task<port::DiskResult<void>> repair_swaps(storage::SwapRepairs repairs);
 
-    /// The index files of a sealed segment; nullptr when one is missing or damaged.
+    /// Reads the index files of a sealed segment. Returns nullptr if one is missing or corrupt.
     [[nodiscard]] port::Task<std::shared_ptr<const storage::SegmentIndex>> read_index(
         Offset segment);
 
-    /// Returns nothing if there is no such file.
+    /// Returns nullopt if the file does not exist.
     [[nodiscard]] port::Task<port::DiskResult<std::optional<Buffer>>> read_checkpoint();
     /// Replaces the checkpoint, durably.
     [[nodiscard]] port::Task<port::DiskResult<void>> write_checkpoint(Buffer contents);
     /// Whether a checkpoint was read or written.
     [[nodiscard]] bool has_checkpoint() const { return has_checkpoint_; }
-    /// Returns nothing if there is no such folder.
+    /// Lists the directory. Returns nullopt if it does not exist.
     [[nodiscard]] port::Task<port::DiskResult<std::optional<std::vector<std::string>>>> names();
     [[nodiscard]] port::Task<port::DiskResult<void>> remove();
 
@@ -111,23 +111,23 @@ class PartitionFolder {
 
     ShardServices& services_;
     std::string path_;
-    bool is_made_ = false;  ///< the folder is known to exist
+    bool is_made_ = false;  ///< the directory is known to exist
     bool has_checkpoint_ = false;
-    /// Indexes that were written and go with the next sync.
+    /// Index files that the next sync must include.
     std::vector<port::FilePtr> unsynced_indexes_;
-    /// A segment whose file still has another name.
+    /// A rewritten segment whose file does not have its final name yet.
     struct Swapped {
         Offset segment;
         port::FilePtr file;
     };
     std::optional<Swapped> swapped_;
-    /// How often names in the folder, and the folder's own, were changed, and up to which change
-    /// they are synced. A change counts when it has been made: a sync that began before does not
-    /// cover it. Names from an earlier life of the node may not be synced either.
+    /// These count changes to the directory's entries and to the directory itself, in total and as
+    /// of the last sync. A change is counted after it completes, so a sync that began earlier does
+    /// not cover it. Entries left by the previous process may be unsynced too.
     std::uint64_t name_changes_ = 0;
     std::uint64_t name_changes_synced_ = 0;
-    std::uint64_t folder_changes_ = 0;
-    std::uint64_t folder_changes_synced_ = 0;
+    std::uint64_t dir_changes_ = 0;
+    std::uint64_t dir_changes_synced_ = 0;
 };
 
 }  // namespace dlog::partition

@@ -10,12 +10,12 @@
 namespace dlog::partition {
 
 PartitionState::PartitionState(Partition& owning_partition, ShardServices& shard_services,
-                               PartitionKey partition_key, PartitionFolder partition_folder,
+                               PartitionKey partition_key, PartitionDirectory partition_dir,
                                std::unique_ptr<storage::Log> partition_log)
     : owner(owning_partition),
       services(shard_services),
       key(std::move(partition_key)),
-      folder(std::move(partition_folder)),
+      dir(std::move(partition_dir)),
       log(std::move(partition_log)) {}
 
 PartitionState::~PartitionState() {

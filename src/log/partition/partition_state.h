@@ -1,4 +1,4 @@
-/// The state that the parts of a partition share: log and files, leadership, and what is committed.
+/// The state that a partition's components share: log, files, leadership and high watermark.
 #pragma once
 
 #include <cstdint>
@@ -18,11 +18,11 @@ namespace dlog::partition {
 class Partition;
 struct ShardServices;
 
-/// Belongs to one core. Each part of a partition (log_writer.h, log_reader.h and so on) works on
-/// this one log and keeps for itself what no other part needs to know.
+/// Owned by one core. Each component (log_writer.h, log_reader.h, ...) keeps its private state
+/// itself.
 struct PartitionState {
     PartitionState(Partition& owning_partition, ShardServices& shard_services,
-                   PartitionKey partition_key, PartitionFolder partition_folder,
+                   PartitionKey partition_key, PartitionDirectory partition_dir,
                    std::unique_ptr<storage::Log> partition_log);
     PartitionState(const PartitionState&) = delete;
     PartitionState& operator=(const PartitionState&) = delete;
@@ -31,13 +31,13 @@ struct PartitionState {
     Partition& owner;
     ShardServices& services;
     const PartitionKey key;
-    PartitionFolder folder;
+    PartitionDirectory dir;
     const std::unique_ptr<storage::Log> log;
     Leadership leadership;
-    Consensus* consensus = nullptr;  ///< Null where no other node has a replica.
+    Consensus* consensus = nullptr;  ///< Null for an unreplicated partition.
     Offset high_watermark;
     LostAppends lost_appends;
-    /// See `Partition::progress`. The parts also wait for each other by it.
+    /// See `Partition::progress`. The components also use it to wait for each other.
     port::Notifier progress;
     /// See `Partition::bounds`.
     port::Notifier bounds;
@@ -46,7 +46,7 @@ struct PartitionState {
     /// See `Partition::keep_from`.
     Offset kept_from = Offset(INT64_MAX);
 
-    /// Held while something is under way: the partition stays in memory, and its drain waits.
+    /// Held during an operation. It keeps the partition alive and makes `drain` wait.
     struct Work {
         std::shared_ptr<Partition> partition;
         port::Gate::Hold hold;
@@ -59,11 +59,11 @@ struct PartitionState {
     [[nodiscard]] Offset readable_to(Isolation isolation) const {
         return isolation == Isolation::kCommitted ? last_stable_offset() : high_watermark;
     }
-    /// Up to here the log may be counted on: on stable storage, or written under write.caching.
+    /// Returns the synced offset, or the written offset under write.caching.
     [[nodiscard]] Offset stored_offset() const;
-    /// Everything before `end` is committed; ignored when that is known.
+    /// Advances the high watermark to `end`. A lower value is ignored.
     void set_committed(Offset end);
-    /// Readers may find other records now. Notifies `bounds`, and then `progress`.
+    /// Reports a change of the readable range. Notifies `bounds`, then `progress`.
     void notify_readers();
 };
 

@@ -96,7 +96,7 @@ struct Read {
     std::vector<Error> errors;
 };
 
-/// Notes the records of whole batches; returns where the next read begins.
+/// Collects the records of whole batches. Returns the offset of the next read.
 Offset note_records(ByteView bytes, Offset from, Read& out) {
     record::ReaderScratch scratch;
     record::BatchSplitter splitter(bytes);
@@ -235,11 +235,11 @@ TEST_CASE("a full disk refuses appends, goes on serving reads, and recovers when
     CHECK(again.records == acks.acknowledged);
 }
 
-Task<void> make_folder(sim::Host& host, std::string path) {
+Task<void> make_dir(sim::Host& host, std::string path) {
     REQUIRE((co_await host.ports().disk.make_directories(std::move(path))).has_value());
 }
 
-Task<void> remove_folder(sim::Host& host, std::string path) {
+Task<void> remove_dir(sim::Host& host, std::string path) {
     REQUIRE((co_await host.ports().disk.remove_all(std::move(path))).has_value());
 }
 
@@ -248,16 +248,16 @@ TEST_CASE("a log does not grow beyond a segment while its first checkpoint canno
     Harness harness(23);
     const PartitionPtr partition = harness.open(0, {.segment_bytes = 2'000});
     harness.run(produce_all(partition, 0, 1, acks));
-    // A folder in the place of the file makes writing it fail, and nothing else.
-    const std::string in_the_way = partition_folder("data", key_of(0)) + "/log.checkpoint.tmp";
-    harness.run(make_folder(*harness.host, in_the_way));
+    // A directory with the file's name makes only that write fail.
+    const std::string in_the_way = partition_dir("data", key_of(0)) + "/log.checkpoint.tmp";
+    harness.run(make_dir(*harness.host, in_the_way));
     Acks more;
     harness.run(produce_all(partition, 1, 40, more));
     CHECK(more.acknowledged.size() > 1);
     CHECK(more.acknowledged.size() < 40);
     CHECK_FALSE(more.errors.empty());
     CHECK(partition->status().segment_count == 1);
-    harness.run(remove_folder(*harness.host, in_the_way));
+    harness.run(remove_dir(*harness.host, in_the_way));
     Acks after;
     harness.run(produce_all(partition, 41, 40, after));
     CHECK(after.acknowledged.size() == 40);
@@ -301,7 +301,7 @@ TEST_CASE(
         harness.run(produce_all(harness.open(0, {}, 1), 4, 3, acks));
         harness.run(read_all(*harness.host, harness.shard().find(kTopic, PartitionId(0)), Offset{0},
                              before));
-        // The record whose sync failed is among them: nobody had cut it off yet.
+        // The record whose sync failed is included, because it had not been truncated yet.
         REQUIRE(before.records.size() == 7);
         harness.world.crash(*harness.host);
         harness.world.restart(*harness.host);
@@ -382,7 +382,7 @@ TEST_CASE("write caching acknowledges before the sync and survives the process's
     storage::LogConfig config;
     config.write_caching = true;
     PartitionPtr partition = harness.open(0, config);
-    // The first append also makes the folder and its first checkpoint, which are synced.
+    // The first append also creates and syncs the directory and the first checkpoint.
     harness.run(produce_all(partition, 0, 1, acks));
     const std::uint64_t syncs = harness.host->disk().syncs;
     harness.run(produce_all(partition, 1, 19, acks));
@@ -408,7 +408,7 @@ TEST_CASE("flush.messages, flush.bytes and flush.ms bound what write caching lea
         if (bound == Bound::kTime) config.flush_ms = 50;
         if (bound == Bound::kMessages) config.flush_messages = 10;
         const PartitionPtr partition = harness.open(0, config);
-        // The first append also makes the folder and its first checkpoint, which are synced.
+        // The first append also creates and syncs the directory and the first checkpoint.
         harness.run(produce_all(partition, 0, 1, acks));
         const std::uint64_t before = harness.shard().metrics().syncs;
         harness.run(produce_all(partition, 1, 8, acks));
@@ -475,7 +475,7 @@ TEST_CASE("retention drops old segments, and their files are gone") {
     harness.run(read_all(*harness.host, partition, after.log_start_offset, read));
     REQUIRE(read.errors.empty());
     CHECK(read.records.back() == acks.acknowledged.back());
-    const std::string first = partition_folder("data", key_of(0)) + "/00000000000000000000.log";
+    const std::string first = partition_dir("data", key_of(0)) + "/00000000000000000000.log";
     CHECK(harness.host->disk().contents(first).empty());
 }
 
@@ -495,14 +495,14 @@ TEST_CASE("files of old segments that had to stay go with a later round of reten
     Harness harness(25);
     const PartitionPtr partition = harness.open(0, kKeepsLittle);
     harness.run(produce_all(partition, 0, 50, acks));
-    const std::string folder = partition_folder("data", key_of(0));
-    const std::string first = folder + "/00000000000000000000.log";
+    const std::string dir = partition_dir("data", key_of(0));
+    const std::string first = dir + "/00000000000000000000.log";
     harness.world.run_for(seconds(1));
-    // A folder in the place of the file makes writing a checkpoint fail.
-    harness.run(make_folder(*harness.host, folder + "/log.checkpoint.tmp"));
+    // A directory with the file's name makes the checkpoint write fail.
+    harness.run(make_dir(*harness.host, dir + "/log.checkpoint.tmp"));
     harness.run(partition->apply_retention());
     CHECK_FALSE(harness.host->disk().contents(first).empty());
-    harness.run(remove_folder(*harness.host, folder + "/log.checkpoint.tmp"));
+    harness.run(remove_dir(*harness.host, dir + "/log.checkpoint.tmp"));
     harness.run(partition->apply_retention());
     CHECK(harness.host->disk().contents(first).empty());
 }
@@ -512,7 +512,7 @@ Task<void> delete_records(PartitionPtr partition, std::optional<Offset> before,
     answers.push_back(co_await partition->delete_records(before));
 }
 
-/// Deletes records while others are appended, and sees to it that they stay deleted.
+/// Deletes records during appends, and checks that they stay deleted.
 void delete_and_restart(Harness& harness, const storage::LogConfig& config) {
     Acks acks;
     std::vector<Result<Offset>> answers;
@@ -535,7 +535,7 @@ void delete_and_restart(Harness& harness, const storage::LogConfig& config) {
     CHECK(read.errors.empty());
     REQUIRE(!read.records.empty());
     CHECK(read.records.front() == acks.acknowledged[33]);
-    const std::string first = partition_folder("data", key_of(0)) + "/00000000000000000000.log";
+    const std::string first = partition_dir("data", key_of(0)) + "/00000000000000000000.log";
     CHECK(harness.host->disk().contents(first).empty());
 }
 
@@ -613,7 +613,7 @@ TEST_CASE("a damaged sealed segment is reported, and served before and after the
     harness.run(produce_all(harness.open(0, config), 0, 50, acks));
     harness.run(stop_shard(harness.shard()));
     harness.world.kill(*harness.host);
-    const std::string file = partition_folder("data", key_of(0)) + "/00000000000000000000.log";
+    const std::string file = partition_dir("data", key_of(0)) + "/00000000000000000000.log";
     REQUIRE(harness.host->disk().flip_bit(file, 200, 3));
     harness.world.restart(*harness.host);
     const PartitionPtr partition = harness.open(0, config, 1);
@@ -621,13 +621,13 @@ TEST_CASE("a damaged sealed segment is reported, and served before and after the
     harness.run(read_all(*harness.host, partition, Offset{0}, before));
     REQUIRE(before.errors == std::vector<Error>{Error::kCorrupt});
     REQUIRE(!before.records.empty());
-    const auto damaged = static_cast<std::int64_t>(before.records.size());
+    const auto corrupt = static_cast<std::int64_t>(before.records.size());
     Read after;
-    harness.run(read_all(*harness.host, partition, Offset{damaged + 1}, after));
+    harness.run(read_all(*harness.host, partition, Offset{corrupt + 1}, after));
     CHECK(after.errors.empty());
     CHECK(before.records.size() + 1 + after.records.size() == acks.acknowledged.size());
-    CHECK(harness.world.last_lines(50).find("damaged") != std::string::npos);
-    CHECK(harness.shard().metrics().damaged_ranges == 1);
+    CHECK(harness.world.last_lines(50).find("corrupt") != std::string::npos);
+    CHECK(harness.shard().metrics().corrupt_ranges == 1);
 }
 
 Task<void> find_time(PartitionPtr partition, Timestamp time, TimestampOffset& found) {
@@ -667,7 +667,7 @@ TEST_CASE("a removed partition refuses appends, wakes who waits, and leaves no f
     harness.run(remove_partition(harness.shard(), 0));
     CHECK(harness.shard().find(kTopic, PartitionId(0)) == nullptr);
     CHECK(partition->append(batch_of("late"), Timestamp{1}).error() == Error::kClosed);
-    const std::string first = partition_folder("data", key_of(0)) + "/00000000000000000000.log";
+    const std::string first = partition_dir("data", key_of(0)) + "/00000000000000000000.log";
     CHECK(harness.host->disk().contents(first).empty());
 }
 

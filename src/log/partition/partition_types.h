@@ -1,4 +1,4 @@
-/// The requests to a partition, and its answers.
+/// The request and result types of a partition.
 #pragma once
 
 #include <cstddef>
@@ -13,29 +13,30 @@
 #include "base/time.h"
 #include "port/disk.h"
 #include "port/net.h"
-#include "storage/transactions.h"
+#include "storage/aborted_transactions.h"
 
 namespace dlog::partition {
 
 /// Why an operation on a partition failed.
 enum class Error : std::uint8_t {
-    kClosed,         ///< The partition was removed, or the node is stopping.
-    kStorageFull,    ///< No space: nothing of this append is kept. Served again when space returns.
-    kStorageFailed,  ///< The device failed; the log says where.
+    kClosed,  ///< The partition was removed, or the node is stopping.
+    /// The disk is full and the append was dropped. Appends resume when space is freed.
+    kStorageFull,
+    kStorageFailed,       ///< An I/O error. The server log has details.
     kOffsetOutOfRange,    ///< Below the log start or above the log's end.
-    kCorrupt,             ///< The bytes at this offset are damaged on disk.
+    kCorrupt,             ///< The data at this offset is corrupt on disk.
     kOutOfOrderSequence,  ///< KIP-98: a gap in the producer's sequence numbers.
     kFencedProducer,      ///< KIP-98: a newer epoch of this producer id has written.
     kFencedCoordinator,   ///< KIP-98: a newer coordinator has ended a transaction of the producer.
-    kInvalidTransactionState,  ///< A plain batch amid the producer's transaction.
+    kInvalidTransactionState,  ///< A non-transactional batch during the producer's transaction.
     kBatchTooLarge,            ///< Larger than segment.bytes.
-    kEpochTooNew,              ///< The asker knows a later leader epoch than this replica.
-    kTimedOut,                 ///< Not decided by the caller's deadline.
-    kNotLeader,                ///< another replica leads, or led when the append came
-    kOutOfReach,               ///< No replica that has the records answers, or has mended them yet.
-    kReadOnly,                 ///< A copy takes no producer's batch, and no other log takes copies.
-    kFilesMissing,             ///< The last segment or the whole directory has been deleted.
-    kReplaced,  ///< Compaction rewrote the segment meanwhile: plan again. Never leaves.
+    kEpochTooNew,              ///< The caller's leader epoch is newer than this replica's.
+    kTimedOut,                 ///< The outcome was unknown at the deadline.
+    kNotLeader,                ///< Another replica is the leader, or was at the time of the append.
+    kOutOfReach,    ///< No replica with the records is reachable, or a repair is pending.
+    kReadOnly,      ///< A produce to a mirror topic, or a mirror append to another topic.
+    kFilesMissing,  ///< The last segment or the whole directory has been deleted.
+    kReplaced,      ///< Internal: compaction replaced the segment, so plan the read again.
 };
 
 [[nodiscard]] std::string_view error_name(Error error);
@@ -44,7 +45,7 @@ enum class Error : std::uint8_t {
 template <class T>
 using Result = std::expected<T, Error>;
 
-/// Names a partition and places its folder.
+/// Identifies a partition and determines its directory.
 struct PartitionKey {
     std::string topic;
     TopicId topic_id;
@@ -54,19 +55,19 @@ struct PartitionKey {
 /// An append that has its offsets but is not committed yet. `partition.committed(admitted)` waits
 /// for that.
 struct Admitted {
-    Offset base_offset;  ///< kNoOffset: the batch came again, and nobody remembers where it lies.
+    Offset base_offset;  ///< kNoOffset for a duplicate whose original offset is no longer known.
     Offset next_offset;  ///< One past the batch's last record.
     Timestamp log_append_time = kNoTimestamp;  ///< Set under message.timestamp.type=LogAppendTime.
     Offset log_start_offset;
-    std::uint64_t generation = 0;  ///< Which of the log's histories the offsets belong to.
+    std::uint64_t generation = 0;  ///< The log's rollback counter at the time of the append.
     LeaderEpoch leader_epoch = kNoEpoch;
 };
 
-/// Selects the records of transactions that a reader gets (KIP-98).
+/// The isolation level of a read (KIP-98).
 enum class Isolation : std::uint8_t {
     kUncommitted,
-    /// Only records before the last stable offset. The records of aborted transactions are among
-    /// those read: `ReadResult::aborted` tells them.
+    /// Only records before the last stable offset. Aborted records are included, and
+    /// `ReadResult::aborted` identifies them.
     kCommitted,
 };
 
@@ -75,18 +76,18 @@ struct ReadRequest {
     std::size_t max_bytes = 0;
     /// Serve the first batch whole even when it is larger than max_bytes (KIP-74).
     bool at_least_one = false;
-    /// Only what ends at or before it; nothing: the high watermark. A replica reads further, and
-    /// from the log's first segment on.
+    /// Only batches that end at or before this offset (default: the high watermark). Replication
+    /// sets it to read past the high watermark, and may then also read before the log start.
     std::optional<Offset> limit = {};
     Isolation isolation = Isolation::kUncommitted;
 };
 
-/// Whole batches (the last may be cut short when it comes from a file), ready to be written to a
-/// connection.
+/// Record batches ready to be written to a connection. The last may be partial if it comes from a
+/// file.
 struct ReadResult {
     std::vector<port::OutPart> parts;
     std::size_t size_bytes = 0;
-    Offset next_offset = kNoOffset;  ///< Where the batches end, when there are any.
+    Offset next_offset = kNoOffset;  ///< The end offset of the batches, if there are any.
     Offset high_watermark;
     Offset last_stable_offset;
     Offset log_start_offset;
@@ -110,15 +111,15 @@ struct ProducerStatus {
     ProducerId id;
     ProducerEpoch epoch;
     std::int32_t last_sequence = -1;
-    Timestamp last_timestamp = kNoTimestamp;  ///< The largest of its last batch.
-    std::int32_t coordinator_epoch = -1;      ///< Of the last end marker; -1 for none.
-    Offset marker_offset = kNoOffset;         ///< Of the last end marker.
-    Offset transaction_start = kNoOffset;     ///< Of its open transaction.
+    Timestamp last_timestamp = kNoTimestamp;  ///< The maximum timestamp of the last batch.
+    std::int32_t coordinator_epoch = -1;      ///< From the last end marker, or -1.
+    Offset marker_offset = kNoOffset;         ///< The offset of the last end marker.
+    Offset transaction_start = kNoOffset;     ///< The first offset of the open transaction.
 };
 
 /// The result of `Partition::scrub`.
 struct Scrubbed {
-    Offset next_offset;  ///< Where to go on.
+    Offset next_offset;  ///< The offset at which to continue.
     std::uint64_t size_bytes = 0;
 };
 

@@ -1,4 +1,4 @@
-/// Where a partition gets the records from that it has only outlines of.
+/// Fetches records for which a partition has only placeholder batches.
 #pragma once
 
 #include <cstddef>
@@ -12,13 +12,13 @@ namespace dlog::partition {
 
 struct PartitionKey;
 
-/// Belongs to one core.
+/// Owned by one core.
 class RecordSource {
   public:
     virtual ~RecordSource() = default;
-    /// Whole batches of another replica from the one that holds `from` on, one at least and then as
-    /// many as `max_bytes` hold, none beyond `next`, which is committed. Nothing when no replica
-    /// that has them answers.
+    /// Fetches whole batches from another replica, starting with the one that contains `from`: at
+    /// least one, then as many as fit in `max_bytes`, up to the committed offset `next`. Returns
+    /// nullopt if no replica with the records responds.
     [[nodiscard]] virtual port::Task<std::optional<Buffer>> records(PartitionKey key, Offset from,
                                                                     Offset next,
                                                                     std::size_t max_bytes) = 0;

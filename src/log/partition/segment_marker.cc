@@ -73,7 +73,8 @@ Task<void> SegmentMarker::write(Offset segment) {
 Task<DiskResult<void>> SegmentMarker::remove() {
     const auto removed = co_await services_.ports.disk.remove(path_);
     if (!removed && removed.error() != DiskError::kNotFound) co_return removed;
-    // The sync is needed without a file too: an earlier attempt may have failed at this point.
+    // Sync the directory even if the file was already gone: an earlier attempt may have removed it
+    // and then failed to sync.
     std::vector<std::string> directories{port::parent_path(path_)};
     if (!removed && !co_await services_.ports.disk.stat_path(directories.front())) co_return {};
     co_return co_await services_.flusher.sync({}, std::move(directories));

@@ -1,5 +1,6 @@
-/// Evidence outside a partition's directory of the last segment in it. Without it, a deleted
-/// directory or last segment would look like a shorter log. Format: docs/formats/data-folder.md.
+/// The segment marker records a partition's last segment in a file outside its directory. Without
+/// it, a deleted directory or last segment would look like a shorter log. Format:
+/// docs/formats/data-directory.md.
 #pragma once
 
 #include <optional>
@@ -20,11 +21,11 @@ struct ShardServices;
 /// Returns the base offset in a marker file, or nothing if the file is torn.
 [[nodiscard]] std::optional<Offset> decode_segment_marker(ByteView bytes);
 
-/// Belongs to one core.
+/// Owned by one core.
 ///
-/// A marker never reports a loss falsely: it names a segment only after that segment is on stable
-/// storage, and it is removed durably before DLog itself takes the log's end away. It is not synced
-/// when it is written, so after a power failure it may name an earlier segment, or none.
+/// A marker never reports a false loss: it names a segment only after that segment is durable, and
+/// it is durably removed before DLog itself deletes the last segment. It is not synced when
+/// written, so after a power failure it may name an earlier segment, or none.
 class SegmentMarker {
   public:
     SegmentMarker(ShardServices& services, const PartitionKey& key);

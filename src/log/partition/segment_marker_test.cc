@@ -3,7 +3,6 @@
 #include <doctest/doctest.h>
 
 #include <string>
-#include <vector>
 
 #include "partition/testing_shard.h"
 #include "record/builder.h"
@@ -43,7 +42,7 @@ class MarkedPartition {
     }
 
     sim::Host& host = world_.add_host("node");
-    const std::string directory = partition_folder("data", kKey);
+    const std::string directory = partition_dir("data", kKey);
 
   private:
     port::Task<void> remove() {

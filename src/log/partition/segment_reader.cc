@@ -25,8 +25,8 @@ Task<Result<storage::FileSlice>> SegmentReader::fetch(storage::FileRead plan) {
     while (!state_.is_closed) {
         storage::FileFetch::Step step = machine.next(log_.verified());
         if (auto* slice = std::get_if<storage::FileSlice>(&step)) co_return std::move(*slice);
-        if (const auto* damage = std::get_if<storage::Damage>(&step)) {
-            report(*damage);
+        if (const auto* corruption = std::get_if<storage::Corruption>(&step)) {
+            report(*corruption);
             co_return unexpected(Error::kCorrupt);
         }
         const auto& need = std::get<storage::NeedBytes>(step);
@@ -36,21 +36,21 @@ Task<Result<storage::FileSlice>> SegmentReader::fetch(storage::FileRead plan) {
     co_return unexpected(Error::kClosed);
 }
 
-/// kReplaced when compaction came in between. If other replicas hold the bytes too, those that the
-/// device cannot read are returned as zeros: their batch then fails its checksum like other damage.
+/// Returns kReplaced if compaction replaced a segment meanwhile. If other replicas hold the same
+/// bytes, unreadable pages are returned as zeros, so that their batch fails its checksum like any
+/// other corruption.
 Task<Result<Buffer>> SegmentReader::read_bytes(storage::NeedBytes need) {
     const std::uint64_t replacements = log_.replacements();
-    auto bytes = co_await state_.folder.read_segment(need.segment, need.position, need.size_bytes);
+    auto bytes = co_await state_.dir.read_segment(need.segment, need.position, need.size_bytes);
     // Replicas of a compacted log need not have the same bytes.
     const bool is_mendable = state_.consensus != nullptr &&
                              state_.consensus->has_other_replicas() && !state_.config().compacts;
     if (!bytes && bytes.error() == port::DiskError::kIo && is_mendable) {
         services_.ports.log.error(
-            "a part of a segment cannot be read; other replicas are asked for it",
-            {{"file", state_.folder.file_path(need.segment, storage::FileKind::kLog)},
+            "part of a segment cannot be read; requesting it from other replicas",
+            {{"file", state_.dir.file_path(need.segment, storage::FileKind::kLog)},
              {"position", need.position}});
-        bytes =
-            co_await state_.folder.salvage_segment(need.segment, need.position, need.size_bytes);
+        bytes = co_await state_.dir.salvage_segment(need.segment, need.position, need.size_bytes);
     }
     if (log_.replacements() != replacements) co_return unexpected(Error::kReplaced);
     if (!bytes) co_return unexpected(failed_read(need.segment, bytes.error()));
@@ -59,40 +59,40 @@ Task<Result<Buffer>> SegmentReader::read_bytes(storage::NeedBytes need) {
 
 Error SegmentReader::failed_read(Offset segment, port::DiskError error) {
     if (state_.is_closed) return Error::kClosed;
-    // Retention took it in the meantime.
+    // Retention deleted the segment during the read.
     if (segment < log_.segments().front().base_offset) return Error::kOffsetOutOfRange;
     const bool is_missing = error == port::DiskError::kNotFound;
     if (!is_missing && error != port::DiskError::kIo) return Error::kStorageFailed;
     services_.ports.log.error(is_missing ? "a segment is missing" : "a segment cannot be read",
-                              {{"file", state_.folder.file_path(segment, storage::FileKind::kLog)},
+                              {{"file", state_.dir.file_path(segment, storage::FileKind::kLog)},
                                {"error", port::disk_error_name(error)}});
     if (!is_missing) return Error::kStorageFailed;
-    log_.note_unreadable(segment, storage::DamageReason::kMissingFile);
-    ++services_.metrics.damaged_ranges;
+    log_.note_unreadable(segment, storage::CorruptionReason::kMissingFile);
+    ++services_.metrics.corrupt_ranges;
     return Error::kCorrupt;
 }
 
-void SegmentReader::report(const storage::Damage& damage) {
-    ++services_.metrics.damaged_ranges;
+void SegmentReader::report(const storage::Corruption& corruption) {
+    ++services_.metrics.corrupt_ranges;
     services_.ports.log.error(
-        "damaged data is not served",
-        {{"file", state_.folder.file_path(damage.segment, storage::FileKind::kLog)},
-         {"position", damage.position},
-         {"end_position", damage.end_position},
-         {"first_offset", damage.first_offset},
-         {"next_offset", damage.next_offset},
-         {"reason", storage::damage_reason_text(damage.reason)}});
+        "corrupt data was found and will not be served",
+        {{"file", state_.dir.file_path(corruption.segment, storage::FileKind::kLog)},
+         {"position", corruption.position},
+         {"end_position", corruption.end_position},
+         {"first_offset", corruption.first_offset},
+         {"next_offset", corruption.next_offset},
+         {"reason", storage::corruption_reason_text(corruption.reason)}});
 }
 
 Task<Result<port::FilePtr>> SegmentReader::open(Offset segment) {
     const std::uint64_t replacements = log_.replacements();
-    auto file = co_await state_.folder.open_segment(segment);
+    auto file = co_await state_.dir.open_segment(segment);
     if (log_.replacements() != replacements) co_return unexpected(Error::kReplaced);
     if (!file) co_return unexpected(failed_read(segment, file.error()));
     co_return *std::move(file);
 }
 
-// Indexes.
+// The functions below load and rebuild segment indexes.
 
 Task<Result<std::shared_ptr<const storage::SegmentIndex>>> SegmentReader::index_for(
     storage::Segment segment) {
@@ -108,17 +108,17 @@ Task<Result<std::shared_ptr<const storage::SegmentIndex>>> SegmentReader::index_
                 log_.adopt_index_prefix(prefix);
             }
         }
-        // Unless it was sealed while its front was read.
+        // The segment may have been sealed while its prefix was indexed.
         if (log_.active_index()->base_offset() == base) {
             co_return log_.active_index();
         }
     }
     const std::uint64_t replacements = log_.replacements();
-    const std::string path = state_.folder.file_path(base, storage::FileKind::kLog);
+    const std::string path = state_.dir.file_path(base, storage::FileKind::kLog);
     const storage::IndexEntry end{segment.end_offset, segment.size_bytes};
     const auto* known = services_.indexes.find(path);
     if (known != nullptr && (*known)->covers_to() == end) co_return *known;
-    std::shared_ptr<const storage::SegmentIndex> index = co_await state_.folder.read_index(base);
+    std::shared_ptr<const storage::SegmentIndex> index = co_await state_.dir.read_index(base);
     if (log_.replacements() != replacements) co_return unexpected(Error::kReplaced);
     if (index == nullptr || index->covers_to() != end) {
         DLOG_CO_TRY_ASSIGN(storage::SegmentIndex built,

@@ -1,4 +1,4 @@
-/// Reads the segments of one partition from its files: checked, and by an index.
+/// Reads a partition's segment files, using their indexes and verifying checksums.
 #pragma once
 
 #include <memory>
@@ -10,29 +10,29 @@
 #include "port/task.h"
 #include "storage/fwd.h"
 #include "storage/index.h"
-#include "storage/scanner.h"
 #include "storage/segment.h"
+#include "storage/segment_scanner.h"
 
 namespace dlog::partition {
 
 struct PartitionState;
 struct ShardServices;
 
-/// Belongs to one core. Every call fails with kReplaced when compaction came in between: the caller
-/// plans its read again.
+/// Owned by one core. Any call fails with kReplaced if compaction replaced a segment meanwhile, and
+/// the caller then plans its read again.
 class SegmentReader {
   public:
     explicit SegmentReader(PartitionState& state);
 
-    /// The batches that `plan` asks for: their bytes, or where in the file they lie, checked.
-    /// kCorrupt when they are damaged.
+    /// Returns the verified batches of `plan`, as bytes or as a file range. Returns kCorrupt if
+    /// verification fails.
     [[nodiscard]] port::Task<Result<storage::FileSlice>> fetch(storage::FileRead plan);
     [[nodiscard]] port::Task<Result<port::FilePtr>> open(Offset segment);
-    /// From memory, from its file, or built anew from the segment.
+    /// Returns the segment's index from the cache or its file, or rebuilds it from the segment.
     [[nodiscard]] port::Task<Result<std::shared_ptr<const storage::SegmentIndex>>> index_for(
         storage::Segment segment);
-    /// Counts the damage and says in the log where it is.
-    void report(const storage::Damage& damage);
+    /// Counts the corruption and logs its location.
+    void report(const storage::Corruption& corruption);
 
   private:
     [[nodiscard]] port::Task<Result<storage::SegmentIndex>> build_index(storage::SegmentIndex from,

@@ -1,4 +1,4 @@
-/// Shared by the partitions of one core.
+/// The resources that the partitions of one core share.
 #pragma once
 
 #include <cstddef>
@@ -22,7 +22,7 @@ namespace dlog::partition {
 
 class RecordSource;
 
-/// Belongs to one core. Outlives its partitions.
+/// Owned by one core. Outlives its partitions.
 struct ShardServices {
     ShardServices(const port::Ports& shard_ports, ShardConfig shard_config);
 
@@ -30,21 +30,21 @@ struct ShardServices {
     ShardConfig config;
     Flusher flusher;
     OpenFiles files;
-    /// Indexes of sealed segments by the path of their .log, in bytes of memory.
+    /// A cache of sealed segments' indexes, keyed by .log path and limited in bytes.
     Lru<std::shared_ptr<const storage::SegmentIndex>> indexes;
     ShardMetrics metrics;
-    /// Null for a node that is alone.
+    /// Null on a standalone node.
     RecordSource* other_replicas = nullptr;
     std::shared_ptr<CleanerBudget> cleaner_budget;
-    /// Since when there has always been something to compact.
+    /// The start of the current compaction backlog, if any.
     std::optional<Instant> compacting_since;
-    /// Raised when the shard stops: its loops end, and a round of compaction breaks off.
+    /// Raised when the shard stops. It ends the background loops and aborts compaction.
     port::StopSignal stopping;
-    /// Bytes that the tails of all partitions hold; the shard evicts when it is above the
-    /// configured bound.
+    /// The total size of all partitions' caches of recent batches. The shard evicts above the
+    /// configured limit.
     std::size_t tail_bytes_held = 0;
     port::Notifier tail_grew;
-    /// The names of the data folder and of topics/ in it are on stable storage.
+    /// The directory entries of the data directory and of its topics/ are durable.
     bool is_data_dir_synced = false;
 };
 

@@ -1,7 +1,6 @@
 #include "partition/shard.h"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 #include "base/assert.h"
@@ -22,19 +21,19 @@ using port::Task;
 
 namespace {
 
-/// A start has other things to read.
+/// Delays the first scrub, so that it does not compete with startup I/O.
 constexpr Duration kScrubDelay = seconds(60);
 
-/// The marker's removal is not synced: that would cost a deleted topic one sync for each partition,
-/// and its id is never used again.
+/// The removal of the last-segment marker is not synced. That would cost one sync per partition,
+/// and a leftover marker is harmless because a topic id is never reused.
 Task<Result<void>> delete_files(ShardServices* services, PartitionKey key) {
     (void)co_await services->ports.disk.remove(segment_marker_path(services->config.data_dir, key));
-    PartitionFolder folder(*services, partition_folder(services->config.data_dir, key));
-    const auto done = co_await folder.remove();
+    PartitionDirectory dir(*services, partition_dir(services->config.data_dir, key));
+    const auto done = co_await dir.remove();
     if (done) co_return {};
     services->ports.log.error(
-        "a deleted partition's folder could not be removed",
-        {{"folder", folder.path()}, {"error", port::disk_error_name(done.error())}});
+        "a deleted partition's directory could not be removed",
+        {{"folder", dir.path()}, {"error", port::disk_error_name(done.error())}});
     co_return unexpected(Error::kStorageFailed);
 }
 
@@ -83,11 +82,10 @@ Task<Result<PartitionPtr>> Shard::try_open(PartitionKey key, storage::LogConfig 
                                            LeaderEpoch epoch) {
     const Key id{key.topic_id, key.partition};
     DLOG_ASSERT(!partitions_.contains(id), key.topic, key.partition);
-    PartitionFolder folder(*services_, partition_folder(services_->config.data_dir, key));
-    DLOG_CO_TRY_ASSIGN(
-        std::unique_ptr<storage::Log> log,
-        co_await open_log(*services_, folder, SegmentMarker(*services_, key), config));
-    auto partition = std::make_shared<Partition>(*services_, std::move(key), std::move(folder),
+    PartitionDirectory dir(*services_, partition_dir(services_->config.data_dir, key));
+    DLOG_CO_TRY_ASSIGN(std::unique_ptr<storage::Log> log,
+                       co_await open_log(*services_, dir, SegmentMarker(*services_, key), config));
+    auto partition = std::make_shared<Partition>(*services_, std::move(key), std::move(dir),
                                                  std::move(log), epoch);
     partitions_.emplace(id, partition);
     co_return partition;
@@ -123,7 +121,7 @@ Task<Result<void>> Shard::remove(TopicId topic, PartitionId partition) {
     }
     const auto found = partitions_.find(id);
     if (found == partitions_.end()) {
-        // A replica that could not be opened has left its marker.
+        // A replica that could not be opened may still have a last-segment marker file.
         const PartitionKey key{.topic = {}, .topic_id = topic, .partition = partition};
         (void)co_await services_->ports.disk.remove(
             segment_marker_path(services_->config.data_dir, key));
@@ -150,12 +148,12 @@ Task<Result<void>> Shard::release_files(PartitionKey key) {
     const auto removed = co_await marker.remove();
     if (removed) co_return {};
     services_->ports.log.error(
-        "a partition's marker could not be removed",
+        "a partition's last-segment marker could not be removed",
         {{"file", marker.path()}, {"error", port::disk_error_name(removed.error())}});
     co_return unexpected(Error::kStorageFailed);
 }
 
-Task<Result<void>> Shard::remove_folder(PartitionKey key) {
+Task<Result<void>> Shard::remove_dir(PartitionKey key) {
     DLOG_CO_TRY(co_await release_files(key));
     co_return co_await delete_files(services_.get(), std::move(key));
 }
@@ -164,8 +162,7 @@ std::vector<PartitionPtr> Shard::partitions() const {
     std::vector<PartitionPtr> all;
     all.reserve(partitions_.size());
     for (const auto& [id, partition] : partitions_) all.push_back(partition);
-    // The map's order is no order: what is done to all of them happens in the same order
-    // everywhere.
+    // Sort, so that operations on all partitions run in a deterministic order.
     std::sort(all.begin(), all.end(), [](const PartitionPtr& a, const PartitionPtr& b) {
         if (a->key().topic != b->key().topic) return a->key().topic < b->key().topic;
         return a->key().partition < b->key().partition;
@@ -186,7 +183,7 @@ Task<void> Shard::stop() {
     services_->stopping.raise();
     services_->tail_grew.notify_all();
     while (loops_.held() > 0) co_await loops_.left().wait();
-    // Together, so that their last syncs and checkpoints share calls.
+    // Drain concurrently, so that the final syncs and checkpoints are batched.
     port::Gate draining;
     for (const PartitionPtr& partition : partitions()) {
         partition->close();
@@ -213,7 +210,7 @@ Task<void> Shard::checkpoint_loop(Shard& self) {
     ShardServices& services = *self.services_;
     const Duration interval = services.config.checkpoint_interval;
     while (co_await services.stopping.pause_for(services.ports.clock, interval)) {
-        for (const PartitionPtr& partition : self.partitions()) partition->keep_house();
+        for (const PartitionPtr& partition : self.partitions()) partition->housekeep();
     }
 }
 
@@ -222,7 +219,7 @@ Task<void> Shard::reopen_loop(Shard& self) {
     ShardServices& services = *self.services_;
     const Duration interval = services.config.reopen_interval;
     while (co_await services.stopping.pause_for(services.ports.clock, interval)) {
-        // A copy: while one is tried, others may be removed or join.
+        // Iterate over a copy, because the list can change during a retry.
         for (const Closed& closed : std::vector<Closed>(self.offline_)) {
             if (services.stopping.is_raised()) break;
             co_await self.reopen({closed.key.topic_id, closed.key.partition});
@@ -242,10 +239,10 @@ Task<void> Shard::reopen(Key id) {
         (*opened)->set_config(still->config);
         offline_.erase(still);
         services_->ports.log.info(
-            "a partition that could not be opened is served again",
-            {{"folder", partition_folder(services_->config.data_dir, tried.key)}});
+            "a partition that failed to open is now online",
+            {{"folder", partition_dir(services_->config.data_dir, tried.key)}});
     } else if (opened) {
-        // Removed meanwhile: whoever does so goes on when nothing is under way here.
+        // The partition was removed during the retry. `remove` continues after this drain.
         partitions_.erase(id);
         (*opened)->close();
         co_await (*opened)->drain(false);
@@ -253,7 +250,7 @@ Task<void> Shard::reopen(Key id) {
     reopened_.notify_all();
 }
 
-/// The dirtiest partition first, one at a time.
+/// Compacts one partition at a time, the most urgent first.
 Task<void> Shard::compaction_loop(Shard& self) {
     const port::Gate::Hold hold = self.loops_.enter();
     ShardServices& services = *self.services_;
@@ -269,7 +266,7 @@ Task<void> Shard::compaction_loop(Shard& self) {
         std::optional<Instant>& since = services.compacting_since;
         if (dirtiest != nullptr) {
             if (!since) since = clock.now();
-            // A partition that fails rests for a while: the others have their turn.
+            // A partition that fails backs off, so it cannot starve the others.
             (void)co_await dirtiest->compact();
             continue;
         }
@@ -278,8 +275,8 @@ Task<void> Shard::compaction_loop(Shard& self) {
     }
 }
 
-/// Reads all partitions once in the interval, at an even pace. With which it begins follows from
-/// the time of day: a node that is started often gets round to all of them nonetheless.
+/// Scrubs all partitions once per interval at an even rate. The wall clock selects the first
+/// partition, so a node that restarts often still covers all of them.
 Task<void> Shard::scrub_loop(Shard& self) {
     const port::Gate::Hold hold = self.loops_.enter();
     ShardServices& services = *self.services_;
@@ -307,7 +304,7 @@ Task<void> Shard::scrub(Key id, double seconds_per_byte) {
     port::Clock& clock = services_->ports.clock;
     Offset next{0};
     while (!services_->stopping.is_raised()) {
-        // It may be gone since the last piece.
+        // The partition may have been removed since the last chunk.
         const PartitionPtr partition = find(id.topic, id.partition);
         const auto piece = partition == nullptr ? std::nullopt : co_await partition->scrub(next);
         if (!piece) break;
@@ -319,15 +316,15 @@ Task<void> Shard::scrub(Key id, double seconds_per_byte) {
     }
 }
 
-/// Lets go of old batches when the tails together hold more than they may: first whoever holds more
-/// than an even share, then everyone.
+/// Evicts old batches when the tail caches exceed their total limit: first from partitions above an
+/// even share, then from all.
 Task<void> Shard::eviction_loop(Shard& self) {
     const port::Gate::Hold hold = self.loops_.enter();
     ShardServices& services = *self.services_;
     while (!services.stopping.is_raised()) {
         co_await services.tail_grew.wait();
         if (services.stopping.is_raised()) break;
-        // A quarter below the bound, so that not every append starts this again.
+        // Evict to 75% of the limit, so that not every append triggers an eviction.
         const std::size_t target = services.config.tail_bytes / 4 * 3;
         const std::size_t share = target / std::max<std::size_t>(self.partitions_.size(), 1);
         for (const std::size_t each : {share, std::size_t{0}}) {
@@ -349,8 +346,8 @@ ShardMetrics Shard::metrics() const {
     return metrics;
 }
 
-std::uint64_t Shard::damaged_ranges() const {
-    return services_->metrics.damaged_ranges;
+std::uint64_t Shard::corrupt_ranges() const {
+    return services_->metrics.corrupt_ranges;
 }
 
 Flusher& Shard::flusher() {
@@ -362,7 +359,7 @@ std::string segment_marker_path(const std::string& data_dir, const PartitionKey&
            "-" + std::to_string(key.partition.value);
 }
 
-std::string partition_folder(const std::string& data_dir, const PartitionKey& key) {
+std::string partition_dir(const std::string& data_dir, const PartitionKey& key) {
     return data_dir + "/topics/" + key.topic + "/" + std::to_string(key.partition.value) + "-" +
            hex(key.topic_id.high >> 32, 8);
 }

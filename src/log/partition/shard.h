@@ -1,5 +1,4 @@
-/// All partitions of one core: opening with recovery, flushing together, retention, checkpoints,
-/// removal.
+/// Manages all partitions of one core: recovery, group commit, retention, checkpoints and removal.
 #pragma once
 
 #include <cstddef>
@@ -27,7 +26,8 @@ struct ShardServices;
 /// Compaction of one core's partitions.
 struct CleanerConfig {
     bool is_enabled = true;  ///< log.cleaner.enable
-    /// Shared with other cores. Null: the next two limits hold for this core alone.
+    /// Compaction limits shared with other cores. If null, the next two limits apply to this core
+    /// alone.
     std::shared_ptr<CleanerBudget> budget;
     std::size_t map_bytes = 128 << 20;   ///< log.cleaner.dedupe.buffer.size
     double io_bytes_per_second = 1e300;  ///< log.cleaner.io.max.bytes.per.second
@@ -41,34 +41,37 @@ struct ShardConfig {
     std::size_t max_open_files = 4096;
     Duration retention_interval = seconds(300);  ///< log.retention.check.interval.ms
     Duration checkpoint_interval =
-        seconds(5);  ///< How stale a recovery point may get while data comes in.
-    Duration reopen_interval = seconds(10);  ///< Between attempts at what could not be opened.
-    Duration scrub_interval;  ///< log.scrub.interval.ms: everything is read once in it; 0: never.
+        seconds(5);  ///< The maximum age of the recovery point while data is being appended.
+    /// The retry interval for partitions that failed to open.
+    Duration reopen_interval = seconds(10);
+    /// log.scrub.interval.ms: the duration of one background checksum scan of all logs; 0 disables
+    /// it.
+    Duration scrub_interval;
     CleanerConfig cleaner;
 };
 
-/// Counted since the start; the caller renders them.
+/// Counters since startup. The caller exports them.
 struct ShardMetrics {
     std::uint64_t appended_batches = 0;
-    std::uint64_t appended_bytes = 0;
-    std::uint64_t syncs = 0;              ///< Calls of Disk::sync by the flusher.
-    std::uint64_t synced_partitions = 0;  ///< Partitions these calls covered, summed.
+    std::uint64_t syncs = 0;  ///< Calls of Disk::sync by the flusher.
+    /// The total number of partitions that these calls covered.
+    std::uint64_t synced_partitions = 0;
     std::uint64_t write_failures = 0;
     std::uint64_t tail_bytes_held = 0;
     std::uint64_t partitions = 0;
     std::uint64_t segments = 0;
-    std::uint64_t damaged_ranges = 0;
+    std::uint64_t corrupt_ranges = 0;
     std::uint64_t scrubbed_bytes = 0;
     std::uint64_t deleted_segments = 0;
     std::uint64_t cleaner_read_bytes = 0;
     std::uint64_t cleaner_written_bytes = 0;
     std::uint64_t cleaner_removed_records = 0;
-    std::uint64_t cleaner_rounds = 0;  ///< Partitions that were cleaned, summed.
+    std::uint64_t cleaner_rounds = 0;  ///< Completed compaction rounds of all partitions.
     std::uint64_t cleaner_failures = 0;
     std::uint64_t uncleanable_partitions = 0;
 };
 
-/// Belongs to one core.
+/// Owned by one core.
 class Shard {
   public:
     Shard(const port::Ports& ports, ShardConfig config);
@@ -80,36 +83,35 @@ class Shard {
     void set_other_replicas(RecordSource& source);
     /// Starts the flusher, retention and checkpoint loops.
     void start();
-    /// Flushes and checkpoints everything, closes all partitions and waits until nothing is under
-    /// way.
+    /// Flushes, checkpoints and closes all partitions, and waits for pending operations.
     [[nodiscard]] port::Task<void> stop();
 
-    /// Opens the partition, recovering what is on disk; a partition that has no folder yet is
-    /// empty, and its folder is made with its first append. Offsets appended from now on bear
-    /// `epoch`. If it cannot be opened, it is tried again until it can or is removed. By kNoEpoch
-    /// it is led nowhere until its consensus says where, and the caller tries again.
+    /// Opens the partition and runs crash recovery. A partition without a directory is empty, and
+    /// its first append creates the directory. New records get leader epoch `epoch`. A failed open
+    /// is retried until it succeeds or the partition is removed. With kNoEpoch, there is no leader
+    /// until a Consensus sets one, and the caller must retry.
     [[nodiscard]] port::Task<Result<PartitionPtr>> open(PartitionKey key, storage::LogConfig config,
                                                         LeaderEpoch epoch);
-    /// nullptr when this core does not hold it.
+    /// Returns nullptr if the partition is not open on this core.
     [[nodiscard]] PartitionPtr find(TopicId topic, PartitionId partition) const;
     /// Configures a partition that is open, or that waits to be opened.
     void set_config(TopicId topic, PartitionId partition, const storage::LogConfig& config);
-    /// Closes the partition and deletes its folder.
+    /// Closes the partition and deletes its directory.
     [[nodiscard]] port::Task<Result<void>> remove(TopicId topic, PartitionId partition);
-    /// Closes the partition, flushed, and leaves its folder.
+    /// Flushes and closes the partition, and keeps its directory.
     [[nodiscard]] port::Task<void> close(TopicId topic, PartitionId partition);
-    /// Accepts that files of a partition that is not open are gone, or are about to be moved away:
-    /// the next `open` does not fail with kFilesMissing.
+    /// Removes the last-segment marker file of a closed partition whose files are gone or about to
+    /// be moved, so that the next `open` does not fail with kFilesMissing.
     [[nodiscard]] port::Task<Result<void>> release_files(PartitionKey key);
-    /// Deletes the folder of a partition that is not open.
-    [[nodiscard]] port::Task<Result<void>> remove_folder(PartitionKey key);
+    /// Deletes the directory of a partition that is not open.
+    [[nodiscard]] port::Task<Result<void>> remove_dir(PartitionKey key);
 
-    /// All partitions of this core, in no order.
+    /// Returns all partitions of this core, sorted by topic name and partition.
     [[nodiscard]] std::vector<PartitionPtr> partitions() const;
     [[nodiscard]] ShardMetrics metrics() const;
-    /// How many were found since the start.
-    [[nodiscard]] std::uint64_t damaged_ranges() const;
-    /// For what else the core syncs, so that it shares the calls. Lives as long as the shard.
+    /// Returns the number of corrupt ranges found since startup.
+    [[nodiscard]] std::uint64_t corrupt_ranges() const;
+    /// Lets other components of the core share the group commit. Valid for the shard's lifetime.
     [[nodiscard]] Flusher& flusher();
 
   private:
@@ -145,7 +147,7 @@ class Shard {
     std::unique_ptr<ShardServices> services_;
     std::unordered_map<Key, PartitionPtr, KeyHash> partitions_;
     std::vector<Closed> offline_;   ///< partitions that could not be opened
-    std::optional<Key> reopening_;  ///< The one that is being tried again.
+    std::optional<Key> reopening_;  ///< The partition whose open is being retried.
     port::Notifier reopened_;
     port::Gate loops_;
 };
@@ -154,8 +156,8 @@ class Shard {
 /// last-segments/<topic id>-<partition> under the data directory.
 [[nodiscard]] std::string segment_marker_path(const std::string& data_dir, const PartitionKey& key);
 
-/// The folder of a partition under the data folder: topics/<topic>/<partition>-<first 8 hex digits
-/// of the topic id>.
-[[nodiscard]] std::string partition_folder(const std::string& data_dir, const PartitionKey& key);
+/// Returns a partition's path under the data directory: topics/<topic>/<partition>-<first 8 hex
+/// digits of the topic id>.
+[[nodiscard]] std::string partition_dir(const std::string& data_dir, const PartitionKey& key);
 
 }  // namespace dlog::partition

@@ -3,7 +3,6 @@
 #include <doctest/doctest.h>
 
 #include <string>
-#include <utility>
 
 #include "partition/testing_shard.h"
 #include "record/builder.h"
@@ -14,7 +13,7 @@ namespace {
 
 using port::Task;
 
-/// Closed segments, which compaction looks at in vain.
+/// Creates sealed segments in which compaction finds nothing to remove.
 Task<void> fill(sim::Host* host, Shard* shard, bool* is_done) {
     storage::LogConfig config;
     config.segment_bytes = 2'000;
@@ -42,12 +41,12 @@ Task<void> stop(Shard* shard, bool* is_done) {
 }
 
 TEST_CASE("a stop ends every loop of a shard, whatever the loop is doing") {
-    // Reads take seconds, so that many stops come while a loop waits for one. All pauses are
-    // longer than a stop may take.
-    constexpr Duration kStopMost = seconds(10);
+    // Reads take seconds, so many stops arrive while a loop waits for one. All pauses are longer
+    // than the allowed stop time.
+    constexpr Duration kStopMax = seconds(10);
     const ShardConfig config{
         .data_dir = "data", .tail_bytes = 0, .index_bytes = 0, .scrub_interval = seconds(3600)};
-    REQUIRE(config.cleaner.backoff > kStopMost);
+    REQUIRE(config.cleaner.backoff > kStopMax);
     for (int moment = 0; moment < 40; ++moment) {
         CAPTURE(moment);
         sim::World world(1);
@@ -61,7 +60,7 @@ TEST_CASE("a stop ends every loop of a shard, whatever the loop is doing") {
         world.run_for(seconds(40 + moment));
         bool has_stopped = false;
         host.ports().spawn.spawn(stop(&shard, &has_stopped));
-        CHECK(world.run_until([&] { return has_stopped; }, kStopMost));
+        CHECK(world.run_until([&] { return has_stopped; }, kStopMax));
     }
 }
 

@@ -25,7 +25,7 @@ constexpr ProducerId kBert{6};
 
 class TransactionHarness {
   public:
-    /// Without bytes in memory every read goes to the files.
+    /// With no tail cache, every read uses the files.
     explicit TransactionHarness(std::size_t tail_bytes) : world(1), host_(world.add_host("node")) {
         const ShardConfig config{.data_dir = "data", .tail_bytes = tail_bytes};
         host_.boot([config](sim::Host& host) { return start_shard(host, config); });
@@ -34,7 +34,7 @@ class TransactionHarness {
 
     void run(Task<void> task) { REQUIRE(sim::run_task(world, host_.ports(), std::move(task))); }
 
-    /// Returns where it lies.
+    /// Returns the batch's offset.
     Offset append(Buffer batch) {
         const auto admitted = partition->append(std::move(batch), Timestamp{5'000});
         REQUIRE(admitted);

@@ -1,12 +1,10 @@
 #include "storage/batches.h"
 
-#include <algorithm>
-
 #include "base/assert.h"
 
 namespace dlog::storage {
 
-std::optional<BatchWalker::Item> BatchWalker::stop_at(Stop stop, DamageReason reason) {
+std::optional<BatchWalker::Item> BatchWalker::stop_at(Stop stop, CorruptionReason reason) {
     DLOG_ASSERT(stop != Stop::kNone);
     stop_ = stop;
     reason_ = reason;
@@ -16,25 +14,25 @@ std::optional<BatchWalker::Item> BatchWalker::stop_at(Stop stop, DamageReason re
 std::optional<BatchWalker::Item> BatchWalker::next() {
     if (stop_ != Stop::kNone) return std::nullopt;
     const ByteView rest = bytes_.subspan(position_);
-    if (rest.empty()) return stop_at(Stop::kEnd, DamageReason::kTruncated);
+    if (rest.empty()) return stop_at(Stop::kEnd, CorruptionReason::kTruncated);
     if (rest.size() < record::kBatchHeaderSize) {
         needed_ = record::kBatchHeaderSize;
-        return stop_at(Stop::kMoreBytes, DamageReason::kTruncated);
+        return stop_at(Stop::kMoreBytes, CorruptionReason::kTruncated);
     }
     const auto header = record::read_batch_header(rest);
     if (!header || header->size_bytes() > kBatchBytesMax) {
-        return stop_at(Stop::kDamaged, DamageReason::kBadHeader);
+        return stop_at(Stop::kCorrupt, CorruptionReason::kBadHeader);
     }
     if (header->base_offset != expected_ || header->base_offset > kOffsetMax) {
-        return stop_at(Stop::kDamaged, DamageReason::kBadOffset);
+        return stop_at(Stop::kCorrupt, CorruptionReason::kBadOffset);
     }
     if (rest.size() < header->size_bytes()) {
         needed_ = header->size_bytes();
-        return stop_at(Stop::kMoreBytes, DamageReason::kTruncated);
+        return stop_at(Stop::kMoreBytes, CorruptionReason::kTruncated);
     }
     const ByteView batch = rest.first(header->size_bytes());
     if (crc_ == CrcCheck::kYes && !record::verify_crc(batch)) {
-        return stop_at(Stop::kDamaged, DamageReason::kBadCrc);
+        return stop_at(Stop::kCorrupt, CorruptionReason::kBadCrc);
     }
     const Item item{.bytes = batch, .header = *header, .position = position_};
     position_ += batch.size();
@@ -63,9 +61,9 @@ Located locate_in_bytes(ByteView bytes, Offset expected, Offset wanted) {
             located.outcome = Located::Outcome::kMoreBytes;
             located.bytes_needed = walker.bytes_needed();
             break;
-        case BatchWalker::Stop::kDamaged:
-            located.outcome = Located::Outcome::kDamaged;
-            located.reason = walker.damage_reason();
+        case BatchWalker::Stop::kCorrupt:
+            located.outcome = Located::Outcome::kCorrupt;
+            located.reason = walker.corruption_reason();
             break;
     }
     return located;
@@ -79,7 +77,7 @@ Verified verify_range(ByteView bytes, Offset expected) {
             .next_offset = walker.expected(),
             .bytes_needed = walker.bytes_needed(),
             .stop = walker.stop(),
-            .reason = walker.damage_reason()};
+            .reason = walker.corruption_reason()};
 }
 
 Cut cut_batches(ByteView bytes, const CutLimits& limits) {
@@ -102,7 +100,7 @@ Resync find_intact_batch(ByteView bytes, Offset low, Offset high, std::uint64_t 
         const ByteView rest = bytes.subspan(at);
         const auto header = record::read_batch_header(rest);
         if (!header || at + header->size_bytes() > size_max) continue;
-        // Only what a walk from here accepts: otherwise the batch found would be damage again.
+        // Apply BatchWalker's limits too, or it would report the batch found here as corrupt.
         if (header->size_bytes() > kBatchBytesMax || header->base_offset > kOffsetMax) continue;
         if (header->base_offset < low || header->next_offset() > high) continue;
         if (header->size_bytes() > rest.size()) {

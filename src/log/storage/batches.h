@@ -1,5 +1,5 @@
-/// Walks the batches in a piece of a segment: their structure, their order, their CRC, and where
-/// the next intact one begins after damage.
+/// Iterates over the batches in a chunk of a segment, checks their structure, order and CRC, and
+/// finds the next intact batch after corruption.
 #pragma once
 
 #include <cstddef>
@@ -8,51 +8,50 @@
 
 #include "base/bytes.h"
 #include "base/ids.h"
-#include "base/time.h"
 #include "record/batch.h"
 #include "storage/segment.h"
 
 namespace dlog::storage {
 
-/// Stops at a batch that claims to be larger: more than Kafka's largest max.message.bytes.
+/// A batch that claims to be larger is corrupt: this exceeds Kafka's largest max.message.bytes.
 inline constexpr std::size_t kBatchBytesMax = std::size_t{1} << 31;
 
 enum class CrcCheck : std::uint8_t { kYes, kNo };
 
-/// Reads batch after batch from bytes that begin at a batch's first byte.
+/// Iterates over the batches in a buffer that starts at a batch boundary.
 class BatchWalker {
   public:
     enum class Stop : std::uint8_t {
-        kNone,       ///< not at an end yet
-        kEnd,        ///< the bytes end where a batch ends
+        kNone,       ///< the iteration has not stopped
+        kEnd,        ///< the buffer ends at a batch boundary
         kMoreBytes,  ///< the bytes end inside the batch at position()
-        kDamaged,    ///< the batch at position() is damaged, see damage_reason()
+        kCorrupt,    ///< the batch at position() is corrupt, see corruption_reason()
     };
 
-    /// The first batch begins at `bytes` and has the offset `expected`; each one continues the one
-    /// before it. The base offset lies outside the CRC, so this is what guards it.
+    /// The first batch must have base offset `expected`, and each batch must continue the previous
+    /// one. The CRC does not cover the base offset, so this check protects it.
     BatchWalker(ByteView bytes, Offset expected, CrcCheck crc)
         : bytes_(bytes), expected_(expected), crc_(crc) {}
 
     struct Item {
         ByteView bytes;
         record::BatchHeader header;
-        std::size_t position = 0;  ///< within the bytes given
+        std::size_t position = 0;  ///< relative to the buffer
     };
-    /// Returns nothing at an end; stop() says which.
+    /// Returns nullopt when the iteration stops. stop() gives the reason.
     [[nodiscard]] std::optional<Item> next();
 
     [[nodiscard]] Stop stop() const { return stop_; }
-    [[nodiscard]] DamageReason damage_reason() const { return reason_; }
-    /// Where the next batch begins, within the bytes given.
+    [[nodiscard]] CorruptionReason corruption_reason() const { return reason_; }
+    /// Returns the position of the next batch in the buffer.
     [[nodiscard]] std::size_t position() const { return position_; }
     /// The offset that the next batch must have.
     [[nodiscard]] Offset expected() const { return expected_; }
-    /// After kMoreBytes: how many bytes from position() on the batch needs at least.
+    /// After kMoreBytes, returns the minimum number of bytes needed from position().
     [[nodiscard]] std::size_t bytes_needed() const { return needed_; }
 
   private:
-    std::optional<Item> stop_at(Stop stop, DamageReason reason);
+    std::optional<Item> stop_at(Stop stop, CorruptionReason reason);
 
     ByteView bytes_;
     Offset expected_;
@@ -60,39 +59,38 @@ class BatchWalker {
     std::size_t position_ = 0;
     std::size_t needed_ = 0;
     Stop stop_ = Stop::kNone;
-    DamageReason reason_ = DamageReason::kBadHeader;
+    CorruptionReason reason_ = CorruptionReason::kBadHeader;
 };
 
-/// Where in `bytes`, which begin at a batch, the batch with `wanted` lies, and how far a read may
-/// go.
+/// The result of searching a buffer for the batch that contains an offset.
 struct Located {
     enum class Outcome : std::uint8_t {
         kFound,
-        kMoreBytes,  ///< read `bytes_needed` bytes from `position` on and try again from there
-        kNotHere,    ///< all batches lie before `wanted`; the next one begins at `position`
-        kDamaged,    ///< at `position`
+        kMoreBytes,  ///< retry with `bytes_needed` bytes from `position`
+        kNotHere,    ///< all batches precede `wanted`; the next one begins at `position`
+        kCorrupt,    ///< the batch at `position` is corrupt
     };
     Outcome outcome = Outcome::kNotHere;
-    std::size_t position = 0;      ///< of the batch, within the bytes given
+    std::size_t position = 0;      ///< of the batch, relative to the buffer
     std::size_t bytes_needed = 0;  ///< kFound: the batch's whole size
     Offset first_offset = kNoOffset;
-    DamageReason reason = DamageReason::kBadHeader;
+    CorruptionReason reason = CorruptionReason::kBadHeader;
 };
-/// Reads headers only. The first batch that ends after `wanted` is the one.
+/// Finds the first batch that ends after `wanted`. Reads only headers.
 [[nodiscard]] Located locate_in_bytes(ByteView bytes, Offset expected, Offset wanted);
 
 /// The longest run of intact batches at the beginning of `bytes`.
 struct Verified {
     std::size_t size_bytes = 0;
     Offset next_offset;            ///< after the last intact batch
-    std::size_t bytes_needed = 0;  ///< by the batch after it, when stop is kMoreBytes
+    std::size_t bytes_needed = 0;  ///< size needed for the next batch, if stop is kMoreBytes
     BatchWalker::Stop stop = BatchWalker::Stop::kEnd;
-    DamageReason reason = DamageReason::kBadCrc;  ///< when stop is kDamaged
+    CorruptionReason reason = CorruptionReason::kBadCrc;  ///< when stop is kCorrupt
 };
 [[nodiscard]] Verified verify_range(ByteView bytes, Offset expected);
 
-/// The longest run of whole batches at the beginning of the bytes that end at or before `limit` and
-/// within `max_bytes`; the first one may be larger when `at_least_one`.
+/// Limits for `cut_batches`: batches must end at or before `limit` and fit in `max_bytes`. The
+/// first batch may be larger if `at_least_one` is set.
 struct CutLimits {
     Offset expected;
     Offset limit;
@@ -103,17 +101,17 @@ struct Cut {
     std::size_t size_bytes = 0;
     Offset next_offset;
 };
-/// Reads headers only.
+/// Returns the longest prefix of whole batches within the limits. Reads only headers.
 [[nodiscard]] Cut cut_batches(ByteView bytes, const CutLimits& limits);
 
-/// The first intact batch (CRC checked) in `bytes` whose base offset is in [low, high); bytes
-/// before it are skipped one by one. `size_max` is how large a batch at the beginning of `bytes`
-/// may be.
+/// The result of `find_intact_batch`, which searches byte by byte for the first batch with a valid
+/// CRC and a base offset in [low, high). `size_max` limits where a batch may end, relative to the
+/// buffer.
 struct Resync {
     enum class Outcome : std::uint8_t {
         kFound,
-        kMoreBytes,  ///< what begins at `position` may be one, but needs `bytes_needed`
-        kNone,       ///< what begins before `position` is none
+        kMoreBytes,  ///< a candidate at `position` needs `bytes_needed` bytes
+        kNone,       ///< no intact batch begins before `position`
     };
     Outcome outcome = Outcome::kNone;
     std::size_t position = 0;

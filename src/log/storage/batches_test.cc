@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-#include "storage/scanner.h"
+#include "storage/segment_scanner.h"
 #include "storage/testing_directory.h"
 #include "storage/verified_ranges.h"
 
@@ -77,7 +77,8 @@ TEST_CASE("every flipped bit of a batch is noticed, except in its leader epoch")
     const std::size_t end = sample.starts[1].position;
     for (std::size_t bit = 0; bit < end * 8; ++bit) {
         const std::size_t byte = bit / 8;
-        // The leader epoch lies outside the CRC (Kafka's format), and nothing else tells it.
+        // The CRC does not cover the leader epoch (Kafka's format), so its corruption is
+        // undetectable.
         if (byte >= record::kLeaderEpochAt && byte < record::kMagicAt) continue;
         const auto mask = static_cast<std::uint8_t>(1U << (bit % 8));
         sample.bytes[byte] ^= mask;
@@ -141,13 +142,13 @@ TEST_CASE("a scan steps over a damaged batch to the next intact one") {
         SegmentScanner scanner(Offset{0}, {Offset{0}, 0}, kFileEnd);
         const auto events = scan(sample.bytes, scanner);
         REQUIRE(events.size() == 6);
-        const Damage& damage = std::get<Damage>(events[2]);
-        CHECK(damage == Damage{.segment = Offset{0},
-                               .position = sample.starts[2].position,
-                               .end_position = sample.starts[3].position,
-                               .first_offset = sample.starts[2].offset,
-                               .next_offset = sample.starts[3].offset,
-                               .reason = DamageReason::kBadCrc});
+        const Corruption& corruption = std::get<Corruption>(events[2]);
+        CHECK(corruption == Corruption{.segment = Offset{0},
+                                       .position = sample.starts[2].position,
+                                       .end_position = sample.starts[3].position,
+                                       .first_offset = sample.starts[2].offset,
+                                       .next_offset = sample.starts[3].offset,
+                                       .reason = CorruptionReason::kBadCrc});
         CHECK(std::get<SegmentScanner::Batch>(events[3]).place.base_offset ==
               sample.starts[3].offset);
     }
@@ -160,8 +161,8 @@ TEST_CASE("a length that lies costs a scan no more than the file") {
     SegmentScanner scanner(Offset{0}, {Offset{0}, 0}, kFileEnd);
     const auto events = scan(sample.bytes, scanner);
     REQUIRE(events.size() == 6);
-    CHECK(std::get<Damage>(events[1]).reason == DamageReason::kTruncated);
-    CHECK(std::get<Damage>(events[1]).next_offset == sample.starts[2].offset);
+    CHECK(std::get<Corruption>(events[1]).reason == CorruptionReason::kTruncated);
+    CHECK(std::get<Corruption>(events[1]).next_offset == sample.starts[2].offset);
 }
 
 TEST_CASE("a scan of a torn file ends with the damage up to its end") {
@@ -173,10 +174,10 @@ TEST_CASE("a scan of a torn file ends with the damage up to its end") {
         SegmentScanner scanner(Offset{0}, {Offset{0}, 0}, kFileEnd);
         const auto events = scan(torn, scanner);
         REQUIRE(events.size() == 4);
-        const Damage& damage = std::get<Damage>(events[3]);
-        CHECK(damage.position == last);
-        CHECK(damage.end_position == size);
-        CHECK(damage.first_offset == damage.next_offset);
+        const Corruption& corruption = std::get<Corruption>(events[3]);
+        CHECK(corruption.position == last);
+        CHECK(corruption.end_position == size);
+        CHECK(corruption.first_offset == corruption.next_offset);
     }
 }
 
@@ -202,23 +203,24 @@ TEST_CASE("verified ranges grow together") {
 
 TEST_CASE("damage is found by the offsets that it covers") {
     VerifiedRanges ranges;
-    const Damage one{Offset{0}, 100, 200, Offset{10}, Offset{20}, DamageReason::kBadCrc};
-    const Damage two{Offset{0}, 500, 600, Offset{50}, Offset{60}, DamageReason::kBadCrc};
-    CHECK(ranges.note_damage(two));
-    CHECK(ranges.note_damage(one));
-    CHECK_FALSE(ranges.note_damage(one));
-    CHECK(ranges.damage_at(Offset{9}) == nullptr);
-    CHECK(*ranges.damage_at(Offset{10}) == one);
-    CHECK(*ranges.damage_at(Offset{19}) == one);
-    CHECK(ranges.damage_at(Offset{20}) == nullptr);
-    CHECK(*ranges.damage_before(Offset{0}, Offset{20}) == one);
-    CHECK(*ranges.damage_before(Offset{0}, Offset{99}) == two);
-    CHECK(ranges.damage_before(Offset{0}, Offset{19}) == nullptr);
-    CHECK(ranges.damage_before(Offset{1}, Offset{99}) == nullptr);
-    // Later damage that reaches further takes the place of what was known.
-    CHECK(ranges.note_damage({Offset{0}, 90, 300, Offset{9}, Offset{30}, DamageReason::kBadCrc}));
+    const Corruption one{Offset{0}, 100, 200, Offset{10}, Offset{20}, CorruptionReason::kBadCrc};
+    const Corruption two{Offset{0}, 500, 600, Offset{50}, Offset{60}, CorruptionReason::kBadCrc};
+    CHECK(ranges.note_corruption(two));
+    CHECK(ranges.note_corruption(one));
+    CHECK_FALSE(ranges.note_corruption(one));
+    CHECK(ranges.corruption_at(Offset{9}) == nullptr);
+    CHECK(*ranges.corruption_at(Offset{10}) == one);
+    CHECK(*ranges.corruption_at(Offset{19}) == one);
+    CHECK(ranges.corruption_at(Offset{20}) == nullptr);
+    CHECK(*ranges.corruption_before(Offset{0}, Offset{20}) == one);
+    CHECK(*ranges.corruption_before(Offset{0}, Offset{99}) == two);
+    CHECK(ranges.corruption_before(Offset{0}, Offset{19}) == nullptr);
+    CHECK(ranges.corruption_before(Offset{1}, Offset{99}) == nullptr);
+    // A later, larger corrupt range replaces the known one.
+    CHECK(ranges.note_corruption(
+        {Offset{0}, 90, 300, Offset{9}, Offset{30}, CorruptionReason::kBadCrc}));
     CHECK(ranges.damages().size() == 2);
-    CHECK(ranges.damage_at(Offset{25})->position == 90);
+    CHECK(ranges.corruption_at(Offset{25})->position == 90);
 }
 
 }  // namespace

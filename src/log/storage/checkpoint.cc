@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <set>
-#include <span>
 
 #include "base/assert.h"
 #include "base/result.h"
@@ -11,13 +10,13 @@
 namespace dlog::storage {
 namespace {
 
-// docs/formats/checkpoint.md
+// The file format is specified in docs/formats/checkpoint.md.
 constexpr std::uint32_t kMagic = 0x50'43'4c'44;  // "DLCP"
 constexpr std::uint16_t kCheckpointVersion = 1;
-/// There is a section about transactions. A log that has none is written as version 1.
+/// Version 2 adds a transaction section. A log without transactions is written as version 1.
 constexpr std::uint16_t kVersionWithTransactions = 2;
 constexpr std::uint16_t kCleanFlag = 1;
-/// Each segment and transaction ends with the number of its records.
+/// If this flag is set, each segment and transaction entry ends with its record count.
 constexpr std::uint16_t kCountedFlag = 2;
 constexpr std::size_t kCheckpointHeaderSize = 64;
 constexpr std::size_t kSegmentSize = 48;
@@ -43,7 +42,7 @@ class Writer {
     std::uint8_t* at_;
 };
 
-/// Reads fields from bytes whose number has been checked.
+/// Reads fields from a buffer whose length the caller has checked.
 class Reader {
   public:
     explicit Reader(ByteView bytes) : bytes_(bytes) {}
@@ -121,7 +120,7 @@ void put_producer(Writer& out, ProducerId id, const ProducerState& state) {
     }
 }
 
-/// Producers ascend: `after` is the one before.
+/// Producer ids must ascend. `after` is the previous id.
 Result<ProducerId> take_producer(Reader& in, ProducerId after, ProducerMap& producers) {
     if (in.left() < kProducerSize) return unexpected(Error::kBadLength);
     const ProducerId id{in.take<std::int64_t>()};
@@ -153,10 +152,10 @@ bool is_transactional(const ProducerState& state) {
     return state.has_open_transaction() || state.marker_offset != kNoOffset;
 }
 
-/// The part of the checkpoint about transactions, beside the other facts about their producers.
+/// The layout of the checkpoint's transaction section.
 struct TransactionSection {
     std::vector<ProducerId> producers;  ///< ascending
-    std::size_t size_bytes = 0;         ///< 0: there is none
+    std::size_t size_bytes = 0;         ///< 0 if the section is absent
     bool has_counts = false;
 };
 
@@ -196,7 +195,7 @@ void put_transactions(Writer& out, const LogImage& image, const TransactionSecti
     }
 }
 
-/// Everything that is left in the file.
+/// Decodes the transaction section, which must fill the rest of the file.
 Result<void> take_transactions(Reader& in, LogImage& image, bool has_counts) {
     if (in.left() < kTransactionCountsSize) return unexpected(Error::kBadLength);
     const auto producer_count = in.take<std::uint32_t>();
@@ -226,7 +225,7 @@ Result<void> take_transactions(Reader& in, LogImage& image, bool has_counts) {
             is_open ? is_sound_count(state.transaction_records, state.transaction_start, end)
                     : state.transaction_records == 0;
         if (!is_count_sound) return unexpected(Error::kBadContent);
-        // Two producers do not begin with the same record.
+        // Two open transactions cannot start at the same offset.
         if (is_open && !starts.insert(state.transaction_start).second) {
             return unexpected(Error::kBadContent);
         }
@@ -308,7 +307,7 @@ Buffer encode_checkpoint(const LogImage& image) {
         ids.push_back(id);
         size += kProducerSize + state.batch_count * kProducerBatchSize;
     }
-    std::ranges::sort(ids);  // a log always gives the same bytes
+    std::ranges::sort(ids);  // makes the encoding deterministic
     const TransactionSection transactions = plan_transactions(image, ids, has_counts);
     size += transactions.size_bytes;
 

@@ -1,5 +1,5 @@
-/// The file `log.checkpoint`: what a restart needs to know of a partition's log without reading its
-/// segments. docs/formats/checkpoint.md describes every byte.
+/// The file `log.checkpoint` holds the log state that a restart needs, so that it does not have to
+/// scan the segments. Format: docs/formats/checkpoint.md.
 #pragma once
 
 #include <optional>
@@ -9,16 +9,16 @@
 #include "base/bytes.h"
 #include "base/ids.h"
 #include "base/time.h"
-#include "storage/epochs.h"
+#include "storage/aborted_transactions.h"
 #include "storage/error.h"
+#include "storage/leader_epochs.h"
 #include "storage/producers.h"
 #include "storage/segment.h"
-#include "storage/transactions.h"
 
 namespace dlog::storage {
 
-/// A log as of its recovery point: everything before that point is on stable storage, and the
-/// states of producers and epochs are what the batches before it made them.
+/// The state of a log at its recovery point. All data before that point is durable, and the
+/// producer and epoch states reflect exactly those batches.
 struct LogImage {
     Offset log_start_offset;
     /// In ascending order; the last one is the active segment, and its end_offset and size_bytes
@@ -26,16 +26,16 @@ struct LogImage {
     std::vector<Segment> segments;
     /// Timestamp of the active segment's first batch, for segment.ms.
     Timestamp active_first_timestamp = kNoTimestamp;
-    /// The log ends at the recovery point: the node was stopped in order. For whoever looks at the
-    /// file; recovery checks the end in any case.
+    /// True after a clean shutdown, when the log ends at the recovery point. Informational only:
+    /// recovery always checks the log end.
     bool is_clean = false;
     std::vector<EpochStart> epochs;
     ProducerMap producers;
-    std::vector<AbortedTransaction> aborted;  ///< ascending by marker
-    /// Compaction has cleaned what lies before.
+    std::vector<AbortedTransaction> aborted;  ///< sorted by the offset of the end marker
+    /// The log is compacted up to this offset.
     Offset cleaned_to{0};
-    /// The base of a segment that compaction has rewritten: its file may still have the name that
-    /// swap_file_name gives it, and those that it takes the place of may still be there.
+    /// The base offset of a compacted segment that is being swapped in. Its file may still have its
+    /// swap_file_name, and the segments that it replaces may still exist.
     std::optional<Offset> swapping;
 
     [[nodiscard]] LogPosition recovery_point() const {
@@ -48,7 +48,7 @@ struct LogImage {
 [[nodiscard]] LogImage empty_image(Offset start_offset = Offset{0});
 
 [[nodiscard]] Buffer encode_checkpoint(const LogImage& image);
-/// Any changed, missing or surplus byte is an error.
+/// Fails if any byte is changed, missing or extra.
 [[nodiscard]] Result<LogImage> decode_checkpoint(ByteView file);
 
 }  // namespace dlog::storage

@@ -31,7 +31,7 @@ LogImage sample_image() {
     return image;
 }
 
-/// With numbers of records, as far as a log can know them.
+/// The sample with record counts, where a log can know them.
 LogImage counted_sample() {
     LogImage image = sample_image();
     image.segments[0].record_count = 110;
@@ -141,7 +141,7 @@ TEST_CASE("the bytes of a checkpoint are those that docs/formats/checkpoint.md d
           "0200000000000000"
           "1000000000000000");
     CHECK(text.substr(16, 8) == "62d2a6d5");
-    // Earlier versions wrote no others.
+    // Earlier versions wrote only checkpoints without record counts.
     const auto again = decode_checkpoint(file.view());
     REQUIRE(again);
     CHECK(again->segments[0].record_count == kNotCounted);
@@ -191,38 +191,38 @@ TEST_CASE("where any number of records is known, each segment and transaction en
 }
 
 TEST_CASE("a checkpoint whose numbers of records cannot be is refused") {
-    const auto is_refused = [](auto change) {
+    const auto is_rejected = [](auto change) {
         LogImage image = counted_sample();
         change(image);
         return !decode_checkpoint(encode_checkpoint(image).view());
     };
-    CHECK_FALSE(is_refused([](LogImage&) {}));
-    CHECK(is_refused([](LogImage& image) { image.segments[0].record_count = 111; }));
-    CHECK(is_refused([](LogImage& image) { image.segments[0].record_count = -2; }));
-    CHECK(is_refused([](LogImage& image) { image.aborted[0].record_count = 21; }));
-    CHECK(is_refused(
+    CHECK_FALSE(is_rejected([](LogImage&) {}));
+    CHECK(is_rejected([](LogImage& image) { image.segments[0].record_count = 111; }));
+    CHECK(is_rejected([](LogImage& image) { image.segments[0].record_count = -2; }));
+    CHECK(is_rejected([](LogImage& image) { image.aborted[0].record_count = 21; }));
+    CHECK(is_rejected(
         [](LogImage& image) { image.producers[ProducerId{42}].transaction_records = 6; }));
-    CHECK(is_refused([](LogImage& image) {
+    CHECK(is_rejected([](LogImage& image) {
         image.segments.push_back({.base_offset = Offset{310}, .end_offset = Offset{310}});
         image.segments.back().record_count = 0;
     }));
 }
 
 TEST_CASE("a checkpoint whose transactions cannot be is refused") {
-    const auto is_refused = [](auto change) {
+    const auto is_rejected = [](auto change) {
         LogImage image = sample_with_transactions();
         change(image);
         return !decode_checkpoint(encode_checkpoint(image).view());
     };
-    CHECK_FALSE(is_refused([](LogImage&) {}));
-    CHECK(is_refused([](LogImage& image) { image.aborted[1].marker_offset = Offset{130}; }));
-    CHECK(is_refused([](LogImage& image) { image.aborted[1].marker_offset = Offset{310}; }));
-    CHECK(is_refused([](LogImage& image) { image.aborted[0].first_offset = Offset{130}; }));
-    CHECK(is_refused(
+    CHECK_FALSE(is_rejected([](LogImage&) {}));
+    CHECK(is_rejected([](LogImage& image) { image.aborted[1].marker_offset = Offset{130}; }));
+    CHECK(is_rejected([](LogImage& image) { image.aborted[1].marker_offset = Offset{310}; }));
+    CHECK(is_rejected([](LogImage& image) { image.aborted[0].first_offset = Offset{130}; }));
+    CHECK(is_rejected(
         [](LogImage& image) { image.producers[ProducerId{7}].marker_offset = Offset{310}; }));
-    CHECK(is_refused(
+    CHECK(is_rejected(
         [](LogImage& image) { image.producers[ProducerId{42}].transaction_start = Offset{310}; }));
-    CHECK(is_refused(
+    CHECK(is_rejected(
         [](LogImage& image) { image.producers[ProducerId{7}].transaction_start = Offset{305}; }));
 }
 

@@ -11,10 +11,10 @@
 namespace dlog::storage {
 namespace {
 
-/// The bytes that are read and processed in one piece: each costs some switches of threads.
+/// The chunk size for reading and processing. Each chunk costs several thread switches.
 constexpr std::size_t kPieceBytes = std::size_t{4} << 20;
 
-/// A little below 2^32, for the fillers.
+/// Slightly below 2^32, to leave space for empty filler batches.
 constexpr std::uint64_t kFileBytesMax = UINT32_MAX - (std::uint64_t{1} << 20);
 
 Timestamp newest_of(const Segment& segment) {
@@ -32,7 +32,7 @@ std::optional<Rank> rank_unless_deletion(const OffsetMap& map, const record::Rec
 
 }  // namespace
 
-// --- What may be cleaned
+// The functions below select the segments to compact.
 
 std::span<const Segment> segments_before(std::span<const Segment> segments, Offset end) {
     const auto after = std::ranges::upper_bound(segments, end, {}, &Segment::end_offset);
@@ -52,7 +52,7 @@ Cleanable find_cleanable(std::span<const Segment> sealed, Offset cleaned_to, Tim
     cleanable.dirty_to = cleanable.dirty_from;
     for (const Segment& segment : sealed) {
         const bool is_dirty = segment.end_offset > cleanable.dirty_from;
-        // Kafka's LogCleanerManager.cleanableOffsets.
+        // This follows Kafka's LogCleanerManager.cleanableOffsets.
         if (is_dirty && min_lag_ms > 0 && newest_of(segment).ms > now.ms - min_lag_ms) break;
         ++cleanable.segment_count;
         (is_dirty ? cleanable.dirty_bytes : cleanable.clean_bytes) += segment.size_bytes;
@@ -69,21 +69,22 @@ std::size_t group_size(std::span<const Segment> segments, std::int64_t bytes_max
         const Segment& next = segments[count];
         size_bytes += next.size_bytes;
         if (static_cast<std::int64_t>(size_bytes) > bytes_max) break;
-        // As in Log::must_roll.
+        // Index entries hold 32-bit offset deltas, so a segment's offset range is limited, as in
+        // Log::must_roll.
         if (next.end_offset.since(segments.front().base_offset) > INT32_MAX) break;
         if (next.base_offset != segments[count - 1].end_offset) break;
     }
     return count;
 }
 
-// --- Reading
+// The classes below iterate over a segment's batches and records.
 
 SegmentStream::SegmentStream(const Segment& segment)
     : segment_(segment), expected_(segment.base_offset), want_(kPieceBytes) {}
 
 std::optional<NeedBytes> SegmentStream::need() const {
     const std::uint64_t left = segment_.size_bytes - position_;
-    if (damage_ || left == 0) return std::nullopt;
+    if (corruption_ || left == 0) return std::nullopt;
     return NeedBytes{.segment = segment_.base_offset,
                      .position = position_,
                      .size_bytes = static_cast<std::size_t>(std::min<std::uint64_t>(want_, left))};
@@ -98,46 +99,46 @@ void SegmentStream::feed(ByteView bytes) {
 }
 
 std::optional<BatchWalker::Item> SegmentStream::next() {
-    if (!walker_ || damage_) return std::nullopt;
+    if (!walker_ || corruption_) return std::nullopt;
     if (const auto item = walker_->next()) {
         if (item->header.next_offset() <= segment_.end_offset) return item;
         position_ += item->position;
         expected_ = item->header.base_offset;
-        stop_at(DamageReason::kBadOffset);
+        stop_at(CorruptionReason::kBadOffset);
         return std::nullopt;
     }
     position_ += walker_->position();
     expected_ = walker_->expected();
     const std::uint64_t left = segment_.size_bytes - position_;
-    if (walker_->stop() == BatchWalker::Stop::kDamaged) {
-        stop_at(walker_->damage_reason());
+    if (walker_->stop() == BatchWalker::Stop::kCorrupt) {
+        stop_at(walker_->corruption_reason());
     } else if (walker_->stop() == BatchWalker::Stop::kMoreBytes) {
         want_ = std::max(want_, walker_->bytes_needed());
-        if (is_short_ || walker_->bytes_needed() > left) stop_at(DamageReason::kTruncated);
+        if (is_short_ || walker_->bytes_needed() > left) stop_at(CorruptionReason::kTruncated);
     } else if (is_short_) {
-        stop_at(DamageReason::kTruncated);
+        stop_at(CorruptionReason::kTruncated);
     } else if (left == 0 && expected_ != segment_.end_offset) {
-        stop_at(DamageReason::kBadOffset);
+        stop_at(CorruptionReason::kBadOffset);
     }
     walker_.reset();
     return std::nullopt;
 }
 
-void SegmentStream::stop_at(DamageReason reason) {
-    damage_ = {.segment = segment_.base_offset,
-               .position = position_,
-               .end_position = segment_.size_bytes,
-               .first_offset = expected_,
-               .next_offset = segment_.end_offset,
-               .reason = reason};
+void SegmentStream::stop_at(CorruptionReason reason) {
+    corruption_ = {.segment = segment_.base_offset,
+                   .position = position_,
+                   .end_position = segment_.size_bytes,
+                   .first_offset = expected_,
+                   .next_offset = segment_.end_offset,
+                   .reason = reason};
 }
 
-void SegmentStream::note_damage(const record::BatchHeader& header, DamageReason reason) {
+void SegmentStream::note_corruption(const record::BatchHeader& header, CorruptionReason reason) {
     expected_ = header.base_offset;
     stop_at(reason);
 }
 
-// --- The latest offset of each key
+// DirtyScan finds the latest offset of each key.
 
 KeyedRecords::KeyedRecords(ByteView batch, const OffsetMap& map, record::ReaderScratch& scratch,
                            bool has_keys)
@@ -180,9 +181,9 @@ DirtyScan::DirtyScan(std::vector<Segment> segments, Offset from,
     next_segment();
 }
 
-/// Goes on to the next segment when one has been read.
+/// Advances to the next segment when the current one is exhausted.
 void DirtyScan::next_segment() {
-    while (!stream_.need() && !stream_.damage() && !is_done_) {
+    while (!stream_.need() && !stream_.corruption() && !is_done_) {
         if (++at_ == segments_.size()) {
             is_done_ = true;
         } else {
@@ -222,11 +223,11 @@ bool DirtyScan::add(const BatchWalker::Item& batch) {
         end_ = record.offset;
         return false;
     }
-    if (records.is_corrupt()) stream_.note_damage(header, DamageReason::kBadHeader);
+    if (records.is_corrupt()) stream_.note_corruption(header, CorruptionReason::kBadHeader);
     return true;
 }
 
-// --- Rewriting
+// GroupCleaner rewrites segments without their superseded records.
 
 std::shared_ptr<const ProducerTails> producer_tails(const ProducerMap& producers) {
     auto tails = std::make_shared<ProducerTails>();
@@ -263,7 +264,7 @@ bool GroupCleaner::step() {
         clean(*batch);
         return true;
     }
-    while (!stream_.need() && !stream_.damage()) {
+    while (!stream_.need() && !stream_.corruption()) {
         if (at_ + 1 == group_.size()) {
             fill_gap(group_.back().end_offset);
             DLOG_ASSERT(cleaned_.end_offset == group_.back().end_offset, cleaned_.end_offset);
@@ -276,15 +277,15 @@ bool GroupCleaner::step() {
 
 bool GroupCleaner::is_kept(const KeyedRecords::Item& item, bool has_bits, bool keeps_tombstones) {
     const record::Record& record = item.record;
-    // A record that the map has not seen may be the latest.
+    // A record that the map does not cover may be the latest of its key.
     if (record.offset >= rules_.map_end) return true;
-    // Written before the topic was compacted: Kafka drops it too.
+    // A keyless record predates cleanup.policy=compact. Kafka drops it too.
     if (!record.key) return false;
     if (has_bits) {
         if (!map_.is_latest(record.offset)) return false;
     } else if (map_.strategy().is_ranked()) {
-        // The last deletion stays although a record follows: a reader that has the old winner would
-        // keep it otherwise.
+        // Keep a key's last tombstone even if a record follows it. Otherwise a consumer that has
+        // read a higher-ranked record from before the tombstone would keep that record.
         if (!map_.keeps_ranked(item.key, record.offset, rank_unless_deletion(map_, record))) {
             return false;
         }
@@ -294,7 +295,7 @@ bool GroupCleaner::is_kept(const KeyedRecords::Item& item, bool has_bits, bool k
     return record.value.has_value() || keeps_tombstones;
 }
 
-/// KIP-534: a batch that was cleaned once says when its deletions, or its end marker, may go.
+/// True if the batch's tombstones or end marker have passed their delete horizon (KIP-534).
 bool GroupCleaner::is_due(const record::BatchHeader& header) const {
     return header.has_delete_horizon() && rules_.now >= header.base_timestamp &&
            header.next_offset() <= rules_.deletions_end;
@@ -313,8 +314,8 @@ void GroupCleaner::clean(const BatchWalker::Item& batch) {
     clean_records(batch);
 }
 
-/// Kafka's LogCleaner.cleanInto: it counts from the first round that finds nothing before the
-/// marker.
+/// A marker's retention starts in the first round that finds no batch of its transaction (Kafka's
+/// LogCleaner.cleanInto).
 void GroupCleaner::clean_marker(const BatchWalker::Item& batch) {
     const record::BatchHeader& header = batch.header;
     const auto marker = record::read_end_marker(batch.bytes);
@@ -332,10 +333,10 @@ void GroupCleaner::clean_marker(const BatchWalker::Item& batch) {
     auto reader = record::BatchReader::open(batch.bytes, scratch_);
     record::Record record;
     if (!reader || !reader->next(record)) {
-        return stream_.note_damage(header, DamageReason::kBadHeader);
+        return stream_.note_corruption(header, CorruptionReason::kBadHeader);
     }
     const auto rebuilt = record::rebuild(header, {&record, 1}, new_horizon());
-    if (!rebuilt) return stream_.note_damage(header, DamageReason::kBadHeader);
+    if (!rebuilt) return stream_.note_corruption(header, CorruptionReason::kBadHeader);
     has_changed_ = true;
     keep(*record::read_batch_header(rebuilt->view()), rebuilt->view());
 }
@@ -363,7 +364,7 @@ void GroupCleaner::clean_records(const BatchWalker::Item& batch) {
         kept_.push_back(item->record);
         has_tombstones |= !item->record.value.has_value();
     }
-    if (records.is_corrupt()) return stream_.note_damage(header, DamageReason::kBadHeader);
+    if (records.is_corrupt()) return stream_.note_corruption(header, CorruptionReason::kBadHeader);
     const auto count = static_cast<std::size_t>(header.record_count);
     removed_records_ += count - kept_.size();
     if (kept_.empty() && !is_recent) return drop(header);
@@ -377,26 +378,26 @@ void GroupCleaner::clean_records(const BatchWalker::Item& batch) {
         return keep(header, batch.bytes);
     }
     const auto rebuilt = record::rebuild(header, kept_, horizon);
-    if (!rebuilt) return stream_.note_damage(header, DamageReason::kBadHeader);
+    if (!rebuilt) return stream_.note_corruption(header, CorruptionReason::kBadHeader);
     has_changed_ = true;
     keep(*record::read_batch_header(rebuilt->view()), rebuilt->view());
 }
 
 void GroupCleaner::keep(const record::BatchHeader& header, ByteView bytes) {
-    // Records may compress worse than they came. Positions in an index have 32 bits.
+    // Recompression can enlarge the records, and index positions have only 32 bits.
     if (cleaned_.size_bytes + bytes.size() > kFileBytesMax) {
-        return stream_.note_damage(header, DamageReason::kBadHeader);
+        return stream_.note_corruption(header, CorruptionReason::kBadHeader);
     }
     fill_gap(header.base_offset);
     put(header, bytes);
 }
 
-/// Empty batches never cover offsets of two epochs: which epoch wrote what can be read from the
-/// log.
+/// An empty batch never spans two leader epochs, so that the epochs can be recovered from the log.
 void GroupCleaner::drop(const record::BatchHeader& header) {
     const bool is_gap_open = gap_from_.has_value();
     if (is_gap_open && gap_epoch_ != header.leader_epoch) fill_gap(header.base_offset);
-    // A filler between two batches that stay comes back as it was.
+    // Dropping a lone empty batch between two kept batches changes nothing, because it is
+    // recreated.
     has_changed_ |= is_gap_open || !is_filler(header);
     if (gap_from_) return;
     gap_from_ = header.base_offset;

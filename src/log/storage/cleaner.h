@@ -1,5 +1,25 @@
-/// Compaction as Kafka has it (log.cleaner): what of a log may be cleaned, which offset of each key
-/// is the latest, and a group of segments rewritten without what is out of date.
+/// Log compaction, as in Kafka's log cleaner. The state machines here do no I/O: LogCleaner
+/// (partition/log_cleaner.h) drives them. One round:
+///
+/// 1. `find_cleanable` selects sealed segments, up to the first dirty one that is younger than
+///    min.compaction.lag.ms. Offsets from the previous round's end on are dirty.
+/// 2. DirtyScan maps each dirty key to its latest offset (or its winner under a ranked strategy),
+///    skipping aborted records. If the OffsetMap fills up, the round ends at that offset.
+/// 3. `group_size` groups adjacent segments, from the first on, up to segment.bytes.
+/// 4. GroupCleaner rewrites each group as one segment without superseded, aborted or keyless
+///    records. Empty batches cover the offsets of dropped batches.
+/// 5. Tombstones, and end markers with no batch left, get a delete horizon. A later round drops
+///    them after delete.retention.ms (KIP-534) if every replica has them.
+/// 6. The driver swaps in each changed segment (partition/partition_swap.cc), and finally advances
+///    `cleaned_to`.
+///
+/// Invariants:
+/// - Only synced, committed records below the last stable offset are compacted.
+/// - Records keep their offsets. A new segment covers exactly the offsets of its group, and its
+///   batches are contiguous.
+/// - Each key keeps its latest record or winner, unless that is an expired tombstone.
+/// - Each producer keeps its latest batch headers and its last end marker.
+/// - Corruption aborts the round and leaves the group unchanged.
 #pragma once
 
 #include <array>
@@ -20,18 +40,18 @@
 #include "storage/index.h"
 #include "storage/offset_map.h"
 #include "storage/producers.h"
-#include "storage/scanner.h"
 #include "storage/segment.h"
+#include "storage/segment_scanner.h"
 #include "storage/transaction_cleaning.h"
 
 namespace dlog::storage {
 
-/// Returns those of the first `segments` that end at or before `end`.
+/// Returns the prefix of `segments` that ends at or before `end`.
 [[nodiscard]] std::span<const Segment> segments_before(std::span<const Segment> segments,
                                                        Offset end);
 
-/// The part of a log that may be cleaned: its first `segment_count` segments. The offsets before
-/// `dirty_from` were cleaned before.
+/// The part of a log that can be compacted: its first `segment_count` segments. Offsets before
+/// `dirty_from` were compacted in earlier rounds.
 struct Cleanable {
     std::size_t segment_count = 0;
     Offset dirty_from;
@@ -39,57 +59,57 @@ struct Cleanable {
     std::uint64_t clean_bytes = 0;
     std::uint64_t dirty_bytes = 0;
     [[nodiscard]] bool is_empty() const { return dirty_bytes == 0; }
-    /// The share of the cleanable bytes that was not cleaned yet.
+    /// Returns the fraction of the cleanable bytes that has not been compacted yet.
     [[nodiscard]] double dirty_ratio() const;
 };
-/// `sealed` are segments in order; those that have records younger than `min_lag_ms` at `now`, and
-/// all behind the first such one, are left alone.
+/// `sealed` must be in offset order. Stops at the first dirty segment with records younger than
+/// `min_lag_ms`.
 [[nodiscard]] Cleanable find_cleanable(std::span<const Segment> sealed, Offset cleaned_to,
                                        Timestamp now, std::int64_t min_lag_ms);
 
-/// How many of `segments`, from the first on, become one segment: neighbours that together stay
-/// within `bytes_max` and can be indexed as one. At least one.
+/// Returns how many leading `segments` to merge, at least one. They must be contiguous, fit in
+/// `bytes_max` together and fit in one index.
 [[nodiscard]] std::size_t group_size(std::span<const Segment> segments, std::int64_t bytes_max);
 
-/// The batches of one sealed segment, each checked. Stops at damage.
+/// Iterates over the batches of a sealed segment and verifies each. Stops at corruption.
 class SegmentStream {
   public:
     explicit SegmentStream(const Segment& segment);
 
-    /// Returns nothing at the end, or after damage.
+    /// Returns nullopt at the end or after corruption.
     [[nodiscard]] std::optional<NeedBytes> need() const;
-    /// The bytes asked for, which live until next() has returned nothing.
+    /// Supplies the requested bytes. They must stay valid until next() returns nullopt.
     void feed(ByteView bytes);
     [[nodiscard]] std::optional<BatchWalker::Item> next();
-    [[nodiscard]] const std::optional<Damage>& damage() const { return damage_; }
-    /// Notes a batch whose records cannot be read, though its CRC is right.
-    void note_damage(const record::BatchHeader& header, DamageReason reason);
+    [[nodiscard]] const std::optional<Corruption>& corruption() const { return corruption_; }
+    /// Reports a batch whose CRC is valid but whose records cannot be decoded.
+    void note_corruption(const record::BatchHeader& header, CorruptionReason reason);
 
   private:
-    void stop_at(DamageReason reason);
+    void stop_at(CorruptionReason reason);
 
     Segment segment_;
-    std::uint64_t position_ = 0;  ///< up to here all is done
+    std::uint64_t position_ = 0;  ///< all earlier bytes have been processed
     Offset expected_;
     std::size_t want_;
     bool is_short_ = false;
     std::optional<BatchWalker> walker_;
-    std::optional<Damage> damage_;
+    std::optional<Corruption> corruption_;
 };
 
-/// The records of one batch in blocks, with what an OffsetMap knows their keys by: while a block is
-/// gone through, the slots of all its keys are on their way from memory. Where the map has bits for
-/// the offsets, who asks for those leaves out the keys. Views live as those of a BatchReader do.
+/// Iterates over the records of a batch with their key hashes. It decodes in blocks, so that the
+/// OffsetMap slots of a whole block are prefetched together. Callers that use the map's offset
+/// bitmap can skip hashing (`has_keys`). Views are valid as long as a BatchReader's.
 class KeyedRecords {
   public:
     struct Item {
         record::Record record;
-        KeyHash key;  ///< of a record that has one, with `has_keys`
+        KeyHash key;  ///< set if the record has a key and `has_keys` is true
     };
 
     KeyedRecords(ByteView batch, const OffsetMap& map, record::ReaderScratch& scratch,
                  bool has_keys = true);
-    /// The next record, nullptr after the last, or where the batch cannot be read.
+    /// Returns the next record, or nullptr at the end or on a decoding error.
     [[nodiscard]] const Item* next();
     [[nodiscard]] bool is_corrupt() const { return is_corrupt_; }
 
@@ -110,18 +130,21 @@ class KeyedRecords {
 /// while (step()) ... }.
 class DirtyScan {
   public:
-    /// `segments` continue each other and have no record of an open transaction; `map` outlives
-    /// this.
+    /// `segments` must be contiguous and have no records of open transactions. `map` must outlive
+    /// the scan.
     DirtyScan(std::vector<Segment> segments, Offset from,
               std::shared_ptr<const AbortedRecords> aborted, OffsetMap& map);
 
     [[nodiscard]] std::optional<NeedBytes> need() const;
-    /// The bytes asked for, which live until step() has returned false.
+    /// Supplies the requested bytes. They must stay valid until step() returns false.
     void feed(ByteView bytes) { stream_.feed(bytes); }
-    /// Takes the next batch of what was fed; false when there is none.
+    /// Processes the next supplied batch. Returns false if there is none.
     [[nodiscard]] bool step();
-    [[nodiscard]] const std::optional<Damage>& damage() const { return stream_.damage(); }
-    /// The map knows every record before this offset: the end, or where the map was full.
+    [[nodiscard]] const std::optional<Corruption>& corruption() const {
+        return stream_.corruption();
+    }
+    /// The map covers all records before this offset: the end of the scan, or where the map filled
+    /// up.
     [[nodiscard]] Offset end() const { return end_; }
     [[nodiscard]] const std::shared_ptr<const AbortedRecords>& aborted() const { return aborted_; }
 
@@ -141,53 +164,56 @@ class DirtyScan {
     record::ReaderScratch scratch_;
 };
 
-/// The records of a producer that must stay in the log: from the log alone a replica must know the
-/// producer's epoch, and its latest batches again when they are sent once more.
+/// The batches of a producer that compaction must keep. A replica must be able to recover the
+/// producer's epoch and detect duplicates from the log alone.
 struct ProducerTail {
-    Offset batches = Offset(INT64_MAX);  ///< where the first one ends (ProducerState::batches)
-    Offset marker = kNoOffset;           ///< its last end marker
+    /// Last offset of the oldest batch kept to detect duplicates.
+    Offset batches = Offset(INT64_MAX);
+    Offset marker = kNoOffset;  ///< offset of the last end marker
 };
 using ProducerTails = std::unordered_map<ProducerId, ProducerTail, IdHash>;
 
 struct CleaningRules {
-    Offset map_end;  ///< The map knows every record before this one.
+    Offset map_end;  ///< The offset map covers all records before this offset.
     Timestamp now;
     std::int64_t delete_retention_ms = 0;  ///< delete.retention.ms
-    /// Deletions and end markers in batches that end behind it stay however old they are.
+    /// Tombstones and end markers in batches that end after this offset never expire.
     Offset deletions_end = Offset(INT64_MAX);
     std::int64_t index_interval_bytes = 0;
-    /// The latest batches of each producer stay, if only as headers. Never null.
+    /// The latest batches of each producer are kept, at least as headers. Never null.
     std::shared_ptr<const ProducerTails> producer_tails;
     std::shared_ptr<const AbortedRecords> aborted;  ///< Never null.
-    /// The transactions that this round has begun; never null.
+    /// The transactions whose batches this round has seen without an end marker yet. Never null.
     std::shared_ptr<BegunTransactions> begun;
 };
 
 [[nodiscard]] std::shared_ptr<const ProducerTails> producer_tails(const ProducerMap& producers);
 
-/// Rewrites neighbouring segments as one. Records keep their offsets, batches their first and last
-/// offset, their producer, epoch and codec; where batches go, an empty one covers their offsets, so
-/// that the batches of a segment go on continuing each other. Records of aborted transactions go;
-/// an end marker goes delete.retention.ms after nothing was left of its transaction. Usage: while
-/// (need()) { feed; while (step()) ...; write take_output }.
+/// Rewrites adjacent segments as one. Records keep their offsets, and batches keep their offset
+/// range, producer, epoch and codec. An empty batch covers the offsets of dropped batches, so that
+/// the segment stays contiguous. Aborted records are dropped. An end marker is dropped
+/// delete.retention.ms after the last batch of its transaction. Usage: while (need()) { feed; while
+/// (step()) ...; write take_output }.
 class GroupCleaner {
   public:
-    /// `map` outlives this. The groups of a round share it, and are cleaned in the log's order.
+    /// `map` must outlive the cleaner. The groups of a round share it and must run in log order.
     GroupCleaner(std::vector<Segment> group, CleaningRules rules, OffsetMap& map);
 
     [[nodiscard]] std::optional<NeedBytes> need() const;
-    /// The bytes asked for, which live until step() has returned false.
+    /// Supplies the requested bytes. They must stay valid until step() returns false.
     void feed(ByteView bytes) { stream_.feed(bytes); }
-    /// Rewrites the next batch of what was fed; false when there is none.
+    /// Rewrites the next supplied batch. Returns false if there is none.
     [[nodiscard]] bool step();
-    /// Takes the bytes that are to be written next to the new file.
+    /// Returns the next bytes to append to the new file.
     [[nodiscard]] std::vector<std::uint8_t> take_output() { return std::exchange(output_, {}); }
-    /// The group must be left as it is.
-    [[nodiscard]] const std::optional<Damage>& damage() const { return stream_.damage(); }
+    /// If set, the output must be discarded and the group left unchanged.
+    [[nodiscard]] const std::optional<Corruption>& corruption() const {
+        return stream_.corruption();
+    }
 
-    // At the end:
+    // The results below are valid after the last step.
 
-    /// False when the one segment would be written again as it is.
+    /// False if the group is a single segment and the output is identical to it.
     [[nodiscard]] bool has_changed() const { return has_changed_; }
     [[nodiscard]] const Segment& segment() const { return cleaned_; }
     [[nodiscard]] SegmentIndex take_index() { return std::move(index_); }
@@ -218,7 +244,7 @@ class GroupCleaner {
     std::vector<std::uint8_t> output_;
     Segment cleaned_;
     SegmentIndex index_;
-    /// Where the offsets begin that an empty batch has yet to cover, and who led then.
+    /// The start offset and leader epoch of the dropped range that an empty batch must still cover.
     std::optional<Offset> gap_from_;
     LeaderEpoch gap_epoch_;
     bool has_changed_ = false;

@@ -10,7 +10,6 @@
 namespace dlog::storage {
 namespace {
 
-using testing::CompactOptions;
 using testing::CompactOutcome;
 using testing::KeyedRecord;
 using testing::kVeryFar;
@@ -36,7 +35,7 @@ Offset put(TestPartition& partition, std::vector<KeyedRecord> records,
     return appended->base_offset;
 }
 
-/// Appends records of a key of their own until another segment is begun, and flushes.
+/// Appends records with a separate key until the segment rolls, and flushes.
 void roll(TestPartition& partition) {
     const std::size_t before = partition.log().segments().size();
     while (partition.log().segments().size() == before) {
@@ -50,7 +49,7 @@ void roll(TestPartition& partition) {
 std::map<Offset, KeyedRecord> contents(TestPartition& partition) {
     const Offset start = partition.log().log_start_offset();
     const auto read = partition.read_all(start, kVeryFar);
-    REQUIRE_FALSE(read.damage);
+    REQUIRE_FALSE(read.corruption);
     REQUIRE(read.next_offset == partition.log().log_end_offset());
     return records_of(read.bytes, start);
 }
@@ -165,7 +164,7 @@ TEST_CASE("the latest batches of a producer stay as headers: from them alone a r
     CHECK(headers[1].record_count == 0);
     CHECK(headers[1].producer_id == ProducerId{4});
 
-    partition.folder.checkpoint.reset();
+    partition.dir.checkpoint.reset();
     partition.recover();
     CHECK(sequences() == std::vector{2, 3, 4, 5, 6});
 }
@@ -191,7 +190,7 @@ TEST_CASE("a tombstone stays until delete.retention.ms after it was first cleane
     CHECK(horizon_of().has_delete_horizon());
     CHECK(horizon_of().base_timestamp == Timestamp{cleaned_at.ms + 1'000});
 
-    // A second cleaning does not put the end off.
+    // A second round does not extend the delete horizon.
     partition.now = Timestamp{cleaned_at.ms + 999};
     roll(partition);
     (void)testing::compact(partition);
@@ -249,14 +248,14 @@ TEST_CASE("damage stops the cleaning and stays where it is") {
     put(partition, {{"a", "1"}});
     put(partition, {{"a", "2"}});
     roll(partition);
-    auto& file = partition.folder.logs.at(Offset{0}).bytes;
+    auto& file = partition.dir.logs.at(Offset{0}).bytes;
     file[record::kBatchHeaderSize + 2] ^= 1;
     const auto before = file;
     const CompactOutcome outcome = testing::compact(partition);
-    REQUIRE(outcome.damage.has_value());
-    CHECK(outcome.damage->reason == DamageReason::kBadCrc);
-    CHECK(outcome.damage->first_offset == Offset{0});
-    CHECK(partition.folder.logs.at(Offset{0}).bytes == before);
+    REQUIRE(outcome.corruption.has_value());
+    CHECK(outcome.corruption->reason == CorruptionReason::kBadCrc);
+    CHECK(outcome.corruption->first_offset == Offset{0});
+    CHECK(partition.dir.logs.at(Offset{0}).bytes == before);
     CHECK(partition.log().cleaned_to() == Offset{0});
 }
 
@@ -265,12 +264,12 @@ TEST_CASE("a segment whose file is cut short is damaged") {
     put(partition, {{"a", "1"}});
     put(partition, {{"a", "2"}});
     roll(partition);
-    auto& file = partition.folder.logs.at(Offset{0}).bytes;
+    auto& file = partition.dir.logs.at(Offset{0}).bytes;
     const auto whole = file;
     for (std::size_t size = 0; size < whole.size(); ++size) {
         file.assign(whole.begin(), whole.begin() + static_cast<std::ptrdiff_t>(size));
         const CompactOutcome outcome = testing::compact(partition);
-        REQUIRE(outcome.damage.has_value());
+        REQUIRE(outcome.corruption.has_value());
         REQUIRE(partition.log().cleaned_to() == Offset{0});
     }
 }
@@ -293,7 +292,7 @@ TEST_CASE("segments with records younger than min.compaction.lag.ms are not clea
     CHECK(all.dirty_from == Offset{10});
     CHECK(all.dirty_to == Offset{30});
     CHECK(all.dirty_ratio() == doctest::Approx(0.8));
-    // A young segment hides the older one behind it.
+    // A young segment also excludes the older one that follows it.
     const auto some = find_cleanable(sealed, Offset{0}, Timestamp{5'000}, 2'500);
     CHECK(some.segment_count == 1);
     CHECK(some.dirty_to == Offset{10});
@@ -313,7 +312,7 @@ TEST_CASE("an idle segment is rolled when max.compaction.lag.ms wants it cleaned
     CHECK_FALSE(partition.log().roll_for_compaction(Timestamp{6'000}).has_value());
     const auto step = partition.log().roll_for_compaction(Timestamp{6'001});
     REQUIRE(step.has_value());
-    partition.folder.perform(*step);
+    partition.dir.perform(*step);
     CHECK(partition.log().sealed_segments().size() == 1);
     CHECK_FALSE(partition.log().roll_for_compaction(Timestamp{99'000}).has_value());
     CHECK(testing::compact(partition).removed_records == 1);
@@ -350,7 +349,7 @@ TEST_CASE("time is found in a compacted segment, and a segment without records h
     CHECK(partition.log().find_max_time()->from == Offset{2});
 }
 
-// --- Random lives
+// --- Randomized tests
 
 class CleanerLife {
   public:
@@ -419,19 +418,19 @@ class CleanerLife {
                                              partition_.log().epochs().entries().end());
         const auto outcome =
             testing::compact(partition_, {.map_bytes = 24 * (2 + random_.below(60)), .stop = stop});
-        REQUIRE_FALSE(outcome.damage.has_value());
+        REQUIRE_FALSE(outcome.corruption.has_value());
         REQUIRE(std::ranges::equal(partition_.log().epochs().entries(), epochs));
         check();
     }
 
-    /// Everything is flushed: what a crash tears is model_test's.
+    /// Flushes everything first. model_test covers torn writes.
     void crash() {
         const std::array stops = {testing::StopAt::kNever, testing::StopAt::kOffered,
                                   testing::StopAt::kRenamed};
         compact(stops[random_.below(stops.size())]);
         const std::vector<EpochStart> epochs(partition_.log().epochs().entries().begin(),
                                              partition_.log().epochs().entries().end());
-        if (random_.chance(1, 3)) partition_.folder.checkpoint.reset();
+        if (random_.chance(1, 3)) partition_.dir.checkpoint.reset();
         partition_.recover();
         REQUIRE(partition_.recovered.damages.empty());
         REQUIRE(std::ranges::equal(partition_.log().epochs().entries(), epochs));

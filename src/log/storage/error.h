@@ -1,5 +1,4 @@
-/// Why the log refused something. The comment names the Kafka error code that a broker answers
-/// with.
+/// Errors of the log. Where one applies, the comment names the corresponding Kafka error code.
 #pragma once
 
 #include <cstdint>
@@ -14,14 +13,14 @@ enum class Error : std::uint8_t {
     kOffsetOutOfRange,      ///< below the log start or above the log end: OFFSET_OUT_OF_RANGE
     kOutOfOrderSequence,    ///< a gap in a producer's sequence: OUT_OF_ORDER_SEQUENCE_NUMBER
     kInvalidProducerEpoch,  ///< a newer epoch of the producer has written: INVALID_PRODUCER_EPOCH
-    kFencedCoordinator,     ///< a newer coordinator has ended one: TRANSACTION_COORDINATOR_FENCED
-    kInvalidTransactionState,  ///< a plain batch amid a transaction: INVALID_TXN_STATE
+    kFencedCoordinator,     ///< a newer coordinator wrote a marker: TRANSACTION_COORDINATOR_FENCED
+    kInvalidTransactionState,  ///< non-transactional batch in a transaction: INVALID_TXN_STATE
     kBatchTooLarge,            ///< larger than segment.bytes: RECORD_LIST_TOO_LARGE
     kBadBatch,                 ///< not one whole record batch: CORRUPT_MESSAGE
-    kBadMagic,                 ///< a file of another kind
+    kBadMagic,                 ///< the file has the wrong magic number
     kBadVersion,               ///< a file from a newer version
-    kBadChecksum,              ///< a file whose bytes were changed
-    kBadLength,                ///< a file that was cut short or has bytes too many
+    kBadChecksum,              ///< the file's checksum does not match
+    kBadLength,                ///< the file is truncated or too long
     kBadContent,               ///< a file whose fields contradict each other
 };
 

@@ -1,4 +1,4 @@
-/// The checksum of our small files (indexes, checkpoints): where it lies and what it covers.
+/// The position and coverage of the checksum in index, checkpoint and marker files.
 #pragma once
 
 #include <cstddef>
@@ -9,10 +9,10 @@
 
 namespace dlog::storage {
 
-/// A little-endian CRC-32C of the whole file but its own four bytes.
+/// The position of a little-endian CRC-32C that covers the whole file except its own four bytes.
 inline constexpr std::size_t kCrcAt = 8;
 
-/// `file` reaches beyond the checksum.
+/// `file` must be long enough to contain the checksum.
 [[nodiscard]] inline std::uint32_t file_crc(ByteView file) {
     const std::uint32_t before = codec::crc32c(file.first(kCrcAt));
     return codec::extend_crc32c(before, file.subspan(kCrcAt + 4));

@@ -10,11 +10,11 @@
 namespace dlog::storage {
 namespace {
 
-/// The bytes that are read and checked in one go when a range has not been verified yet.
+/// The maximum bytes read and verified at once in an unverified range.
 constexpr std::uint64_t kReadBytesMax = std::uint64_t{1} << 20;
 /// The bytes that are read to find a batch when there is no index.
 constexpr std::uint64_t kSearchBytes = std::uint64_t{64} << 10;
-/// How far behind damage an intact batch is looked for, when the index does not name one nearer.
+/// The maximum distance to search for an intact batch after corruption.
 constexpr std::uint64_t kResyncBytesMax = std::uint64_t{4} << 20;
 
 }  // namespace
@@ -32,7 +32,7 @@ IndexEntry FileFetch::end() const {
     return {plan_.segment.end_offset, plan_.segment.size_bytes};
 }
 
-/// A batch that begins at or before `position` ends here at the latest.
+/// Returns the next index entry, which bounds any batch that begins at or before `position`.
 IndexEntry FileFetch::next_entry(std::uint64_t position) const {
     if (plan_.index == nullptr || position < plan_.index->covers_from().position) return end();
     const IndexEntry next = plan_.index->ceiling_position(position);
@@ -64,13 +64,14 @@ void FileFetch::go_on(VerifiedRanges& verified) {
         case Phase::kTake:
             return take(verified);
         case Phase::kResync: {
-            const IndexEntry next = next_entry(damage_.position);
-            if (chunk_.size() < 2) return end_damage(next, verified);
+            const IndexEntry next = next_entry(corruption_.position);
+            if (chunk_.size() < 2) return end_corruption(next, verified);
             const ByteView bytes = chunk_.view().subspan(1);
             const Resync found =
-                find_intact_batch(bytes, damage_.first_offset, next.offset, bytes.size());
-            if (found.outcome != Resync::Outcome::kFound) return end_damage(next, verified);
-            return end_damage({found.offset, damage_.position + 1 + found.position}, verified);
+                find_intact_batch(bytes, corruption_.first_offset, next.offset, bytes.size());
+            if (found.outcome != Resync::Outcome::kFound) return end_corruption(next, verified);
+            return end_corruption({found.offset, corruption_.position + 1 + found.position},
+                                  verified);
         }
     }
 }
@@ -91,10 +92,10 @@ void FileFetch::start(const VerifiedRanges& verified) {
         const IndexEntry floor = plan_.index->floor(from);
         if (floor.position > at.position && floor.position < end().position) at = floor;
     }
-    const Damage* damage = verified.damage_before(plan_.segment.base_offset, from);
-    if (damage != nullptr && damage->end_position > at.position &&
-        damage->end_position < end().position) {
-        at = {damage->next_offset, damage->end_position};
+    const Corruption* corruption = verified.corruption_before(plan_.segment.base_offset, from);
+    if (corruption != nullptr && corruption->end_position > at.position &&
+        corruption->end_position < end().position) {
+        at = {corruption->next_offset, corruption->end_position};
     }
     search_from(at, verified);
 }
@@ -115,8 +116,8 @@ void FileFetch::search_from(IndexEntry at, const VerifiedRanges& verified) {
         return want(std::clamp<std::uint64_t>(plan_.request.max_bytes, record::kBatchHeaderSize,
                                               kReadBytesMax));
     }
-    // The wanted batch begins before the next index entry. When nothing is known of it, what is
-    // read to find it is read to serve it too.
+    // The wanted batch begins before the next index entry. If the range is unverified, read enough
+    // to serve the request from the same buffer.
     const std::uint64_t step = next_entry(at_.position).position - at_.position;
     const bool is_verified = verified.is_verified(plan_.segment.base_offset, at_.position,
                                                   at_.position + std::min(step, kSearchBytes));
@@ -135,12 +136,12 @@ void FileFetch::locate(VerifiedRanges& verified) {
             return want_more(found.bytes_needed, verified);
         case Located::Outcome::kNotHere:
             return want_more(record::kBatchHeaderSize, verified);
-        case Located::Outcome::kDamaged:
-            return begin_damage(at_, found.reason, verified);
+        case Located::Outcome::kCorrupt:
+            return begin_corruption(at_, found.reason, verified);
     }
 }
 
-/// at_ and chunk_ begin at the wanted batch.
+/// Starts collecting the result. `at_` and `chunk_` must begin at the requested batch.
 void FileFetch::begin_take(VerifiedRanges& verified) {
     phase_ = Phase::kTake;
     verified.note_boundary(plan_.segment.base_offset, at_);
@@ -150,11 +151,11 @@ void FileFetch::begin_take(VerifiedRanges& verified) {
     finish(unread->position - at_.position, unread->offset, verified);
 }
 
-/// The batch at at_ reaches beyond what was read.
+/// Requests more bytes, because the batch at `at_` extends past those read so far.
 void FileFetch::want_more(std::uint64_t needed, VerifiedRanges& verified) {
     const std::uint64_t size_max = next_entry(at_.position).position - at_.position;
     if (is_short_ || at_.position >= end().position || needed > size_max) {
-        return begin_damage(at_, DamageReason::kTruncated, verified);
+        return begin_corruption(at_, CorruptionReason::kTruncated, verified);
     }
     const auto& request = plan_.request;
     if (phase_ == Phase::kTake && !request.at_least_one && needed > request.max_bytes) {
@@ -163,8 +164,8 @@ void FileFetch::want_more(std::uint64_t needed, VerifiedRanges& verified) {
     want(phase_ == Phase::kTake ? needed : std::max(needed, kSearchBytes));
 }
 
-/// Where a read from at_ may end without being read here: at an index entry within what has been
-/// verified.
+/// Returns the last index entry up to which the range from at_ is already verified, and so can be
+/// served without reading it.
 std::optional<IndexEntry> FileFetch::end_of_unread(const VerifiedRanges& verified) const {
     if (plan_.index == nullptr) return std::nullopt;
     const auto entry_at = [&](std::uint64_t position) {
@@ -189,8 +190,8 @@ void FileFetch::take(VerifiedRanges& verified) {
     verified.mark_verified(segment, at_.position, at_.position + intact.size_bytes);
     if (intact.size_bytes == 0) {
         switch (intact.stop) {
-            case BatchWalker::Stop::kDamaged:
-                return begin_damage(at_, intact.reason, verified);
+            case BatchWalker::Stop::kCorrupt:
+                return begin_corruption(at_, intact.reason, verified);
             case BatchWalker::Stop::kMoreBytes:
                 return want_more(intact.bytes_needed, verified);
             default:
@@ -219,29 +220,29 @@ void FileFetch::finish(std::uint64_t size_bytes, Offset next_offset, VerifiedRan
                         .bytes = chunk_.size() == size_bytes ? std::move(chunk_) : Buffer()};
 }
 
-void FileFetch::begin_damage(IndexEntry at, DamageReason reason, VerifiedRanges& verified) {
+void FileFetch::begin_corruption(IndexEntry at, CorruptionReason reason, VerifiedRanges& verified) {
     at_ = at;
-    damage_ = {.segment = plan_.segment.base_offset,
-               .position = at.position,
-               .first_offset = at.offset,
-               .reason = reason};
+    corruption_ = {.segment = plan_.segment.base_offset,
+                   .position = at.position,
+                   .first_offset = at.offset,
+                   .reason = reason};
     const IndexEntry next = next_entry(at.position);
     phase_ = Phase::kResync;
     is_short_ = false;
     const std::uint64_t size = next.position - at.position;
-    if (size < 2 || size > kResyncBytesMax) return end_damage(next, verified);
+    if (size < 2 || size > kResyncBytesMax) return end_corruption(next, verified);
     want(size);
 }
 
-void FileFetch::end_damage(IndexEntry end_entry, VerifiedRanges& verified) {
-    damage_.end_position = end_entry.position;
-    damage_.next_offset = std::max(end_entry.offset, damage_.first_offset);
-    verified.note_damage(damage_);
-    if (damage_.next_offset > plan_.request.from || end_entry.position >= end().position) {
-        result_ = damage_;
+void FileFetch::end_corruption(IndexEntry end_entry, VerifiedRanges& verified) {
+    corruption_.end_position = end_entry.position;
+    corruption_.next_offset = std::max(end_entry.offset, corruption_.first_offset);
+    verified.note_corruption(corruption_);
+    if (corruption_.next_offset > plan_.request.from || end_entry.position >= end().position) {
+        result_ = corruption_;
         return;
     }
-    // The wanted batch lies behind the damage.
+    // The wanted batch is after the corrupt range.
     search_from(end_entry, verified);
 }
 

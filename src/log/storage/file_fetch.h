@@ -1,48 +1,45 @@
-/// A read of batches from a segment file, as a machine: it says which bytes it needs, and ends with
-/// a stretch of the file that is known to be intact.
+/// A state machine that reads batches from a segment file. It requests the bytes that it needs, and
+/// returns a verified range of the file.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <optional>
-#include <utility>
 #include <variant>
 
 #include "base/buffer.h"
 #include "base/ids.h"
 #include "storage/index.h"
 #include "storage/log.h"
-#include "storage/scanner.h"
 #include "storage/segment.h"
+#include "storage/segment_scanner.h"
 #include "storage/verified_ranges.h"
 
 namespace dlog::storage {
 
-/// Whole intact batches. Empty when the first one ends after the limit, or is larger than max_bytes
-/// and need not be served.
+/// A range of whole, intact batches. Empty if the first batch ends after the limit, or exceeds
+/// max_bytes without `at_least_one`.
 struct FileSlice {
     Offset segment;
     std::uint64_t position = 0;
     std::uint64_t size_bytes = 0;
     Offset first_offset;
     Offset next_offset;
-    /// The bytes, if they had to be read; otherwise empty: they go from file to socket.
+    /// The data, if it had to be read. Otherwise empty, and the range is sent from file to socket.
     Buffer bytes;
 };
 
-/// Belongs to the partition's core. Keeps verified ranges, damage and boundaries that it learns in
-/// the log's VerifiedRanges, which may change between the calls.
+/// Owned by the partition's core. Records verified ranges, corruption and batch boundaries in the
+/// log's VerifiedRanges, which may change between calls.
 class FileFetch {
   public:
-    /// `plan.index` is there: from the log, or loaded since. It may be null, but then everything is
-    /// read.
+    /// The caller should load `plan.index` first. If it is null, the segment is read sequentially.
     explicit FileFetch(FileRead plan);
 
-    using Step = std::variant<NeedBytes, FileSlice, Damage>;
-    /// The next step: read bytes and `feed` them, or the end of the read.
+    using Step = std::variant<NeedBytes, FileSlice, Corruption>;
+    /// Returns either bytes to read and `feed`, or the final result.
     [[nodiscard]] Step next(VerifiedRanges& verified);
-    /// The bytes asked for.
+    /// Supplies the requested bytes.
     void feed(Buffer bytes, VerifiedRanges& verified);
 
   private:
@@ -56,8 +53,8 @@ class FileFetch {
     void begin_take(VerifiedRanges& verified);
     void take(VerifiedRanges& verified);
     void want_more(std::uint64_t needed, VerifiedRanges& verified);
-    void begin_damage(IndexEntry at, DamageReason reason, VerifiedRanges& verified);
-    void end_damage(IndexEntry end, VerifiedRanges& verified);
+    void begin_corruption(IndexEntry at, CorruptionReason reason, VerifiedRanges& verified);
+    void end_corruption(IndexEntry end, VerifiedRanges& verified);
     void finish(std::uint64_t size_bytes, Offset next_offset, VerifiedRanges& verified);
     [[nodiscard]] std::optional<IndexEntry> end_of_unread(const VerifiedRanges& verified) const;
     [[nodiscard]] IndexEntry end() const;
@@ -65,11 +62,12 @@ class FileFetch {
 
     FileRead plan_;
     Phase phase_ = Phase::kStart;
-    IndexEntry at_;  ///< A batch begins here: at or before the wanted one, or where damage begins.
+    /// A batch boundary at or before the wanted batch, or the start of corruption.
+    IndexEntry at_;
     std::optional<NeedBytes> need_;
-    Buffer chunk_;           ///< From at_.position on.
+    Buffer chunk_;           ///< The bytes from at_.position on.
     bool is_short_ = false;  ///< The file ends where chunk_ ends.
-    Damage damage_;
+    Corruption corruption_;
     std::optional<Step> result_;
 };
 

@@ -21,8 +21,8 @@ LogConfig fetch_config(std::int64_t segment_bytes) {
     return config;
 }
 
-/// 300 batches of 1 to 3 records in segments of `segment_bytes`, as a new process finds them: none
-/// in memory, none verified.
+/// 300 batches of 1 to 3 records in segments of `segment_bytes`, as after a restart: none cached,
+/// none verified.
 struct Filled {
     TestPartition partition;
     Bytes all;
@@ -38,7 +38,7 @@ struct Filled {
         partition.flush();
         partition.checkpoint();
         partition.recover();
-        for (const auto& [base, file] : partition.folder.logs) {
+        for (const auto& [base, file] : partition.dir.logs) {
             all.insert(all.end(), file.bytes.begin(), file.bytes.end());
         }
         BatchWalker walker(all, Offset{0}, CrcCheck::kNo);
@@ -63,7 +63,7 @@ TEST_CASE("a read may begin at any offset") {
     for (Offset from{0}; from < filled.end(); ++from) {
         const auto read = filled.partition.read({from, kFar, 200, true});
         REQUIRE(read);
-        REQUIRE_FALSE(read->damage);
+        REQUIRE_FALSE(read->corruption);
         std::size_t i = 0;
         while (i + 1 < filled.starts.size() && filled.starts[i + 1].offset <= from) ++i;
         CHECK(read->first_offset == filled.starts[i].offset);
@@ -80,7 +80,8 @@ TEST_CASE("a read from a file ends at the limit, whether verified before or not"
         for (Offset limit{0}; limit < filled.end(); limit = limit + 7) {
             const auto read = filled.partition.read({Offset{0}, limit, 1 << 20, true});
             CHECK(read->next_offset <= limit);
-            // A range that is served unread ends at an index entry; the next read brings the rest.
+            // A range served without reading ends at an index entry. The next read returns the
+            // rest.
             CHECK(read->next_offset.value >= limit.value - 40);
             CHECK(filled.partition.read_all(Offset{0}, limit, 1 << 20).next_offset.value >=
                   limit.value - 2);
@@ -107,11 +108,11 @@ TEST_CASE("what has been verified is served again without being read") {
     const auto again = filled.partition.read({Offset{0}, kFar, 8'000, true});
     CHECK(again->bytes_read == 0);
     CHECK(again->bytes.size() > 6'000);
-    // From a place that is no entry of the index, only what finds the batch is read.
+    // At an offset without an index entry, only the bytes needed to find the batch are read.
     const auto middle = filled.partition.read({Offset{101}, kFar, 8'000, true});
     CHECK(middle->bytes_read < 1'000);
     CHECK(middle->bytes.size() > 6'000);
-    // A reader that goes on where it was needs no search.
+    // A sequential reader needs no search.
     const auto next = filled.partition.read({middle->next_offset, kFar, 8'000, true});
     CHECK(next->bytes_read == 0);
 }
@@ -122,7 +123,7 @@ TEST_CASE("what this process has written is served without being read") {
     partition.write();
     partition.log().evict_tail(0);
     Bytes all;
-    for (const auto& [base, file] : partition.folder.logs) {
+    for (const auto& [base, file] : partition.dir.logs) {
         all.insert(all.end(), file.bytes.begin(), file.bytes.end());
     }
     Bytes served;
@@ -149,7 +150,7 @@ TEST_CASE("damage anywhere is never served, and everything around it is") {
                                           begin + 30, (begin + end) / 2, end - 1};
             const std::size_t place = places[i % std::size(places)];
             std::size_t at = place;
-            auto file = filled.partition.folder.logs.begin();
+            auto file = filled.partition.dir.logs.begin();
             while (at >= file->second.bytes.size()) at -= (file++)->second.bytes.size();
             file->second.bytes[at] ^= static_cast<std::uint8_t>(1U << (i % 8));
 
@@ -159,13 +160,13 @@ TEST_CASE("damage anywhere is never served, and everything around it is") {
                 const auto before = filled.partition.read_all(Offset{0}, kFar, 3'000);
                 CHECK(before.next_offset == hurt);
                 CHECK(std::equal(before.bytes.begin(), before.bytes.end(), filled.all.begin()));
-                REQUIRE(before.damage);
-                CHECK(before.damage->segment == file->first);
-                CHECK(before.damage->first_offset == hurt);
-                CHECK(before.damage->next_offset == next);
-                CHECK(before.damage->position == at - (place - begin));
+                REQUIRE(before.corruption);
+                CHECK(before.corruption->segment == file->first);
+                CHECK(before.corruption->first_offset == hurt);
+                CHECK(before.corruption->next_offset == next);
+                CHECK(before.corruption->position == at - (place - begin));
                 const auto after = filled.partition.read_all(next, kFar, 3'000);
-                CHECK_FALSE(after.damage);
+                CHECK_FALSE(after.corruption);
                 CHECK(after.next_offset == filled.end());
                 CHECK(after.bytes.size() == filled.all.size() - end);
                 if (once_more) CHECK(filled.partition.log().verified().damages().size() == 1);
@@ -177,11 +178,11 @@ TEST_CASE("damage anywhere is never served, and everything around it is") {
 TEST_CASE("a reader that begins behind damage in the same stretch finds its batch") {
     for (std::size_t hurt = 100; hurt < 130; ++hurt) {
         Filled filled(1 << 20);
-        Bytes& file = filled.partition.folder.logs.begin()->second.bytes;
+        Bytes& file = filled.partition.dir.logs.begin()->second.bytes;
         file[filled.starts[hurt].position + 40] ^= 4;
         for (std::size_t i = hurt + 1; i < hurt + 12; ++i) {
             const auto read = filled.partition.read({filled.starts[i].offset, kFar, 300, true});
-            REQUIRE_FALSE(read->damage);
+            REQUIRE_FALSE(read->corruption);
             CHECK(read->first_offset == filled.starts[i].offset);
         }
     }
@@ -189,13 +190,13 @@ TEST_CASE("a reader that begins behind damage in the same stretch finds its batc
 
 TEST_CASE("a file that became shorter is damage from there on") {
     Filled filled;
-    auto file = std::next(filled.partition.folder.logs.begin());
+    auto file = std::next(filled.partition.dir.logs.begin());
     const Offset next = std::next(file)->first;
     file->second.bytes.resize(file->second.bytes.size() / 2);
     const auto before = filled.partition.read_all(Offset{0}, kFar);
-    REQUIRE(before.damage);
-    CHECK(before.damage->segment == file->first);
-    CHECK(before.damage->reason == DamageReason::kTruncated);
+    REQUIRE(before.corruption);
+    CHECK(before.corruption->segment == file->first);
+    CHECK(before.corruption->reason == CorruptionReason::kTruncated);
     CHECK(before.next_offset > file->first);
     const auto after = filled.partition.read_all(next, kFar);
     CHECK(after.next_offset == filled.end());
@@ -203,25 +204,25 @@ TEST_CASE("a file that became shorter is damage from there on") {
 
 TEST_CASE("a missing file is a hole with readable ends") {
     Filled filled;
-    auto file = std::next(filled.partition.folder.logs.begin());
+    auto file = std::next(filled.partition.dir.logs.begin());
     const Offset base = file->first;
     const Offset next = std::next(file)->first;
-    filled.partition.folder.logs.erase(file);
+    filled.partition.dir.logs.erase(file);
     const auto before = filled.partition.read_all(Offset{0}, kFar);
-    REQUIRE(before.damage);
+    REQUIRE(before.corruption);
     CHECK(before.next_offset == base);
-    CHECK(before.damage->reason == DamageReason::kMissingFile);
-    CHECK(before.damage->next_offset == next);
+    CHECK(before.corruption->reason == CorruptionReason::kMissingFile);
+    CHECK(before.corruption->next_offset == next);
     CHECK(filled.partition.read_all(next, kFar).next_offset == filled.end());
 }
 
 TEST_CASE("a lost or damaged index is built anew from the segment") {
     Filled filled;
-    filled.partition.folder.indexes.clear();
+    filled.partition.dir.indexes.clear();
     CHECK(filled.partition.read_all(Offset{0}, kFar).bytes == filled.all);
     CHECK(filled.partition.index_reads > 0);
     Filled other;
-    for (auto& [base, files] : other.partition.folder.indexes) {
+    for (auto& [base, files] : other.partition.dir.indexes) {
         files.first.mutable_data()[70] ^= 1;
     }
     CHECK(other.partition.read_all(Offset{0}, kFar).bytes == other.all);
@@ -233,9 +234,9 @@ TEST_CASE("an index that is built anew equals the one that grew with the segment
     const Segment& segment = filled.partition.log().segments()[1];
     IndexBuilder builder(SegmentIndex(segment.base_offset),
                          {segment.end_offset, segment.size_bytes}, 500);
-    while (const auto need = builder.need()) builder.feed(filled.partition.folder.read(*need));
+    while (const auto need = builder.need()) builder.feed(filled.partition.dir.read(*need));
     const SegmentIndex index = builder.take();
-    const auto& files = filled.partition.folder.indexes.at(segment.base_offset);
+    const auto& files = filled.partition.dir.indexes.at(segment.base_offset);
     const auto is_same = [](const Buffer& a, const Buffer& b) {
         return std::equal(a.view().begin(), a.view().end(), b.view().begin(), b.view().end());
     };

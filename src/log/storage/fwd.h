@@ -1,4 +1,4 @@
-/// Names of this room's types for headers that only point at them.
+/// Forward declarations of this module's types.
 #pragma once
 
 namespace dlog::storage {
@@ -15,7 +15,7 @@ struct EpochStart;
 struct FileRead;
 struct FileSlice;
 struct HashKey;
-struct LogCut;
+struct Truncation;
 struct LostRange;
 struct Retired;
 struct TimeScan;

@@ -27,7 +27,7 @@ constexpr std::size_t kMaxTimestampAt = 40;
 constexpr std::size_t kMaxTimestampOffsetAt = 48;
 constexpr std::size_t kReservedAt = 56;
 
-/// The fields that both headers have, beside their kind.
+/// The fields that both file headers share.
 struct Header {
     std::uint32_t entry_count = 0;
     std::int64_t base_offset = 0;
@@ -127,7 +127,7 @@ void SegmentIndex::add(const IndexedBatch& batch, std::int64_t interval_bytes) {
 void SegmentIndex::skip_to(IndexEntry to) {
     DLOG_ASSERT(to.position >= covers_to_.position && to.offset >= covers_to_.offset, to.position,
                 covers_to_.position);
-    // The batch after damage gets an entry, so that readers of it need not cross the damage.
+    // Force an entry for the next batch, so that readers need not scan the corrupt range.
     bytes_since_entry_ = UINT32_MAX;
     covers_to_ = to;
 }
@@ -161,7 +161,7 @@ void SegmentIndex::prepend(const SegmentIndex& prefix) {
         times.push_back(entry);
         latest_ms = entry.timestamp_ms;
     }
-    // The seam is a batch's beginning too.
+    // The boundary between the two indexes is also a batch boundary.
     if (covers_from_.position > 0) {
         offsets.push_back({static_cast<std::uint32_t>(covers_from_.offset.since(base_offset_)),
                            static_cast<std::uint32_t>(covers_from_.position)});
@@ -206,8 +206,7 @@ IndexEntry SegmentIndex::ceiling_position(std::uint64_t position) const {
 }
 
 Offset SegmentIndex::time_floor(Timestamp time) const {
-    // The first record at `time` or later cannot lie before a batch that everything earlier is
-    // older than.
+    // Start at the last entry not after `time`: all records before its batch are older.
     const auto after = std::ranges::upper_bound(times_, time.ms, {}, &TimeEntry::timestamp_ms);
     if (after == times_.begin()) return covers_from_.offset;
     return base_offset_ + (after - 1)->relative_offset;
@@ -263,7 +262,8 @@ Result<SegmentIndex> SegmentIndex::decode(ByteView offset_file, ByteView time_fi
     index.max_timestamp_ = Timestamp{header.max_timestamp_ms};
     index.max_timestamp_offset_ = Offset{header.max_timestamp_offset};
 
-    // Entries ascend and lie within what is covered, or a bug wrote them.
+    // Entries must ascend and be within the covered range. The CRC is valid, so anything else is a
+    // bug.
     index.offsets_.reserve(header.entry_count);
     std::uint32_t last_offset = 0;
     std::uint32_t last_position = 0;

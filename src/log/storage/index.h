@@ -4,7 +4,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <vector>
 
 #include "base/buffer.h"
@@ -16,7 +15,7 @@
 
 namespace dlog::storage {
 
-/// A batch of a segment as an index needs it.
+/// The batch metadata that an index needs.
 struct IndexedBatch {
     Offset base_offset;
     Offset next_offset;
@@ -25,37 +24,37 @@ struct IndexedBatch {
     Timestamp max_timestamp = kNoTimestamp;
 };
 
-/// The first record of a batch and the file position of that batch.
+/// The base offset and file position of a batch.
 struct IndexEntry {
     Offset offset;
     std::uint64_t position = 0;
     bool operator==(const IndexEntry&) const = default;
 };
 
-/// One segment's entries, in ascending order, for the bytes [covers_from, covers_to) of its file.
-/// An offset entry points at a batch about every index.interval.bytes. A time entry (t, o) says: of
-/// all records before the batch at o none is later than t, and the batch at o has one at t. Owned
-/// by one core; sealed indexes are shared as const.
+/// The sorted index entries for the bytes [covers_from, covers_to) of a segment. An offset entry
+/// points to a batch about every index.interval.bytes. A time entry (t, o) means that the batch at
+/// o has a record with timestamp t, and no earlier record has a later timestamp. Owned by one core;
+/// sealed indexes are shared as const.
 class SegmentIndex {
   public:
     explicit SegmentIndex(Offset base_offset);
-    /// An index of what is appended to `segment` from its present end on.
+    /// Creates an index that covers only later appends to `segment`.
     explicit SegmentIndex(const Segment& segment);
 
-    /// Batches come in file order, without gaps in the positions unless skip_to was called.
+    /// Batches must be added in file order, without gaps except through skip_to.
     void add(const IndexedBatch& batch, std::int64_t interval_bytes);
-    /// Leaves out the damaged bytes before `to`, which is a batch's beginning.
+    /// Skips the corrupt bytes before `to`, which must be a batch boundary.
     void skip_to(IndexEntry to);
-    /// Forgets everything behind the end of `segment`, which lies within what is covered.
+    /// Drops all entries past the end of `segment`, which must be within the covered range.
     void truncate(const Segment& segment);
-    /// Puts the entries of `prefix`, which covers [0, covers_from) at least, before this one's.
+    /// Prepends the entries of `prefix`, which must cover at least [0, covers_from).
     void prepend(const SegmentIndex& prefix);
 
     [[nodiscard]] Offset base_offset() const { return base_offset_; }
     [[nodiscard]] IndexEntry covers_from() const { return covers_from_; }
     [[nodiscard]] IndexEntry covers_to() const { return covers_to_; }
     [[nodiscard]] bool is_complete() const { return covers_from_.position == 0; }
-    /// As bytes of the larger of the two files, for segment.index.bytes.
+    /// Returns the size of the larger index file, for segment.index.bytes.
     [[nodiscard]] std::size_t file_bytes() const;
     [[nodiscard]] std::size_t memory_bytes() const;
     [[nodiscard]] std::size_t entry_count() const { return offsets_.size(); }
@@ -66,17 +65,18 @@ class SegmentIndex {
     [[nodiscard]] IndexEntry floor_position(std::uint64_t position) const;
     /// The first entry after `position`, covers_to when there is none.
     [[nodiscard]] IndexEntry ceiling_position(std::uint64_t position) const;
-    /// The first record that may be at `time` or later lies at or after this offset.
+    /// Returns a lower bound for the offset of the first record with a timestamp of at least
+    /// `time`.
     [[nodiscard]] Offset time_floor(Timestamp time) const;
 
     [[nodiscard]] Buffer encode_offsets() const;
     [[nodiscard]] Buffer encode_times() const;
-    /// Both files of one segment. Any changed or missing byte is an error; so are two files that do
-    /// not belong together.
+    /// Decodes both index files of a segment. Fails if any byte is changed or missing, or if the
+    /// files do not belong together.
     [[nodiscard]] static Result<SegmentIndex> decode(ByteView offset_file, ByteView time_file);
 
   private:
-    /// A file of one kind with its header, room for the entries, and no checksum yet.
+    /// Allocates an index file and writes its header, except for the checksum.
     [[nodiscard]] Buffer start_file(std::uint32_t magic, std::size_t entry_size,
                                     std::size_t entry_count) const;
 

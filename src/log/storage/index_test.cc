@@ -69,7 +69,7 @@ TEST_CASE("the files of an index say again what went into it") {
     for (int t = 4'990; t < 5'060; ++t) {
         CHECK(again->time_floor(Timestamp{t}) == index.time_floor(Timestamp{t}));
     }
-    // An index read back can grow on.
+    // A decoded index can be extended.
     SegmentIndex grown = *again;
     SegmentIndex expected = index;
     for (SegmentIndex* one : {&grown, &expected}) {

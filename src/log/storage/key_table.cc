@@ -10,14 +10,14 @@ namespace dlog::storage {
 namespace {
 
 constexpr std::size_t kKeyTableFirstSlots = 4;
-constexpr std::size_t kSlotsMost = 4096;
-constexpr std::uint8_t kDepthMost = 32;
+constexpr std::size_t kSlotsMax = 4096;
+constexpr std::uint8_t kDepthMax = 32;
 
-/// A fuller bucket searches long.
-constexpr std::size_t keys_most(std::size_t slots) {
+/// The maximum load factor is 85%. Above it, probe sequences get long.
+constexpr std::size_t keys_max(std::size_t slots) {
     return slots * 17 / 20;
 }
-static_assert(keys_most(kKeyTableFirstSlots) < kKeyTableFirstSlots, "a search ends at a free slot");
+static_assert(keys_max(kKeyTableFirstSlots) < kKeyTableFirstSlots, "a search ends at a free slot");
 
 std::uint64_t pack(LatestRecord record) {
     return (static_cast<std::uint64_t>(record.offset.value) + 1) << 1 |
@@ -42,10 +42,10 @@ BasicKeyTable<Slot>::BasicKeyTable() : directory_(1, 0), buckets_(1) {
 
 template <class Slot>
 std::uint32_t BasicKeyTable<Slot>::bucket_of(std::uint32_t high) const {
-    return directory_[depth_ == 0 ? 0 : high >> (kDepthMost - depth_)];
+    return directory_[depth_ == 0 ? 0 : high >> (kDepthMax - depth_)];
 }
 
-/// Where the key is, or would be.
+/// Returns the key's slot, or the free slot where it would be inserted.
 template <class Slot>
 std::size_t BasicKeyTable<Slot>::slot_of(const std::vector<Slot>& slots, const Slot& wanted) {
     auto at =
@@ -81,7 +81,7 @@ void BasicKeyTable<Slot>::put(const Slot& slot) {
     std::uint32_t at = bucket_of(slot.high);
     std::size_t place = slot_of(buckets_[at].slots, slot);
     while (buckets_[at].slots[place].record == 0 &&
-           buckets_[at].count >= keys_most(buckets_[at].slots.size())) {
+           buckets_[at].count >= keys_max(buckets_[at].slots.size())) {
         make_room(at);
         at = bucket_of(slot.high);
         place = slot_of(buckets_[at].slots, slot);
@@ -92,7 +92,7 @@ void BasicKeyTable<Slot>::put(const Slot& slot) {
         ++size_;
         old = slot;
     }
-    // The offset is in the upper bits.
+    // The offset is in the upper bits of `record`, so this keeps the later record.
     if (slot.record > old.record) old = slot;
 }
 
@@ -117,18 +117,18 @@ void BasicKeyTable<Slot>::make_room(std::uint32_t at) {
         if (slot.record != 0 && !is_forgotten(slot)) kept.push_back(slot);
     }
     size_ -= bucket.count - kept.size();
-    if (kept.size() >= keys_most(kSlotsMost)) {
+    if (kept.size() >= keys_max(kSlotsMax)) {
         split(at, kept);
     } else {
         fill(bucket, kept);
     }
 }
 
-/// Half of the bucket's keys, more or less, get a new one.
+/// Moves about half of the bucket's keys to a new bucket.
 template <class Slot>
 void BasicKeyTable<Slot>::split(std::uint32_t at, const std::vector<Slot>& kept) {
     const std::uint8_t depth = buckets_[at].depth;
-    DLOG_ASSERT(depth < kDepthMost, depth);
+    DLOG_ASSERT(depth < kDepthMax, depth);
     if (depth == depth_) {
         std::vector<std::uint32_t> twice(directory_.size() * 2);
         for (std::size_t i = 0; i < twice.size(); ++i) twice[i] = directory_[i / 2];
@@ -136,15 +136,15 @@ void BasicKeyTable<Slot>::split(std::uint32_t at, const std::vector<Slot>& kept)
         ++depth_;
     }
     const auto is_upper = [depth](std::uint32_t high) {
-        return (high >> (kDepthMost - 1 - depth) & 1) != 0;
+        return (high >> (kDepthMax - 1 - depth) & 1) != 0;
     };
     std::vector<Slot> lower;
     std::vector<Slot> upper;
     for (const Slot& slot : kept) (is_upper(slot.high) ? upper : lower).push_back(slot);
 
-    // All places of a bucket lie side by side; the new one gets the second half.
+    // A bucket's directory entries are adjacent. The new bucket gets the second half.
     const std::size_t places = std::size_t{1} << (depth_ - depth);
-    const std::size_t any = kept.front().high >> (kDepthMost - depth_);
+    const std::size_t any = kept.front().high >> (kDepthMax - depth_);
     const std::size_t first = any / places * places;
     const auto added = static_cast<std::uint32_t>(buckets_.size());
     for (std::size_t i = first; i < first + places; ++i) {
@@ -157,18 +157,18 @@ void BasicKeyTable<Slot>::split(std::uint32_t at, const std::vector<Slot>& kept)
     fill(buckets_[added], upper);
 }
 
-/// Gives the bucket these keys only, and a quarter more room than they need.
+/// Rebuilds the bucket with only these keys and 25% spare capacity.
 template <class Slot>
 void BasicKeyTable<Slot>::fill(Bucket& bucket, const std::vector<Slot>& kept) {
     std::size_t count = kKeyTableFirstSlots;
-    while (keys_most(count) <= kept.size() + kept.size() / 4) count += count / 4;
-    count = std::min(count, kSlotsMost);
+    while (keys_max(count) <= kept.size() + kept.size() / 4) count += count / 4;
+    count = std::min(count, kSlotsMax);
     memory_bytes_ -= bucket.slots.size() * sizeof(Slot);
     bucket.slots = std::vector<Slot>(count);
     memory_bytes_ += count * sizeof(Slot);
     for (const Slot& slot : kept) bucket.slots[slot_of(bucket.slots, slot)] = slot;
     bucket.count = static_cast<std::uint32_t>(kept.size());
-    DLOG_ASSERT(bucket.count < keys_most(count), count);
+    DLOG_ASSERT(bucket.count < keys_max(count), count);
 }
 
 template <class Slot>

@@ -1,4 +1,5 @@
-/// The latest offset of each key, for as many keys as a partition has: it grows in small steps.
+/// Maps each key of a partition to its latest offset. The table is unbounded and grows
+/// incrementally.
 #pragma once
 
 #include <cstddef>
@@ -15,12 +16,12 @@ namespace dlog::storage {
 /// The latest record of a key.
 struct LatestRecord {
     Offset offset;
-    bool is_deletion = false;  ///< It has no value.
+    bool is_deletion = false;  ///< The record is a tombstone.
     Rank rank = kLowestRank;   ///< Only a `RankedKeyTable` keeps it.
     bool operator==(const LatestRecord&) const = default;
 };
 
-/// Packed: 20 bytes instead of 24.
+/// A hash table slot, packed into 20 bytes instead of 24.
 struct [[gnu::packed]] KeySlot {
     std::uint64_t low = 0;
     std::uint32_t high = 0;
@@ -33,27 +34,27 @@ struct [[gnu::packed]] RankedKeySlot {
     Rank rank = kLowestRank;
 };
 
-/// A hash table by extendible hashing (Fagin and others, 1979): buckets of up to 4,096 slots, each
-/// of which grows and splits by itself, so that no call takes longer than to move one bucket. A
-/// slot has 20 bytes; with what is free a key takes about 26. Of a KeyHash 96 bits count: among
-/// 10 million keys two are taken for one with a chance of 2^-50.
+/// An extendible hash table (Fagin and others, 1979). Each bucket has up to 4,096 slots and grows
+/// and splits independently, so no call moves more than one bucket. A slot has 20 bytes, or about
+/// 26 per key with free slots. It uses 96 bits of a KeyHash: among 10 million keys, a collision has
+/// probability 2^-50.
 template <class Slot>
 class BasicKeyTable {
   public:
     BasicKeyTable();
 
-    /// Notes a record; an earlier one than is known is ignored.
+    /// Stores a record, unless the key already has a later one.
     void put(const KeyHash& key, LatestRecord record);
     [[nodiscard]] std::optional<LatestRecord> find(const KeyHash& key) const;
-    /// Forgets the keys whose latest record lies before `records`, or is a deletion before
-    /// `deletions`. They are not found any more; their memory is free when their bucket is full.
+    /// Expires keys whose latest record is before `records`, or is a tombstone before `deletions`.
+    /// Lookups no longer find them. Their slots are reclaimed when their bucket fills up.
     void forget_before(Offset records, Offset deletions);
 
-    /// How many keys take up memory.
+    /// Returns the number of occupied slots, including expired keys.
     [[nodiscard]] std::uint64_t size() const { return size_; }
     [[nodiscard]] std::size_t memory_bytes() const { return memory_bytes_; }
 
-    /// Puts all of one bucket into `target`. Buckets are numbered from 0.
+    /// Copies all keys of one bucket into `target`. Buckets are numbered from 0.
     void copy_bucket(std::size_t bucket, BasicKeyTable& target) const;
     [[nodiscard]] std::size_t bucket_count() const { return buckets_.size(); }
 
@@ -61,7 +62,7 @@ class BasicKeyTable {
     struct Bucket {
         std::vector<Slot> slots;
         std::uint32_t count = 0;
-        std::uint8_t depth = 0;  ///< how many first bits of `high` its keys have in common
+        std::uint8_t depth = 0;  ///< the number of leading bits of `high` that its keys share
     };
 
     [[nodiscard]] std::uint32_t bucket_of(std::uint32_t high) const;

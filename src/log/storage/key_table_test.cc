@@ -35,7 +35,7 @@ TEST_CASE("a table knows the latest record of each key, however many there are")
 TEST_CASE("a million keys take 30 bytes each at most") {
     KeyTable table;
     for (std::uint64_t key = 0; key < 1'000'000; ++key) {
-        // The hash as it is distributed, without its cost.
+        // Mimics the distribution of the real hash at a lower cost.
         table.put({.low = mix_bits(key + 1), .high = mix_bits(~key)}, {.offset = Offset(1)});
     }
     CHECK(table.size() == 1'000'000);
@@ -61,7 +61,7 @@ TEST_CASE("what is forgotten is not found, and gives its room to others") {
     CHECK(!table.find(hash_of_number(498)));
     CHECK(table.find(hash_of_number(500)));
     const std::size_t before = table.memory_bytes();
-    // Keys that come and go do not make the table grow.
+    // Key churn does not make the table grow.
     for (std::int64_t offset = 1000; offset < 50'000; ++offset) {
         table.put(hash_of_number(static_cast<std::uint64_t>(offset)), {.offset = Offset(offset)});
         table.forget_before(Offset(offset - 900), Offset(0));

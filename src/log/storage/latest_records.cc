@@ -23,7 +23,7 @@ Result<BatchKeys> read_keys(ByteView batch, HashKey secret, record::ReaderScratc
     BatchKeys keys;
     if (header->is_transactional()) keys.transaction = header->producer_id;
     if (header->is_control()) {
-        // Compaction may have emptied it: then nothing is left that it ends.
+        // A marker that compaction has emptied has no records left to commit or abort.
         if (const auto marker = record::read_end_marker(batch)) {
             keys.transaction = marker->producer_id;
             keys.ends = marker->is_commit;
@@ -37,7 +37,7 @@ Result<BatchKeys> read_keys(ByteView batch, HashKey secret, record::ReaderScratc
         const auto has_record = reader->next(record);
         if (!has_record) return unexpected(Error::kBadBatch);
         if (!*has_record) return keys;
-        // Compaction leaves gaps, so the place is told by the offset.
+        // Compaction leaves gaps, so derive the index from the offset.
         keys.add(static_cast<std::int32_t>(record.offset.since(header->base_offset)), record,
                  secret);
         if (strategy.is_ranked() && record.key)
@@ -66,13 +66,13 @@ void LatestRecords::add(const BatchKeys& batch, Offset base, Timestamp append_ti
 
 void LatestRecords::add_ranked(const BatchKeys& batch, Offset base, Timestamp append_time) {
     using Kind = CompactionStrategy::Kind;
-    constexpr std::size_t kSettledLeast = 1024;
+    constexpr std::size_t kSettledMin = 1024;
     DLOG_ASSERT(batch.ranks.size() == batch.written.size(), batch.ranks.size());
     if (batch.ends) winners_->end(batch.transaction, *batch.ends);
     for (std::size_t i = 0; i < batch.written.size(); ++i) {
         const BatchKeys::Written& one = batch.written[i];
         const Offset offset = base + one.index;
-        // The keys of a new batch are read before the log gives it offsets and a time.
+        // A new batch's keys are extracted before it gets offsets and a log append time.
         Rank rank = batch.ranks[i];
         if (kind_ == Kind::kFirst) rank = rank_of_first(offset.value);
         if (kind_ == Kind::kTimestamp && append_time != kNoTimestamp) {
@@ -81,7 +81,7 @@ void LatestRecords::add_ranked(const BatchKeys& batch, Offset base, Timestamp ap
         if (one.is_deletion) rank = kLowestRank;
         winners_->add(one.key, {offset, one.is_deletion, rank}, batch.transaction);
     }
-    winners_->settle(kSettledLeast + batch.written.size());
+    winners_->settle(kSettledMin + batch.written.size());
 }
 
 void LatestRecords::end(ProducerId transaction, bool is_commit) {
@@ -96,7 +96,7 @@ void LatestRecords::end(ProducerId transaction, bool is_commit) {
     open_.erase(found);
 }
 
-/// One bucket for each batch that comes.
+/// Merges one bucket of a committed transaction per appended batch.
 void LatestRecords::settle_some() {
     if (committed_.empty()) return;
     Committed& oldest = committed_.front();
@@ -162,7 +162,7 @@ void LatestRecords::finish(const ProducerMap& producers) {
 
 void LatestRecords::forget_before(Offset log_start, Offset cleaned_to) {
     if (winners_ != nullptr) return winners_->forget_before(log_start, cleaned_to);
-    // A deletion must outlive the committed records before it that are still to be settled.
+    // A tombstone must outlive earlier committed records that have not been merged yet.
     if (committed_.empty()) settled_.forget_before(log_start, cleaned_to);
 }
 

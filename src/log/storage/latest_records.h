@@ -1,5 +1,5 @@
-/// Judges conditional records: knows the latest record of each key of a partition, transactions
-/// included (docs/conditional-records.md).
+/// Checks the conditions of conditional records against the latest record of each key, taking
+/// transactions into account (docs/conditional-records.md).
 #pragma once
 
 #include <cstddef>
@@ -19,71 +19,73 @@
 #include "storage/key_table.h"
 #include "storage/offset_map.h"
 #include "storage/producers.h"
-#include "storage/winners.h"
+#include "storage/ranked_keys.h"
 
 namespace dlog::storage {
 
-/// A batch as the keys of its log see it.
+/// The keys that a batch writes, and the conditions that it sets on them.
 struct BatchKeys {
     struct Written {
         KeyHash key;
-        std::int32_t index = 0;  ///< in the batch
+        std::int32_t index = 0;  ///< the record's position in the batch
         bool is_deletion = false;
     };
     struct Expected {
         KeyHash key;
         std::int32_t index = 0;
-        Offset offset;  ///< kNoOffset: the key must not be there.
+        Offset offset;  ///< kNoOffset means that the key must not exist.
     };
     ProducerId transaction = kNoProducer;  ///< The producer of a transactional batch.
     std::vector<Written> written;
-    /// One for each of `written`, if `read_keys` had a ranked strategy.
+    /// The compaction rank of each entry of `written`. Empty unless the compaction strategy ranks
+    /// records.
     std::vector<Rank> ranks;
     std::vector<Expected> expected;
-    /// Whether the end marker commits `transaction`; nothing for other batches.
+    /// For an end marker, whether it commits `transaction`. Unset for other batches.
     std::optional<bool> ends;
 
     /// Adds the record at `index` of the batch, unless it has no key.
     void add(std::int32_t index, const record::Record& record, HashKey secret);
 };
 
-/// Reads the keys of a batch that is in the log or on its way there; kBadBatch when it cannot be
-/// read. The expectations of its records have been judged and are left out.
+/// Extracts the keys of a batch that is in the log or about to be appended. Omits its conditions,
+/// which have already been checked. Returns kBadBatch if decoding fails.
 [[nodiscard]] Result<BatchKeys> read_keys(ByteView batch, HashKey secret,
                                           record::ReaderScratch& scratch,
                                           const CompactionStrategy& strategy = {});
 
-/// An expectation that does not hold.
+/// A condition that is not met.
 struct Unmet {
     std::int32_t index = 0;  ///< of the record in its batch
     Offset expected;
-    /// Of the key's latest record; kNoOffset if the key is not there. Nothing if another producer's
-    /// open transaction has written the key.
+    /// The offset of the key's latest record, or kNoOffset if the key does not exist. Unset if
+    /// another producer's open transaction has written the key.
     std::optional<Offset> actual;
     bool operator==(const Unmet&) const = default;
 };
 
-/// Takes all batches of a log in order. An open transaction sees its own records; other writers are
-/// refused its keys until it ends. Owned by the partition's core. Its work is proportional to the
-/// batch that it is given: the records of a large transaction move over bit by bit.
+/// A key index that is fed all batches of a log in order. An open transaction sees its own records,
+/// and other producers' conditions on its keys fail until it ends. Owned by the partition's core.
+/// The work per call is proportional to the batch: a large transaction is merged incrementally.
 class LatestRecords {
   public:
-    /// With a ranked strategy, a key's winner takes the place of its latest record.
+    /// If the compaction strategy ranks records, the index tracks each key's highest-ranked record
+    /// instead of its latest.
     explicit LatestRecords(const CompactionStrategy& strategy = {});
 
-    /// The batch lies at `base`, behind all that came before. If the log has given its records a
-    /// timestamp since their keys were read, that is `append_time`.
+    /// Adds the batch at `base`, which must follow all earlier ones. `append_time` is the log
+    /// append time, if it was assigned after the keys were extracted.
     void add(const BatchKeys& batch, Offset base, Timestamp append_time = kNoTimestamp);
 
-    /// The expectations of a batch that do not hold in a log that begins at `log_start`. Each costs
-    /// a look at every open transaction.
+    /// Returns the batch's unmet conditions in a log that starts at `log_start`. Each condition
+    /// costs one lookup per open transaction.
     [[nodiscard]] std::vector<Unmet> judge(const BatchKeys& batch, Offset log_start) const;
 
-    /// All of the log has been added. Compaction may have dropped the markers of transactions that
-    /// have nothing left; `producers` tells which are open.
+    /// Call after the initial log scan. `producers` identifies the open transactions, because
+    /// compaction may have dropped the markers of ended ones.
     void finish(const ProducerMap& producers);
-    /// The log begins at `log_start`, and compaction has been everywhere before `cleaned_to`: what
-    /// is only known of records that are gone may be forgotten. After `finish`.
+    /// Expires entries for records before `log_start` and tombstones before `cleaned_to`. Call only
+    /// after `finish`.
     void forget_before(Offset log_start, Offset cleaned_to);
 
     [[nodiscard]] std::uint64_t key_count() const {
@@ -92,7 +94,7 @@ class LatestRecords {
     [[nodiscard]] std::size_t memory_bytes() const;
 
   private:
-    /// The records of a large transaction that `settled_` does not have yet.
+    /// The records of a large committed transaction that are not yet merged into `settled_`.
     struct Committed {
         KeyTable records;
         std::size_t next_bucket = 0;
@@ -106,12 +108,12 @@ class LatestRecords {
     [[nodiscard]] bool is_undecided(const KeyHash& key, ProducerId transaction) const;
 
     CompactionStrategy::Kind kind_;
-    /// Null unless the strategy is ranked. The three tables below stay empty then.
+    /// Null unless the strategy is ranked. If it is set, the three tables below stay empty.
     std::unique_ptr<Winners> winners_;
     KeyTable settled_;
     std::deque<Committed> committed_;
     std::unordered_map<ProducerId, KeyTable, IdHash> open_;
-    Offset next_;  ///< No batch behind begins before it.
+    Offset next_;  ///< The minimum base offset of the next batch.
 };
 
 }  // namespace dlog::storage

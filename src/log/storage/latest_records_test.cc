@@ -3,7 +3,6 @@
 #include <doctest/doctest.h>
 
 #include <string>
-#include <vector>
 
 #include "record/builder.h"
 #include "record/end_marker.h"
@@ -40,7 +39,7 @@ struct KeyedLog {
         records.add({.transaction = transaction, .written = {}, .expected = {}, .ends = is_commit},
                     Offset(end++));
     }
-    /// The record that is there instead of what `key` is expected to have: kMet when it is that.
+    /// Returns kMet if the condition on `key` holds, and otherwise the key's actual offset.
     static constexpr Offset kMet{-2};
     std::optional<Offset> judge(const std::string& key, Offset expected,
                                 ProducerId transaction = kNoProducer, Offset start = {}) {
@@ -76,7 +75,7 @@ TEST_CASE("a deleted key is not there; its deletion may be expected too") {
     CHECK(log.judge("a", kNoOffset) == KeyedLog::kMet);
     CHECK(log.judge("a", deletion) == KeyedLog::kMet);
     CHECK(log.judge("a", first) == kNoOffset);
-    // Until compaction has been there.
+    // The tombstone is known until compaction has passed it.
     log.records.forget_before(Offset(0), deletion + 1);
     CHECK(log.judge("a", deletion) == kNoOffset);
     CHECK(log.judge("a", kNoOffset) == KeyedLog::kMet);
@@ -129,7 +128,7 @@ TEST_CASE("a large transaction counts at once and is settled bit by bit") {
         CHECK(log.judge("0", Offset(0)) == KeyedLog::kMet);
         CHECK(log.judge("19999", Offset(19'999)) == KeyedLog::kMet);
         CHECK(log.judge("7", kNoOffset) == KeyedLog::kMet);
-        // The deletion stays as long as the record before it could come back.
+        // The tombstone stays while the record before it could reappear.
         log.records.forget_before(Offset(0), deletion + 1);
         log.write("x");
     }

@@ -11,27 +11,12 @@
 namespace dlog::storage {
 namespace {
 
-/// A restart reads what was persisted after the last checkpoint: this much at most, in good
-/// weather.
+/// A restart scans the data persisted after the last checkpoint: normally at most this much.
 constexpr std::uint64_t kCheckpointBytesMax = std::uint64_t{64} << 20;
-/// A checkpoint lists every segment and aborted transaction. Where there are so many that it is
-/// large, it is written less often: only after this many times its size.
+/// A checkpoint lists every segment and aborted transaction. A large one is written only after this
+/// many times its size has been appended.
 constexpr std::uint64_t kCheckpointCostFactor = 16;
 constexpr std::uint64_t kCheckpointSegmentBytes = 56;
-
-/// The source of a copy may have deleted a marker before it was copied. Its transaction would then
-/// hold back readers for ever. If the marker does come, it has no records left to decide on.
-void end_deleted_transactions(ProducerTable& producers, Offset log_start) {
-    if (producers.first_open().value_or(log_start) >= log_start) return;
-    for (const auto& [id, state] : producers.states()) {
-        if (!state.has_open_transaction() || state.batch_count == 0) continue;
-        if (state.batches[state.batch_count - 1U].last_offset >= log_start) continue;
-        ProducerState ended = state;
-        ended.transaction_start = kNoOffset;
-        ended.transaction_records = 0;
-        producers.restore(id, ended);
-    }
-}
 
 }  // namespace
 
@@ -55,12 +40,12 @@ Log::Log(LogConfig config, LogImage image, SegmentIndex index, bool has_active_f
     for (const Segment& segment : segments_) size_bytes_ += segment.size_bytes;
     for (const EpochStart& epoch : image.epochs) epochs_.append(epoch.epoch, epoch.start_offset);
     for (const auto& [id, state] : image.producers) producers_.restore(id, state);
-    if (config_.is_copy) end_deleted_transactions(producers_, log_start_offset_);
+    if (config_.is_copy) producers_.end_deleted_transactions(log_start_offset_);
     marks_.push_back(mark_here());
     is_dirty_ = !image.is_clean;
 }
 
-// --- Appending
+// The functions below append batches and roll segments.
 
 bool Log::must_roll(const record::BatchHeader& header, Timestamp now) const {
     const Segment& segment = active();
@@ -72,7 +57,7 @@ bool Log::must_roll(const record::BatchHeader& header, Timestamp now) const {
     if (static_cast<std::int64_t>(active_index_->file_bytes()) >= config_.segment_index_bytes) {
         return true;
     }
-    // Kafka's LogSegment.timeWaitedForRoll: the records' own time where they have one.
+    // Use the record timestamps if present, as in Kafka's LogSegment.timeWaitedForRoll.
     const std::int64_t jitter_ms =
         config_.segment_jitter_ms <= 0
             ? 0
@@ -80,7 +65,7 @@ bool Log::must_roll(const record::BatchHeader& header, Timestamp now) const {
                   mix_bits(seed_ ^ static_cast<std::uint64_t>(segment.base_offset.value)) %
                   static_cast<std::uint64_t>(config_.segment_jitter_ms));
     const Timestamp newest = header.max_timestamp.ms >= 0 ? header.max_timestamp : now;
-    // Kafka's LogConfig.maxSegmentMs.
+    // This follows Kafka's LogConfig.maxSegmentMs.
     const std::int64_t segment_ms =
         config_.compacts ? std::min(config_.segment_ms, config_.max_compaction_lag_ms)
                          : config_.segment_ms;
@@ -148,7 +133,7 @@ Result<Appended> Log::append_replicated(const Buffer& batch, Timestamp now) {
     }
     std::optional<record::EndMarker> marker;
     if (header->is_control()) {
-        // Compaction may have emptied it: then nothing is left that it ends.
+        // A marker that compaction has emptied has no records left to commit or abort.
         if (const auto read = record::read_end_marker(batch.view())) marker = *read;
     }
     add(*header, marker, batch, now);
@@ -185,7 +170,8 @@ void Log::add_to_segment(const record::BatchHeader& header, Timestamp now) {
     size_bytes_ += header.size_bytes();
 }
 
-// --- Marks
+// The functions below manage marks: saved positions to which the log can roll back after an I/O
+// error.
 
 Log::Mark Log::mark_here() {
     return {.id = ++next_mark_id_,
@@ -200,8 +186,8 @@ const Log::Mark& Log::written_mark() const {
 }
 
 void Log::merge_marks() {
-    // Only the persisted position, the syncs under way and the written position are ever gone back
-    // to or waited for.
+    // Keep only the rollback points at the persisted position, at syncs in progress and at the
+    // written position. No other one can be needed.
     for (std::size_t i = 1; i + 1 < marks_.size();) {
         if (marks_[i].is_sync_target) {
             ++i;
@@ -227,7 +213,7 @@ void Log::drop_segments_after(const Mark& mark) {
     while (active().base_offset > mark.segment.base_offset) {
         drop_active();
         if (active().base_offset > mark.segment.base_offset) continue;
-        // The segment that was active at the mark grows again.
+        // The segment that was active at the rollback point becomes active again.
         const auto sealed = std::ranges::find(sealed_, active().base_offset, &SealedIndex::segment);
         DLOG_ASSERT(sealed != sealed_.end(), active().base_offset);
         active_index_ = std::make_shared<SegmentIndex>(*sealed->index);
@@ -235,7 +221,7 @@ void Log::drop_segments_after(const Mark& mark) {
     }
 }
 
-/// A later repair of the same file takes the place of an earlier one, which might find it gone.
+/// A new repair step for a file replaces earlier ones, which could fail on a deleted file.
 void Log::forget_repairs(Offset segment) {
     std::erase_if(repairs_, [&](const WriteStep& step) {
         const auto* cut = std::get_if<TruncateSegment>(&step);
@@ -245,7 +231,7 @@ void Log::forget_repairs(Offset segment) {
     });
 }
 
-LostRange Log::go_back_to_last_mark() {
+LostRange Log::roll_back_to_mark() {
     Mark& mark = marks_.back();
     const LostRange lost{mark.at.offset, log_end_offset()};
     if (tail_.end() == mark.at) return lost;
@@ -273,13 +259,14 @@ LostRange Log::go_back_to_last_mark() {
     if (has_file) {
         repairs_.push_back(TruncateSegment{mark.at.segment, mark.at.position});
     } else {
-        // The plan that failed may have made it, and a restart would take it for the log's.
+        // The failed write may have created the file, and recovery would treat it as part of the
+        // log.
         repairs_.push_back(RemoveSegment{mark.at.segment});
     }
     return lost;
 }
 
-// --- Flushing
+// The functions below plan writes and syncs, and record their results.
 
 bool Log::has_unwritten() const {
     if (is_writing_) return tail_.end() != marks_.back().at;
@@ -294,7 +281,7 @@ void Log::add_segment_writes(WritePlan& plan, const Segment& segment, const LogP
         if (base > plan_.last_created) {
             plan.steps.push_back(CreateSegment{base});
             plan_.last_created = base;
-            plan_.changes_folder = true;
+            plan_.changes_dir = true;
         }
         const std::uint64_t size = segment.size_bytes - position;
         plan.steps.push_back(WriteBytes{.segment = base,
@@ -316,7 +303,7 @@ WritePlan Log::take_writes() {
     const LogPosition from = marks_.back().at;
     plan_ = {.last_created = last_created_,
              .repair_count = repairs_.size(),
-             .changes_folder = !repairs_.empty()};
+             .changes_dir = !repairs_.empty()};
     plan.steps = repairs_;
     const auto first = std::ranges::lower_bound(segments_, from.segment, {}, &Segment::base_offset);
     for (auto segment = first; segment != segments_.end(); ++segment) {
@@ -338,7 +325,7 @@ void Log::written() {
     repairs_.erase(repairs_.begin(),
                    repairs_.begin() + static_cast<std::ptrdiff_t>(plan_.repair_count));
     last_created_ = plan_.last_created;
-    if (plan_.changes_folder) ++folder_changes_;
+    if (plan_.changes_dir) ++dir_changes_;
     for (SealedIndex& sealed : sealed_) {
         if (sealed.segment < marks_.back().at.segment) sealed.is_written = true;
     }
@@ -346,7 +333,7 @@ void Log::written() {
     merge_marks();
 }
 
-/// Bytes that were checked on their way in and then written are served from the file as they lie.
+/// These bytes were validated before the write, so reads can serve them without a second CRC check.
 void Log::mark_written_verified(const LogPosition& from, const LogPosition& to) {
     auto segment = std::ranges::lower_bound(segments_, from.segment, {}, &Segment::base_offset);
     for (; segment != segments_.end() && segment->base_offset <= to.segment; ++segment) {
@@ -362,7 +349,17 @@ LostRange Log::write_failed() {
     auto undo = std::move(marks_.back().undo);
     marks_.pop_back();
     for (auto& [id, before] : undo) marks_.back().undo.try_emplace(id, before);
-    return go_back_to_last_mark();
+    return roll_back_to_mark();
+}
+
+/// True if the segment has a truncation that is pending or not yet synced.
+bool Log::is_cut_pending(Offset segment) const {
+    const auto is_cut_of = [&](const WriteStep& step) {
+        const auto* cut = std::get_if<TruncateSegment>(&step);
+        return cut != nullptr && cut->segment == segment;
+    };
+    return std::ranges::any_of(repairs_, is_cut_of) ||
+           std::ranges::find(unsynced_cuts_, segment, &Cut::segment) != unsynced_cuts_.end();
 }
 
 SyncTarget Log::sync_target() {
@@ -371,8 +368,8 @@ SyncTarget Log::sync_target() {
     const LogPosition& from = marks_.front().at;
     if (mark.at.offset == from.offset) return {.end_offset = mark.at.offset};
     SyncTarget target{.end_offset = mark.at.offset,
-                      .changes_folder = folder_changes_ != folder_changes_synced_,
-                      .folder_changes = folder_changes_,
+                      .changes_dir = dir_changes_ != dir_changes_synced_,
+                      .dir_changes = dir_changes_,
                       .cuts = cut_count_,
                       .mark_id = mark.id};
     if (written > 0) mark.is_sync_target = true;
@@ -389,7 +386,7 @@ SyncTarget Log::sync_target() {
 }
 
 void Log::persisted(const SyncTarget& target) {
-    folder_changes_synced_ = std::max(folder_changes_synced_, target.folder_changes);
+    dir_changes_synced_ = std::max(dir_changes_synced_, target.dir_changes);
     std::erase_if(unsynced_cuts_, [&](const Cut& cut) { return cut.number <= target.cuts; });
     const auto mark = std::ranges::find(marks_, target.mark_id, &Mark::id);
     if (mark == marks_.begin() || mark == marks_.end()) return;
@@ -414,7 +411,7 @@ LostRange Log::sync_failed() {
         marks_.pop_back();
         for (auto& [id, before] : undo) marks_.back().undo.try_emplace(id, before);
     }
-    return go_back_to_last_mark();
+    return roll_back_to_mark();
 }
 
 std::uint64_t Log::unsynced_bytes() const {
@@ -432,115 +429,7 @@ std::int64_t Log::unsynced_records() const {
     return log_end_offset().since(persisted_offset());
 }
 
-// --- Reading
-
-std::optional<std::size_t> Log::find_segment(Offset offset) const {
-    const auto after = std::ranges::upper_bound(segments_, offset, {}, &Segment::base_offset);
-    if (after == segments_.begin()) return std::nullopt;
-    return static_cast<std::size_t>(after - segments_.begin()) - 1;
-}
-
-std::shared_ptr<const SegmentIndex> Log::index_in_memory(Offset segment) const {
-    if (segment == active().base_offset) return active_index_;
-    const auto sealed = std::ranges::find(sealed_, segment, &SealedIndex::segment);
-    return sealed == sealed_.end() ? nullptr : sealed->index;
-}
-
-Result<ReadPlan> Log::read(const ReadRequest& request) const {
-    const Offset first =
-        request.includes_deleted ? segments_.front().base_offset : log_start_offset_;
-    if (request.from < first || request.from > log_end_offset()) {
-        return unexpected(Error::kOffsetOutOfRange);
-    }
-    ReadRequest wanted = request;
-    wanted.limit = std::min(wanted.limit, log_end_offset());
-    if (wanted.from >= wanted.limit) return NothingToRead{};
-    if (wanted.from < tail_.begin().offset) return plan_file_read(wanted);
-    std::optional<IndexEntry> hint;
-    if (wanted.from >= active_index_->covers_from().offset)
-        hint = active_index_->floor(wanted.from);
-    Tail::Read read = tail_.read(wanted, hint);
-    if (read.size_bytes == 0) return NothingToRead{};
-    return read;
-}
-
-ReadPlan Log::plan_file_read(const ReadRequest& request) const {
-    if (const Damage* damage = verified_.damage_at(request.from)) return DamagedRead{*damage};
-    const auto i = find_segment(request.from);
-    const Offset hole_begin = i ? segments_[*i].end_offset : log_start_offset_;
-    if (!i || request.from >= hole_begin) {
-        const Offset next = segments_[i ? *i + 1 : 0].base_offset;
-        return DamagedRead{{.segment = hole_begin,
-                            .first_offset = hole_begin,
-                            .next_offset = next,
-                            .reason = DamageReason::kMissingFile}};
-    }
-    FileRead plan{.request = request, .segment = segments_[*i]};
-    const Offset base = plan.segment.base_offset;
-    // Not all that the segment will hold need be in the file yet.
-    if (const LogPosition& written = written_mark().at; base == written.segment) {
-        plan.segment.size_bytes = written.position;
-        plan.segment.end_offset = written.offset;
-    }
-    plan.scan_from = {base, 0};
-    plan.index = index_in_memory(base);
-    if (plan.index && request.from < plan.index->covers_from().offset) plan.index = nullptr;
-    if (const auto boundary = verified_.find_boundary(base, request.from)) {
-        plan.scan_from = *boundary;
-    } else if (plan.index != nullptr) {
-        plan.scan_from = plan.index->floor(request.from);
-    }
-    return plan;
-}
-
-void Log::note_unreadable(Offset segment, DamageReason reason) {
-    const auto found = std::ranges::find(segments_, segment, &Segment::base_offset);
-    if (found == segments_.end() || found->is_empty()) return;
-    verified_.forget(segment, 0);
-    verified_.note_damage({.segment = segment,
-                           .position = 0,
-                           .end_position = found->size_bytes,
-                           .first_offset = found->base_offset,
-                           .next_offset = found->end_offset,
-                           .reason = reason});
-}
-
-void Log::adopt_index_prefix(const SegmentIndex& prefix) {
-    if (prefix.base_offset() != active_index_->base_offset() || active_index_->is_complete())
-        return;
-    active_index_->prepend(prefix);
-}
-
-std::optional<TimeScan> Log::find_time(Timestamp time) const {
-    for (const Segment& segment : segments_) {
-        if (segment.max_timestamp < time || segment.is_empty()) continue;
-        TimeScan scan{.segment = segment.base_offset,
-                      .from = std::max(segment.base_offset, log_start_offset_),
-                      .time = time};
-        const auto index = index_in_memory(segment.base_offset);
-        if (index != nullptr && index->is_complete()) {
-            scan.from = std::max(scan.from, index->time_floor(time));
-        } else {
-            scan.needs_index = true;
-        }
-        return scan;
-    }
-    return std::nullopt;
-}
-
-std::optional<TimeScan> Log::find_max_time() const {
-    const auto latest = std::ranges::max_element(segments_, {}, &Segment::max_timestamp);
-    if (latest->max_timestamp < Timestamp{0}) return std::nullopt;
-    return TimeScan{.segment = latest->base_offset,
-                    .from = std::max(latest->max_timestamp_offset, log_start_offset_),
-                    .time = latest->max_timestamp};
-}
-
-void Log::evict_tail(std::size_t target_bytes) {
-    tail_.evict(target_bytes, written_mark().at.offset);
-}
-
-// --- Transactions
+// The functions below track open and aborted transactions.
 
 Offset Log::last_stable_offset(Offset high_watermark) const {
     Offset stable = high_watermark;
@@ -548,117 +437,11 @@ Offset Log::last_stable_offset(Offset high_watermark) const {
     if (const auto ended = transactions_.first_uncommitted(high_watermark)) {
         stable = std::min(stable, *ended);
     }
-    // Records that are deleted may be part of an open transaction.
+    // An open transaction may begin before the log start, so clamp the result.
     return std::max(stable, std::min(log_start_offset_, high_watermark));
 }
 
-// --- Housekeeping
-
-/// The segment is to be cut back, or was and has not been synced since.
-bool Log::is_cut_pending(Offset segment) const {
-    const auto is_cut_of = [&](const WriteStep& step) {
-        const auto* cut = std::get_if<TruncateSegment>(&step);
-        return cut != nullptr && cut->segment == segment;
-    };
-    return std::ranges::any_of(repairs_, is_cut_of) ||
-           std::ranges::find(unsynced_cuts_, segment, &Cut::segment) != unsynced_cuts_.end();
-}
-
-std::size_t Log::count_expired(Timestamp now, Offset committed) const {
-    std::int64_t excess_bytes =
-        config_.retention_bytes < 0
-            ? -1
-            : static_cast<std::int64_t>(size_bytes_) - config_.retention_bytes;
-    std::size_t count = 0;
-    for (const Segment& segment : segments_) {
-        if (segment.is_empty() || segment.end_offset > committed) break;
-        // Records that are cut off could come back, and the checkpoint may still begin there.
-        if (is_cut_pending(segment.base_offset)) break;
-        if (swapping_ && swapping_->base_offset == segment.base_offset) break;
-        const Timestamp newest =
-            segment.max_timestamp.ms >= 0 ? segment.max_timestamp : segment.last_append;
-        const bool is_old = config_.retention_ms >= 0 && now.ms - newest.ms > config_.retention_ms;
-        excess_bytes -= static_cast<std::int64_t>(segment.size_bytes);
-        const bool is_expired = config_.deletes_old && (is_old || excess_bytes >= 0);
-        if (!is_expired && segment.end_offset > log_start_offset_) break;
-        ++count;
-    }
-    return count;
-}
-
-Retired Log::delete_before(Offset offset) {
-    DLOG_ASSERT(offset <= persisted_offset(), offset, persisted_offset());
-    if (offset > log_start_offset_) {
-        log_start_offset_ = offset;
-        epochs_.truncate_start(offset);
-        transactions_.truncate_start(offset);
-        is_dirty_ = true;
-        is_checkpoint_urgent_ = true;
-    }
-    std::size_t count = 0;
-    for (const Segment& segment : segments_) {
-        if (segment.is_empty() || segment.end_offset > log_start_offset_) break;
-        if (is_cut_pending(segment.base_offset)) break;
-        // Its file may still bear the name of a swap, from which a start would bring it back.
-        if (swapping_ && swapping_->base_offset == segment.base_offset) break;
-        ++count;
-    }
-    return drop_segments(count);
-}
-
-Retired Log::apply_retention(Timestamp now, Offset committed) {
-    return drop_segments(count_expired(now, std::min(committed, persisted_offset())));
-}
-
-Retired Log::drop_segments(std::size_t count) {
-    DLOG_ASSERT(!is_writing_);
-    if (config_.is_copy) end_deleted_transactions(producers_, log_start_offset_);
-    Retired retired{.log_start_offset = log_start_offset_};
-    if (count == 0) return retired;
-    if (count == segments_.size()) {
-        // Everything is persisted, so nothing of the active segment is still to be written, and an
-        // index for a file that goes is not needed.
-        roll();
-        sealed_.clear();
-        marks_.clear();
-        marks_.push_back(mark_here());
-    }
-    retired.segments.assign(segments_.begin(),
-                            segments_.begin() + static_cast<std::ptrdiff_t>(count));
-    segments_.erase(segments_.begin(), segments_.begin() + static_cast<std::ptrdiff_t>(count));
-    for (const Segment& segment : retired.segments) {
-        retired.size_bytes += segment.size_bytes;
-        verified_.forget(segment.base_offset, 0);
-        std::erase_if(sealed_, [&](const SealedIndex& sealed) {
-            return sealed.segment == segment.base_offset;
-        });
-    }
-    size_bytes_ -= retired.size_bytes;
-    for (Mark& mark : marks_) {
-        // The end of a segment that is gone is the beginning of the one after it.
-        if (mark.at.segment >= segments_.front().base_offset) continue;
-        const Offset base = segments_.front().base_offset;
-        DLOG_ASSERT(mark.at.offset == base, mark.at.offset, base);
-        mark.at = {base, base, 0};
-        mark.segment = {.base_offset = base, .end_offset = base};
-        mark.first_timestamp = kNoTimestamp;
-    }
-    log_start_offset_ = std::max(log_start_offset_, segments_.front().base_offset);
-    retired.log_start_offset = log_start_offset_;
-    epochs_.truncate_start(log_start_offset_);
-    transactions_.truncate_start(log_start_offset_);
-    is_dirty_ = true;
-    is_checkpoint_urgent_ = true;
-    return retired;
-}
-
-std::size_t Log::expire_producers(Timestamp now) {
-    // While something may still be undone, what it would be undone to stays as it is.
-    if (marks_.size() > 1 || !marks_.back().undo.empty()) return 0;
-    const std::size_t count = producers_.expire(now, config_.producer_id_expiration_ms);
-    if (count > 0) is_dirty_ = true;
-    return count;
-}
+// --- Checkpoints
 
 CheckpointNeed Log::checkpoint_need() const {
     if (!is_dirty_) return CheckpointNeed::kNone;
@@ -685,12 +468,14 @@ LogImage Log::image(bool is_clean) const {
     }
     image.segments.push_back(mark.segment);
     for (const EpochStart& epoch : epochs_.entries()) {
-        // An epoch that begins at the mark wrote nothing before it, unless retention moved it.
+        // Omit an epoch that begins at the persisted position, unless retention moved its start
+        // there.
         if (epoch.start_offset < mark.at.offset || epoch.start_offset == log_start_offset_) {
             image.epochs.push_back(epoch);
         }
     }
-    // The producers as they were at the mark: undo what came later, the latest first.
+    // Restore the producer states at the persisted position by undoing later changes in reverse
+    // order.
     ProducerTable producers = producers_;
     for (auto later = marks_.rbegin(); later != marks_.rend(); ++later) {
         producers.apply(later->undo);
@@ -710,7 +495,7 @@ void Log::checkpointed(const LogImage& image) {
         then.offset <= uncovered_cut_->end) {
         uncovered_cut_.reset();
     }
-    // A checkpoint that was under way while the log was cut may vouch for more than there is.
+    // A checkpoint written during a truncation may extend past the current log end.
     const bool is_same_segment = now.segment == then.segment && now.position >= then.position;
     persisted_since_checkpoint_ =
         is_same_segment ? now.position - then.position : persisted_since_checkpoint_;

@@ -1,5 +1,5 @@
-/// One partition's log: appends, flushing, reads and retention as plans over bytes. The driver
-/// performs the plans and reports back.
+/// One partition's log as a state machine without I/O. It plans appends, flushes, reads and
+/// retention. The driver executes the plans and reports the results.
 #pragma once
 
 #include <cstddef>
@@ -8,42 +8,41 @@
 #include <memory>
 #include <optional>
 #include <span>
-#include <variant>
 #include <vector>
 
 #include "base/buffer.h"
 #include "base/ids.h"
 #include "base/time.h"
+#include "storage/aborted_transactions.h"
 #include "storage/checkpoint.h"
-#include "storage/truncation_scan.h"
-#include "storage/epochs.h"
 #include "storage/error.h"
 #include "storage/index.h"
+#include "storage/leader_epochs.h"
 #include "storage/log_config.h"
 #include "storage/log_outcomes.h"
 #include "storage/producers.h"
 #include "storage/read_plan.h"
 #include "storage/segment.h"
-#include "storage/tail.h"
-#include "storage/transactions.h"
+#include "storage/tail_cache.h"
+#include "storage/truncation_scan.h"
 #include "storage/verified_ranges.h"
 #include "storage/write_plan.h"
 
 namespace dlog::storage {
 
-/// Everything about one partition's log that is not bytes in files. Owned by the partition's core.
+/// The in-memory state of one partition's log. Owned by the partition's core.
 ///
-/// Positions, in order: log start <= persisted <= written <= log end. Between written and log end
-/// lies what the tail holds and no plan has covered (or the plan under way does); between persisted
-/// and written what is in files but not synced. Readers are served below the caller's limit only.
+/// log start <= persisted <= written <= log end. Data after `written` is only in the tail cache or
+/// is being written. Data between `persisted` and `written` is in files but not synced. Reads
+/// return only data below the caller's limit.
 ///
-/// Invariants: at most one WritePlan is under way; the tail holds everything from the written
-/// position on; after a failure the log is exactly what it was at the position it goes back to,
-/// producers included, and the files are cut back before anything new is written.
+/// Invariants: at most one WritePlan is in progress; the tail holds everything from the written
+/// position on; after a failure the log, including producer state, is exactly as it was at the
+/// rollback position, and the files are truncated before anything new is written.
 class Log {
   public:
-    /// A log as recovery left it (or `empty_image`). `index` covers the active segment's end at
-    /// least. `has_active_file`: the active segment's file exists. `seed` makes the roll jitter.
+    /// Takes the result of recovery, or `empty_image`. `index` must cover at least the end of the
+    /// active segment, whose file exists if `has_active_file`. `seed` determines the roll jitter.
     Log(LogConfig config, LogImage image, SegmentIndex index, bool has_active_file,
         std::uint64_t seed);
 
@@ -54,150 +53,151 @@ class Log {
     [[nodiscard]] Offset log_end_offset() const { return tail_.end().offset; }
     [[nodiscard]] Offset written_offset() const { return written_mark().at.offset; }
     [[nodiscard]] Offset persisted_offset() const { return marks_.front().at.offset; }
-    /// Grows by one whenever appends are lost: offsets of different generations do not compare.
+    /// A counter that increases whenever appends are lost. Offsets of different generations are not
+    /// comparable.
     [[nodiscard]] std::uint64_t generation() const { return generation_; }
     [[nodiscard]] std::uint64_t size_bytes() const { return size_bytes_; }
     [[nodiscard]] const std::vector<Segment>& segments() const { return segments_; }
     [[nodiscard]] const EpochList& epochs() const { return epochs_; }
     [[nodiscard]] const ProducerTable& producers() const { return producers_; }
 
-    /// Appends one whole batch that `record::validate_for_produce` accepted, or an end marker:
-    /// gives it offsets and `epoch` by patching its bytes, which the caller holds alone.
+    /// Appends a batch that `record::validate_for_produce` accepted, or an end marker. Writes the
+    /// offsets and `epoch` into the buffer, which must not be shared.
     [[nodiscard]] Result<Appended> append(Buffer batch, LeaderEpoch epoch, Timestamp now);
-    /// Appends one whole batch as the partition's leader has it, byte for byte. Its CRC has been
-    /// checked. Producers are noted without a check of their sequences, as Kafka's followers do,
-    /// and a batch larger than segment.bytes gets a segment of its own. kBadBatch, and nothing is
-    /// changed, when it does not begin at the log's end or its epoch is below the latest.
+    /// Appends a CRC-checked batch from the leader unchanged. Updates producer state without
+    /// checking sequences, as Kafka's followers do. A batch above segment.bytes gets its own
+    /// segment. Returns kBadBatch and changes nothing if it does not start at the log end or has a
+    /// stale epoch.
     [[nodiscard]] Result<Appended> append_replicated(const Buffer& batch, Timestamp now);
 
-    // Flushing: take_writes -> perform -> written; sync_target -> sync -> persisted.
+    // To flush, execute the plan from `take_writes` and call `written`; then sync the files from
+    // `sync_target` and call `persisted`.
 
     [[nodiscard]] bool has_unwritten() const;
-    /// Takes the plan of all writes that are due; empty when there are none. No plan is under way.
+    /// Returns a plan of all pending writes, possibly empty. No other plan may be in progress.
     [[nodiscard]] WritePlan take_writes();
-    /// The plan under way is in the files.
+    /// Reports that the current plan has been written.
     void written();
-    /// The plan under way failed at any step. Everything after the written position is lost.
+    /// Reports that the current plan failed. Everything after the written position is lost.
     LostRange write_failed();
     [[nodiscard]] bool is_writing() const { return is_writing_; }
-    /// The position that a sync which starts now will cover. Later writes do not change it.
+    /// Returns the position that a sync started now will cover. Later writes do not change it.
     [[nodiscard]] SyncTarget sync_target();
-    /// A sync that began with this target is done. Ignored when what it covered was lost
-    /// meanwhile.
+    /// Reports that the sync of `target` succeeded. Ignored if that data was lost meanwhile.
     void persisted(const SyncTarget& target);
-    /// A sync failed: nobody knows what of the unsynced bytes is on the device. Everything after
-    /// the persisted position is lost, and written again from there. No plan is under way.
+    /// Reports a failed sync, after which the state of the unsynced bytes is unknown. Rolls the log
+    /// back to the persisted position. No plan may be in progress.
     LostRange sync_failed();
     [[nodiscard]] std::uint64_t unsynced_bytes() const;
     [[nodiscard]] std::int64_t unsynced_records() const;
-    /// Something of a segment that is finished is not synced.
+    /// True if a sealed segment has unsynced data.
     [[nodiscard]] bool has_unsynced_sealed() const {
         return marks_.front().at.segment != active().base_offset;
     }
 
-    // Replaces the log's end by another history (Raft), in log_truncation.cc. No plan is under way.
+    // Truncation and reset, for Raft (log_truncation.cc). No write plan may be in progress.
 
-    /// Everything behind `cut.end()` is lost; what is before is on stable storage.
-    LostRange truncate(LogCut cut);
-    /// Everything is lost: the log begins anew, empty, at `start`, which is not before its start.
+    /// Drops everything after `cut.end()`. The log must be durable up to there.
+    LostRange truncate(Truncation cut);
+    /// Drops everything and restarts the log at `start`, which must not precede the log start.
     LostRange reset(Offset start);
-    /// The last checkpoint may vouch for what was cut off: one of the log as it is now has to be on
-    /// stable storage before a plan is performed.
+    /// True if the last checkpoint may cover truncated data. A new checkpoint must be durable
+    /// before the next plan is executed.
     [[nodiscard]] bool needs_checkpoint() const { return uncovered_cut_.has_value(); }
-    /// Records that were cut off, after a failure too, could come back.
+    /// True if a crash could restore truncated or rolled-back records.
     [[nodiscard]] bool has_pending_cuts() const {
         return !repairs_.empty() || !unsynced_cuts_.empty();
     }
-    /// The files to sync once everything is written, so that nothing that was cut off comes back.
+    /// Returns the files to sync, after all writes, to make the truncations durable.
     [[nodiscard]] SyncTarget cut_target() const;
 
-    // Transactions (KIP-98).
+    // The functions below track open and aborted transactions (KIP-98).
 
-    /// Before it every transaction has ended, and that is committed.
+    /// All transactions before the returned offset have a committed end marker.
     [[nodiscard]] Offset last_stable_offset(Offset high_watermark) const;
     [[nodiscard]] const EndedTransactions& transactions() const { return transactions_; }
-    /// Records before `high_watermark` are never cut off.
+    /// Reports that records before `high_watermark` will never be truncated.
     void committed(Offset high_watermark) { transactions_.committed(high_watermark); }
-    /// Compaction has left no record of the aborted transactions with these markers, ascending.
+    /// Drops the aborted transactions with these markers (sorted), whose records were compacted
+    /// away.
     void forget_aborted(std::span<const Offset> markers);
 
-    // Reading.
+    // The functions below plan reads and track corrupt data.
 
     [[nodiscard]] Result<ReadPlan> read(const ReadRequest& request) const;
-    /// How many records a reader of committed records finds from the log's start to `end`, which
-    /// is at most the last stable offset; nothing if only reading them can tell.
+    /// Counts the read_committed records from the log start to `end`, which must not exceed the
+    /// last stable offset. Returns nullopt if that would require reading them.
     [[nodiscard]] std::optional<std::int64_t> count_committed(Offset end) const;
-    /// The stretches of the files that were verified, or found damaged, since the start.
+    /// Returns the file ranges found intact or corrupt since startup.
     [[nodiscard]] VerifiedRanges& verified() { return verified_; }
     [[nodiscard]] const VerifiedRanges& verified() const { return verified_; }
-    /// Another replica's bytes are in the place of the damaged ones.
-    void mended(const Damage& damage);
-    /// A segment's file is missing or cannot be read at all.
-    void note_unreadable(Offset segment, DamageReason reason);
-    /// The active segment's index as far as it is in memory; it changes with every append.
+    /// Reports that a corrupt range was overwritten with another replica's bytes.
+    void repaired(const Corruption& corruption);
+    /// Reports that a segment's file is missing or completely unreadable.
+    void note_unreadable(Offset segment, CorruptionReason reason);
+    /// Returns the in-memory part of the active segment's index. It changes with every append.
     [[nodiscard]] std::shared_ptr<const SegmentIndex> active_index() const { return active_index_; }
     void adopt_index_prefix(const SegmentIndex& prefix);
-    /// Returns nothing if no record is at `time` or later.
+    /// Returns nullopt if no record has a timestamp of at least `time`.
     [[nodiscard]] std::optional<TimeScan> find_time(Timestamp time) const;
-    /// The batch with the largest timestamp (KIP-734). Nothing in a log without timestamps.
+    /// Finds the batch with the largest timestamp (KIP-734), or nullopt if there are no timestamps.
     [[nodiscard]] std::optional<TimeScan> find_max_time() const;
 
     [[nodiscard]] std::size_t tail_bytes_held() const { return tail_.bytes_held(); }
-    /// Lets go of the oldest batches in memory until `target_bytes` are held or all that is left is
-    /// unwritten.
+    /// Evicts the oldest cached batches until at most `target_bytes` or only unwritten ones remain.
     void evict_tail(std::size_t target_bytes);
 
-    // Housekeeping. No plan is under way while segments are dropped; the active one rolls when it
-    // goes too.
+    // The functions below delete old segments. No write plan may be in progress. If the active
+    // segment is dropped too, the log rolls first.
 
-    /// The log begins at `offset` (DeleteRecords), which lies between its start and the persisted
-    /// position. Drops the whole segments before it.
+    /// Advances the log start to `offset` (DeleteRecords), which must not exceed the persisted
+    /// position. Drops the segments that end before it.
     [[nodiscard]] Retired delete_before(Offset offset);
-    /// Drops whole segments by retention.ms and retention.bytes as Kafka does and those before the
-    /// log's start, none that reaches beyond `committed`.
+    /// Drops segments by retention.ms and retention.bytes as Kafka does, and those before the log
+    /// start. Never drops a segment that extends past `committed`.
     [[nodiscard]] Retired apply_retention(Timestamp now, Offset committed);
     std::size_t expire_producers(Timestamp now);
 
-    // Compaction (cleaner.h), in log_cleaning.cc.
+    // The functions below support compaction (cleaner.h), and are defined in log_cleaning.cc.
 
-    /// The first segments, oldest first, that are finished and on stable storage with all of their
-    /// bytes.
+    /// Returns the leading segments that are sealed and fully durable, oldest first.
     [[nodiscard]] std::span<const Segment> sealed_segments() const;
-    /// Everything before has been cleaned.
+    /// The log is compacted up to this offset.
     [[nodiscard]] Offset cleaned_to() const { return cleaned_to_; }
     void set_cleaned_to(Offset offset);
-    /// Puts `cleaned` in the place of `group`, which it says the same as; its whole file has been
-    /// checked. False, and nothing is changed, when the log no longer has that group. Until
-    /// `swap_ended` checkpoints note that files are being swapped, and retention leaves it alone.
+    /// Replaces `group` with `cleaned`, its compacted and fully verified equivalent. Returns false
+    /// and changes nothing if the log no longer has that group. Until `swap_ended`, checkpoints
+    /// record the swap and retention skips the segment.
     [[nodiscard]] bool replace_segments(std::span<const Segment> group, const Segment& cleaned);
-    /// Every name is as the log says, and that is on stable storage.
+    /// Reports that the file renames and deletions of the swap are durable.
     void swap_ended();
-    /// The segment that `replace_segments` put in last, while files are being swapped.
+    /// Returns the new segment while its swap is in progress.
     [[nodiscard]] const std::optional<Segment>& swapping() const { return swapping_; }
-    /// The last checkpoint notes a swap: another one has to wait for a checkpoint that does not.
+    /// True if the last checkpoint records a segment swap. The next swap must wait for a
+    /// checkpoint that records none.
     [[nodiscard]] bool is_swap_noted() const { return is_swap_noted_; }
-    /// Grows by one with each replacement and each truncation: what was planned before does not fit
-    /// the files.
+    /// Increases with each segment replacement or truncation, which invalidates earlier read plans.
     [[nodiscard]] std::uint64_t replacements() const { return replacements_; }
-    /// Begins a new segment although nothing is appended, when max.compaction.lag.ms wants the
-    /// active one cleaned and all of it is on stable storage. The step is to be performed.
+    /// Rolls the active segment if it is older than max.compaction.lag.ms and fully durable, so
+    /// that it can be compacted. The caller must execute the returned step.
     [[nodiscard]] std::optional<SealSegment> roll_for_compaction(Timestamp now);
 
     [[nodiscard]] CheckpointNeed checkpoint_need() const;
-    /// The log as of the persisted position.
+    /// Returns the log state at the persisted position.
     [[nodiscard]] LogImage image(bool is_clean) const;
-    /// `image` is on stable storage as log.checkpoint.
+    /// Reports that `image` is durable as log.checkpoint.
     void checkpointed(const LogImage& image);
 
   private:
-    /// A position that the log can go back to, and what was true there.
+    /// A position that the log can roll back to, with the state at that position.
     struct Mark {
         std::uint64_t id = 0;
         LogPosition at;
         Segment segment;
         Timestamp first_timestamp = kNoTimestamp;
         bool is_sync_target = false;
-        /// The producers that changed between this mark and the next, as they were before.
+        /// The earlier states of the producers that changed between this rollback point and the
+        /// next.
         ProducerTable::Undo undo;
     };
     /// The index of a segment that was sealed after the persisted position.
@@ -206,14 +206,14 @@ class Log {
         std::shared_ptr<const SegmentIndex> index;
         bool is_written = false;
     };
-    /// The changes that the plan under way makes.
-    struct PlanUnderWay {
+    /// The changes made by the write plan in progress.
+    struct PendingPlan {
         Offset last_created;
         std::size_t repair_count = 0;
-        bool changes_folder = false;
+        bool changes_dir = false;
     };
 
-    /// Checkpoints that begin before, or vouch for more, tell of what was cut off.
+    /// A checkpoint with an earlier log start or a later end describes truncated data.
     struct CutBounds {
         Offset log_start;
         Offset end;
@@ -229,7 +229,7 @@ class Log {
     [[nodiscard]] Mark mark_here();
     [[nodiscard]] const Mark& written_mark() const;
     void merge_marks();
-    LostRange go_back_to_last_mark();
+    LostRange roll_back_to_mark();
     void forget_repairs(Offset segment);
     void begin_history(CutBounds cut);
     void drop_active();
@@ -259,20 +259,21 @@ class Log {
     Tail tail_;
     VerifiedRanges verified_;
 
-    /// From persisted (front) to written (back), and while a plan is under way its end behind that.
+    /// Rollback points, from the persisted position to the written one, then the end of any write
+    /// plan in progress.
     std::deque<Mark> marks_;
     std::uint64_t next_mark_id_ = 0;
     bool is_writing_ = false;
-    PlanUnderWay plan_;
+    PendingPlan plan_;
     std::vector<SealedIndex> sealed_;
     /// Segments up to this one have a file.
     Offset last_created_;
-    std::uint64_t folder_changes_ = 0;
-    std::uint64_t folder_changes_synced_ = 0;
-    /// Steps that put the files back after a failure; done before anything else.
+    std::uint64_t dir_changes_ = 0;
+    std::uint64_t dir_changes_synced_ = 0;
+    /// Steps that restore the files after a failure. They run before any other write.
     std::vector<WriteStep> repairs_;
-    /// Segments that were cut back and not synced since, oldest first. Nothing behind them may be
-    /// called persisted before: what was cut off could come back in its place.
+    /// Segments with an unsynced truncation, oldest first. Later data must not count as persisted
+    /// before that sync, because the truncated records could reappear in its place.
     struct Cut {
         std::uint64_t number = 0;
         Offset segment;

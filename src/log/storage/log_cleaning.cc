@@ -1,7 +1,6 @@
-// Compaction's questions to a log, and its changes.
+// The Log methods that compaction uses.
 
 #include <algorithm>
-#include <utility>
 
 #include "base/assert.h"
 #include "storage/log.h"
@@ -44,7 +43,7 @@ bool Log::replace_segments(std::span<const Segment> group, const Segment& cleane
     segments_.erase(at + 1, at + static_cast<std::ptrdiff_t>(group.size()));
     size_bytes_ += cleaned.size_bytes;
     transactions_.compacted(cleaned.base_offset, cleaned.end_offset);
-    // The part in memory is as it was: readers are to see it cleaned.
+    // Evict the uncompacted batches from the tail cache, so that readers see the new segment.
     tail_.evict(0, cleaned.end_offset);
     verified_.mark_verified(cleaned.base_offset, 0, cleaned.size_bytes);
     swapping_ = cleaned;
@@ -74,7 +73,7 @@ std::optional<SealSegment> Log::roll_for_compaction(Timestamp now) {
     if (!config_.compacts || active().is_empty() || !is_old || !is_all_persisted)
         return std::nullopt;
     roll();
-    // Without a write no plan would write the index.
+    // The caller must write the index, because no write plan follows this roll.
     SealSegment step{sealed_.back().segment, sealed_.back().index};
     DLOG_ASSERT(marks_.front().undo.empty());
     sealed_.clear();

@@ -1,4 +1,4 @@
-/// The topic configuration that matters to a partition's log, by Kafka's names, units and defaults.
+/// The topic configuration of a partition's log, with Kafka's names, units and defaults.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +15,7 @@ struct LogConfig {
     std::int64_t segment_jitter_ms = 0;                           ///< segment.jitter.ms
     std::int64_t index_interval_bytes = 4096;                     ///< index.interval.bytes
     std::int64_t segment_index_bytes = std::int64_t{10} << 20;    ///< segment.index.bytes
-    std::int64_t retention_ms = std::int64_t{7} * 24 * 3600'000;  ///< retention.ms, -1 for ever
+    std::int64_t retention_ms = std::int64_t{7} * 24 * 3600'000;  ///< retention.ms, -1 no limit
     std::int64_t retention_bytes = -1;                            ///< retention.bytes, -1 no limit
     bool deletes_old = true;                         ///< cleanup.policy contains "delete"
     bool compacts = false;                           ///< cleanup.policy contains "compact"
@@ -29,8 +29,9 @@ struct LogConfig {
     bool write_caching = false;  ///< write.caching: acknowledge before the bytes are synced
     std::int64_t max_message_bytes = 1'048'588;                 ///< max.message.bytes
     TimestampType timestamp_type = TimestampType::kCreateTime;  ///< message.timestamp.type
-    bool spreads_records = false;  ///< replication.mode=record: the log has outlines of batches too
-    bool is_copy = false;          ///< mirror.source is set
+    /// replication.mode=record: the log may have placeholder batches.
+    bool spreads_records = false;
+    bool is_copy = false;                                 ///< mirror.source is set
     std::int64_t producer_id_expiration_ms = 86'400'000;  ///< producer.id.expiration.ms
     CompactionStrategy strategy = {};                     ///< compaction.strategy
 

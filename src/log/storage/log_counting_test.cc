@@ -1,4 +1,4 @@
-// The answers of `Log::count_committed`, and the cases in which it has none.
+// Tests `Log::count_committed`, including the cases where the count is unknown.
 
 #include <doctest/doctest.h>
 
@@ -65,7 +65,7 @@ TEST_CASE("neither end markers nor aborted records are counted") {
     write(partition, 1);
     end(partition, false);
     CHECK(count_all(partition) == 6);
-    // A start within the transaction: nobody knows how many of its records are left.
+    // The log starts inside the transaction, so its remaining record count is unknown.
     partition.flush();
     (void)partition.log().delete_before(Offset{4});
     CHECK_FALSE(count_all(partition));
@@ -100,7 +100,7 @@ TEST_CASE("a start knows the numbers of records from the checkpoint, or by readi
         write(partition, 5);
         partition.flush();
         partition.checkpoint();
-        if (!has_checkpoint) partition.folder.checkpoint.reset();
+        if (!has_checkpoint) partition.dir.checkpoint.reset();
         partition.recover();
         CHECK((partition.recovered.scanned_bytes == 0) == has_checkpoint);
         end(partition, false);
@@ -121,7 +121,7 @@ TEST_CASE("a checkpoint of an earlier version leaves its segments uncounted, not
     fill();
     LogImage image = partition.log().image(true);
     for (Segment& segment : image.segments) segment.record_count = kNotCounted;
-    partition.folder.checkpoint = encode_checkpoint(image);
+    partition.dir.checkpoint = encode_checkpoint(image);
     partition.recover();
     REQUIRE(partition.recovered.scanned_bytes == 0);
     CHECK_FALSE(count_all(partition));
@@ -150,7 +150,7 @@ TEST_CASE("compaction leaves a segment with the number of records that it kept")
 
 TEST_CASE("outlines count like the batches whose records other replicas hold") {
     TestPartition partition{LogConfig{}};
-    const auto outline = record::outline_of(make_batch({.record_count = 7}).view());
+    const auto outline = record::placeholders_of(make_batch({.record_count = 7}).view());
     REQUIRE(outline);
     REQUIRE(partition.log().append_replicated(*outline, partition.now));
     CHECK(count_all(partition) == 7);
@@ -162,11 +162,11 @@ TEST_CASE("damage leaves a log uncounted, also when another replica has repaired
     partition.flush();
     CHECK(count_all(partition).has_value());
     const Segment second = partition.log().segments()[1];
-    partition.log().note_unreadable(second.base_offset, DamageReason::kUnreadable);
+    partition.log().note_unreadable(second.base_offset, CorruptionReason::kUnreadable);
     CHECK_FALSE(count_all(partition));
     CHECK(partition.log().count_committed(second.base_offset) == second.base_offset.value);
-    const Damage damage = partition.log().verified().damages().front();
-    partition.log().mended(damage);
+    const Corruption corruption = partition.log().verified().damages().front();
+    partition.log().repaired(corruption);
     CHECK(partition.log().verified().damages().empty());
     CHECK_FALSE(count_all(partition));
 }

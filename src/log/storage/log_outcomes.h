@@ -1,4 +1,4 @@
-/// The answers of a log to its driver.
+/// The results that a Log returns to the code that performs its I/O.
 #pragma once
 
 #include <cstdint>
@@ -14,8 +14,8 @@ struct Appended {
     Offset base_offset;
     Offset next_offset;
     Timestamp log_append_time = kNoTimestamp;  ///< under message.timestamp.type=LogAppendTime
-    /// The batch was there already: nothing was appended, the offsets are those of the first time,
-    /// or kNoOffset and one behind it when that was too long ago.
+    /// The batch is a duplicate and was not appended. The offsets are the original ones. If those
+    /// are no longer known, `base_offset` is kNoOffset and `next_offset` is an upper bound.
     bool is_duplicate = false;
 };
 
@@ -26,9 +26,9 @@ struct Retired {
 };
 
 enum class CheckpointNeed : std::uint8_t {
-    kNone,  ///< nothing changed since the last one
-    kSome,  ///< worth writing now and then
-    kNow,   ///< a segment was finished or dropped, or a restart would have much to scan
+    kNone,  ///< nothing has changed since the last checkpoint
+    kSome,  ///< worth writing at the next interval
+    kNow,   ///< a segment was sealed or dropped, or recovery would have much to scan
 };
 
 }  // namespace dlog::storage

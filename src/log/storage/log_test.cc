@@ -92,26 +92,26 @@ TEST_CASE("flushing moves written and persisted, each when its step is reported"
     const WritePlan plan = log.take_writes();
     CHECK(count_steps<CreateSegment>(plan) == 1);
     CHECK(count_steps<WriteBytes>(plan) == 1);
-    REQUIRE(partition.append());  // While the write is under way.
+    REQUIRE(partition.append());  // During the write.
     CHECK(log.written_offset() == Offset{0});
     CHECK(log.has_unwritten());
-    for (const WriteStep& step : plan.steps) partition.folder.perform(step);
+    for (const WriteStep& step : plan.steps) partition.dir.perform(step);
     log.written();
     CHECK(log.written_offset() == Offset{1});
     CHECK(log.persisted_offset() == Offset{0});
     const SyncTarget target = log.sync_target();
     CHECK(target.end_offset == Offset{1});
     CHECK(target.segments == std::vector{Offset{0}});
-    CHECK(target.changes_folder);
-    partition.write();  // More is written while the sync is under way.
+    CHECK(target.changes_dir);
+    partition.write();  // More is written during the sync.
     log.persisted(target);
     CHECK(log.persisted_offset() == Offset{1});
     CHECK(log.written_offset() == Offset{2});
-    CHECK_FALSE(log.sync_target().changes_folder);
+    CHECK_FALSE(log.sync_target().changes_dir);
     partition.flush();
     CHECK(log.persisted_offset() == Offset{2});
     CHECK(log.unsynced_bytes() == 0);
-    const Bytes& file = partition.folder.logs[Offset{0}].bytes;
+    const Bytes& file = partition.dir.logs[Offset{0}].bytes;
     CHECK(verify_range(file, Offset{0}).next_offset == Offset{2});
 }
 
@@ -123,13 +123,13 @@ TEST_CASE("a full segment is sealed with its indexes and the next one begins") {
     CHECK(segments > 2);
     CHECK(count_steps<CreateSegment>(plan) == segments);
     CHECK(count_steps<SealSegment>(plan) == segments - 1);
-    for (const WriteStep& step : plan.steps) partition.folder.perform(step);
+    for (const WriteStep& step : plan.steps) partition.dir.perform(step);
     partition.log().written();
     partition.sync();
     CHECK(partition.log().persisted_offset() == Offset{30});
     for (const Segment& segment : partition.log().segments()) {
         CHECK(segment.size_bytes <= 1'000);
-        const Bytes& file = partition.folder.logs[segment.base_offset].bytes;
+        const Bytes& file = partition.dir.logs[segment.base_offset].bytes;
         CHECK(file.size() == segment.size_bytes);
         CHECK(verify_range(file, segment.base_offset).next_offset == segment.end_offset);
     }
@@ -227,10 +227,10 @@ TEST_CASE("a write that failed takes the log back to what is in the files") {
     for (int i = 4; i < 40; ++i) REQUIRE(partition.append(batch(i)));
     const WritePlan plan = log.take_writes();
     for (int i = 40; i < 50; ++i) REQUIRE(partition.append(batch(i)));
-    // Some of the steps were done, one of them by half.
-    partition.folder.perform(plan.steps[0]);
-    partition.folder.perform(plan.steps[1]);
-    partition.folder.perform(plan.steps[2]);
+    // Some steps completed, and one was half done.
+    partition.dir.perform(plan.steps[0]);
+    partition.dir.perform(plan.steps[1]);
+    partition.dir.perform(plan.steps[2]);
     const LostRange lost = log.write_failed();
     CHECK(lost.begin_offset == Offset{4});
     CHECK(lost.end_offset == Offset{50});
@@ -244,17 +244,17 @@ TEST_CASE("a write that failed takes the log back to what is in the files") {
     CHECK(log.epochs().latest() == LeaderEpoch{1});
     CHECK(log.segments().size() == 1);
 
-    // The sequence comes again and is no duplicate; the files are cut back first.
+    // The resent sequence is not a duplicate. The files are truncated first.
     REQUIRE(partition.append(batch(4)));
     const WritePlan retry = log.take_writes();
     CHECK(count_steps<TruncateSegment>(retry) == 1);
     CHECK(count_steps<RemoveSegment>(retry) > 0);
-    for (const WriteStep& step : retry.steps) partition.folder.perform(step);
+    for (const WriteStep& step : retry.steps) partition.dir.perform(step);
     log.written();
     partition.sync();
     CHECK(log.persisted_offset() == Offset{5});
-    CHECK(partition.folder.logs.size() == 1);
-    CHECK(verify_range(partition.folder.logs[Offset{0}].bytes, Offset{0}).next_offset == Offset{5});
+    CHECK(partition.dir.logs.size() == 1);
+    CHECK(verify_range(partition.dir.logs[Offset{0}].bytes, Offset{0}).next_offset == Offset{5});
     partition.recover();
     CHECK(partition.log().log_end_offset() == Offset{5});
 }
@@ -272,7 +272,7 @@ TEST_CASE("writes may fail again and again, and the repairs stay few") {
     }
     partition.flush();
     CHECK(partition.log().log_end_offset() == Offset{1});
-    CHECK(partition.folder.logs.size() == 1);
+    CHECK(partition.dir.logs.size() == 1);
 }
 
 TEST_CASE("the first write of a log may fail too") {
@@ -292,7 +292,7 @@ TEST_CASE("a first write that failed leaves nothing for a restart to find") {
     TestPartition partition{LogConfig{}};
     REQUIRE(partition.append());
     for (const WriteStep& step : partition.log().take_writes().steps) {
-        partition.folder.perform(step);
+        partition.dir.perform(step);
     }
     static_cast<void>(partition.log().write_failed());
     CHECK(partition.log().has_pending_cuts());
@@ -319,7 +319,7 @@ TEST_CASE("a sync that failed takes the log back to what is on stable storage") 
     REQUIRE(partition.append({.fill = 'n'}));
     partition.flush();
     CHECK(log.persisted_offset() == Offset{5});
-    CHECK(partition.folder.logs.size() == 1);
+    CHECK(partition.dir.logs.size() == 1);
     CHECK(partition.read_all(Offset{0}, kFar).next_offset == Offset{5});
 }
 
@@ -407,7 +407,7 @@ TEST_CASE("when the whole log is too old the active segment rolls and goes too")
     CHECK(partition.log().apply_retention(Timestamp{1'000}, kFar).segments.empty());
     partition.checkpoint();
     for (const Segment& segment : retired.segments) {
-        partition.folder.perform(RemoveSegment{segment.base_offset});
+        partition.dir.perform(RemoveSegment{segment.base_offset});
     }
     partition.recover();
     CHECK(partition.log().log_start_offset() == Offset{8});
@@ -443,9 +443,9 @@ TEST_CASE("what was cut back is synced before anything behind it counts") {
     partition.flush();
     REQUIRE(partition.append({.value_bytes = 30}));
     const WritePlan plan = log.take_writes();
-    for (const WriteStep& step : plan.steps) partition.folder.perform(step);
-    static_cast<void>(log.write_failed());  // All of it is in the file, but nobody knows.
-    // The next batch does not fit, so that the segment that is cut gets no new bytes.
+    for (const WriteStep& step : plan.steps) partition.dir.perform(step);
+    static_cast<void>(log.write_failed());  // The data is all in the file, but the log cannot know.
+    // The next batch does not fit, so the truncated segment gets no new bytes.
     REQUIRE(partition.append({.value_bytes = 150}));
     REQUIRE(log.segments().size() == 2);
     partition.write();

@@ -1,4 +1,4 @@
-// How a log gives up what it holds for another history.
+// The Log methods that truncate or reset a follower's log.
 
 #include <algorithm>
 #include <utility>
@@ -8,7 +8,7 @@
 
 namespace dlog::storage {
 
-LostRange Log::truncate(LogCut cut) {
+LostRange Log::truncate(Truncation cut) {
     DLOG_ASSERT(!is_writing_);
     DLOG_ASSERT(log_start_offset_ <= cut.end() && cut.end() <= persisted_offset(), cut.end());
     DLOG_ASSERT(!swapping_ || swapping_->end_offset <= cut.end(), cut.end());
@@ -36,7 +36,7 @@ LostRange Log::truncate(LogCut cut) {
     last_created_ = std::min(last_created_, end.segment);
     if (has_file) {
         forget_repairs(end.segment);
-        // It grows again: what they tell may look right then.
+        // Remove the stale indexes, which could look valid once the segment grows again.
         repairs_.push_back(RemoveIndexes{end.segment});
         repairs_.push_back(TruncateSegment{end.segment, end.position});
     }
@@ -71,7 +71,8 @@ LostRange Log::reset(Offset start) {
     return lost;
 }
 
-/// The log is at its persisted position, with other records to come.
+/// Increments the log's generation and makes the persisted position its only rollback point, after
+/// a truncation or reset.
 void Log::begin_history(CutBounds cut) {
     ++generation_;
     ++replacements_;
@@ -88,8 +89,8 @@ void Log::begin_history(CutBounds cut) {
 SyncTarget Log::cut_target() const {
     DLOG_ASSERT(!is_writing_);
     SyncTarget target{.end_offset = persisted_offset(),
-                      .changes_folder = folder_changes_ > folder_changes_synced_,
-                      .folder_changes = folder_changes_,
+                      .changes_dir = dir_changes_ > dir_changes_synced_,
+                      .dir_changes = dir_changes_,
                       .cuts = cut_count_};
     for (const Cut& cut : unsynced_cuts_) target.segments.push_back(cut.segment);
     return target;

@@ -1,8 +1,7 @@
-// A follower's log: batches as the leader has them, and the end of the log cut off.
+// Tests a follower's log: replicated appends and truncation.
 
 #include <doctest/doctest.h>
 
-#include <algorithm>
 #include <vector>
 
 #include "record/batch.h"
@@ -55,7 +54,7 @@ TEST_CASE("a leader's batch is taken byte for byte") {
     CHECK(appended->base_offset == Offset{0});
     CHECK(appended->next_offset == Offset{3});
     partition.flush();
-    CHECK(partition.folder.logs.at(Offset{0}).bytes == before);
+    CHECK(partition.dir.logs.at(Offset{0}).bytes == before);
     CHECK(partition.log().epochs().latest() == LeaderEpoch{4});
     CHECK(partition.log().segments().front().max_timestamp == Timestamp{1'000});
 }
@@ -127,7 +126,7 @@ TEST_CASE("a cut at any offset leaves what was before it, and the log goes on be
             fill(partition, 3, end);
             const auto bytes = partition.read_all(Offset{0}, kFar);
             CHECK(bytes.next_offset == Offset{end + 3});
-            CHECK_FALSE(bytes.damage);
+            CHECK_FALSE(bytes.corruption);
             partition.recover();
             CHECK(partition.recovered.notes.empty());
             CHECK(partition.log().log_end_offset() == Offset{end + 3});
@@ -155,7 +154,7 @@ TEST_CASE("a cut behind the checkpoint reads the log from there on only") {
     partition.truncate(Offset{22});
     CHECK(partition.cut_scan_bytes < 5 * 300);
     CHECK(last_sequence(partition) == 21);
-    // Before it, all of it.
+    // A truncation before the checkpoint scans the whole log.
     partition.truncate(Offset{10});
     CHECK(partition.cut_scan_bytes > 10 * 150);
     CHECK(last_sequence(partition) == 9);
@@ -165,31 +164,31 @@ TEST_CASE("the index of a segment that grows again tells nothing of what was cut
     TestPartition partition(densely_indexed());
     partition.checkpoint();
     fill(partition, 8);
-    REQUIRE(partition.folder.indexes.contains(Offset{0}));
+    REQUIRE(partition.dir.indexes.contains(Offset{0}));
     partition.truncate(Offset{2});
-    CHECK(partition.folder.indexes.empty());
-    CHECK(partition.folder.logs.size() == 1);
+    CHECK(partition.dir.indexes.empty());
+    CHECK(partition.dir.logs.size() == 1);
 }
 
 TEST_CASE("damage that a cut would lie in is told, and what lies before does not hold it up") {
     TestPartition partition(densely_indexed());
     partition.checkpoint();
     fill(partition, 8);
-    auto& bytes = partition.folder.logs.at(Offset{0}).bytes;
+    auto& bytes = partition.dir.logs.at(Offset{0}).bytes;
     // Of the four batches, the third and the fourth.
     bytes[bytes.size() * 5 / 8] ^= 1;
     bytes[bytes.size() * 7 / 8] ^= 1;
-    std::optional<Damage> damage;
-    CHECK_FALSE(partition.find_cut(Offset{3}, &damage));
-    REQUIRE(damage);
-    CHECK(damage->reason == DamageReason::kBadCrc);
-    CHECK(damage->first_offset == Offset{2});
-    CHECK(partition.find_cut(Offset{2}, &damage));
-    CHECK(partition.find_cut(Offset{6}, &damage));
-    CHECK(partition.find_cut(Offset{1}, &damage));
+    std::optional<Corruption> corruption;
+    CHECK_FALSE(partition.find_cut(Offset{3}, &corruption));
+    REQUIRE(corruption);
+    CHECK(corruption->reason == CorruptionReason::kBadCrc);
+    CHECK(corruption->first_offset == Offset{2});
+    CHECK(partition.find_cut(Offset{2}, &corruption));
+    CHECK(partition.find_cut(Offset{6}, &corruption));
+    CHECK(partition.find_cut(Offset{1}, &corruption));
     partition.unreadable.insert(Offset{0});
-    CHECK_FALSE(partition.find_cut(Offset{1}, &damage));
-    CHECK(partition.find_cut(Offset{6}, &damage));
+    CHECK_FALSE(partition.find_cut(Offset{1}, &corruption));
+    CHECK(partition.find_cut(Offset{6}, &corruption));
     CHECK(partition.log().log_end_offset() == Offset{8});
 }
 
@@ -200,7 +199,7 @@ TEST_CASE("a checkpoint under way while the log is cut does not let the cut begi
     const LogImage under_way = partition.log().image(false);
     partition.truncate(Offset{3}, CutStep::kMemory);
     CHECK(partition.log().needs_checkpoint());
-    partition.folder.checkpoint = encode_checkpoint(under_way);
+    partition.dir.checkpoint = encode_checkpoint(under_way);
     partition.log().checkpointed(under_way);
     CHECK(partition.log().needs_checkpoint());
     CHECK(partition.log().checkpoint_need() == CheckpointNeed::kNow);
@@ -243,7 +242,7 @@ TEST_CASE("a crash while a log begins anew finds all of the old one or nothing o
             fill(partition, 8);
             partition.reset(Offset{9}, last);
             Random random(seed);
-            partition.folder.crash(random);
+            partition.dir.crash(random);
             partition.recover();
             const bool is_old = last == CutStep::kMemory;
             CHECK(partition.log().log_start_offset() == Offset{is_old ? 0 : 9});

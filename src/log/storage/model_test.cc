@@ -1,5 +1,5 @@
-/// Random lives of a partition against a model of what must be true: nothing acknowledged is lost,
-/// nothing that was not appended is served, producers and offsets go on as if nothing had happened.
+/// Model-based random tests of a partition: no acknowledged record is lost, only appended records
+/// are served, and producer state and offsets survive faults.
 
 #include <doctest/doctest.h>
 
@@ -36,7 +36,7 @@ struct ModelBatch {
     Offset next_offset;
     std::uint64_t tag = 0;  ///< its timestamp, so that no two batches are alike
     LeaderEpoch epoch;
-    /// The sequence that its producer goes on with; -1 without a producer.
+    /// The producer's next sequence number, or -1 without a producer.
     std::int32_t next_sequence = -1;
     bool is_transactional = false;
     std::optional<bool> ends_transaction = {};  ///< true: it is committed
@@ -45,8 +45,7 @@ struct ModelBatch {
 /// A transaction as the batches in the model have it.
 struct ModelTransaction {
     Offset first_offset = kNoOffset;
-    /// Of its records in segments that are still there. From these alone a start without a
-    /// checkpoint knows it.
+    /// Its first record in the remaining segments. Recovery without a checkpoint sees only these.
     Offset first_kept = kNoOffset;
     Offset marker_offset = kNoOffset;
 };
@@ -55,7 +54,7 @@ class ModelLife {
   public:
     explicit ModelLife(std::uint64_t seed)
         : random_(seed), partition_(random_config(random_), seed) {
-        partition_.checkpoint();  // As the driver writes one when it makes the folder.
+        partition_.checkpoint();  // The driver writes one when it creates the directory.
     }
 
     void run(int steps) {
@@ -71,7 +70,7 @@ class ModelLife {
         crash();
     }
 
-    /// Of all counts that were asked for, those that needed no reading.
+    /// Returns the fraction of requested counts that needed no read.
     [[nodiscard]] double counted_share() const {
         return static_cast<double>(counted_) / static_cast<double>(asked_);
     }
@@ -150,11 +149,11 @@ class ModelLife {
             partition_.write();
             return;
         }
-        // Appends may come while a write is under way.
+        // Appends may arrive during a write.
         const WritePlan plan = partition_.log().take_writes();
         append();
         if (plan.empty()) return;
-        for (const WriteStep& step : plan.steps) partition_.folder.perform(step);
+        for (const WriteStep& step : plan.steps) partition_.dir.perform(step);
         partition_.log().written();
     }
 
@@ -162,7 +161,7 @@ class ModelLife {
         WritePlan plan = partition_.log().take_writes();
         if (plan.empty()) return;
         const std::size_t done = random_.below(plan.steps.size() + 1);
-        for (std::size_t i = 0; i < done; ++i) partition_.folder.perform(plan.steps[i]);
+        for (std::size_t i = 0; i < done; ++i) partition_.dir.perform(plan.steps[i]);
         if (done < plan.steps.size()) {
             if (auto* half = std::get_if<WriteBytes>(&plan.steps[done])) {
                 Bytes bytes;
@@ -170,7 +169,7 @@ class ModelLife {
                     bytes.insert(bytes.end(), part.view().begin(), part.view().end());
                 }
                 bytes.resize(random_.below(bytes.size() + 1));
-                if (!bytes.empty()) partition_.folder.put(half->segment, half->position, bytes);
+                if (!bytes.empty()) partition_.dir.put(half->segment, half->position, bytes);
             }
         }
         if (random_.chance(1, 3)) append();
@@ -194,16 +193,16 @@ class ModelLife {
         const Retired retired = log.delete_before(start_ + random_.between(0, most));
         start_ = retired.log_start_offset;
         remove(retired);
-        // Without a segment to drop, what makes it last is the checkpoint alone.
+        // If no segment is dropped, only the checkpoint makes the deletion durable.
         if (random_.chance(1, 2)) partition_.checkpoint();
     }
 
-    /// Records that a cut removes do not come back once it is done; before, some of them may.
+    /// Truncated records never reappear after the truncation completes. Before that, some may.
     void truncate() {
         partition_.flush();
         note_persisted();
         const Offset from = start_ + random_.between(0, end().since(start_));
-        // A batch that it lies in goes whole, unless the log's start lies in it too.
+        // A batch that contains the offset is removed whole, unless it also contains the log start.
         Offset cut = start_;
         for (const ModelBatch& batch : batches_) {
             if (batch.next_offset <= from) cut = std::max(cut, batch.next_offset);
@@ -211,12 +210,12 @@ class ModelLife {
                 if (batch.next_offset > from) return;
             }
         }
-        // A batch that is being written while the log is cut.
+        // A write that is in progress during the truncation.
         const LogImage under_way = partition_.log().image(false);
         const bool is_under_way = random_.chance(1, 4);
         partition_.truncate(from, CutStep::kMemory);
         if (is_under_way) {
-            partition_.folder.checkpoint = encode_checkpoint(under_way);
+            partition_.dir.checkpoint = encode_checkpoint(under_way);
             partition_.log().checkpointed(under_way);
         }
         std::vector<std::uint64_t> gone;
@@ -258,7 +257,8 @@ class ModelLife {
         partition_.reset(from, last);
         has_leftovers_ |= last < CutStep::kSynced;
         if (last == CutStep::kMemory) {
-            // As it was, without what could be taken for the beginning of the new log.
+            // The old log remains, except for a segment that could be mistaken for the new first
+            // one.
             if (cuts_first) {
                 forget_from(from);
                 persisted_ = from;
@@ -285,34 +285,34 @@ class ModelLife {
         if (random_.chance(1, 4)) return;  // Or before the files are removed.
         has_leftovers_ = had_leftovers;
         for (const Segment& segment : retired.segments) {
-            partition_.folder.perform(RemoveSegment{segment.base_offset});
+            partition_.dir.perform(RemoveSegment{segment.base_offset});
         }
     }
 
     void crash() {
-        // Without a checkpoint nothing tells a torn segment from a damaged one, so that damage is
-        // kept, and nothing but the names tells where the log begins; here it is lost only when
-        // there is no damage, and a name.
+        // Without a checkpoint, a torn write looks like corruption and is kept, and only file names
+        // give the log start. So drop the checkpoint only if there is no corruption and a segment
+        // exists.
         const bool loses_checkpoint = !has_leftovers_ && end() > start_ && random_.chance(1, 10);
         if (loses_checkpoint) {
             partition_.flush();
             note_persisted();
-            partition_.folder.sync({}, true);
-            partition_.folder.checkpoint.reset();
+            partition_.dir.sync({}, true);
+            partition_.dir.checkpoint.reset();
         }
-        partition_.folder.crash(random_);
+        partition_.dir.crash(random_);
         partition_.recover();
         has_leftovers_ = false;
         REQUIRE_FALSE(partition_.recovered.must_stay_offline);
         for (const RecoveryNote& note : partition_.recovered.notes) {
             INFO("note: ", recovery_note_text(note.kind), " ", note.file, " ", note.position);
-            REQUIRE(note.kind != RecoveryNote::Kind::kDamage);
+            REQUIRE(note.kind != RecoveryNote::Kind::kCorruption);
             REQUIRE(note.kind != RecoveryNote::Kind::kMissingSegment);
         }
         REQUIRE(partition_.recovered.damages.empty());
         // No acknowledged record is lost.
         REQUIRE(partition_.log().log_end_offset() >= persisted_);
-        // A retention or deletion that no checkpoint has seen yet did not happen.
+        // A crash undoes retention or deletion that no checkpoint has recorded.
         const Offset start = partition_.log().log_start_offset();
         REQUIRE(start <= start_);
         start_ = start;
@@ -323,20 +323,20 @@ class ModelLife {
         check_sequence();
     }
 
-    /// Records that were not acknowledged may or may not be there, also those of a failed write:
-    /// its outcome was never known. But they were appended once, and in order.
+    /// Unacknowledged records, including those of a failed write, may or may not survive. Survivors
+    /// must have been appended once, and in order.
     void take_over_recovered() {
         const auto read = partition_.read_all(persisted_, kVeryFar);
-        REQUIRE_FALSE(read.damage);
+        REQUIRE_FALSE(read.corruption);
         forget_from(persisted_);
         BatchWalker walker(read.bytes, persisted_, CrcCheck::kYes);
         while (const auto item = walker.next()) {
             const auto was =
                 history_.find(static_cast<std::uint64_t>(item->header.max_timestamp.ms));
             REQUIRE(was != history_.end());
-            // The base offset lies outside the CRC: a tear through a header may join the offset of
-            // a batch that failed to the records of the one that took its place. Neither was
-            // acknowledged, and the offsets still continue.
+            // The CRC does not cover the base offset, so a torn header may combine a failed batch's
+            // offset with its successor's records. Neither was acknowledged, and the offsets stay
+            // contiguous.
             ModelBatch batch = was->second;
             REQUIRE(batch.next_offset.since(batch.base_offset) ==
                     item->header.next_offset().since(item->header.base_offset));
@@ -354,7 +354,7 @@ class ModelLife {
         const auto& states = partition_.log().producers().states();
         const auto state = states.find(ProducerId{3});
         if (state == states.end()) {
-            // Only when all that it wrote is gone, and the checkpoint too.
+            // A producer may be forgotten only if all its batches and the checkpoint are gone.
             const auto is_kept = [&](const ModelBatch& batch) {
                 return batch.base_offset >= start_ && batch.next_sequence >= 0;
             };
@@ -397,7 +397,7 @@ class ModelLife {
         REQUIRE(size == log.size_bytes());
     }
 
-    /// The transaction that is open goes into `open`, if one is.
+    /// Returns the aborted transactions, and stores any open one in `open`.
     std::vector<ModelTransaction> aborted_ones(ModelTransaction& open) {
         const Offset kept_from = partition_.log().segments().front().base_offset;
         std::vector<ModelTransaction> aborted;
@@ -482,7 +482,7 @@ class ModelLife {
         from = std::max(from, start_);
         const auto read = partition_.read_all(from, kVeryFar,
                                               static_cast<std::size_t>(random_.between(1, 3'000)));
-        REQUIRE_FALSE(read.damage);
+        REQUIRE_FALSE(read.corruption);
         REQUIRE(read.next_offset == std::max(from, end()));
         auto model = std::ranges::upper_bound(batches_, from, {}, &ModelBatch::next_offset);
         if (model == batches_.end()) {

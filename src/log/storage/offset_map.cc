@@ -10,10 +10,10 @@
 namespace dlog::storage {
 namespace {
 
-/// 384 KiB.
+/// The initial slot count of the table, which takes 384 KiB.
 constexpr std::size_t kOffsetMapFirstSlots = std::size_t{1} << 14;
 constexpr std::uint64_t kWordBits = 64;
-/// The share of the memory that the bits may take.
+/// The bitmap may use at most 1/kBitsShare of the memory.
 constexpr std::size_t kBitsShare = 16;
 
 constexpr std::uint64_t words_for(std::uint64_t bits) {
@@ -41,13 +41,13 @@ OffsetMap::OffsetMap(std::size_t bytes_max, std::uint64_t keys_max, HashKey secr
         bit_count_ = keys_max;
         bytes_max -= words * sizeof(std::uint64_t);
     }
-    // A tenth stays free: a fuller table searches long, and a full one for ever.
+    // Keep 10% of the slots free. Probing is slow in a fuller table and never ends in a full one.
     const std::uint64_t fitting_slots =
         std::max<std::uint64_t>(bytes_max / slot_bytes(strategy_.is_ranked()), 2);
     const std::uint64_t fitting = fitting_slots - std::max<std::uint64_t>(fitting_slots / 10, 1);
     keys_max_ = std::clamp<std::uint64_t>(keys_max, 1, fitting);
     slots_max_ = static_cast<std::size_t>(std::min(fitting_slots, keys_max_ + keys_max_ / 9 + 1));
-    // While it grows there are two.
+    // Growing needs memory for both the old and the new table.
     const bool can_grow = slots_max_ * 2 <= fitting_slots;
     allocate(can_grow ? std::min(slots_max_, kOffsetMapFirstSlots) : slots_max_);
 }
@@ -57,14 +57,15 @@ std::size_t OffsetMap::slot_bytes(bool is_ranked) {
 }
 
 std::size_t OffsetMap::bytes_for(std::uint64_t keys, bool is_ranked) {
-    constexpr std::uint64_t kSlotsMax = SIZE_MAX / sizeof(Slot) / 4;
-    const std::uint64_t counted = std::min(keys, kSlotsMax / 2);
+    constexpr std::uint64_t kAddressableSlots = SIZE_MAX / sizeof(Slot) / 4;
+    const std::uint64_t counted = std::min(keys, kAddressableSlots / 2);
     return 2 * slot_bytes(is_ranked) * static_cast<std::size_t>(counted / 9 * 10 + 12) +
            words_for(counted) * sizeof(std::uint64_t);
 }
 
 void OffsetMap::allocate(std::size_t slot_count) {
-    // calloc takes large tables as pages that the system zeroes when they are touched: no pause.
+    // For large tables, calloc returns pages that the kernel zeroes on first use, so it does not
+    // stall.
     slots_.reset(static_cast<Slot*>(std::calloc(slot_count, sizeof(Slot))));
     if (strategy_.is_ranked()) {
         contests_.reset(static_cast<Contest*>(std::calloc(slot_count, sizeof(Contest))));
@@ -98,7 +99,7 @@ std::size_t OffsetMap::home_of(const KeyHash& hash) const {
                                     64);
 }
 
-/// Where the hash is, or would be.
+/// Returns the slot of `hash`, or the free slot where it would be inserted.
 std::size_t OffsetMap::slot_of(const KeyHash& hash) const {
     std::size_t at = home_of(hash);
     while (slots_[at].offset_plus_one != 0 && slots_[at].hash != hash) {
@@ -111,7 +112,7 @@ KeyHash OffsetMap::hash(ByteView key) const {
     const KeyHash hash = hash_key(key, secret_);
     const Slot& home = slots_[home_of(hash)];
     __builtin_prefetch(&home);
-    __builtin_prefetch(&home.offset_plus_one);  // often in the next line
+    __builtin_prefetch(&home.offset_plus_one);  // often in the next cache line
     return hash;
 }
 
@@ -151,7 +152,8 @@ bool OffsetMap::keeps_ranked(const KeyHash& key, Offset offset, std::optional<Ra
     return slots_[at].offset_plus_one == 0 || compete(at, offset, rank);
 }
 
-/// Returns whether the record is the winner or the last deletion now.
+/// Applies a record to its key's slot. Returns true if it is now the key's highest-ranked record or
+/// last tombstone.
 bool OffsetMap::compete(std::size_t at, Offset offset, std::optional<Rank> rank) {
     DLOG_ASSERT(offset.value >= 0 && contests_ != nullptr, offset);
     Contest& contest = contests_[at];

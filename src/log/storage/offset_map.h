@@ -1,4 +1,4 @@
-/// Maps each key to its latest offset in a fixed number of bytes: compaction decides by it.
+/// The offset map of compaction: the latest offset of each key, in bounded memory.
 #pragma once
 
 #include <cstddef>
@@ -12,7 +12,7 @@
 
 namespace dlog::storage {
 
-/// The secret of the hash, so that nobody can choose keys that collide.
+/// The secret hash key, which prevents clients from crafting collisions.
 struct HashKey {
     std::uint64_t low = 0;
     std::uint64_t high = 0;
@@ -27,42 +27,44 @@ struct KeyHash {
 /// SipHash-2-4 with 128 bits of output (Aumasson and Bernstein, 2012).
 [[nodiscard]] KeyHash hash_key(ByteView key, HashKey secret);
 
-/// An open-addressing table of 128-bit hashes, 24 bytes a key. It begins small and doubles, so that
-/// a few keys of many records stay near; where two would not fit in the memory given, it is made
-/// whole at once. Two keys of one hash would lose a
-/// record: among 2^40 keys that has a chance of 2^-49. Owned by one round of cleaning; it may be
-/// touched on another thread while its owner waits. Unless that takes much of the memory, it also
-/// has a bit for each offset: who knows those needs no keys.
+/// An open-addressing table of 128-bit hashes, 24 bytes per key. It starts small and doubles, which
+/// keeps a few hot keys in the CPU cache. If two tables would not fit in memory while it grows, it
+/// is allocated at full size. A hash collision would lose a record, with probability 2^-49 among
+/// 2^40 keys. Owned by one compaction round; another thread may use it while the owner waits. If
+/// memory allows, a bitmap also marks each key's latest offset, which saves key lookups.
 ///
-/// With a ranked strategy it has each key's winner and last deletion, in 40 bytes, and no bits.
+/// With a ranked strategy it stores each key's winner and last tombstone, in 40 bytes, and has no
+/// bitmap.
 class OffsetMap {
   public:
-    /// Takes the keys of `keys_max` offsets from `from` on, as many as fit in `bytes_max`; there is
-    /// room for one at least.
+    /// Sizes the map for the keys of `keys_max` offsets starting at `from`, within `bytes_max`. It
+    /// always holds at least one key.
     OffsetMap(std::size_t bytes_max, std::uint64_t keys_max, HashKey secret, Offset from = {},
               CompactionStrategy strategy = {});
 
-    /// The memory of a map for so many keys, while it grows too.
+    /// Returns the peak memory of a map with this many keys, including during growth.
     [[nodiscard]] static std::size_t bytes_for(std::uint64_t keys, bool is_ranked = false);
     [[nodiscard]] const CompactionStrategy& strategy() const { return strategy_; }
 
-    /// How this map knows the key. Its slot is on the way from memory then: hash some keys before
-    /// the first of them is put or looked for, so that their misses overlap.
+    /// Hashes `key` and prefetches its slot. Hash several keys before using the first, so that
+    /// their cache misses overlap.
     [[nodiscard]] KeyHash hash(ByteView key) const;
-    /// Offsets of a key ascend. False when the key is new and there is no room: nothing changed.
+    /// Keeps the key's greatest offset. Returns false and changes nothing if the key is new and the
+    /// map is full.
     [[nodiscard]] bool put(const KeyHash& key, Offset offset);
     /// The latest offset put for `key`.
     [[nodiscard]] std::optional<Offset> find(const KeyHash& key) const;
 
-    /// Like `put`, for a ranked strategy. A deletion has no rank.
+    /// Like `put`, for a ranked strategy. A tombstone has no rank.
     [[nodiscard]] bool put_ranked(const KeyHash& key, Offset offset, std::optional<Rank> rank);
-    /// Whether a record is its key's winner or last deletion. Ask in the order of the log, from its
-    /// start: a record of the clean part takes the winner's place here if it has the better rank.
+    /// True if the record is its key's highest-ranked record or last tombstone. Call in log order
+    /// from the log start, because an already compacted record with a higher rank replaces the
+    /// map's entry here.
     [[nodiscard]] bool keeps_ranked(const KeyHash& key, Offset offset, std::optional<Rank> rank);
 
-    /// True when `is_latest` can be asked of all offsets in [first, next).
+    /// True if the bitmap covers [first, next), so that `is_latest` may be called there.
     [[nodiscard]] bool has_bits(Offset first, Offset next) const;
-    /// The offset was the latest put for some key.
+    /// True if `offset` is the latest offset of some key.
     [[nodiscard]] bool is_latest(Offset offset) const;
     [[nodiscard]] bool has_latest(Offset first, Offset next) const;
 
@@ -75,17 +77,18 @@ class OffsetMap {
         KeyHash hash;
         std::int64_t offset_plus_one;  ///< 0 while the slot is free
     };
-    /// Belongs to the slot at the same place, whose offset is the winner's.
+    /// The ranking state for the key in the hash slot with the same index. That slot holds the
+    /// offset of the key's highest-ranked record.
     struct Contest {
         Rank rank;
-        std::int64_t deletion;  ///< Records before this offset are out.
+        std::int64_t deletion;  ///< The last tombstone's offset. Earlier records cannot win.
     };
     struct Free {
         void operator()(void* memory) const;
     };
     void allocate(std::size_t slot_count);
     void grow();
-    /// Returns null if the key is new and there is no room.
+    /// Returns null if the key is new and the map is full.
     [[nodiscard]] Slot* claim(const KeyHash& key);
     bool compete(std::size_t at, Offset offset, std::optional<Rank> rank);
     [[nodiscard]] static std::size_t slot_bytes(bool is_ranked);
@@ -96,9 +99,9 @@ class OffsetMap {
     HashKey secret_;
     CompactionStrategy strategy_;
     std::uint64_t keys_max_;
-    std::size_t slots_max_;  ///< of the table when it has grown
+    std::size_t slots_max_;  ///< the slot count at full size
     std::size_t slot_count_ = 0;
-    std::uint64_t room_ = 0;  ///< how many keys the table takes before it grows
+    std::uint64_t room_ = 0;  ///< the key count at which the table grows
     std::unique_ptr<Slot[], Free> slots_;
     std::unique_ptr<Contest[], Free> contests_;  ///< Null unless the strategy is ranked.
     std::uint64_t size_ = 0;

@@ -10,7 +10,7 @@ namespace dlog::storage {
 
 namespace {
 
-/// Sequences wrap from 2^31 - 1 to 0; a half of them lies behind `last`.
+/// True if `sequence` <= `last`, with wraparound at 2^31: half of all values count as earlier.
 bool is_up_to(std::int32_t sequence, std::int32_t last) {
     const auto behind = static_cast<std::uint32_t>(last) - static_cast<std::uint32_t>(sequence);
     return (behind & 0x7fff'ffffU) < 0x4000'0000U;
@@ -33,7 +33,8 @@ Result<std::optional<EarlierAppend>> check_sequence(const ProducerState& state,
         }
     }
     if (state.batch_count == 0) {
-        // An end marker began the epoch (KIP-890), unless retention took what was known of it.
+        // An end marker began this epoch (KIP-890), so expect sequence 0 unless retention removed
+        // state.
         const bool is_gap = state.is_whole && header.base_sequence != 0;
         if (is_gap) return unexpected(Error::kOutOfOrderSequence);
         return std::nullopt;
@@ -65,7 +66,7 @@ Result<std::optional<EarlierAppend>> ProducerTable::check(const record::BatchHea
     const ProducerState& state = found->second;
 
     if (header.producer_epoch < state.epoch) return unexpected(Error::kInvalidProducerEpoch);
-    // The coordinators of groups write offsets for a producer without a sequence.
+    // Group coordinators write a producer's transactional offsets without a sequence number.
     if (header.base_sequence >= 0) {
         DLOG_TRY_ASSIGN(const auto earlier, check_sequence(state, header));
         if (earlier) return earlier;
@@ -97,7 +98,7 @@ ProducerState& ProducerTable::change(ProducerId id, ProducerEpoch epoch, Undo* u
         state.epoch = epoch;
         state.batch_count = 0;
         state.batches = {};
-        // A new epoch of a known producer has written nothing so far.
+        // A known producer's new epoch has written nothing yet, so no sequence is missing.
         state.is_whole = !is_new;
     }
     return state;
@@ -116,7 +117,8 @@ void ProducerTable::update(const record::BatchHeader& header, Timestamp now, Und
         count_records(state.transaction_records, header);
     }
     if (header.base_sequence < 0) return;
-    // A replica that forgot the producer takes any sequence. One that remembers it sees a gap.
+    // A leader that expired the producer accepts any sequence, so other replicas may see a gap
+    // here.
     state.is_whole =
         state.batch_count == 0
             ? header.base_sequence == 0
@@ -186,6 +188,18 @@ std::size_t ProducerTable::expire(Timestamp now, std::int64_t expiration_ms) {
         const ProducerState& state = entry.second;
         return !state.has_open_transaction() && now.ms - state.last_timestamp.ms >= expiration_ms;
     });
+}
+
+void ProducerTable::end_deleted_transactions(Offset log_start) {
+    if (first_open().value_or(log_start) >= log_start) return;
+    for (const auto& [id, state] : states_) {
+        if (!state.has_open_transaction() || state.batch_count == 0) continue;
+        if (state.batches[state.batch_count - 1U].last_offset >= log_start) continue;
+        ProducerState ended = state;
+        ended.transaction_start = kNoOffset;
+        ended.transaction_records = 0;
+        restore(id, ended);
+    }
 }
 
 }  // namespace dlog::storage

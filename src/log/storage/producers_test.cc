@@ -67,7 +67,7 @@ TEST_CASE("an older batch was written before only when every sequence since the 
         if (i != 1) with_gap.update(header(0, i * 10, 10, i * 10), Timestamp{1}, nullptr);
     }
     CHECK(with_gap.check(header(0, 10, 10)).error() == Error::kOutOfOrderSequence);
-    // A new epoch begins anew.
+    // A new epoch restarts the sequence.
     for (int i = 0; i < 7; ++i) REQUIRE(passes(with_gap, header(1, i * 10, 10, i * 10)));
     CHECK(with_gap.check(header(1, 0, 10))->has_value());
 }
@@ -79,7 +79,7 @@ TEST_CASE("an older epoch is fenced, a newer one begins at sequence 0") {
     CHECK(table.check(header(4, 5, 1)).error() == Error::kOutOfOrderSequence);
     CHECK(passes(table, header(4, 0, 1)));
     CHECK(table.check(header(3, 5, 1)).error() == Error::kInvalidProducerEpoch);
-    // Records of the older epoch are no duplicates of the newer one's.
+    // Records of the older epoch are not duplicates in the newer one.
     CHECK(table.check(header(4, 0, 5)).error() == Error::kOutOfOrderSequence);
     CHECK(table.check(header(4, 1, 5))->has_value() == false);
 }

@@ -1,4 +1,4 @@
-/// Where the bytes of a read are: what `Log::read` and its searches by time answer.
+/// The results of `Log::read` and of timestamp searches: where the requested bytes are.
 #pragma once
 
 #include <memory>
@@ -8,32 +8,32 @@
 #include "base/time.h"
 #include "storage/index.h"
 #include "storage/segment.h"
-#include "storage/tail.h"
+#include "storage/tail_cache.h"
 
 namespace dlog::storage {
 
 /// There is nothing between `from` and `limit`.
 struct NothingToRead {};
 using MemoryRead = Tail::Read;
-/// The bytes are in a file: give this to a FileFetch (file_fetch.h).
+/// The bytes are in a segment file. Pass this to a FileFetch (file_fetch.h).
 struct FileRead {
     ReadRequest request;
-    Segment segment;  ///< size_bytes is what may be read: what has been written.
-    /// A batch begins at `scan_from`, at or before the one wanted.
+    Segment segment;  ///< size_bytes covers only the part that has been written.
+    /// A batch boundary at or before the wanted batch.
     IndexEntry scan_from;
-    /// The segment's index, which goes on growing with an active segment. Null when what the read
-    /// needs of it is not in memory: load or rebuild it up to segment.size_bytes (of the active
-    /// segment: up to `Log::active_index()->covers_from()`, then call `adopt_index_prefix`).
+    /// The segment's index, which keeps growing if the segment is active. Null if the needed part
+    /// is not in memory: load or rebuild it up to segment.size_bytes (for the active segment, up to
+    /// `Log::active_index()->covers_from()`, then call `adopt_index_prefix`).
     std::shared_ptr<const SegmentIndex> index;
 };
-/// The wanted offset is damaged on disk.
-struct DamagedRead {
-    Damage damage;
+/// The requested offset is in a corrupt range.
+struct CorruptRead {
+    Corruption corruption;
 };
-using ReadPlan = std::variant<NothingToRead, MemoryRead, FileRead, DamagedRead>;
+using ReadPlan = std::variant<NothingToRead, MemoryRead, FileRead, CorruptRead>;
 
-/// Where to look for a timestamp: read from `from` on (in `segment`) for the first record at or
-/// after `time`. Refine `from` by SegmentIndex::time_floor when `needs_index`.
+/// The plan of a timestamp search: scan `segment` from `from` for the first record at or after
+/// `time`. If `needs_index`, first refine `from` with SegmentIndex::time_floor.
 struct TimeScan {
     Offset segment;
     Offset from;

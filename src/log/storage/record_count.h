@@ -1,5 +1,5 @@
-/// Numbers of records that a log keeps, so that counting needs no reading. The records of control
-/// batches are none.
+/// Record counts that the log maintains, so that counting needs no reads. Control records are not
+/// counted.
 #pragma once
 
 #include <cstdint>

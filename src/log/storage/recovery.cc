@@ -10,7 +10,7 @@ namespace {
 
 constexpr IndexEntry kUnknownEndEntry{Offset{INT64_MAX}, UINT64_MAX};
 
-/// Files that other parts of the storage leave and clean up themselves.
+/// Files that other storage components create and clean up.
 bool is_known_name(std::string_view name) {
     return name == kCheckpointFileName || name.ends_with(".tmp") || name.ends_with(".aside") ||
            name.ends_with(".tree");
@@ -21,9 +21,9 @@ bool is_known_name(std::string_view name) {
 std::string_view recovery_note_text(RecoveryNote::Kind kind) {
     switch (kind) {
         case RecoveryNote::Kind::kTornTail:
-            return "cut off a torn end that was never acknowledged";
-        case RecoveryNote::Kind::kDamage:
-            return "a part of a segment is damaged and cannot be read";
+            return "truncated a torn write that was never acknowledged";
+        case RecoveryNote::Kind::kCorruption:
+            return "part of a segment is corrupt and cannot be read";
         case RecoveryNote::Kind::kMissingSegment:
             return "a segment is missing";
         case RecoveryNote::Kind::kSetAside:
@@ -31,11 +31,11 @@ std::string_view recovery_note_text(RecoveryNote::Kind kind) {
         case RecoveryNote::Kind::kLeftover:
             return "removed a segment that retention had dropped";
         case RecoveryNote::Kind::kForeignFile:
-            return "left a file alone that is none of ours";
+            return "ignored an unknown file";
         case RecoveryNote::Kind::kCheckpointMissing:
-            return "there is no checkpoint: every segment is read";
-        case RecoveryNote::Kind::kCheckpointDamaged:
-            return "the checkpoint is damaged: every segment is read";
+            return "the checkpoint is missing: scanning all segments";
+        case RecoveryNote::Kind::kCheckpointCorrupt:
+            return "the checkpoint is corrupt: scanning all segments";
     }
     DLOG_UNREACHABLE();
 }
@@ -44,20 +44,20 @@ Recovery::Recovery(const RecoveryInput& input) : config_(input.config), now_(inp
     if (input.checkpoint) {
         auto image = decode_checkpoint(*input.checkpoint);
         has_checkpoint_ = image.has_value();
-        is_checkpoint_damaged_ = !has_checkpoint_;
+        is_checkpoint_corrupt_ = !has_checkpoint_;
         if (image) {
             out_.image = *std::move(image);
         } else {
-            out_.notes.push_back({.kind = RecoveryNote::Kind::kCheckpointDamaged,
+            out_.notes.push_back({.kind = RecoveryNote::Kind::kCheckpointCorrupt,
                                   .file = std::string(kCheckpointFileName),
                                   .size_bytes = input.checkpoint->size(),
-                                  .reason = DamageReason::kBadCrc});
+                                  .reason = CorruptionReason::kBadCrc});
         }
     }
     take_names(input.names);
     if (!input.checkpoint && listed_ == std::vector{Offset{0}}) {
-        // So young that there never was one: nothing is known to be on stable storage, and what a
-        // tear left behind must not become a hole that readers stumble over for ever.
+        // A new log that never had a checkpoint. Nothing is known to be durable, so truncate a torn
+        // write instead of leaving a permanent gap.
         has_checkpoint_ = true;
         out_.image = empty_image();
         out_.needs_checkpoint = true;
@@ -81,7 +81,7 @@ void Recovery::take_names(const std::vector<std::string>& names) {
 }
 
 void Recovery::add_note(RecoveryNote::Kind kind, Offset segment, std::uint64_t position,
-                        std::uint64_t size_bytes, DamageReason reason) {
+                        std::uint64_t size_bytes, CorruptionReason reason) {
     out_.notes.push_back({.kind = kind,
                           .file = segment_file_name(segment, FileKind::kLog),
                           .position = position,
@@ -101,21 +101,21 @@ Offset Recovery::next_listed(Offset base) const {
 
 void Recovery::leave_hole(Offset begin, Offset end) {
     DLOG_ASSERT(begin < end, begin, end);
-    add_note(RecoveryNote::Kind::kMissingSegment, begin, 0, 0, DamageReason::kMissingFile);
+    add_note(RecoveryNote::Kind::kMissingSegment, begin, 0, 0, CorruptionReason::kMissingFile);
     out_.damages.push_back({.segment = begin,
                             .first_offset = begin,
                             .next_offset = end,
-                            .reason = DamageReason::kMissingFile});
+                            .reason = CorruptionReason::kMissingFile});
 }
 
 void Recovery::set_aside_from(Offset base) {
     for (auto at = std::ranges::lower_bound(listed_, base); at != listed_.end(); ++at) {
-        add_note(RecoveryNote::Kind::kSetAside, *at, 0, 0, DamageReason::kBadOffset);
+        add_note(RecoveryNote::Kind::kSetAside, *at, 0, 0, CorruptionReason::kBadOffset);
         out_.repairs.push_back(SetAsideSegment{*at});
     }
 }
 
-// --- With a checkpoint
+// The functions below recover a log that has a valid checkpoint.
 
 void Recovery::begin_from_checkpoint() {
     for (const EpochStart& epoch : out_.image.epochs)
@@ -127,7 +127,7 @@ void Recovery::begin_from_checkpoint() {
     first_read_ = active().base_offset;
     index_ = SegmentIndex(active());
     if (!is_listed(active().base_offset)) {
-        if (!active().is_empty()) return lose_active(DamageReason::kMissingFile);
+        if (!active().is_empty()) return lose_active(CorruptionReason::kMissingFile);
         return set_aside_from(active().end_offset);
     }
     const LogPosition from = out_.image.recovery_point();
@@ -140,47 +140,47 @@ void Recovery::check_names_against_checkpoint() {
     auto listed = listed_.begin();
     Offset covered = out_.image.log_start_offset;
     for (const Segment& segment : segments) {
-        // An earlier start found these offsets missing, and they still are.
+        // An earlier recovery found these offsets missing, and they still are.
         if (covered < segment.base_offset) leave_hole(covered, segment.base_offset);
         covered = std::max(covered, segment.end_offset);
         for (; listed != listed_.end() && *listed < segment.base_offset; ++listed) {
             const bool is_leftover = *listed < out_.image.log_start_offset;
             add_note(is_leftover ? RecoveryNote::Kind::kLeftover : RecoveryNote::Kind::kForeignFile,
-                     *listed, 0, 0, DamageReason::kBadOffset);
+                     *listed, 0, 0, CorruptionReason::kBadOffset);
             if (is_leftover) out_.repairs.push_back(RemoveSegment{*listed});
         }
         if (listed != listed_.end() && *listed == segment.base_offset) {
             ++listed;
             continue;
         }
-        if (&segment == &segments.back()) continue;  // The active one may not have been made yet.
+        if (&segment == &segments.back()) continue;  // The active segment may have no file yet.
         add_note(RecoveryNote::Kind::kMissingSegment, segment.base_offset, 0, segment.size_bytes,
-                 DamageReason::kMissingFile);
+                 CorruptionReason::kMissingFile);
         out_.damages.push_back({.segment = segment.base_offset,
                                 .end_position = segment.size_bytes,
                                 .first_offset = segment.base_offset,
                                 .next_offset = segment.end_offset,
-                                .reason = DamageReason::kMissingFile});
+                                .reason = CorruptionReason::kMissingFile});
     }
 }
 
-/// The active segment's file is not there, or ends before the recovery point. Its records are a
-/// hole; the log goes on behind it, never in the hurt file.
-void Recovery::lose_active(DamageReason reason) {
+/// The active segment's file is missing or ends before the recovery point. Its records become a
+/// gap, and the log continues in another segment.
+void Recovery::lose_active(CorruptionReason reason) {
     active().record_count = kNotCounted;
     const Segment lost = active();
     scanner_.reset();
-    add_note(reason == DamageReason::kMissingFile ? RecoveryNote::Kind::kMissingSegment
-                                                  : RecoveryNote::Kind::kDamage,
+    add_note(reason == CorruptionReason::kMissingFile ? RecoveryNote::Kind::kMissingSegment
+                                                      : RecoveryNote::Kind::kCorruption,
              lost.base_offset, 0, lost.size_bytes, reason);
-    if (reason == DamageReason::kMissingFile) {
+    if (reason == CorruptionReason::kMissingFile) {
         out_.damages.push_back({.segment = lost.base_offset,
                                 .end_position = lost.size_bytes,
                                 .first_offset = lost.base_offset,
                                 .next_offset = lost.end_offset,
                                 .reason = reason});
     }
-    // A later segment may have been begun since the checkpoint.
+    // A later segment may have been created since the checkpoint.
     const Offset next = next_listed(lost.end_offset - 1);
     if (next != kUnknownEndEntry.offset) {
         if (next > lost.end_offset) leave_hole(lost.end_offset, next);
@@ -191,15 +191,15 @@ void Recovery::lose_active(DamageReason reason) {
     out_.has_active_file = false;
 }
 
-/// The log goes on with this segment, which is empty so far.
+/// Makes a new, empty segment at `base` the active one.
 void Recovery::enter_segment(Offset base) {
     out_.image.segments.push_back({.base_offset = base, .end_offset = base});
     out_.image.active_first_timestamp = kNoTimestamp;
     index_ = SegmentIndex(base);
     batch_count_ = 0;
-    first_damage_.reset();
-    end_damage_.reset();
-    has_intact_after_damage_ = false;
+    first_corruption_.reset();
+    end_corruption_.reset();
+    has_intact_after_corruption_ = false;
 }
 
 void Recovery::start_scan(Offset base) {
@@ -207,13 +207,13 @@ void Recovery::start_scan(Offset base) {
     scanner_.emplace(base, IndexEntry{base, 0}, IndexEntry{end, kUnknownEndEntry.position});
 }
 
-/// The segment that was the log's end has been read.
+/// Handles the end of a segment scanned after the recovery point.
 void Recovery::end_of_tail_segment() {
     const Offset base = active().base_offset;
     const std::uint64_t file_size = scanner_->end_position();
     out_.scanned_bytes += scanner_->scanned_bytes();
     out_.has_active_file = true;
-    // The name of a file that the checkpoint has nothing of need not be on stable storage either.
+    // If the checkpoint covers nothing of this file, its directory entry may be unsynced too.
     const bool is_new = active().size_bytes == scanner_->scanned_bytes();
     if (scanner_->scanned_bytes() > 0 || is_new) {
         const std::uint64_t begin = file_size - scanner_->scanned_bytes();
@@ -221,11 +221,12 @@ void Recovery::end_of_tail_segment() {
     }
     scanner_.reset();
 
-    if (first_damage_) {
-        const std::uint64_t position = first_damage_->position;
+    if (first_corruption_) {
+        const std::uint64_t position = first_corruption_->position;
+        DLOG_ASSERT(position == active().size_bytes, position, active().size_bytes);
         add_note(RecoveryNote::Kind::kTornTail, base, position, file_size - position,
-                 first_damage_->reason);
-        out_.notes.back().has_intact_after = has_intact_after_damage_;
+                 first_corruption_->reason);
+        out_.notes.back().has_intact_after = has_intact_after_corruption_;
         out_.repairs.push_back(TruncateSegment{base, position});
         return set_aside_from(base + 1);
     }
@@ -236,7 +237,7 @@ void Recovery::end_of_tail_segment() {
     start_scan(end);
 }
 
-// --- Without a checkpoint
+// The functions below recover a log that has no valid checkpoint.
 
 void Recovery::begin_from_names() {
     out_.needs_checkpoint = true;
@@ -244,10 +245,10 @@ void Recovery::begin_from_names() {
         out_.image = empty_image();
         return;
     }
-    if (!is_checkpoint_damaged_) {
+    if (!is_checkpoint_corrupt_) {
         out_.notes.push_back({.kind = RecoveryNote::Kind::kCheckpointMissing,
                               .file = std::string(kCheckpointFileName),
-                              .reason = DamageReason::kMissingFile});
+                              .reason = CorruptionReason::kMissingFile});
     }
     const Offset first = listed_.front();
     out_.image.log_start_offset = first;
@@ -264,9 +265,9 @@ void Recovery::end_of_listed_segment() {
     out_.has_active_file = true;
     if (next == kUnknownEndEntry.offset) return end_of_last_listed_segment(segment);
 
-    // Not the last one: what is damaged at its end reaches to the next one's beginning.
-    if (end_damage_) {
-        note_damage(*end_damage_);
+    // This is not the last segment, so corruption at its end extends to the start of the next.
+    if (end_corruption_) {
+        note_corruption(*end_corruption_);
         segment.end_offset = next;
         segment.record_count = kNotCounted;
     }
@@ -281,24 +282,24 @@ void Recovery::end_of_listed_segment() {
 void Recovery::end_of_last_listed_segment(const Segment& scanned) {
     const Offset base = scanned.base_offset;
     scanner_.reset();
-    if (!end_damage_) return;
-    const std::uint64_t position = end_damage_->position;
+    if (!end_corruption_) return;
+    const std::uint64_t position = end_corruption_->position;
     if (batch_count_ > 0) {
         add_note(RecoveryNote::Kind::kTornTail, base, position,
-                 end_damage_->end_position - position, end_damage_->reason);
+                 end_corruption_->end_position - position, end_corruption_->reason);
         out_.repairs.push_back(TruncateSegment{base, position});
         out_.unsynced.back().end = position;
         return;
     }
-    // Not one intact batch: keep the bytes for a human, and begin the file anew.
-    add_note(RecoveryNote::Kind::kSetAside, base, 0, end_damage_->end_position,
-             end_damage_->reason);
+    // No batch is intact. Rename the file to .aside for the operator, and start an empty segment.
+    add_note(RecoveryNote::Kind::kSetAside, base, 0, end_corruption_->end_position,
+             end_corruption_->reason);
     out_.repairs.push_back(SetAsideSegment{base});
     out_.unsynced.pop_back();
     out_.has_active_file = false;
 }
 
-// --- Reading
+// The functions below request file bytes and process them.
 
 std::optional<NeedBytes> Recovery::need() const {
     if (!scanner_) return std::nullopt;
@@ -314,11 +315,11 @@ void Recovery::feed(ByteView bytes) {
     DLOG_ASSERT(scanner_.has_value());
     if (is_probing_) {
         is_probing_ = false;
-        if (bytes.empty()) return lose_active(DamageReason::kTruncated);
+        if (bytes.empty()) return lose_active(CorruptionReason::kTruncated);
         bytes = bytes.subspan(1);
     }
     if (has_checkpoint_ && scanner_->need()->segment != active().base_offset) {
-        // The segment after the one that ended in order is there.
+        // The previous segment ended cleanly and the next one exists, so make it active.
         enter_segment(active().end_offset);
         out_.needs_checkpoint = true;
     }
@@ -329,23 +330,23 @@ void Recovery::feed(ByteView bytes) {
 void Recovery::drain() {
     while (const auto event = scanner_->next()) {
         if (const auto* batch = std::get_if<SegmentScanner::Batch>(&*event)) {
-            if (has_checkpoint_ && first_damage_) {
-                has_intact_after_damage_ = true;
+            if (has_checkpoint_ && first_corruption_) {
+                has_intact_after_corruption_ = true;
             } else {
                 apply(*batch);
             }
             continue;
         }
-        const Damage& damage = std::get<Damage>(*event);
+        const Corruption& corruption = std::get<Corruption>(*event);
         const bool reaches_end =
-            !scanner_->need() && damage.end_position == scanner_->end_position();
-        if (!first_damage_) first_damage_ = damage;
+            !scanner_->need() && corruption.end_position == scanner_->end_position();
+        if (!first_corruption_) first_corruption_ = corruption;
         if (reaches_end) {
-            end_damage_ = damage;
+            end_corruption_ = corruption;
         } else if (!has_checkpoint_) {
-            note_damage(damage);
-            index_.skip_to({damage.next_offset, damage.end_position});
-            active().skip_to(damage.next_offset, damage.end_position);
+            note_corruption(corruption);
+            index_.skip_to({corruption.next_offset, corruption.end_position});
+            active().skip_to(corruption.next_offset, corruption.end_position);
         }
     }
     if (scanner_->need()) return;
@@ -383,23 +384,23 @@ void Recovery::apply(const SegmentScanner::Batch& batch) {
     out_.needs_checkpoint = true;
 }
 
-void Recovery::note_damage(const Damage& damage) {
-    add_note(RecoveryNote::Kind::kDamage, damage.segment, damage.position,
-             damage.end_position - damage.position, damage.reason);
-    out_.damages.push_back(damage);
+void Recovery::note_corruption(const Corruption& corruption) {
+    add_note(RecoveryNote::Kind::kCorruption, corruption.segment, corruption.position,
+             corruption.end_position - corruption.position, corruption.reason);
+    out_.damages.push_back(corruption);
 }
 
 void Recovery::feed_missing() {
     DLOG_ASSERT(scanner_.has_value());
     is_probing_ = false;
     if (!has_checkpoint_) {
-        // It was listed, and is gone: as if it had been empty.
+        // The file was listed but has disappeared. Treat it as empty.
         scanner_->feed({});
         return drain();
     }
     const bool is_next = scanner_->need()->segment != active().base_offset;
-    if (!is_next && !active().is_empty()) return lose_active(DamageReason::kMissingFile);
-    // The log ends where the segment before ended in order, or has never had a record.
+    if (!is_next && !active().is_empty()) return lose_active(CorruptionReason::kMissingFile);
+    // The log ends with the previous segment, or has never had a record.
     scanner_.reset();
     if (!is_next) out_.has_active_file = false;
 }
@@ -409,21 +410,21 @@ void Recovery::feed_unreadable() {
     const Offset segment = scanner_->need()->segment;
     const Offset next = next_listed(segment);
     const bool is_end = has_checkpoint_ || next == kUnknownEndEntry.offset;
-    add_note(RecoveryNote::Kind::kDamage, segment, scanner_->need()->position, 0,
-             DamageReason::kUnreadable);
+    add_note(RecoveryNote::Kind::kCorruption, segment, scanner_->need()->position, 0,
+             CorruptionReason::kUnreadable);
     scanner_.reset();
     if (is_end) {
         out_.must_stay_offline = true;
         return;
     }
-    // An unreadable part of a segment in the middle is a hole up to the next one.
+    // An unreadable part of a middle segment becomes a gap up to the next segment.
     Segment& hurt = active();
     out_.damages.push_back({.segment = segment,
                             .position = hurt.size_bytes,
                             .end_position = hurt.size_bytes,
                             .first_offset = hurt.end_offset,
                             .next_offset = next,
-                            .reason = DamageReason::kUnreadable});
+                            .reason = CorruptionReason::kUnreadable});
     if (hurt.is_empty()) out_.image.segments.pop_back();
     enter_segment(next);
     start_scan(next);

@@ -1,5 +1,24 @@
-/// Makes a log from what is on the disk: trusts what the checkpoint vouches for, reads only what
-/// may be torn, and says what it found.
+/// Crash recovery of a log. Recovery is a state machine without I/O, driven by
+/// partition/open_log.cc after any interrupted segment swap has been resolved (swap_recovery.h).
+///
+/// 1. Load the segments, epochs, producers and aborted transactions from the checkpoint. Its end is
+///    the recovery point. Segment 0 alone without a checkpoint is a new log with recovery point 0.
+/// 2. Compare the segment list with the directory. Report missing segments as gaps, and delete
+///    leftover segments before the log start.
+/// 3. Scan from the recovery point, checking CRCs and offsets, and replay each batch into that
+///    state. Continue with the next segment if it starts where this one ends.
+/// 4. The first invalid batch is a torn write: truncate there and rename later segments to .aside.
+/// 5. Without a valid checkpoint, acknowledged data cannot be told from a torn write. Scan all
+///    segments instead, and truncate only after the last intact batch of the last segment.
+/// 6. Return the repairs. The driver applies them, then rewrites and syncs the scanned bytes before
+///    the log is used.
+///
+/// Invariants:
+/// - Data before the recovery point is never truncated. If it is missing or corrupt, it is reported
+///   and kept as a gap.
+/// - With a valid checkpoint, segments before the recovery point's segment are not read.
+/// - Every replayed batch has a valid CRC and starts at the end offset of its segment so far.
+/// - If an I/O error hides the log end, the partition stays offline.
 #pragma once
 
 #include <cstddef>
@@ -13,39 +32,38 @@
 #include "base/bytes.h"
 #include "base/ids.h"
 #include "base/time.h"
+#include "storage/aborted_transactions.h"
 #include "storage/checkpoint.h"
-#include "storage/epochs.h"
-#include "storage/error.h"
 #include "storage/index.h"
+#include "storage/leader_epochs.h"
 #include "storage/log_config.h"
 #include "storage/producers.h"
-#include "storage/scanner.h"
 #include "storage/segment.h"
-#include "storage/transactions.h"
+#include "storage/segment_scanner.h"
 #include "storage/write_plan.h"
 
 namespace dlog::storage {
 
-/// Something that recovery found and a human should know.
+/// A finding of recovery that the operator should know about.
 struct RecoveryNote {
     enum class Kind : std::uint8_t {
-        kTornTail,           ///< `size_bytes` from `position` on were dropped: never acknowledged
-        kDamage,             ///< below the recovery point: kept, and unreadable
-        kMissingSegment,     ///< offsets that the checkpoint or the names around them promise
-        kSetAside,           ///< a segment that cannot follow the log's end
+        kTornTail,    ///< `size_bytes` from `position` on were truncated as a torn write
+        kCorruption,  ///< corrupt data that is kept but not served
+        /// The checkpoint or the adjacent segments imply offsets that no file has.
+        kMissingSegment,
+        kSetAside,           ///< a segment that does not continue the log, and is renamed to .aside
         kLeftover,           ///< a segment that retention had dropped
-        kForeignFile,        ///< not ours, left alone
+        kForeignFile,        ///< an unknown file, left untouched
         kCheckpointMissing,  ///< every segment is read
-        kCheckpointDamaged,  ///< every segment is read
+        kCheckpointCorrupt,  ///< every segment is read
     };
     Kind kind = Kind::kForeignFile;
     std::string file;
     std::uint64_t position = 0;
     std::uint64_t size_bytes = 0;
-    DamageReason reason = DamageReason::kBadHeader;
-    /// kTornTail: intact batches follow the torn one. That is what a device does that writes pages
-    /// out of order; but it may also be a bit that flipped in something acknowledged since the last
-    /// checkpoint.
+    CorruptionReason reason = CorruptionReason::kBadHeader;
+    /// For kTornTail: intact batches follow the torn one. The cause is either out-of-order page
+    /// writes, or a bit flip in data that was acknowledged since the last checkpoint.
     bool has_intact_after = false;
 };
 [[nodiscard]] std::string_view recovery_note_text(RecoveryNote::Kind kind);
@@ -62,21 +80,21 @@ struct RecoveredLog {
     /// The active segment's index, from the recovery point (or the segment's beginning) on.
     SegmentIndex active_index{Offset{0}};
     bool has_active_file = false;
-    /// To be performed before the log is used.
+    /// Steps to execute before the log is used.
     std::vector<WriteStep> repairs;
-    /// Indexes of segments that were read, or are none any longer: to be removed before the log is
-    /// used, and the folder synced. They may tell of what was cut off or lost, and a segment that
-    /// goes on growing may be sealed without being indexed anew.
+    /// Index files of scanned or vanished segments. Remove them and sync the directory before the
+    /// log is used. They may describe truncated or lost data, and a growing segment may be sealed
+    /// without a new index.
     std::vector<RemoveIndexes> stale_indexes;
-    /// Parts of files that could still vanish. Write them anew, then sync them and the folder,
-    /// before the log is used: if an earlier process saw a sync fail, another sync alone would not
-    /// write what the system's cache counts as written.
+    /// File ranges that may not be durable. Rewrite them, then sync them and the directory, before
+    /// the log is used. If an fsync failed in an earlier process, the page cache considers them
+    /// clean, and another fsync alone would not write them.
     std::vector<UnsyncedPart> unsynced;
-    /// Something differs from the checkpoint: write a new one before the log is used.
+    /// The recovered state differs from the checkpoint, so a new checkpoint is needed.
     bool needs_checkpoint = false;
-    /// The device refuses to read the log's end, so nobody knows where it is: do not use it.
+    /// An I/O error hides the log end, so the log must not be used.
     bool must_stay_offline = false;
-    std::vector<Damage> damages;  ///< for Log::verified().note_damage
+    std::vector<Corruption> damages;  ///< for Log::verified().note_corruption
     std::vector<RecoveryNote> notes;
     std::uint64_t scanned_bytes = 0;
 };
@@ -84,29 +102,24 @@ struct RecoveredLog {
 struct RecoveryInput {
     LogConfig config;
     Timestamp now;
-    /// The contents of log.checkpoint; nothing when there is none.
+    /// The contents of log.checkpoint, if it exists.
     std::optional<ByteView> checkpoint;
-    /// The folder's entries. They are needed with a good checkpoint too: a file that a failed write
-    /// left behind must not be taken for what follows the log's end.
+    /// The directory's entries. They are needed even with a valid checkpoint, so that a file left
+    /// by a failed write is not mistaken for the next segment.
     std::vector<std::string> names;
 };
 
-/// Usage: while (need()) read and feed; then finish(). Does not touch
-/// the segments that a good checkpoint vouches for, whatever their number.
-///
-/// Behind the recovery point the first invalid batch ends the log. Without a checkpoint nobody
-/// knows what was acknowledged: then only what no intact batch follows is cut off, and all other
-/// damage is kept and reported.
+/// Usage: while (need()) read and feed; then finish().
 class Recovery {
   public:
     explicit Recovery(const RecoveryInput& input);
 
     [[nodiscard]] std::optional<NeedBytes> need() const;
-    /// The bytes asked for; fewer mean that the file ends there.
+    /// Supplies the requested bytes. Fewer bytes mean end of file.
     void feed(ByteView bytes);
-    /// There is no such file.
+    /// Reports that the requested file does not exist.
     void feed_missing();
-    /// The device refuses to read it.
+    /// Reports an I/O error on the requested read.
     void feed_unreadable();
     [[nodiscard]] RecoveredLog finish();
 
@@ -119,15 +132,15 @@ class Recovery {
     void start_scan(Offset base);
     void drain();
     void apply(const SegmentScanner::Batch& batch);
-    void note_damage(const Damage& damage);
+    void note_corruption(const Corruption& corruption);
     void end_of_tail_segment();
     void end_of_listed_segment();
     void end_of_last_listed_segment(const Segment& scanned);
-    void lose_active(DamageReason reason);
+    void lose_active(CorruptionReason reason);
     void leave_hole(Offset begin, Offset end);
     void set_aside_from(Offset base);
     void add_note(RecoveryNote::Kind kind, Offset segment, std::uint64_t position,
-                  std::uint64_t size_bytes, DamageReason reason);
+                  std::uint64_t size_bytes, CorruptionReason reason);
     [[nodiscard]] Segment& active() { return out_.image.segments.back(); }
     [[nodiscard]] bool is_listed(Offset base) const;
     [[nodiscard]] Offset next_listed(Offset base) const;
@@ -135,10 +148,10 @@ class Recovery {
     LogConfig config_;
     Timestamp now_;
     bool has_checkpoint_ = false;
-    bool is_checkpoint_damaged_ = false;
-    std::vector<Offset> listed_;  ///< Base offsets of the .log files there are, ascending.
-    std::set<Offset> indexed_;    ///< Base offsets of the index files there are.
-    Offset first_read_{0};        ///< The checkpoint vouches for the segments before this one.
+    bool is_checkpoint_corrupt_ = false;
+    std::vector<Offset> listed_;  ///< Base offsets of the existing .log files, ascending.
+    std::set<Offset> indexed_;    ///< Base offsets of the existing index files.
+    Offset first_read_{0};        ///< Earlier segments are taken from the checkpoint unread.
     RecoveredLog out_;
     EpochList epochs_;
     ProducerTable producers_;
@@ -148,11 +161,11 @@ class Recovery {
     std::optional<SegmentScanner> scanner_;
     SegmentIndex index_{Offset{0}};
     std::uint64_t batch_count_ = 0;
-    /// Reading begins one byte early, to see that the file reaches the recovery point at all.
+    /// The first read starts one byte early, to check that the file reaches the recovery point.
     bool is_probing_ = false;
-    std::optional<Damage> first_damage_;
-    std::optional<Damage> end_damage_;
-    bool has_intact_after_damage_ = false;
+    std::optional<Corruption> first_corruption_;
+    std::optional<Corruption> end_corruption_;
+    bool has_intact_after_corruption_ = false;
 };
 
 }  // namespace dlog::storage

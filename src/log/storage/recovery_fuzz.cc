@@ -1,8 +1,7 @@
-/// Any bytes as the end of a segment, with a good checkpoint and without one, or as the checkpoint
-/// itself: recovery survives them, accepts nothing that is damaged, never touches what the
-/// checkpoint vouches for, and a second recovery finds what the first one left. A batch whose CRC
-/// does not fit is given one that does when the first byte is odd, so that the fuzzer reaches what
-/// lies behind.
+/// Fuzzes recovery with arbitrary bytes as a segment's end, with and without a checkpoint, or as
+/// the checkpoint. Recovery must not crash, accept corrupt data or modify checkpointed data, and
+/// must be idempotent. If the first byte is odd, CRCs are corrected so that the fuzzer gets past
+/// them.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -61,7 +60,7 @@ void repair(Files& files, const std::vector<WriteStep>& steps) {
     }
 }
 
-/// Every offset of the log lies in an intact batch or in damage that was reported.
+/// Every offset of the log must be in an intact batch or in a reported corrupt range.
 void check_contents(const RecoveredLog& recovered, const Files& files) {
     const auto& segments = recovered.image.segments;
     DLOG_ASSERT(!segments.empty());
@@ -79,14 +78,14 @@ void check_contents(const RecoveredLog& recovered, const Files& files) {
             const Verified intact = verify_range(rest, at.offset);
             at = {intact.next_offset, at.position + intact.size_bytes};
             if (at.position == segment.size_bytes) break;
-            const auto damage =
-                std::ranges::find_if(recovered.damages, [&](const Damage& candidate) {
+            const auto corruption =
+                std::ranges::find_if(recovered.damages, [&](const Corruption& candidate) {
                     return candidate.segment == segment.base_offset &&
                            candidate.position <= at.position &&
                            candidate.end_position > at.position;
                 });
-            DLOG_ASSERT(damage != recovered.damages.end(), at.position);
-            at = {damage->next_offset, damage->end_position};
+            DLOG_ASSERT(corruption != recovered.damages.end(), at.position);
+            at = {corruption->next_offset, corruption->end_position};
         }
         DLOG_ASSERT(at.offset == segment.end_offset, at.offset, segment.end_offset);
     }
@@ -106,7 +105,7 @@ void recover_twice(Files files, std::optional<ByteView> checkpoint) {
     DLOG_ASSERT(second.repairs.empty() && second.scanned_bytes == 0, second.scanned_bytes);
 }
 
-/// Makes the CRCs of the batches true as far as their lengths lead.
+/// Corrects the CRC of each batch that the length fields lead to.
 void make_crcs_true(Bytes& bytes) {
     for (std::size_t at = 0; at < bytes.size();) {
         const auto header = record::read_batch_header(ByteView(bytes).subspan(at));
@@ -127,7 +126,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     if ((mode & 1) != 0) make_crcs_true(bytes);
 
     if ((mode & 2) != 0) {
-        // As a checkpoint: whatever is accepted is encoded the same again.
+        // Any input accepted as a checkpoint must survive a round trip.
         const auto image = decode_checkpoint(bytes);
         if (image) {
             DLOG_ASSERT(std::ranges::equal(encode_checkpoint(*image).view(), ByteView(bytes)));
@@ -135,7 +134,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         static_cast<void>(SegmentIndex::decode(bytes, bytes));
         return 0;
     }
-    // As one segment, or cut in two at a place that the mode chooses.
+    // Use the input as one segment, or as two split at a position that the mode selects.
     Files files;
     const std::size_t cut = bytes.size() * (mode >> 4) / 16;
     const Verified head = verify_range(ByteView(bytes).first(cut), Offset{0});
@@ -147,7 +146,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         files[Offset{0}] = bytes;
     }
     recover_twice(files, std::nullopt);
-    recover_twice(files, ByteView(&mode, 1));  // A damaged checkpoint.
+    recover_twice(files, ByteView(&mode, 1));  // A corrupt checkpoint.
     const Buffer checkpoint = encode_checkpoint(empty_image());
     recover_twice(files, checkpoint.view());
     return 0;

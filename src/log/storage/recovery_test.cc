@@ -51,7 +51,7 @@ std::size_t count(const RecoveredLog& recovered, NoteKind kind) {
 bool is_same_after_recovery(const LogImage& a, const LogImage& b) {
     const auto is_same_segment = [](const Segment& one, const Segment& other) {
         Segment copy = other;
-        copy.last_append = one.last_append;  // Scanning does not know it.
+        copy.last_append = one.last_append;  // A scan cannot recover this.
         return one == copy;
     };
     const auto is_same_producer = [&](const auto& entry) {
@@ -78,7 +78,7 @@ TEST_CASE("recovery makes the log that was, from the checkpoint and what came af
             CHECK(partition.recovered.notes.empty());
             CHECK(partition.recovered.repairs.empty());
             CHECK(partition.read_all(Offset{0}, kFar).next_offset == Offset{before + after});
-            // It goes on where it was: the sequence too.
+            // The log and the producer's sequence continue where they were.
             CHECK(partition.append(produced(before + after)));
             CHECK(partition.append(produced(before + after))->is_duplicate);
             CHECK_FALSE(partition.append(produced(before + after + 2)));
@@ -89,18 +89,18 @@ TEST_CASE("recovery makes the log that was, from the checkpoint and what came af
 }
 
 TEST_CASE("without a checkpoint, or with a damaged one, every segment is read") {
-    for (const bool is_damaged : {false, true}) {
+    for (const bool is_corrupt : {false, true}) {
         TestPartition partition = checkpointed_partition(20, 20);
         const LogImage expected = partition.log().image(false);
-        if (is_damaged) {
-            partition.folder.checkpoint->mutable_data()[100] ^= 1;
+        if (is_corrupt) {
+            partition.dir.checkpoint->mutable_data()[100] ^= 1;
         } else {
-            partition.folder.checkpoint.reset();
+            partition.dir.checkpoint.reset();
         }
         partition.recover();
         CHECK(is_same_after_recovery(partition.log().image(false), expected));
         CHECK(count(partition.recovered,
-                    is_damaged ? NoteKind::kCheckpointDamaged : NoteKind::kCheckpointMissing) == 1);
+                    is_corrupt ? NoteKind::kCheckpointCorrupt : NoteKind::kCheckpointMissing) == 1);
         CHECK(partition.recovered.notes.size() == 1);
         CHECK(partition.recovered.needs_checkpoint);
         CHECK(partition.read_all(Offset{0}, kFar).next_offset == Offset{40});
@@ -149,14 +149,12 @@ TEST_CASE("a start with 100,000 segments reads the end of one") {
 }
 
 TEST_CASE("a tail torn at any byte ends at its last whole batch") {
-    const std::uint64_t whole =
-        checkpointed_partition(3, 0).folder.logs.begin()->second.bytes.size();
-    const std::uint64_t full =
-        checkpointed_partition(3, 3).folder.logs.begin()->second.bytes.size();
-    REQUIRE(checkpointed_partition(3, 3).folder.logs.size() == 1);
+    const std::uint64_t whole = checkpointed_partition(3, 0).dir.logs.begin()->second.bytes.size();
+    const std::uint64_t full = checkpointed_partition(3, 3).dir.logs.begin()->second.bytes.size();
+    REQUIRE(checkpointed_partition(3, 3).dir.logs.size() == 1);
     for (std::uint64_t size = whole; size <= full; ++size) {
         TestPartition partition = checkpointed_partition(3, 3);
-        Bytes& file = partition.folder.logs.begin()->second.bytes;
+        Bytes& file = partition.dir.logs.begin()->second.bytes;
         file.resize(size);
         const Verified expected = verify_range(file, Offset{0});
         partition.recover();
@@ -171,7 +169,7 @@ TEST_CASE("a tail torn at any byte ends at its last whole batch") {
             CHECK(note.size_bytes == dropped);
             CHECK_FALSE(note.has_intact_after);
         }
-        CHECK(partition.folder.logs.begin()->second.bytes.size() == expected.size_bytes);
+        CHECK(partition.dir.logs.begin()->second.bytes.size() == expected.size_bytes);
         REQUIRE(partition.append({.fill = 'n'}));
         partition.flush();
         CHECK(partition.read_all(Offset{0}, kFar).next_offset == expected.next_offset + 1);
@@ -180,13 +178,13 @@ TEST_CASE("a tail torn at any byte ends at its last whole batch") {
 
 TEST_CASE("a bit that flipped behind the recovery point ends the log there and says what follows") {
     TestPartition sample = checkpointed_partition(3, 3);
-    const Bytes& intact = sample.folder.logs.begin()->second.bytes;
+    const Bytes& intact = sample.dir.logs.begin()->second.bytes;
     const std::size_t batch = intact.size() / 6;
     for (std::size_t at = batch * 3; at < batch * 5; at += 5) {
         // The leader epoch lies outside the CRC.
         if (at % batch >= record::kLeaderEpochAt && at % batch < record::kMagicAt) continue;
         TestPartition partition = checkpointed_partition(3, 3);
-        partition.folder.logs.begin()->second.bytes[at] ^= 0x10;
+        partition.dir.logs.begin()->second.bytes[at] ^= 0x10;
         partition.recover();
         CHECK(partition.log().log_end_offset() == Offset{static_cast<std::int64_t>(at / batch)});
         REQUIRE(count(partition.recovered, NoteKind::kTornTail) == 1);
@@ -196,14 +194,14 @@ TEST_CASE("a bit that flipped behind the recovery point ends the log there and s
 
 TEST_CASE("damage below the recovery point is not looked for at the start and never cut off") {
     TestPartition partition = checkpointed_partition(6, 1);
-    const std::size_t size = partition.folder.logs.begin()->second.bytes.size();
-    partition.folder.logs.begin()->second.bytes[70] ^= 1;
+    const std::size_t size = partition.dir.logs.begin()->second.bytes.size();
+    partition.dir.logs.begin()->second.bytes[70] ^= 1;
     partition.recover();
     CHECK(partition.recovered.notes.empty());
-    CHECK(partition.folder.logs.begin()->second.bytes.size() == size);
+    CHECK(partition.dir.logs.begin()->second.bytes.size() == size);
     const auto read = partition.read_all(Offset{0}, kFar);
-    REQUIRE(read.damage);
-    CHECK(read.damage->first_offset == Offset{0});
+    REQUIRE(read.corruption);
+    CHECK(read.corruption->first_offset == Offset{0});
     CHECK(partition.read_all(Offset{1}, kFar).next_offset == Offset{7});
 }
 
@@ -211,29 +209,29 @@ TEST_CASE(
     "without a checkpoint damage in the middle is kept and reported, also in the last segment") {
     for (const bool in_last : {false, true}) {
         TestPartition partition = checkpointed_partition(40, 0);
-        partition.folder.checkpoint.reset();
+        partition.dir.checkpoint.reset();
         const auto& segments = partition.log().segments();
         REQUIRE(segments.size() > 3);
         const Offset base = (in_last ? segments.back() : segments[1]).base_offset;
         REQUIRE(segments.back().end_offset.since(segments.back().base_offset) > 3);
-        Bytes& file = partition.folder.logs[base].bytes;
+        Bytes& file = partition.dir.logs[base].bytes;
         const std::size_t size = file.size();
         file[file.size() / 3] ^= 1;
         partition.recover();
-        REQUIRE(count(partition.recovered, NoteKind::kDamage) == 1);
-        CHECK(partition.folder.logs[base].bytes.size() == size);
+        REQUIRE(count(partition.recovered, NoteKind::kCorruption) == 1);
+        CHECK(partition.dir.logs[base].bytes.size() == size);
         CHECK(partition.log().log_end_offset() == Offset{40});
         const auto before = partition.read_all(Offset{0}, kFar);
-        REQUIRE(before.damage);
-        CHECK(before.damage->segment == base);
-        const auto after = partition.read_all(before.damage->next_offset, kFar);
+        REQUIRE(before.corruption);
+        CHECK(before.corruption->segment == base);
+        const auto after = partition.read_all(before.corruption->next_offset, kFar);
         CHECK(after.next_offset == Offset{40});
-        CHECK_FALSE(after.damage);
+        CHECK_FALSE(after.corruption);
         // The result is the same once there is a checkpoint again.
         partition.recover();
-        CHECK(partition.read_all(Offset{0}, kFar).damage->first_offset ==
-              before.damage->first_offset);
-        CHECK(partition.read_all(before.damage->next_offset, kFar).next_offset == Offset{40});
+        CHECK(partition.read_all(Offset{0}, kFar).corruption->first_offset ==
+              before.corruption->first_offset);
+        CHECK(partition.read_all(before.corruption->next_offset, kFar).next_offset == Offset{40});
     }
 }
 
@@ -241,7 +239,7 @@ TEST_CASE("a log too young for a checkpoint ends at its first torn batch") {
     TestPartition partition{recovery_config(1 << 20)};
     for (int i = 0; i < 6; ++i) REQUIRE(partition.append(produced(i)));
     partition.flush();
-    Bytes& file = partition.folder.logs[Offset{0}].bytes;
+    Bytes& file = partition.dir.logs[Offset{0}].bytes;
     file[file.size() / 2 + 70] ^= 1;
     partition.recover();
     CHECK(partition.log().log_end_offset() == Offset{3});
@@ -254,14 +252,14 @@ TEST_CASE("a log too young for a checkpoint ends at its first torn batch") {
 
 TEST_CASE("a torn end of a segment in the middle reaches to the next segment") {
     TestPartition partition = checkpointed_partition(40, 0);
-    partition.folder.checkpoint.reset();
+    partition.dir.checkpoint.reset();
     const Segment hurt = partition.log().segments()[1];
-    partition.folder.logs[hurt.base_offset].bytes.resize(hurt.size_bytes - 5);
+    partition.dir.logs[hurt.base_offset].bytes.resize(hurt.size_bytes - 5);
     partition.recover();
     CHECK(partition.log().log_end_offset() == Offset{40});
     const auto before = partition.read_all(Offset{0}, kFar);
-    REQUIRE(before.damage);
-    CHECK(before.damage->next_offset == hurt.end_offset);
+    REQUIRE(before.corruption);
+    CHECK(before.corruption->next_offset == hurt.end_offset);
     CHECK(partition.read_all(hurt.end_offset, kFar).next_offset == Offset{40});
 }
 
@@ -269,8 +267,8 @@ TEST_CASE("a missing sealed segment is a hole, with a checkpoint and without") {
     for (const bool has_checkpoint : {true, false}) {
         TestPartition partition = checkpointed_partition(40, 0);
         const Segment lost = partition.log().segments()[1];
-        partition.folder.logs.erase(lost.base_offset);
-        if (!has_checkpoint) partition.folder.checkpoint.reset();
+        partition.dir.logs.erase(lost.base_offset);
+        if (!has_checkpoint) partition.dir.checkpoint.reset();
         for (int round = 0; round < 2; ++round) {
             partition.recover();
             REQUIRE(count(partition.recovered, NoteKind::kMissingSegment) == 1);
@@ -279,10 +277,10 @@ TEST_CASE("a missing sealed segment is a hole, with a checkpoint and without") {
             CHECK(note->file == segment_file_name(lost.base_offset, FileKind::kLog));
             const auto before = partition.read_all(Offset{0}, kFar);
             CHECK(before.next_offset == lost.base_offset);
-            REQUIRE(before.damage);
-            CHECK(before.damage->reason == DamageReason::kMissingFile);
-            CHECK(before.damage->first_offset == lost.base_offset);
-            CHECK(before.damage->next_offset == lost.end_offset);
+            REQUIRE(before.corruption);
+            CHECK(before.corruption->reason == CorruptionReason::kMissingFile);
+            CHECK(before.corruption->first_offset == lost.base_offset);
+            CHECK(before.corruption->next_offset == lost.end_offset);
             CHECK(partition.read_all(lost.end_offset, kFar).next_offset == Offset{40});
         }
     }
@@ -291,45 +289,45 @@ TEST_CASE("a missing sealed segment is a hole, with a checkpoint and without") {
 TEST_CASE("the log goes on behind a missing active segment") {
     TestPartition partition = checkpointed_partition(12, 3);
     const Segment lost = partition.log().segments().back();
-    partition.folder.logs.erase(lost.base_offset);
+    partition.dir.logs.erase(lost.base_offset);
     partition.recover();
     CHECK(count(partition.recovered, NoteKind::kMissingSegment) == 1);
     CHECK(partition.log().log_end_offset() == Offset{12});
     REQUIRE(partition.append());
     partition.flush();
     CHECK(partition.read_all(Offset{12}, kFar).next_offset == Offset{13});
-    CHECK(partition.read_all(Offset{0}, kFar).damage->first_offset == lost.base_offset);
-    CHECK(partition.folder.logs.contains(Offset{12}));
+    CHECK(partition.read_all(Offset{0}, kFar).corruption->first_offset == lost.base_offset);
+    CHECK(partition.dir.logs.contains(Offset{12}));
 }
 
 TEST_CASE("nothing is written into a file that ends before the recovery point") {
     TestPartition partition = checkpointed_partition(6, 0);
-    Bytes& file = partition.folder.logs.begin()->second.bytes;
+    Bytes& file = partition.dir.logs.begin()->second.bytes;
     file.resize(file.size() - 10);
     const Bytes before = file;
     partition.recover();
-    CHECK(count(partition.recovered, NoteKind::kDamage) == 1);
+    CHECK(count(partition.recovered, NoteKind::kCorruption) == 1);
     CHECK(partition.log().log_end_offset() == Offset{6});
     REQUIRE(partition.append());
     partition.flush();
-    CHECK(partition.folder.logs[Offset{0}].bytes == before);
+    CHECK(partition.dir.logs[Offset{0}].bytes == before);
     const auto read = partition.read_all(Offset{0}, kFar);
     CHECK(read.next_offset == Offset{5});
-    CHECK(read.damage.has_value());
+    CHECK(read.corruption.has_value());
     CHECK(partition.read_all(Offset{6}, kFar).next_offset == Offset{7});
 }
 
 TEST_CASE("segments behind a torn one cannot be part of the log and are set aside") {
     TestPartition partition = checkpointed_partition(3, 40);
-    REQUIRE(partition.folder.logs.size() > 3);
-    Bytes& first = partition.folder.logs[Offset{0}].bytes;
+    REQUIRE(partition.dir.logs.size() > 3);
+    Bytes& first = partition.dir.logs[Offset{0}].bytes;
     first.resize(first.size() - 3);
-    const std::size_t others = partition.folder.logs.size() - 1;
+    const std::size_t others = partition.dir.logs.size() - 1;
     partition.recover();
     CHECK(count(partition.recovered, NoteKind::kTornTail) == 1);
     CHECK(count(partition.recovered, NoteKind::kSetAside) == others);
-    CHECK(partition.folder.logs.size() == 1);
-    CHECK(partition.folder.aside.size() == others);
+    CHECK(partition.dir.logs.size() == 1);
+    CHECK(partition.dir.aside.size() == others);
     const Offset end = partition.log().log_end_offset();
     CHECK(partition.read_all(Offset{0}, kFar).next_offset == end);
     partition.recover();
@@ -339,8 +337,8 @@ TEST_CASE("segments behind a torn one cannot be part of the log and are set asid
 
 TEST_CASE("foreign files are left alone, leftovers of retention are removed") {
     TestPartition partition = checkpointed_partition(40, 0);
-    partition.folder.foreign = {"lost+found", "readme.txt", "0001.log", "99999999999999999999.log",
-                                "log.checkpoint.tmp"};
+    partition.dir.foreign = {"lost+found", "readme.txt", "0001.log", "99999999999999999999.log",
+                             "log.checkpoint.tmp"};
     LogConfig config = recovery_config();
     config.retention_ms = 0;
     partition.log().set_config(config);
@@ -350,7 +348,7 @@ TEST_CASE("foreign files are left alone, leftovers of retention are removed") {
     partition.recover();
     CHECK(count(partition.recovered, NoteKind::kForeignFile) == 4);
     CHECK(count(partition.recovered, NoteKind::kLeftover) == 2);
-    CHECK(partition.folder.logs.begin()->first == keep);
+    CHECK(partition.dir.logs.begin()->first == keep);
     CHECK(partition.log().log_start_offset() == keep);
     CHECK(partition.read_all(keep, kFar).next_offset == Offset{40});
 }
@@ -361,13 +359,13 @@ TEST_CASE("a device that cannot read the log's end keeps the partition offline")
     partition.recover();
     CHECK(partition.recovered.must_stay_offline);
     TestPartition other = checkpointed_partition(40, 0);
-    other.folder.checkpoint.reset();
+    other.dir.checkpoint.reset();
     const Segment hurt = other.log().segments()[1];
     other.unreadable.insert(hurt.base_offset);
     other.recover();
     CHECK_FALSE(other.recovered.must_stay_offline);
     CHECK(other.log().log_end_offset() == Offset{40});
-    CHECK(other.read_all(Offset{0}, kFar).damage->reason == DamageReason::kUnreadable);
+    CHECK(other.read_all(Offset{0}, kFar).corruption->reason == CorruptionReason::kUnreadable);
     CHECK(other.read_all(hurt.end_offset, kFar).next_offset == Offset{40});
 }
 
@@ -376,11 +374,11 @@ TEST_CASE("a folder of garbage gives an empty log and loses nothing") {
     Random random(7);
     Bytes garbage(5'000);
     for (std::uint8_t& byte : garbage) byte = static_cast<std::uint8_t>(random.next());
-    partition.folder.logs[Offset{0}].bytes = garbage;
-    partition.folder.checkpoint = Buffer::copy_of(ByteView(garbage).first(300));
+    partition.dir.logs[Offset{0}].bytes = garbage;
+    partition.dir.checkpoint = Buffer::copy_of(ByteView(garbage).first(300));
     partition.recover();
     CHECK(partition.log().log_end_offset() == Offset{0});
-    CHECK(partition.folder.aside.contains(Offset{0}));
+    CHECK(partition.dir.aside.contains(Offset{0}));
     REQUIRE(partition.append());
     partition.flush();
     partition.recover();
@@ -399,15 +397,15 @@ TEST_CASE("an empty folder, or none, gives an empty log") {
 
 TEST_CASE("an index from the recovery point on is removed: its segment may be another one now") {
     TestPartition partition = checkpointed_partition(40, 40);
-    const auto image = decode_checkpoint(partition.folder.checkpoint->view());
+    const auto image = decode_checkpoint(partition.dir.checkpoint->view());
     REQUIRE(image.has_value());
     const Offset first_read = image->segments.back().base_offset;
-    auto& indexes = partition.folder.indexes;
+    auto& indexes = partition.dir.indexes;
     const std::size_t vouched_for =
         static_cast<std::size_t>(std::distance(indexes.begin(), indexes.lower_bound(first_read)));
     REQUIRE(vouched_for > 0);
     REQUIRE(indexes.size() > vouched_for);
-    // Of a segment that is gone, and whose offsets will be given out again.
+    // The index of a deleted segment whose offsets will be reused.
     indexes.emplace(Offset{80}, indexes.begin()->second);
     partition.recover();
     CHECK(indexes.size() == vouched_for);

@@ -99,19 +99,19 @@ std::optional<SwapFileName> parse_swap_file_name(std::string_view name) {
     return SwapFileName{*base_offset, *end_offset};
 }
 
-std::string_view damage_reason_text(DamageReason reason) {
+std::string_view corruption_reason_text(CorruptionReason reason) {
     switch (reason) {
-        case DamageReason::kTruncated:
+        case CorruptionReason::kTruncated:
             return "the file ends inside a batch";
-        case DamageReason::kBadHeader:
+        case CorruptionReason::kBadHeader:
             return "not a record batch";
-        case DamageReason::kBadCrc:
+        case CorruptionReason::kBadCrc:
             return "checksum mismatch";
-        case DamageReason::kBadOffset:
-            return "offsets do not continue";
-        case DamageReason::kMissingFile:
+        case CorruptionReason::kBadOffset:
+            return "offsets are not contiguous";
+        case CorruptionReason::kMissingFile:
             return "the file is missing";
-        case DamageReason::kUnreadable:
+        case CorruptionReason::kUnreadable:
             return "the device cannot read the file";
     }
     DLOG_UNREACHABLE();
@@ -124,17 +124,17 @@ std::string_view error_text(Error error) {
         case Error::kOutOfOrderSequence:
             return "out of order sequence number";
         case Error::kFencedCoordinator:
-            return "a newer transaction coordinator has ended a transaction of the producer";
+            return "the transaction coordinator was fenced by a newer one";
         case Error::kInvalidTransactionState:
             return "the batch is not part of the producer's open transaction";
         case Error::kInvalidProducerEpoch:
-            return "a newer epoch of the producer has written";
+            return "the producer was fenced by a newer epoch";
         case Error::kBatchTooLarge:
             return "the batch is larger than a segment";
         case Error::kBadBatch:
-            return "not one whole record batch";
+            return "not exactly one complete record batch";
         case Error::kBadMagic:
-            return "not a file of this kind";
+            return "wrong magic number";
         case Error::kBadVersion:
             return "written by a newer version";
         case Error::kBadChecksum:

@@ -12,10 +12,10 @@
 
 namespace dlog::storage {
 
-/// No batch begins above this, so that arithmetic on offsets cannot overflow whatever a file says.
+/// The maximum base offset of a batch. It prevents overflow in offset arithmetic on corrupt files.
 inline constexpr Offset kOffsetMax{INT64_MAX - (std::int64_t{1} << 33)};
 
-/// The log's knowledge of one segment without its file. 100,000 of them fit in 6 MB.
+/// The in-memory metadata of a segment. 100,000 of them fit in 6 MB.
 struct Segment {
     Offset base_offset;
     Offset end_offset;  ///< one past the last record; base_offset while the segment is empty
@@ -23,25 +23,25 @@ struct Segment {
     Timestamp max_timestamp = kNoTimestamp;
     /// The first record of the batch in which max_timestamp occurs first.
     Offset max_timestamp_offset = kNoOffset;
-    /// When the last batch was appended, by this node's clock. Stands in for max_timestamp where
-    /// the records have none.
+    /// The local time of the last append. Used instead of max_timestamp if the records have no
+    /// timestamps.
     Timestamp last_append = kNoTimestamp;
-    /// Counts those of aborted transactions too. kNotCounted while the segment is empty, if a part
-    /// of it was damaged, and if an earlier version of dlog began it.
+    /// Includes aborted records. kNotCounted if the segment is empty, had corruption, or was
+    /// created by an earlier version of dlog.
     std::int64_t record_count = kNotCounted;
 
-    /// The segment goes on with this batch, which begins at its end.
+    /// Accounts for `batch`, which must start at the segment's end.
     void add(const record::BatchHeader& batch);
-    /// The segment goes on behind bytes that cannot be read.
+    /// Extends the segment past unreadable bytes.
     void skip_to(Offset offset, std::uint64_t position);
 
     bool operator==(const Segment&) const = default;
     [[nodiscard]] bool is_empty() const { return size_bytes == 0; }
-    /// Each of its offsets has a record.
+    /// True if every offset in the segment has a record.
     [[nodiscard]] bool is_dense() const { return record_count == end_offset.since(base_offset); }
 };
 
-/// A place in the log: everything before `offset` lies before `position` of the segment.
+/// A log offset together with its segment and its byte position in that segment.
 struct LogPosition {
     Offset offset;
     Offset segment;
@@ -59,11 +59,11 @@ struct SegmentFileName {
     FileKind kind = FileKind::kLog;
     bool operator==(const SegmentFileName&) const = default;
 };
-/// Returns nothing if `name` is not one that segment_file_name makes.
+/// The inverse of segment_file_name. Returns nullopt for other names.
 [[nodiscard]] std::optional<SegmentFileName> parse_segment_file_name(std::string_view name);
 
-/// Compaction writes a segment's new file under the first of these names, and gives it the second
-/// when it is whole and synced: "<base offset>.<end offset>.swap".
+/// Compaction writes a new segment to "<base offset>.log.cleaned", and renames it to "<base
+/// offset>.<end offset>.swap" once it is complete and synced.
 [[nodiscard]] std::string cleaned_file_name(Offset base_offset);
 [[nodiscard]] std::string swap_file_name(Offset base_offset, Offset end_offset);
 struct SwapFileName {
@@ -71,32 +71,32 @@ struct SwapFileName {
     Offset end_offset;
     bool operator==(const SwapFileName&) const = default;
 };
-/// Returns nothing if `name` is not one that swap_file_name makes.
+/// The inverse of swap_file_name. Returns nullopt for other names.
 [[nodiscard]] std::optional<SwapFileName> parse_swap_file_name(std::string_view name);
 [[nodiscard]] bool is_cleaned_file_name(std::string_view name);
 
 inline constexpr std::string_view kCheckpointFileName = "log.checkpoint";
 
 /// Why bytes of a segment cannot be served.
-enum class DamageReason : std::uint8_t {
+enum class CorruptionReason : std::uint8_t {
     kTruncated,    ///< the file ends inside a batch
-    kBadHeader,    ///< no batch header can look like this
-    kBadCrc,       ///< the batch's bytes do not fit its checksum
+    kBadHeader,    ///< the batch header is invalid
+    kBadCrc,       ///< the batch's checksum does not match
     kBadOffset,    ///< the batch does not continue the one before it
-    kMissingFile,  ///< the segment's file is not there
-    kUnreadable,   ///< the device refuses to read it
+    kMissingFile,  ///< the segment's file is missing
+    kUnreadable,   ///< reading fails with an I/O error
 };
-[[nodiscard]] std::string_view damage_reason_text(DamageReason reason);
+[[nodiscard]] std::string_view corruption_reason_text(CorruptionReason reason);
 
-/// A stretch of a segment that cannot be served. Offsets [first_offset, next_offset) are lost.
-struct Damage {
+/// A range of a segment that cannot be served. Offsets [first_offset, next_offset) are lost.
+struct Corruption {
     Offset segment;
     std::uint64_t position = 0;
     std::uint64_t end_position = 0;
     Offset first_offset;
     Offset next_offset;
-    DamageReason reason = DamageReason::kBadCrc;
-    bool operator==(const Damage&) const = default;
+    CorruptionReason reason = CorruptionReason::kBadCrc;
+    bool operator==(const Corruption&) const = default;
 };
 
 }  // namespace dlog::storage

@@ -1,5 +1,4 @@
-/// For this room's tests: keyed records, and a driver that compacts a TestPartition as the real one
-/// does.
+/// Test helpers: keyed records, and a driver that compacts a TestPartition like the real one.
 #pragma once
 
 #include <map>
@@ -11,7 +10,7 @@
 #include "record/builder.h"
 #include "record/reader.h"
 #include "storage/cleaner.h"
-#include "storage/swap.h"
+#include "storage/swap_recovery.h"
 #include "storage/testing_partition.h"
 
 namespace dlog::storage::testing {
@@ -62,7 +61,7 @@ inline std::map<Offset, KeyedRecord> records_of(ByteView bytes, Offset from) {
     return records;
 }
 
-/// How far a compaction goes before the process ends.
+/// The compaction step at which the process crashes.
 enum class StopAt : std::uint8_t { kNever, kOffered, kRenamed };
 
 struct CompactOptions {
@@ -72,11 +71,11 @@ struct CompactOptions {
 
 struct CompactOutcome {
     std::uint64_t removed_records = 0;
-    std::optional<Damage> damage;
+    std::optional<Corruption> corruption;
     bool has_stopped = false;
 };
 
-/// One round. The folder's rewritten files have their new names at once.
+/// Runs one round. Rewritten files get their final names immediately.
 inline CompactOutcome compact(TestPartition& partition, const CompactOptions& options = {}) {
     Log& log = partition.log();
     CompactOutcome outcome;
@@ -92,8 +91,8 @@ inline CompactOutcome compact(TestPartition& partition, const CompactOptions& op
     const auto dirty =
         std::ranges::upper_bound(segments, cleanable.dirty_from, {}, &Segment::end_offset);
     const auto read = [&](const NeedBytes& need) {
-        const ByteView view = partition.folder.read(need);
-        return Bytes(view.begin(), view.end());  // just as large, so that ASan sees reads beyond
+        const ByteView view = partition.dir.read(need);
+        return Bytes(view.begin(), view.end());  // exact size, so that ASan detects overreads
     };
     const auto keys_max =
         static_cast<std::uint64_t>(cleanable.dirty_to.since(cleanable.dirty_from));
@@ -106,8 +105,8 @@ inline CompactOutcome compact(TestPartition& partition, const CompactOptions& op
         while (scan.step()) {
         }
     }
-    outcome.damage = scan.damage();
-    if (outcome.damage) return outcome;
+    outcome.corruption = scan.corruption();
+    if (outcome.corruption) return outcome;
     CleaningRules rules{.map_end = scan.end(),
                         .now = partition.now,
                         .delete_retention_ms = log.config().delete_retention_ms,
@@ -129,8 +128,8 @@ inline CompactOutcome compact(TestPartition& partition, const CompactOptions& op
             const Bytes output = cleaner.take_output();
             file.insert(file.end(), output.begin(), output.end());
         }
-        outcome.damage = cleaner.damage();
-        if (outcome.damage) return outcome;
+        outcome.corruption = cleaner.corruption();
+        if (outcome.corruption) return outcome;
         DLOG_ASSERT(file.size() == cleaner.segment().size_bytes, file.size());
         if (!cleaner.has_changed()) {
             log.forget_aborted(cleaner.emptied_markers());
@@ -143,13 +142,13 @@ inline CompactOutcome compact(TestPartition& partition, const CompactOptions& op
         DLOG_ASSERT(is_replaced);
         log.forget_aborted(cleaner.emptied_markers());
         partition.checkpoint();
-        for (const Segment& old : group) partition.folder.perform(RemoveSegment{old.base_offset});
-        partition.folder.sync({}, true);
-        partition.folder.logs[group.front().base_offset] = {
+        for (const Segment& old : group) partition.dir.perform(RemoveSegment{old.base_offset});
+        partition.dir.sync({}, true);
+        partition.dir.logs[group.front().base_offset] = {
             .bytes = file, .synced = file, .is_name_synced = true};
         outcome.has_stopped = options.stop == StopAt::kRenamed;
         if (outcome.has_stopped) return outcome;
-        partition.folder.perform(SealSegment{
+        partition.dir.perform(SealSegment{
             group.front().base_offset, std::make_shared<const SegmentIndex>(cleaner.take_index())});
         log.swap_ended();
         partition.checkpoint();

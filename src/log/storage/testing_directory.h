@@ -1,5 +1,4 @@
-/// For this room's tests: batches to append, and a folder in memory that can tear and lose what was
-/// not synced.
+/// Test helpers: batches to append, and an in-memory directory that can tear or lose unsynced data.
 #pragma once
 
 #include <algorithm>
@@ -16,8 +15,8 @@
 #include "record/builder.h"
 #include "record/end_marker.h"
 #include "storage/index.h"
-#include "storage/scanner.h"
 #include "storage/segment.h"
+#include "storage/segment_scanner.h"
 #include "storage/write_plan.h"
 
 namespace dlog::storage::testing {
@@ -74,8 +73,8 @@ struct TestFile {
     bool is_name_synced = false;
 };
 
-/// A partition's folder. `crash` keeps what was synced and any mixture of the rest.
-class TestFolder {
+/// A partition's directory. `crash` keeps the synced data and an arbitrary part of the rest.
+class TestDirectory {
   public:
     std::map<Offset, TestFile> logs;
     std::map<Offset, std::pair<Buffer, Buffer>> indexes;
@@ -124,9 +123,8 @@ class TestFolder {
         removed_.clear();
     }
 
-    /// Power loss: of each file the synced bytes remain, and of what came after any prefix, with
-    /// some of its 512-byte sectors left as zeros. A name that was made or taken away since the
-    /// last sync may be there or not.
+    /// Simulates power loss. Each file keeps its synced bytes and a random prefix of the rest, with
+    /// some 512-byte sectors zeroed. Unsynced file creations and deletions may or may not persist.
     void crash(Random& random) {
         for (auto& [base, synced] : removed_) {
             if (logs.contains(base) || random.chance(1, 2)) continue;
@@ -194,7 +192,7 @@ class TestFolder {
         logs.erase(file);
     }
 
-    std::map<Offset, Bytes> removed_;  ///< and the folder not synced since
+    std::map<Offset, Bytes> removed_;  ///< since the last directory sync
 };
 
 }  // namespace dlog::storage::testing

@@ -1,4 +1,4 @@
-/// For this room's tests: a driver that performs a log's plans on a folder in memory.
+/// Test helper: a driver that executes a log's plans on an in-memory directory.
 #pragma once
 
 #include <memory>
@@ -9,11 +9,11 @@
 
 #include "base/assert.h"
 #include "base/buffer.h"
-#include "storage/truncation_scan.h"
 #include "storage/file_fetch.h"
 #include "storage/log.h"
 #include "storage/recovery.h"
 #include "storage/testing_directory.h"
+#include "storage/truncation_scan.h"
 
 namespace dlog::storage::testing {
 
@@ -29,12 +29,12 @@ struct ReadOutcome {
     Bytes bytes;
     Offset first_offset;
     Offset next_offset;
-    std::optional<Damage> damage;
+    std::optional<Corruption> corruption;
     bool from_memory = false;
     std::size_t bytes_read = 0;  ///< from the file, to serve this
 };
 
-/// Performs the log's plans on a TestFolder, as the real driver does on the Disk port.
+/// Performs the log's plans on a TestDirectory, as the real driver does on the Disk port.
 class TestPartition {
   public:
     explicit TestPartition(LogConfig config, std::uint64_t seed = 1)
@@ -43,7 +43,7 @@ class TestPartition {
           log_(std::make_unique<Log>(config, empty_image(), SegmentIndex(Offset{0}), false, seed)) {
     }
 
-    TestFolder folder;
+    TestDirectory dir;
     RecoveredLog recovered;  ///< of the last recovery, without what the log took over
     LeaderEpoch epoch{1};
     Timestamp now{1'000'000};
@@ -56,12 +56,12 @@ class TestPartition {
     void write() {
         const WritePlan plan = log_->take_writes();
         if (plan.empty()) return;
-        for (const WriteStep& step : plan.steps) folder.perform(step);
+        for (const WriteStep& step : plan.steps) dir.perform(step);
         log_->written();
     }
     void sync() {
         const SyncTarget target = log_->sync_target();
-        folder.sync(target.segments, target.changes_folder);
+        dir.sync(target.segments, target.changes_dir);
         log_->persisted(target);
     }
     void flush() {
@@ -70,39 +70,40 @@ class TestPartition {
     }
     void checkpoint(bool is_clean = false) {
         const LogImage image = log_->image(is_clean);
-        folder.checkpoint = encode_checkpoint(image);
+        dir.checkpoint = encode_checkpoint(image);
         log_->checkpointed(image);
     }
 
-    /// A new process on the same folder.
+    /// Simulates a restart on the same directory.
     void recover() {
         RecoveryInput input{.config = config_, .now = now};
-        if (folder.checkpoint) input.checkpoint = folder.checkpoint->view();
-        input.names = folder.names();
+        if (dir.checkpoint) input.checkpoint = dir.checkpoint->view();
+        input.names = dir.names();
         Recovery recovery(input);
         read_count = 0;
         while (const auto need = recovery.need()) {
             ++read_count;
             if (unreadable.contains(need->segment)) {
                 recovery.feed_unreadable();
-            } else if (!folder.logs.contains(need->segment)) {
+            } else if (!dir.logs.contains(need->segment)) {
                 recovery.feed_missing();
             } else {
-                // A copy of just the right size, so that ASan sees reads beyond it.
-                const ByteView view = folder.read(*need);
+                // An exact-size copy, so that ASan detects overreads.
+                const ByteView view = dir.read(*need);
                 const Bytes copy(view.begin(), view.end());
                 recovery.feed(copy);
             }
         }
         recovered = recovery.finish();
-        for (const WriteStep& step : recovered.repairs) folder.perform(step);
-        for (const RemoveIndexes& stale : recovered.stale_indexes) folder.perform(stale);
+        for (const WriteStep& step : recovered.repairs) dir.perform(step);
+        for (const RemoveIndexes& stale : recovered.stale_indexes) dir.perform(stale);
         std::vector<Offset> unsynced;
         for (const UnsyncedPart& part : recovered.unsynced) unsynced.push_back(part.segment);
-        folder.sync(unsynced, true);
+        dir.sync(unsynced, true);
         log_ = std::make_unique<Log>(config_, recovered.image, recovered.active_index,
                                      recovered.has_active_file, seed_);
-        for (const Damage& damage : recovered.damages) log_->verified().note_damage(damage);
+        for (const Corruption& corruption : recovered.damages)
+            log_->verified().note_corruption(corruption);
         if (recovered.needs_checkpoint) checkpoint();
     }
     std::set<Offset> unreadable;
@@ -114,29 +115,31 @@ class TestPartition {
         return log_->append_replicated(make_batch(options), now);
     }
 
-    /// The log's state at `end`, which is on stable storage. `damage` gets what hides that state.
-    [[nodiscard]] std::optional<LogCut> find_cut(Offset end, std::optional<Damage>* damage = {}) {
+    /// Returns the log state at the durable offset `end`. Sets `corruption` if that prevents the
+    /// scan.
+    [[nodiscard]] std::optional<Truncation> find_cut(Offset end,
+                                                     std::optional<Corruption>* corruption = {}) {
         std::optional<LogImage> image;
-        if (folder.checkpoint) image = *decode_checkpoint(folder.checkpoint->view());
-        CutScan scan(log_->segments(), image ? &*image : nullptr, end, config_, now);
+        if (dir.checkpoint) image = *decode_checkpoint(dir.checkpoint->view());
+        TruncationScan scan(log_->segments(), image ? &*image : nullptr, end, config_, now);
         cut_scan_bytes = 0;
         while (const auto need = scan.need()) {
             if (unreadable.contains(need->segment)) {
-                scan.feed_unreadable(DamageReason::kUnreadable);
+                scan.feed_unreadable(CorruptionReason::kUnreadable);
                 continue;
             }
-            const ByteView view = folder.read(*need);
+            const ByteView view = dir.read(*need);
             const Bytes copy(view.begin(), view.end());
             cut_scan_bytes += copy.size();
             scan.feed(copy);
         }
-        if (damage != nullptr) *damage = scan.damage();
-        if (scan.damage()) return std::nullopt;
+        if (corruption != nullptr) *corruption = scan.corruption();
+        if (scan.corruption()) return std::nullopt;
         return scan.finish();
     }
     std::size_t cut_scan_bytes = 0;
 
-    /// How far a truncation or reset comes.
+    /// The last step of a truncation or reset that is executed.
     enum class CutStep : std::uint8_t { kMemory, kCheckpoint, kSomeRepairs, kRepairs, kSynced };
     void truncate(Offset end, CutStep last = CutStep::kSynced) {
         flush();
@@ -159,12 +162,12 @@ class TestPartition {
         const WritePlan plan = log_->take_writes();
         const bool is_whole = last >= CutStep::kRepairs;
         const std::size_t count = is_whole ? plan.steps.size() : plan.steps.size() / 2;
-        for (std::size_t i = 0; i < count; ++i) folder.perform(plan.steps[i]);
+        for (std::size_t i = 0; i < count; ++i) dir.perform(plan.steps[i]);
         if (!is_whole) return;
         if (!plan.empty()) log_->written();
         if (last < CutStep::kSynced) return;
         const SyncTarget target = log_->cut_target();
-        folder.sync(target.segments, target.changes_folder);
+        dir.sync(target.segments, target.changes_dir);
         log_->persisted(target);
         DLOG_ASSERT(!log_->has_pending_cuts() && !log_->needs_checkpoint());
     }
@@ -174,7 +177,7 @@ class TestPartition {
         IndexEntry end{plan.segment.end_offset, plan.segment.size_bytes};
         const bool is_active = base == log_->active_index()->base_offset();
         if (is_active) end = log_->active_index()->covers_from();
-        if (const auto files = folder.indexes.find(base); files != folder.indexes.end()) {
+        if (const auto files = dir.indexes.find(base); files != dir.indexes.end()) {
             auto index =
                 SegmentIndex::decode(files->second.first.view(), files->second.second.view());
             if (index && index->covers_to() == end) {
@@ -184,11 +187,12 @@ class TestPartition {
         IndexBuilder builder(SegmentIndex(base), end, config_.index_interval_bytes);
         while (const auto need = builder.need()) {
             ++index_reads;
-            const ByteView view = folder.read(*need);
+            const ByteView view = dir.read(*need);
             const Bytes copy(view.begin(), view.end());
             builder.feed(copy);
         }
-        for (const Damage& damage : builder.damages()) log_->verified().note_damage(damage);
+        for (const Corruption& corruption : builder.damages())
+            log_->verified().note_corruption(corruption);
         auto index = std::make_shared<const SegmentIndex>(builder.take());
         if (is_active) log_->adopt_index_prefix(*index);
         return index;
@@ -207,15 +211,15 @@ class TestPartition {
             outcome.next_offset = memory->next_offset;
             outcome.from_memory = true;
             DLOG_ASSERT(outcome.bytes.size() == memory->size_bytes, memory->size_bytes);
-        } else if (const auto* damaged = std::get_if<DamagedRead>(&*plan)) {
-            outcome.damage = damaged->damage;
+        } else if (const auto* corrupt = std::get_if<CorruptRead>(&*plan)) {
+            outcome.corruption = corrupt->corruption;
         } else if (const auto* file = std::get_if<FileRead>(&*plan)) {
             read_file(*file, outcome);
         }
         return outcome;
     }
 
-    /// Every batch from `from` on, one read after the other; stops at damage.
+    /// Reads all batches from `from` on. Stops at corruption.
     [[nodiscard]] ReadOutcome read_all(Offset from, Offset limit, std::size_t max_bytes = 4096) {
         ReadOutcome all{.first_offset = from, .next_offset = from};
         while (all.next_offset < limit) {
@@ -224,8 +228,8 @@ class TestPartition {
                                     .max_bytes = max_bytes,
                                     .at_least_one = true});
             DLOG_ASSERT(some.has_value());
-            if (some->damage) {
-                all.damage = some->damage;
+            if (some->corruption) {
+                all.corruption = some->corruption;
                 break;
             }
             if (some->bytes.empty()) break;
@@ -238,9 +242,9 @@ class TestPartition {
 
   private:
     void read_file(FileRead plan, ReadOutcome& outcome) {
-        if (!folder.logs.contains(plan.segment.base_offset)) {
-            log_->note_unreadable(plan.segment.base_offset, DamageReason::kMissingFile);
-            outcome.damage = *log_->verified().damage_at(plan.request.from);
+        if (!dir.logs.contains(plan.segment.base_offset)) {
+            log_->note_unreadable(plan.segment.base_offset, CorruptionReason::kMissingFile);
+            outcome.corruption = *log_->verified().corruption_at(plan.request.from);
             return;
         }
         if (plan.index == nullptr) plan.index = load_index(plan);
@@ -248,15 +252,15 @@ class TestPartition {
         for (;;) {
             const FileFetch::Step step = fetch.next(log_->verified());
             if (const auto* need = std::get_if<NeedBytes>(&step)) {
-                const Buffer bytes = Buffer::copy_of(folder.read(*need));
+                const Buffer bytes = Buffer::copy_of(dir.read(*need));
                 outcome.bytes_read += bytes.size();
                 fetch.feed(bytes, log_->verified());
-            } else if (const auto* damage = std::get_if<Damage>(&step)) {
-                outcome.damage = *damage;
+            } else if (const auto* corruption = std::get_if<Corruption>(&step)) {
+                outcome.corruption = *corruption;
                 return;
             } else {
                 const auto& slice = std::get<FileSlice>(step);
-                const ByteView view = folder.read(
+                const ByteView view = dir.read(
                     {slice.segment, slice.position, static_cast<std::size_t>(slice.size_bytes)});
                 outcome.bytes.assign(view.begin(), view.end());
                 outcome.first_offset = slice.first_offset;

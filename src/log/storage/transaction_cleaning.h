@@ -1,5 +1,5 @@
-/// Compaction's view of transactions (KIP-98, KIP-534): which records were aborted, and of which
-/// transactions something is left when it meets their end marker.
+/// The transaction state that compaction needs (KIP-98, KIP-534): which records were aborted, and
+/// which transactions still have batches when their end marker is reached.
 #pragma once
 
 #include <span>
@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "storage/transactions.h"
+#include "storage/aborted_transactions.h"
 
 namespace dlog::storage {
 
@@ -16,7 +16,7 @@ namespace dlog::storage {
 class AbortedRecords {
   public:
     AbortedRecords() = default;
-    /// `aborted` ascends by marker.
+    /// `aborted` must be sorted by marker offset.
     explicit AbortedRecords(std::span<const AbortedTransaction> aborted);
     /// True if the transactional batch at `offset`, whose transaction has ended, was aborted.
     [[nodiscard]] bool contains(ProducerId producer, Offset offset) const;
@@ -25,13 +25,13 @@ class AbortedRecords {
     std::unordered_map<ProducerId, std::vector<AbortedTransaction>, IdHash> by_producer_;
 };
 
-/// The transactions of which a round of cleaning has met a batch, but not yet the end marker. The
-/// round goes through the log from its first segment on. An emptied batch counts too: a replica
-/// that reads it takes it for the beginning of a transaction, and needs the marker.
+/// The transactions for which a compaction round has seen a batch but no end marker yet. A round
+/// starts at the first segment. An emptied batch counts too, because a replica that reads it opens
+/// a transaction and needs the marker.
 class BegunTransactions {
   public:
     void met_batch(ProducerId producer) { producers_.insert(producer); }
-    /// Whether there was a batch.
+    /// Ends the producer's transaction, and returns whether it had a batch.
     bool met_marker(ProducerId producer) { return producers_.erase(producer) > 0; }
 
   private:

@@ -1,5 +1,5 @@
-/// Compaction of logs with transactions: what readers of committed records see stays the same, on
-/// the replica that compacts, after a restart, and on one that reads what is left.
+/// Compaction must not change what read_committed consumers see: on the compacting replica, after a
+/// restart, and on a replica that copies the compacted log.
 #include "storage/transaction_cleaning.h"
 
 #include <doctest/doctest.h>
@@ -15,7 +15,6 @@
 namespace dlog::storage {
 namespace {
 
-using testing::Bytes;
 using testing::kAnna;
 using testing::KeyedRecord;
 using testing::make_keyed_batch;
@@ -34,8 +33,8 @@ LogConfig cleaning_config() {
     return config;
 }
 
-/// The batches from `from` on, as a consumer with isolation.level=read_committed takes them apart:
-/// one fetch after the other, each with its list of aborted transactions.
+/// Reads the log as a consumer with isolation.level=read_committed does: fetch by fetch, each with
+/// its list of aborted transactions.
 std::map<Offset, KeyedRecord> committed_records(TestPartition& partition, std::size_t max_bytes) {
     std::map<Offset, KeyedRecord> records;
     Log& log = partition.log();
@@ -44,7 +43,7 @@ std::map<Offset, KeyedRecord> committed_records(TestPartition& partition, std::s
         const auto read = partition.read(
             {.from = from, .limit = end, .max_bytes = max_bytes, .at_least_one = true});
         REQUIRE(read);
-        REQUIRE_FALSE(read->damage);
+        REQUIRE_FALSE(read->corruption);
         REQUIRE(read->next_offset > from);
         const auto aborted = log.transactions().aborted_in(from, read->next_offset);
         std::set<ProducerId> skipped;
@@ -102,7 +101,7 @@ TEST_CASE("an end marker goes delete.retention.ms after the last record of its t
         }
         partition.flush();
         partition.checkpoint();
-        REQUIRE_FALSE(testing::compact(partition).damage);
+        REQUIRE_FALSE(testing::compact(partition).corruption);
     };
     transact(0, true);
     transact(1, false);
@@ -210,17 +209,17 @@ class TransactionalLife {
     void compact() {
         partition_.flush();
         partition_.checkpoint();
-        REQUIRE_FALSE(testing::compact(partition_).damage);
+        REQUIRE_FALSE(testing::compact(partition_).corruption);
         check(partition_);
     }
 
     void restart() {
         partition_.flush();
-        if (random_.chance(1, 2)) partition_.folder.checkpoint.reset();
+        if (random_.chance(1, 2)) partition_.dir.checkpoint.reset();
         partition_.recover();
         REQUIRE(partition_.recovered.damages.empty());
         check(partition_);
-        // A producer that was fenced stays so.
+        // A fenced producer stays fenced.
         for (const Producer& producer : producers_) {
             if (producer.epoch == 0) continue;
             const record::BatchSpec zombie{

@@ -7,8 +7,8 @@
 
 namespace dlog::storage {
 
-CutScan::CutScan(std::span<const Segment> segments, const LogImage* checkpoint, Offset end,
-                 const LogConfig& config, Timestamp now)
+TruncationScan::TruncationScan(std::span<const Segment> segments, const LogImage* checkpoint,
+                               Offset end, const LogConfig& config, Timestamp now)
     : end_(end), index_interval_bytes_(config.index_interval_bytes), now_(now) {
     DLOG_ASSERT(!segments.empty() && segments.front().base_offset <= end, end);
     const auto behind = std::ranges::upper_bound(segments, end, {}, &Segment::base_offset);
@@ -34,8 +34,8 @@ CutScan::CutScan(std::span<const Segment> segments, const LogImage* checkpoint, 
     next_segment();
 }
 
-/// Goes through the segment at `at_` from where `cut_` ends.
-void CutScan::scan_segment() {
+/// Scans the segment at `at_`, starting at the current end of `cut_`.
+void TruncationScan::scan_segment() {
     const Segment& segment = segments_[at_];
     if (is_last() && cut_.end() == end_) return scanner_.reset();
     scanner_.emplace(segment.base_offset,
@@ -44,7 +44,7 @@ void CutScan::scan_segment() {
     drain();
 }
 
-void CutScan::next_segment() {
+void TruncationScan::next_segment() {
     const Offset base = segments_[at_].base_offset;
     cut_.active = {.base_offset = base, .end_offset = base};
     cut_.active_first_timestamp = kNoTimestamp;
@@ -52,34 +52,34 @@ void CutScan::next_segment() {
     scan_segment();
 }
 
-std::optional<NeedBytes> CutScan::need() const {
+std::optional<NeedBytes> TruncationScan::need() const {
     return scanner_ ? scanner_->need() : std::nullopt;
 }
 
-void CutScan::feed(ByteView bytes) {
+void TruncationScan::feed(ByteView bytes) {
     DLOG_ASSERT(scanner_.has_value());
     scanner_->feed(bytes);
     drain();
 }
 
-void CutScan::feed_unreadable(DamageReason reason) {
+void TruncationScan::feed_unreadable(CorruptionReason reason) {
     DLOG_ASSERT(scanner_.has_value());
     if (!is_last()) {
-        // As much is known of its producers as a start without a checkpoint would know.
+        // Skip this segment's producer state, as recovery without a checkpoint would.
         missed_to_ = segments_[at_].end_offset;
         ++at_;
         return next_segment();
     }
-    damage_ = Damage{.segment = cut_.active.base_offset,
-                     .position = cut_.active.size_bytes,
-                     .end_position = segments_[at_].size_bytes,
-                     .first_offset = cut_.active.end_offset,
-                     .next_offset = segments_[at_].end_offset,
-                     .reason = reason};
+    corruption_ = Corruption{.segment = cut_.active.base_offset,
+                             .position = cut_.active.size_bytes,
+                             .end_position = segments_[at_].size_bytes,
+                             .first_offset = cut_.active.end_offset,
+                             .next_offset = segments_[at_].end_offset,
+                             .reason = reason};
     scanner_.reset();
 }
 
-void CutScan::drain() {
+void TruncationScan::drain() {
     while (const auto event = scanner_->next()) {
         if (const auto* batch = std::get_if<SegmentScanner::Batch>(&*event)) {
             if (batch->place.next_offset > end_) return scanner_.reset();
@@ -87,14 +87,14 @@ void CutScan::drain() {
             if (is_last() && cut_.end() == end_) return scanner_.reset();
             continue;
         }
-        const Damage& damage = std::get<Damage>(*event);
-        if (is_last() && damage.next_offset > end_) {
-            damage_ = damage;
+        const Corruption& corruption = std::get<Corruption>(*event);
+        if (is_last() && corruption.next_offset > end_) {
+            corruption_ = corruption;
             return scanner_.reset();
         }
-        cut_.index.skip_to({damage.next_offset, damage.end_position});
-        cut_.active.skip_to(damage.next_offset, damage.end_position);
-        missed_to_ = damage.next_offset;
+        cut_.index.skip_to({corruption.next_offset, corruption.end_position});
+        cut_.active.skip_to(corruption.next_offset, corruption.end_position);
+        missed_to_ = corruption.next_offset;
     }
     if (scanner_->need()) return;
     if (is_last()) return scanner_.reset();
@@ -102,7 +102,7 @@ void CutScan::drain() {
     next_segment();
 }
 
-void CutScan::apply(const SegmentScanner::Batch& batch) {
+void TruncationScan::apply(const SegmentScanner::Batch& batch) {
     Segment& segment = cut_.active;
     const record::BatchHeader& header = batch.header;
     const Timestamp time = header.max_timestamp.ms >= 0 ? header.max_timestamp : now_;
@@ -116,8 +116,8 @@ void CutScan::apply(const SegmentScanner::Batch& batch) {
     }
 }
 
-LogCut CutScan::finish() {
-    DLOG_ASSERT(!scanner_ && !damage_ && is_last());
+Truncation TruncationScan::finish() {
+    DLOG_ASSERT(!scanner_ && !corruption_ && is_last());
     DLOG_ASSERT(cut_.end() <= end_, cut_.end(), end_);
     if (!cut_.active.is_empty()) cut_.active.last_append = segments_.back().last_append;
     cut_.producers = producers_.states();

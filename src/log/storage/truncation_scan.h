@@ -1,5 +1,5 @@
-/// Finds the state of a log at an earlier offset, so that it can be cut off there (Raft: another
-/// history replaces what no quorum has).
+/// Reconstructs the state of a log at an earlier offset, for Raft's truncation of uncommitted
+/// records.
 #pragma once
 
 #include <cstddef>
@@ -14,41 +14,41 @@
 #include "storage/index.h"
 #include "storage/log_config.h"
 #include "storage/producers.h"
-#include "storage/scanner.h"
 #include "storage/segment.h"
+#include "storage/segment_scanner.h"
 
 namespace dlog::storage {
 
-/// The end of a log as it is after a cut.
-struct LogCut {
-    Segment active;  ///< the segment that is cut; its end is the log's
+/// The state of the log end after a truncation.
+struct Truncation {
+    Segment active;  ///< the truncated segment, which becomes the last one
     Timestamp active_first_timestamp = kNoTimestamp;
-    /// Of `active`, from its beginning or from where the scan began on.
+    /// The index of `active`, from its start or from where the scan began.
     SegmentIndex index{Offset{0}};
     ProducerMap producers;
     [[nodiscard]] Offset end() const { return active.end_offset; }
 };
 
-/// Finds the LogCut at an offset by reading what lies before it: from the checkpoint on, or all of
-/// the log where the checkpoint is of a later moment. Usage: while (need()) read and feed; then
-/// `finish`, unless there is `damage`.
-class CutScan {
+/// Computes a Truncation by replaying the log up to the offset: from the checkpoint, or from the
+/// first segment if the checkpoint is later. Usage: while (need()) read and feed; then `finish`,
+/// unless `corruption` is set.
+class TruncationScan {
   public:
-    /// `segments` are those of the log, which begins at or before `end`; what they hold before it
-    /// has been written. `checkpoint` is one that the log went through, or null. Producers that
-    /// only it knows are forgotten when it is of no use.
-    CutScan(std::span<const Segment> segments, const LogImage* checkpoint, Offset end,
-            const LogConfig& config, Timestamp now);
+    /// `segments` are the log's. They must start at or before `end` and be written up to it.
+    /// `checkpoint` is an earlier state of this log, or null. If it cannot be used, producers known
+    /// only to it are lost.
+    TruncationScan(std::span<const Segment> segments, const LogImage* checkpoint, Offset end,
+                   const LogConfig& config, Timestamp now);
 
     [[nodiscard]] std::optional<NeedBytes> need() const;
-    /// The bytes asked for; fewer mean that the file ends there.
+    /// Supplies the requested bytes. Fewer bytes mean end of file.
     void feed(ByteView bytes);
-    /// There is no such file, or it cannot be read.
-    void feed_unreadable(DamageReason reason);
-    /// Where the batches before `end` cannot be read up to it, so that it cannot be found.
-    [[nodiscard]] const std::optional<Damage>& damage() const { return damage_; }
-    /// The log up to `end`, or to the beginning of the batch that it lies in.
-    [[nodiscard]] LogCut finish();
+    /// Reports that the requested file is missing or unreadable.
+    void feed_unreadable(CorruptionReason reason);
+    /// Set if corruption prevents finding the position of `end`.
+    [[nodiscard]] const std::optional<Corruption>& corruption() const { return corruption_; }
+    /// Returns the state at `end`, or at the start of the batch that contains it.
+    [[nodiscard]] Truncation finish();
 
   private:
     void scan_segment();
@@ -57,16 +57,16 @@ class CutScan {
     void apply(const SegmentScanner::Batch& batch);
     [[nodiscard]] bool is_last() const { return at_ + 1 == segments_.size(); }
 
-    std::vector<Segment> segments_;  ///< from the first to read to the one that is cut
+    std::vector<Segment> segments_;  ///< from the first scanned segment to the truncated one
     Offset end_;
     std::int64_t index_interval_bytes_;
     Timestamp now_;
     std::size_t at_ = 0;
-    std::optional<SegmentScanner> scanner_;  ///< none at the end
-    std::optional<Damage> damage_;
+    std::optional<SegmentScanner> scanner_;  ///< unset when the scan is complete
+    std::optional<Corruption> corruption_;
     ProducerTable producers_;
-    Offset missed_to_{0};  ///< Batches before it could not be read.
-    LogCut cut_;
+    Offset missed_to_{0};  ///< The end offset of the last unreadable range.
+    Truncation cut_;
 };
 
 }  // namespace dlog::storage

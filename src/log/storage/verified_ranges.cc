@@ -36,13 +36,14 @@ void VerifiedRanges::mark_verified(Offset segment, std::uint64_t begin, std::uin
     ranges.emplace(begin, end);
 }
 
-bool VerifiedRanges::note_damage(const Damage& damage) {
-    DLOG_ASSERT(damage.first_offset <= damage.next_offset, damage.first_offset, damage.next_offset);
-    const Damage* known = damage_at(damage.first_offset);
-    if (known != nullptr && known->next_offset >= damage.next_offset) return false;
-    // New damage takes the place of older damage that it overlaps.
-    Damage merged = damage;
-    std::erase_if(damages_, [&](const Damage& other) {
+bool VerifiedRanges::note_corruption(const Corruption& corruption) {
+    DLOG_ASSERT(corruption.first_offset <= corruption.next_offset, corruption.first_offset,
+                corruption.next_offset);
+    const Corruption* known = corruption_at(corruption.first_offset);
+    if (known != nullptr && known->next_offset >= corruption.next_offset) return false;
+    // Merge the new range with the known ranges that it overlaps.
+    Corruption merged = corruption;
+    std::erase_if(damages_, [&](const Corruption& other) {
         if (other.next_offset <= merged.first_offset || merged.next_offset <= other.first_offset) {
             return false;
         }
@@ -55,20 +56,20 @@ bool VerifiedRanges::note_damage(const Damage& damage) {
         return true;
     });
     const auto at =
-        std::ranges::upper_bound(damages_, merged.first_offset, {}, &Damage::first_offset);
+        std::ranges::upper_bound(damages_, merged.first_offset, {}, &Corruption::first_offset);
     damages_.insert(at, merged);
     return true;
 }
 
-const Damage* VerifiedRanges::damage_at(Offset offset) const {
-    const auto after = std::ranges::upper_bound(damages_, offset, {}, &Damage::first_offset);
+const Corruption* VerifiedRanges::corruption_at(Offset offset) const {
+    const auto after = std::ranges::upper_bound(damages_, offset, {}, &Corruption::first_offset);
     if (after == damages_.begin()) return nullptr;
-    const Damage& damage = *(after - 1);
-    return offset < damage.next_offset ? &damage : nullptr;
+    const Corruption& corruption = *(after - 1);
+    return offset < corruption.next_offset ? &corruption : nullptr;
 }
 
-const Damage* VerifiedRanges::damage_before(Offset segment, Offset offset) const {
-    auto at = std::ranges::upper_bound(damages_, offset, {}, &Damage::next_offset);
+const Corruption* VerifiedRanges::corruption_before(Offset segment, Offset offset) const {
+    auto at = std::ranges::upper_bound(damages_, offset, {}, &Corruption::next_offset);
     while (at != damages_.begin()) {
         --at;
         if (at->segment == segment) return &*at;
@@ -99,8 +100,8 @@ void VerifiedRanges::forget(Offset segment, std::uint64_t position) {
         return boundary.segment == segment && boundary.entry.position >= position;
     });
     next_boundary_ = 0;
-    std::erase_if(damages_, [&](const Damage& damage) {
-        return damage.segment == segment && damage.end_position > position;
+    std::erase_if(damages_, [&](const Corruption& corruption) {
+        return corruption.segment == segment && corruption.end_position > position;
     });
     const auto found = ranges_.find(segment);
     if (found == ranges_.end()) return;

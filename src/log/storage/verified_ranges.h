@@ -1,5 +1,4 @@
-/// Knows which stretches of the segment files are intact, which are damaged, and where in them
-/// batches begin.
+/// Tracks the verified and corrupt ranges of the segment files, and some batch boundaries.
 #pragma once
 
 #include <array>
@@ -15,33 +14,32 @@
 
 namespace dlog::storage {
 
-/// Every range of a file is checked by CRC once in a process's life, then served unseen. Owned by
-/// the partition's core. Memory grows with the number of separate stretches, not with their sizes.
+/// Each file range is CRC-checked once per process, then served without another check. Owned by the
+/// partition's core. Memory grows with the number of disjoint ranges, not with their sizes.
 class VerifiedRanges {
   public:
     [[nodiscard]] bool is_verified(Offset segment, std::uint64_t begin, std::uint64_t end) const;
-    /// Where the verified stretch around `begin` ends; `begin` when it is not verified.
+    /// Returns the end of the verified range that contains `begin`, or `begin` if there is none.
     [[nodiscard]] std::uint64_t verified_end(Offset segment, std::uint64_t begin) const;
     void mark_verified(Offset segment, std::uint64_t begin, std::uint64_t end);
-    /// All of the segment is checked again before it is served; known damage stays known.
+    /// Forces the segment to be verified again before it is served. Known corruption is kept.
     void doubt(Offset segment) { ranges_.erase(segment); }
 
-    /// False when it was known.
-    bool note_damage(const Damage& damage);
-    /// The damage that covers `offset`.
-    [[nodiscard]] const Damage* damage_at(Offset offset) const;
-    /// The bytes written over the damage are right: they will be checked like the rest.
-    void mended(const Damage& damage) { std::erase(damages_, damage); }
-    /// The last damage of `segment` that ends at or before `offset`.
-    [[nodiscard]] const Damage* damage_before(Offset segment, Offset offset) const;
-    [[nodiscard]] const std::vector<Damage>& damages() const { return damages_; }
+    /// Returns false if the corruption was already known.
+    bool note_corruption(const Corruption& corruption);
+    /// Returns the corrupt range that contains `offset`, or null.
+    [[nodiscard]] const Corruption* corruption_at(Offset offset) const;
+    /// Clears a repaired range. Its new bytes are verified like any others.
+    void repaired(const Corruption& corruption) { std::erase(damages_, corruption); }
+    /// Returns the last corrupt range of `segment` that ends at or before `offset`, or null.
+    [[nodiscard]] const Corruption* corruption_before(Offset segment, Offset offset) const;
+    [[nodiscard]] const std::vector<Corruption>& damages() const { return damages_; }
 
-    /// Remembers that the batch with `entry.offset` begins at `entry.position`, so that a reader
-    /// that goes on there needs no search. A few are kept.
+    /// Caches a batch boundary, so that a sequential reader needs no search. Only a few are kept.
     void note_boundary(Offset segment, IndexEntry entry);
     [[nodiscard]] std::optional<IndexEntry> find_boundary(Offset segment, Offset offset) const;
 
-    /// The segment is gone, or everything in it from `position` on will be written anew.
+    /// Drops all state of `segment` from `position` on, because it is deleted or will be rewritten.
     void forget(Offset segment, std::uint64_t position);
 
   private:
@@ -51,9 +49,9 @@ class VerifiedRanges {
     };
     static constexpr std::size_t kBoundariesMax = 16;
 
-    /// segment -> begin -> end, not touching each other.
+    /// segment -> begin -> end. Adjacent ranges are merged.
     std::map<Offset, std::map<std::uint64_t, std::uint64_t>> ranges_;
-    std::vector<Damage> damages_;  ///< by first offset
+    std::vector<Corruption> damages_;  ///< by first offset
     std::vector<Boundary> boundaries_;
     std::size_t next_boundary_ = 0;
 };

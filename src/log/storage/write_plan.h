@@ -1,4 +1,4 @@
-/// The steps that a driver has to do in a partition's folder.
+/// The file operations that a Log, which does no I/O itself, asks its caller to execute.
 #pragma once
 
 #include <cstdint>
@@ -12,64 +12,64 @@
 
 namespace dlog::storage {
 
-/// Make the segment's .log file; empty it when it is there already.
+/// Create the segment's .log file, or truncate it if it exists.
 struct CreateSegment {
     Offset segment;
 };
-/// Write the parts one after the other from `position` of the segment's .log on.
+/// Write the parts consecutively to the segment's .log, starting at `position`.
 struct WriteBytes {
     Offset segment;
     std::uint64_t position = 0;
     std::vector<Buffer> parts;
     std::uint64_t size_bytes = 0;
 };
-/// The segment is full: write its .index and .timeindex. They need no sync, and a failure here
-/// fails nothing: an index that is missing or damaged is built anew when it is wanted. An index
-/// that is not complete (`is_complete`) may be left out.
+/// Write the .index and .timeindex of a full segment. No sync is needed and failures are harmless,
+/// because a missing or corrupt index is rebuilt on demand. An incomplete index (`is_complete`) may
+/// be skipped.
 struct SealSegment {
     Offset segment;
     std::shared_ptr<const SegmentIndex> index;
 };
-/// Cut the segment's .log to this size.
+/// Truncate the segment's .log to this size.
 struct TruncateSegment {
     Offset segment;
     std::uint64_t size_bytes = 0;
 };
-/// Remove the segment's files, those that exist.
+/// Remove the segment's files if they exist.
 struct RemoveSegment {
     Offset segment;
 };
-/// Remove the segment's .index and .timeindex, those that exist: they may tell of bytes that are
-/// no longer there.
+/// Remove the segment's .index and .timeindex if they exist. They may describe truncated data.
 struct RemoveIndexes {
     Offset segment;
 };
-/// Rename the segment's .log to <name>.aside: it cannot be part of the log, but a human may want
-/// it.
+/// Rename the segment's .log to <name>.aside. It cannot be part of the log, but an operator may
+/// need it.
 struct SetAsideSegment {
     Offset segment;
 };
 using WriteStep = std::variant<CreateSegment, WriteBytes, SealSegment, TruncateSegment,
                                RemoveSegment, RemoveIndexes, SetAsideSegment>;
 
-/// Steps to be performed in order. `written` or `write_failed` answers it before the next one.
+/// Steps to execute in order. Report the result with `written` or `write_failed` before the next
+/// plan.
 struct WritePlan {
     std::vector<WriteStep> steps;
     std::uint64_t size_bytes = 0;
     [[nodiscard]] bool empty() const { return steps.empty(); }
 };
 
-/// A point up to which a driver is going to sync.
+/// A log position up to which the caller is about to fsync.
 struct SyncTarget {
     Offset end_offset;
-    std::vector<Offset> segments;  ///< The .log files to sync, none when there is nothing to do.
-    bool changes_folder = false;   ///< Sync the partition's folder too.
-    std::uint64_t folder_changes = 0;
+    std::vector<Offset> segments;  ///< The .log files to sync. Empty if there is nothing to do.
+    bool changes_dir = false;      ///< Sync the partition's directory too.
+    std::uint64_t dir_changes = 0;
     std::uint64_t cuts = 0;
     std::uint64_t mark_id = 0;
 };
 
-/// Appends that are gone: their offsets will be given to other records.
+/// A range of lost appends. Its offsets will be reused for other records.
 struct LostRange {
     Offset begin_offset;
     Offset end_offset;

@@ -16,11 +16,6 @@ void set_label(Labels& labels, const std::string& name, std::string value) {
     }
 }
 
-std::string_view label_of(const Labels& labels, std::string_view name) {
-    const auto found = labels.find(name);
-    return found == labels.end() ? std::string_view() : found->second;
-}
-
 std::string labels_json(const Labels& labels) {
     std::string json = "{";
     for (const auto& [name, value] : labels) {

@@ -1,20 +1,18 @@
 /// Labels of series and alerts.
 #pragma once
 
-#include <expected>
-#include <functional>
-#include <map>
 #include <string>
-#include <string_view>
+
+#include "template/value.h"
 
 namespace dlog::alerting {
 
-/// An error is a text for the person who wrote the rules.
-template <class T>
-using Result = std::expected<T, std::string>;
+/// Errors are messages for the author of the rule file.
+using gotemplate::Result;
 
 /// Sorted by name. The name of a series is its label `__name__`.
-using Labels = std::map<std::string, std::string, std::less<>>;
+using gotemplate::label_of;
+using gotemplate::Labels;
 
 inline constexpr char kNameLabel[] = "__name__";
 inline constexpr char kAlertNameLabel[] = "alertname";
@@ -22,13 +20,11 @@ inline constexpr char kAlertStateLabel[] = "alertstate";
 
 /// An empty value removes the label, as everywhere in Prometheus.
 void set_label(Labels& labels, const std::string& name, std::string value);
-/// Returns an empty text if there is no such label.
-[[nodiscard]] std::string_view label_of(const Labels& labels, std::string_view name);
 
-/// An object of strings, without blanks.
+/// Returns a JSON object of strings, without whitespace.
 [[nodiscard]] std::string labels_json(const Labels& labels);
 
-/// The 16 hexadecimal digits by which Alertmanager knows an alert with these labels.
+/// Returns Alertmanager's identifier for an alert with these labels: 16 hexadecimal digits.
 [[nodiscard]] std::string fingerprint(const Labels& labels);
 
 }  // namespace dlog::alerting

@@ -37,7 +37,7 @@ std::string value_json(double value) {
     return json_string({text, written.ptr});
 }
 
-/// `object` has members already.
+/// `object` must be a non-empty JSON object.
 void add_member(std::string& object, std::string_view name, const std::string& json) {
     object.insert(object.size() - 1, ',' + json_string(name) + ':' + json);
 }
@@ -94,14 +94,14 @@ Result<void> check_parameters(const Parameters& parameters) {
         return allows(parameters, name, one) || allows(parameters, name, other);
     };
     if (!is_one_of("type", "alert", "record")) {
-        return unexpected<std::string>("type is alert or record");
+        return unexpected<std::string>("type must be alert or record");
     }
     if (!is_one_of("exclude_alerts", "true", "false")) {
-        return unexpected<std::string>("exclude_alerts is true or false");
+        return unexpected<std::string>("exclude_alerts must be true or false");
     }
     if (!allows(parameters, "match[]", "")) {
         return unexpected<std::string>(
-            "match[] is not supported; choose rules by rule_name[], rule_group[] or file[]");
+            "match[] is not supported; filter by rule_name[], rule_group[] or file[]");
     }
     return {};
 }

@@ -1,4 +1,4 @@
-/// The answers to `GET /api/v1/rules` and `GET /api/v1/alerts`
+/// Builds the responses to `GET /api/v1/rules` and `GET /api/v1/alerts`
 /// (prometheus.io/docs/prometheus/latest/querying/api/#rules).
 #pragma once
 
@@ -13,13 +13,13 @@ namespace dlog::alerting {
 
 using Parameters = std::vector<std::pair<std::string, std::string>>;
 
-/// Says what is wrong with the parameters of `/api/v1/rules`.
+/// Validates the parameters of `/api/v1/rules`.
 [[nodiscard]] Result<void> check_parameters(const Parameters& parameters);
 
-/// The parameters `type`, `rule_name[]`, `rule_group[]`, `file[]` and `exclude_alerts` choose what
-/// is listed.
+/// The parameters `type`, `rule_name[]`, `rule_group[]`, `file[]` and `exclude_alerts` filter the
+/// list.
 [[nodiscard]] std::string rules_json(const RuleSet& rules, const Parameters& parameters);
-/// The alerts that are pending or firing.
+/// Lists the pending and firing alerts.
 [[nodiscard]] std::string alerts_json(const RuleSet& rules);
 
 }  // namespace dlog::alerting

@@ -2,13 +2,12 @@
 
 #include <algorithm>
 #include <span>
-#include <utility>
 
-#include "alerting/template_functions.h"
 #include "base/assert.h"
 #include "base/joined.h"
 #include "base/json.h"
 #include "base/time_text.h"
+#include "template/functions.h"
 
 namespace dlog::alerting {
 
@@ -20,14 +19,15 @@ constexpr std::size_t kNoticesMax = 256;
 
 std::string generator_json(const Rule& rule, const Externals& externals) {
     if (externals.url.empty()) return json_string("");
-    return json_string(externals.url + "/api/v1/query?query=" + query_escaped(rule.query));
+    return json_string(externals.url +
+                       "/api/v1/query?query=" + gotemplate::query_escaped(rule.query));
 }
 
 std::string status_json(bool is_resolved) {
     return json_string(is_resolved ? "resolved" : "firing");
 }
 
-/// The labels or annotations in which all notices agree.
+/// Returns the labels or annotations that all notices have in common.
 Labels common(Notices notices, Labels Notice::* part) {
     DLOG_ASSERT(!notices.empty());
     Labels shared = notices.front().*part;
@@ -67,7 +67,7 @@ std::vector<Message> alertmanager_messages(const Rule& rule, const std::vector<N
                             {"endsAt", time_json(notice.ends_at)},
                             {"generatorURL", generator}});
     };
-    // Well before `endsAt`: after that, the message of a firing alert would resolve it.
+    // Messages expire well before `endsAt`. Delivered after it, they would resolve a firing alert.
     return in_pieces(rule, notices, kResendInterval * 2,
                      [&](Notices piece) { return json_array(piece, alert_json); });
 }
@@ -85,8 +85,8 @@ std::vector<Message> webhook_messages(const Rule& rule, const std::vector<Notice
              {"generatorURL", generator},
              {"fingerprint", json_string(fingerprint(notice.labels))}});
     };
-    // Receivers close an incident by the key and the status. So the status is that of all pieces,
-    // and rules that share a name have keys of their own.
+    // Receivers close an incident based on the group key and the status. The status therefore
+    // covers all batches, and rules with the same name get distinct keys.
     const bool is_resolved = std::ranges::all_of(notices, &Notice::is_resolved);
     Labels group;
     for (const auto& [name, one] : rule.labels) {

@@ -10,27 +10,27 @@
 
 namespace dlog::alerting {
 
-/// The body of one POST. Copies share it.
+/// One POST request to a receiver. Copies of the message share its body.
 struct Message {
-    /// Messages with the same key must arrive in their order.
+    /// Messages with the same key must be delivered in order.
     std::string key;
     std::shared_ptr<const std::string> body;
-    /// After this time it would mislead, or a later one has said the same.
+    /// The message is dropped after this time, because it is stale or superseded.
     Duration lifetime;
 };
 
-/// Bodies for Alertmanager's `POST /api/v2/alerts`, each with up to 256 alerts.
+/// Builds bodies for Alertmanager's `POST /api/v2/alerts`, each with up to 256 alerts.
 [[nodiscard]] std::vector<Message> alertmanager_messages(const Rule& rule,
                                                          const std::vector<Notice>& notices,
                                                          const Externals& externals);
 
-/// Bodies as Alertmanager sends them to webhooks, in version 4, each with up to 256 alerts
+/// Builds bodies in Alertmanager's webhook format, version 4, each with up to 256 alerts
 /// (prometheus.io/docs/alerting/latest/configuration/#webhook_config).
 [[nodiscard]] std::vector<Message> webhook_messages(const Rule& rule,
                                                     const std::vector<Notice>& notices,
                                                     const Externals& externals);
 
-/// RFC 3339. kNoTimestamp becomes the year 1, which is how programs in Go say "never".
+/// Formats as RFC 3339. kNoTimestamp becomes the year 1, Go's zero time, which means "never".
 [[nodiscard]] std::string time_json(Timestamp time);
 
 }  // namespace dlog::alerting

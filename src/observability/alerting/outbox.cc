@@ -56,7 +56,7 @@ void Outbox::end(Instant now, std::optional<int> status) {
     if (status) put_last(key);
 }
 
-/// A receiver may fail at one message only, which must not hold up those of other rules.
+/// A receiver may fail on just one message, which must not block the messages of other rules.
 void Outbox::put_last(const std::string& key) {
     std::deque<Entry> last;
     for (Entry& entry : std::exchange(waiting_, {})) {

@@ -1,4 +1,4 @@
-/// The messages that wait for one receiver, and when to try the next one.
+/// The message queue of one alert receiver, with its retry backoff.
 #pragma once
 
 #include <cstddef>
@@ -12,7 +12,7 @@
 
 namespace dlog::alerting {
 
-/// Bounded: the oldest messages make room for new ones. One message is under way at a time.
+/// A bounded queue that drops its oldest messages when full. One message is in flight at a time.
 class Outbox {
   public:
     static constexpr std::size_t kMessagesMax = 1'000;
@@ -20,16 +20,17 @@ class Outbox {
 
     struct Counts {
         std::uint64_t sent = 0;
-        std::uint64_t failures = 0;  ///< attempts
+        std::uint64_t failures = 0;  ///< failed delivery attempts
         std::uint64_t dropped = 0;
     };
 
     void add(Instant now, Message message);
-    /// When `begin` may return a message; kNever if none waits.
+    /// Returns the earliest time at which `begin` can return a message; kNever if the queue is
+    /// empty.
     [[nodiscard]] Instant next_attempt() const;
-    /// Returns the message to send now, if there is one. `end` follows it.
+    /// Returns the message to send now, if any. Call `end` when the attempt has finished.
     [[nodiscard]] std::optional<Message> begin(Instant now);
-    /// `status` is that of the HTTP answer, or nothing if none came.
+    /// `status` is the HTTP status code, or empty if there was no response.
     void end(Instant now, std::optional<int> status);
 
     [[nodiscard]] std::size_t size() const { return waiting_.size() + (sending_ ? 1 : 0); }

@@ -41,9 +41,11 @@ std::optional<Element> element_of(const Json& json) {
 
 }  // namespace
 
-Result<Vector> parse_query_answer(std::string_view body) {
-    const auto unreadable = [] { return unexpected<std::string>("the answer cannot be read"); };
-    if (body.size() > kAnswerBytesMax) return unexpected<std::string>("the result is over 16 MiB");
+Result<Vector> parse_query_response(std::string_view body) {
+    const auto unreadable = [] {
+        return unexpected<std::string>("the query response is malformed");
+    };
+    if (body.size() > kAnswerBytesMax) return unexpected<std::string>("the result exceeds 16 MiB");
     const Json answer = Json::parse(body, nullptr, false);
     if (const Json& error = member(answer, "error"); error.is_string()) {
         return unexpected(error.get<std::string>());

@@ -1,4 +1,4 @@
-/// Reads what `/api/v1/query` answers.
+/// Parses responses of `/api/v1/query`.
 #pragma once
 
 #include <cstddef>
@@ -17,7 +17,7 @@ using Vector = std::vector<Element>;
 
 inline constexpr std::size_t kAnswerBytesMax = 16 << 20;
 
-/// A scalar becomes one element without labels. The error is the answer's own, if it has one.
-[[nodiscard]] Result<Vector> parse_query_answer(std::string_view body);
+/// A scalar becomes one element without labels. An error in the response is returned unchanged.
+[[nodiscard]] Result<Vector> parse_query_response(std::string_view body);
 
 }  // namespace dlog::alerting

@@ -24,11 +24,11 @@ constexpr std::size_t kLabelsMax = 64;
 constexpr Duration kIntervalMin = milliseconds(100);
 constexpr Duration kSpanMax = seconds(365 * 86'400);
 
-std::unexpected<Mistake> mistake_at(std::size_t line, std::string text) {
-    return unexpected(Mistake{line, std::move(text)});
+std::unexpected<YamlError> mistake_at(std::size_t line, std::string text) {
+    return unexpected(YamlError{line, std::move(text)});
 }
 
-/// Returns null if the map has no such member, or one without a value.
+/// Returns null if the member is absent or its value is null.
 const YamlMember* find(const YamlNode& map, std::string_view name) {
     const auto found = std::ranges::find(map.members, name, &YamlMember::name);
     return found == map.members.end() || found->value->kind == YamlNode::Kind::kNull ? nullptr
@@ -37,7 +37,7 @@ const YamlMember* find(const YamlNode& map, std::string_view name) {
 
 Read<void> check_fields(const YamlNode& map, const std::string& what,
                         const std::vector<std::string_view>& known) {
-    const std::string all = what + " has the fields " + joined(known);
+    const std::string all = what + " must be a map with the fields " + joined(known);
     if (map.kind != YamlNode::Kind::kMap) return mistake_at(map.line, all);
     for (const YamlMember& member : map.members) {
         if (std::ranges::count(known, member.name) > 0) continue;
@@ -48,7 +48,7 @@ Read<void> check_fields(const YamlNode& map, const std::string& what,
 
 Read<std::string> text_in(const YamlMember& member) {
     if (member.value->kind <= YamlNode::Kind::kText) return member.value->text;
-    return mistake_at(member.line, member.name + " must be a text; one with {{ needs quotes");
+    return mistake_at(member.line, member.name + " must be a string; quote it if it has {{");
 }
 
 Read<std::string> required_text(const YamlNode& map, const std::string& name) {
@@ -81,16 +81,17 @@ Read<Templates> templates_in(const YamlNode& map, const std::string& field, bool
     const YamlMember* const member = find(map, field);
     if (member == nullptr) return {};
     if (member->value->kind != YamlNode::Kind::kMap || member->value->members.size() > kLabelsMax) {
-        return mistake_at(member->line, field + " must be a map of at most 64 names and values");
+        return mistake_at(member->line, field + " must be a map of at most 64 entries");
     }
     Templates templates;
     for (const YamlMember& one : member->value->members) {
         if (one.name.empty() || one.name == kNameLabel) {
-            return mistake_at(one.line, '"' + one.name + "\" cannot be a name in " + field);
+            return mistake_at(one.line, '"' + one.name + "\" is not a valid name in " + field);
         }
         DLOG_TRY_ASSIGN(const std::string text, text_in(one));
         auto made = are_constant ? Template::constant(text) : Template::parse(text);
-        if (!made) return mistake_at(one.line, "the template of " + one.name + ": " + made.error());
+        if (!made)
+            return mistake_at(one.line, "invalid template in " + one.name + ": " + made.error());
         templates.emplace(one.name, *std::move(made));
     }
     return templates;
@@ -107,7 +108,7 @@ Read<Rule> read_rule(const YamlNode& node, const YamlNode& group) {
     }
     DLOG_TRY_ASSIGN(rule.name, required_text(node, rule.is_alert ? "alert" : "record"));
     if (!rule.is_alert && rule.name.find_first_of("{}") != std::string::npos) {
-        return mistake_at(find(node, "record")->line, "record must be the name of a metric");
+        return mistake_at(find(node, "record")->line, "record must be a valid metric name");
     }
     DLOG_TRY_ASSIGN(const std::string query, required_text(node, "expr"));
     rule.query = trim(query);
@@ -123,7 +124,7 @@ Read<Rule> read_rule(const YamlNode& node, const YamlNode& group) {
     return rule;
 }
 
-/// Reads all but the rules.
+/// Parses all fields of a group except its rules.
 Read<Group> read_group(const YamlNode& node) {
     DLOG_TRY(check_fields(node, "a group",
                           {"name", "interval", "query_offset", "limit", "labels", "rules"}));
@@ -133,7 +134,7 @@ Read<Group> read_group(const YamlNode& node) {
     DLOG_TRY_ASSIGN(const Duration interval, duration_in(node, "interval"));
     if (interval != Duration{}) group.interval = interval;
     if (group.interval < kIntervalMin || group.interval > kSpanMax) {
-        return mistake_at(find(node, "interval")->line, "interval must be from 100ms to 1y");
+        return mistake_at(find(node, "interval")->line, "interval must be between 100ms and 1y");
     }
     if (group.query_offset > kSpanMax) {
         return mistake_at(find(node, "query_offset")->line, "query_offset must be at most 1y");
@@ -142,7 +143,7 @@ Read<Group> read_group(const YamlNode& node) {
         const std::string& text = limit->value->text;
         const auto read = std::from_chars(text.data(), text.data() + text.size(), group.limit);
         if (read.ec != std::errc() || read.ptr != text.data() + text.size()) {
-            return mistake_at(limit->line, "limit must be a whole number");
+            return mistake_at(limit->line, "limit must be a non-negative integer");
         }
     }
     DLOG_TRY(templates_in(node, "labels", false));
@@ -160,7 +161,7 @@ class FileReader {
     }
 
   private:
-    void note(const Mistake& mistake) {
+    void note(const YamlError& mistake) {
         if (mistakes_.size() == kMistakesMax) return;
         mistakes_.push_back(printable(file_ + ':' + std::to_string(mistake.line) + ": " +
                                       mistake.text.substr(0, 600)));
@@ -171,7 +172,7 @@ class FileReader {
         if (root->kind == YamlNode::Kind::kNull) return {};
         DLOG_TRY(check_fields(*root, "a file", {"groups"}));
         DLOG_TRY_ASSIGN(const auto nodes, list_in(*root, "groups"));
-        if (nodes.size() > kGroupsMax) return mistake_at(root->line, "there are over 1000 groups");
+        if (nodes.size() > kGroupsMax) return mistake_at(root->line, "too many groups (max 1000)");
         for (const YamlPtr& node : nodes) {
             if (auto added = add_group(*node); !added) note(added.error());
         }
@@ -182,16 +183,16 @@ class FileReader {
         DLOG_TRY_ASSIGN(Group group, read_group(node));
         group.file = file_;
         if (!names_.insert(group.name).second) {
-            return mistake_at(node.line, "the group " + group.name + " is there twice");
+            return mistake_at(node.line, "the group " + group.name + " is defined twice");
         }
         DLOG_TRY_ASSIGN(const auto nodes, list_in(node, "rules"));
         rule_count_ += nodes.size();
-        if (rule_count_ > kRulesMax) return mistake_at(node.line, "there are over 10000 rules");
+        if (rule_count_ > kRulesMax) return mistake_at(node.line, "too many rules (max 10000)");
         // Each rule gets a copy of the group's labels.
         if (const YamlMember* const labels = find(node, "labels")) {
             inherited_bytes_ += labels->value->expanded_bytes * nodes.size();
             if (inherited_bytes_ > 4 * kYamlBytesMax) {
-                return mistake_at(labels->line, "these labels are too large for so many rules");
+                return mistake_at(labels->line, "group labels are too large for this many rules");
             }
         }
         for (const YamlPtr& one : nodes) {

@@ -1,4 +1,4 @@
-/// Files of rules in Prometheus' format
+/// Parses rule files in Prometheus' format
 /// (prometheus.io/docs/prometheus/latest/configuration/recording_rules).
 #pragma once
 
@@ -10,45 +10,46 @@
 #include <vector>
 
 #include "alerting/labels.h"
-#include "alerting/template.h"
 #include "base/time.h"
+#include "template/template.h"
 
 namespace dlog::alerting {
 
+using gotemplate::Template;
 using Templates = std::map<std::string, Template>;
 
 struct Rule {
-    /// Otherwise it is a recording rule, which has only a name, a query and constant labels.
+    /// False for a recording rule, which has only a name, a query and constant labels.
     bool is_alert = false;
     std::string name;
     std::string query;
     Duration pending_for = {};  ///< `for`
     Duration keep_firing_for = {};
-    /// With those of its group.
+    /// Includes the labels inherited from the group.
     Templates labels = {};
     Templates annotations = {};
 };
 
-/// Rules that are evaluated one after the other, at the same time.
+/// A group's rules are evaluated sequentially, with the same evaluation timestamp.
 struct Group {
     std::string file;
     std::string name;
     Duration interval = seconds(60);
     Duration query_offset = {};
-    /// How many alerts or series a rule may have; 0 if the file does not say.
+    /// Maximum number of alerts or series per rule; 0 if the file sets no limit.
     std::size_t limit = 0;
     std::vector<Rule> rules = {};
 };
 using GroupPtr = std::shared_ptr<const Group>;
 
-/// The error has a line "FILE:LINE: reason" for each group or rule that is wrong, up to 20.
+/// The error has one line "FILE:LINE: reason" per invalid group or rule, up to 20.
 [[nodiscard]] Result<std::vector<GroupPtr>> parse_rule_file(const std::string& file,
                                                             std::string_view text);
 
-/// The templates as they were written.
+/// Returns the source text of each template.
 [[nodiscard]] Labels sources_of(const Templates& templates);
 
-/// Stands for `builtin_rules` where a file is named.
+/// The file name that selects `builtin_rules`.
 inline constexpr std::string_view kBuiltinFile = "builtin";
 /// The text of deploy/alerts.yml.
 [[nodiscard]] std::string_view builtin_rules();

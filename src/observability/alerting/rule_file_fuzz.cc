@@ -1,5 +1,5 @@
-// Any bytes as a file of rules, as a template and as the answer of a query: each is refused with a
-// reason, or can be evaluated, sent and listed.
+// Fuzzes rule files, templates and query responses. Each input is either rejected with a reason, or
+// can be evaluated, sent and listed.
 #include <cstddef>
 #include <cstdint>
 #include <cstdlib>
@@ -18,7 +18,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     if (const auto made = Template::parse(text)) {
         if (made->expand({labels, 1.5, labels, ""}).size() > 2 * kTextBytesMax) std::abort();
     }
-    (void)parse_query_answer(text);
+    (void)parse_query_response(text);
     const auto groups = parse_rule_file("file", text);
     if (!groups) {
         if (!groups.error().starts_with("file:")) std::abort();

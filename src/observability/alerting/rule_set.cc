@@ -6,13 +6,13 @@
 #include <map>
 #include <string>
 #include <tuple>
-#include <utility>
 
 namespace dlog::alerting {
 
 namespace {
 
-/// More than the step of kLastSeenQuery, and less than the five minutes that a query looks back.
+/// How long after the last rule evaluation the restore queries are evaluated. It is longer than the
+/// step of kLastSeenQuery, and shorter than the five-minute query lookback.
 constexpr Duration kAfterLastSeen = seconds(4 * 60);
 
 using Identity = std::tuple<bool, std::string, Labels>;
@@ -39,13 +39,13 @@ void claim_states(Unclaimed& unclaimed, RuleSet& rules, bool needs_same_query) {
     }
 }
 
-/// Anybody who may write samples can write these series, so their values may be anything.
+/// Any user who can write samples can write these series, so their values are untrusted.
 std::optional<Timestamp> time_of(double seconds) {
     if (!(seconds >= 0 && seconds < 1e11)) return std::nullopt;
     return Timestamp{std::llround(seconds * 1'000)};
 }
 
-/// Returns how many constant labels the rule has, or nothing if the alert differs in one.
+/// Returns the number of the rule's constant labels, or nothing if one does not match the alert.
 std::optional<std::size_t> likeness(const Rule& rule, const Labels& alert) {
     std::size_t count = 0;
     for (const auto& [name, one] : rule.labels) {

@@ -1,5 +1,4 @@
-/// The rules of all files with their states, and how states outlive a reload, a restart and a
-/// failover.
+/// The rules of all files and their states. Carries states across a reload, restart or failover.
 #pragma once
 
 #include <memory>
@@ -19,25 +18,26 @@ using RuleStatePtr = std::shared_ptr<const RuleState>;
 struct GroupState {
     struct Entry {
         RuleStatePtr state;
-        Duration took = {};  ///< by the last evaluation
+        Duration took = {};  ///< duration of the last evaluation
     };
     GroupPtr group;
     std::vector<Entry> rules = {};  ///< in the group's order
 };
 
-/// A copy shares the states, which never change, and so it is cheap.
+/// Cheap to copy, because copies share the immutable rule states.
 using RuleSet = std::vector<GroupState>;
 
 struct Reloaded {
     RuleSet rules;
-    /// The states of rules that are gone.
+    /// The states of the rules that the reload removed.
     std::vector<RuleStatePtr> removed;
 };
 
 /// A rule keeps its state if `old` has one with the same name and labels, in any group.
 [[nodiscard]] Reloaded reload(const RuleSet& old, const std::vector<GroupPtr>& groups);
 
-// Restoring takes three queries: the first one now, and the other two at `restore_time`.
+// Restoring alert state takes three queries: the first is evaluated at the current time, and the
+// other two at `restore_time`.
 
 /// Finds when rules were last evaluated, up to an hour ago.
 inline constexpr std::string_view kLastSeenQuery =
@@ -45,12 +45,12 @@ inline constexpr std::string_view kLastSeenQuery =
 inline constexpr std::string_view kActiveAtQuery = "ALERTS_FOR_STATE";
 inline constexpr std::string_view kSeenAtQuery = "timestamp(ALERTS)";
 
-/// A time at which a query still sees the alerts that were active last, but none that was resolved.
-/// Returns nothing if there were no alerts.
+/// Returns a query time at which the most recently active alerts are still visible, but resolved
+/// ones are not. Returns nothing if there were no alerts.
 [[nodiscard]] std::optional<Timestamp> restore_time(const Vector& last_seen, Timestamp now);
 
-/// Returns `rules` with the alerts that the results tell of. An alert belongs to the rule of its
-/// name whose constant labels it has; if there are several, to the one with the most.
+/// Returns `rules` with the alerts from the query results restored. An alert belongs to the rule
+/// whose name and constant labels match it; of several, the one with the most labels wins.
 [[nodiscard]] RuleSet restored(RuleSet rules, const Vector& active_at, const Vector& seen_at,
                                Timestamp now, const Externals& externals);
 

@@ -11,11 +11,12 @@ namespace dlog::alerting {
 
 namespace {
 
-/// Alertmanager may have missed that an alert was resolved, so it is told for this long.
+/// A resolved alert is resent for this long, in case Alertmanager missed a message.
 constexpr Duration kResolvedKept = seconds(15 * 60);
-/// After an outage, senders need time to deliver samples again: as long as it took, up to this.
+/// After an outage, senders need time to resume delivering samples. Restored alerts are held for
+/// the length of the outage, up to this limit.
 constexpr Duration kHoldMax = seconds(120);
-/// Of the labels and annotations of a rule's alerts together.
+/// Limits the total size of the labels and annotations of a rule's alerts.
 constexpr std::size_t kAlertsBytesMax = 16 << 20;
 
 bool has_lasted(Timestamp since, Timestamp now, Duration span) {
@@ -35,11 +36,11 @@ std::unexpected<std::string> over_limit(std::size_t limit, std::size_t count,
 }
 
 std::unexpected<std::string> same_labels(const Labels& labels) {
-    return unexpected("two series have the same labels after those of the rule are applied: " +
+    return unexpected("two series have the same labels after applying the rule's labels: " +
                       labels_json(labels));
 }
 
-Labels expanded(const Templates& templates, const TemplateData& data) {
+Labels expanded(const Templates& templates, const gotemplate::TemplateData& data) {
     Labels texts;
     for (const auto& [name, one] : templates) texts.emplace(name, one.expand(data));
     return texts;
@@ -109,7 +110,8 @@ void RuleState::restore(Timestamp now, const SavedAlert& saved, const Externals&
     if (state == AlertState::kFiring) {
         alert.fired_at = std::min(Timestamp{active_at.ms + rule().pending_for.ms()}, now);
     } else {
-        // The condition was not checked during the outage, so that time does not count.
+        // The alert's condition was not checked during the outage, so that time does not count
+        // towards `for`.
         alert.active_at.ms += outage_ms;
     }
     alert.annotations =
@@ -123,8 +125,8 @@ void RuleState::restore(Timestamp now, const SavedAlert& saved, const Externals&
 void RuleState::restore_fired(Timestamp now, const Labels& labels, Timestamp active_at,
                               const Externals& externals) {
     if (fired_earlier_.size() == kAlertsMax) return;
-    const TemplateData data{labels, std::numeric_limits<double>::quiet_NaN(), externals.labels,
-                            externals.url};
+    const gotemplate::TemplateData data{labels, std::numeric_limits<double>::quiet_NaN(),
+                                        externals.labels, externals.url};
     fired_earlier_[labels] = {
         .state = AlertState::kInactive,
         .annotations = expanded(rule().annotations, data),
@@ -145,7 +147,7 @@ Result<void> RuleState::record(Vector result, Effects& effects) {
         for (const auto& [name, one] : rule().labels) set_label(element.labels, name, one.source());
         if (!seen.insert(element.labels).second) return same_labels(element.labels);
         bytes += bytes_of(element.labels);
-        if (bytes > kAnswerBytesMax) return unexpected<std::string>("the series are over 16 MiB");
+        if (bytes > kAnswerBytesMax) return unexpected<std::string>("the series exceed 16 MiB");
         samples.push_back({std::move(element.labels), element.value});
     }
     write(std::move(samples), effects);
@@ -176,14 +178,15 @@ Result<RuleState::Alerts> RuleState::alerts_in(const Vector& result,
     Alerts present;
     std::size_t bytes = 0;
     for (const Element& element : result) {
-        const TemplateData data{element.labels, element.value, externals.labels, externals.url};
+        const gotemplate::TemplateData data{element.labels, element.value, externals.labels,
+                                            externals.url};
         Labels labels = element.labels;
         labels.erase(kNameLabel);
         for (const auto& [name, one] : rule().labels) set_label(labels, name, one.expand(data));
         labels[kAlertNameLabel] = rule().name;
         Alert alert{.annotations = expanded(rule().annotations, data), .value = element.value};
         bytes += bytes_of(labels) + bytes_of(alert.annotations);
-        if (bytes > kAlertsBytesMax) return unexpected<std::string>("the alerts are over 16 MiB");
+        if (bytes > kAlertsBytesMax) return unexpected<std::string>("the alerts exceed 16 MiB");
         if (!present.try_emplace(labels, std::move(alert)).second) return same_labels(labels);
     }
     return present;
@@ -219,7 +222,7 @@ void RuleState::advance_absent(Timestamp now, Alert& alert) const {
 }
 
 void RuleState::end_alerts(Timestamp now) {
-    // No receiver has to hear the end of an alert that began to fire in this very step.
+    // An alert that began firing in this step was never sent, so it needs no resolution.
     std::erase_if(alerts_, [](const auto& entry) {
         const Alert& alert = entry.second;
         return alert.state == AlertState::kFiring && alert.sent_at == kNoTimestamp &&
@@ -239,7 +242,7 @@ void RuleState::write(std::vector<RuleSample> samples, Effects& effects) {
 }
 
 void RuleState::notify(Timestamp now, const Externals& externals, Effects& effects) {
-    // Alertmanager keeps a firing alert through three messages that get lost.
+    // A firing alert stays valid in Alertmanager even if three consecutive messages are lost.
     const Timestamp valid_until{now.ms + 4 * std::max(group_->interval, kResendInterval).ms()};
     const auto notice_of = [&](const Labels& labels, const Alert& alert) {
         const bool is_resolved = alert.state == AlertState::kInactive;
@@ -264,7 +267,7 @@ void RuleState::notify(Timestamp now, const Externals& externals, Effects& effec
         if (fires || is_news) for_webhooks.push_back(notice_of(labels, alert));
         has_resolved = has_resolved || (!fires && is_news);
     }
-    // Alertmanager needs none of these: it resolves an alert that is not repeated.
+    // Only webhooks need these resolutions: Alertmanager resolves alerts that are not resent.
     for (const auto& [labels, alert] : std::exchange(fired_earlier_, {})) {
         for_webhooks.push_back(notice_of(labels, alert));
         has_resolved = true;
@@ -274,7 +277,7 @@ void RuleState::notify(Timestamp now, const Externals& externals, Effects& effec
         told_ = std::move(firing);
         told_at_ = now;
     }
-    // A rule whose labels change all the time must not pile up resolved alerts.
+    // A rule whose labels change constantly must not accumulate resolved alerts.
     const bool is_crowded = alerts_.size() > 2 * kAlertsMax;
     std::erase_if(alerts_, [&](const auto& entry) {
         const Alert& alert = entry.second;

@@ -1,5 +1,5 @@
-/// One rule as a machine: results of its query go in, samples and notices come out. It follows
-/// Prometheus' rules/alerting.go; docs/alerts.md lists the differences.
+/// The state machine of one rule: it consumes query results and produces samples and notifications.
+/// It follows Prometheus' rules/alerting.go; docs/alerts.md lists the differences.
 #pragma once
 
 #include <cstddef>
@@ -21,16 +21,16 @@ namespace dlog::alerting {
 inline constexpr char kAlertsSeries[] = "ALERTS";
 inline constexpr char kForStateSeries[] = "ALERTS_FOR_STATE";
 
-/// Alertmanager hears of an alert again after this time.
+/// The interval at which an alert is resent to Alertmanager.
 inline constexpr Duration kResendInterval = seconds(60);
-/// Webhooks hear of a rule's firing alerts again after this time, if nothing has changed.
+/// The interval at which a rule's unchanged firing alerts are resent to webhooks.
 inline constexpr Duration kRepeatInterval = seconds(4 * 3'600);
-/// No `limit` allows a rule more alerts.
+/// Hard cap on the alerts of one rule, regardless of the group's `limit`.
 inline constexpr std::size_t kAlertsMax = 10'000;
 
 /// The settings that apply to all rules of a node.
 struct Externals {
-    /// Added to the alerts that are sent, unless these have such a label.
+    /// Added to outgoing alerts. An alert's own label with the same name takes precedence.
     Labels labels;
     std::string url;
 };
@@ -39,7 +39,7 @@ enum class AlertState : std::uint8_t { kInactive, kPending, kFiring };
 [[nodiscard]] std::string_view state_name(AlertState state);
 
 struct Alert {
-    /// An inactive one was resolved, and is kept to tell Alertmanager of that a few times.
+    /// An inactive alert is resolved. It is kept so that the resolution is resent to Alertmanager.
     AlertState state = AlertState::kPending;
     Labels annotations = {};
     double value = 0;
@@ -47,9 +47,9 @@ struct Alert {
     Timestamp fired_at = kNoTimestamp;
     Timestamp resolved_at = kNoTimestamp;
     Timestamp keep_firing_since = kNoTimestamp;
-    /// When Alertmanager last heard of it in this state.
+    /// When the alert was last sent to Alertmanager in its current state.
     Timestamp sent_at = kNoTimestamp;
-    /// A restored alert stays as it is until then, even if the query does not return it.
+    /// A restored alert keeps its state until this time, even if the query does not return it.
     Timestamp held_until = kNoTimestamp;
 };
 
@@ -61,45 +61,45 @@ struct SavedAlert {
     Timestamp seen_at;  ///< the time of its last sample
 };
 
-/// An alert as a receiver hears of it.
+/// An alert as it is sent to a receiver.
 struct Notice {
     Labels labels;
     Labels annotations;
     bool is_resolved = false;
     Timestamp starts_at;
-    /// If it fires, Alertmanager counts it as resolved then unless it hears of it again.
+    /// Alertmanager treats a firing alert as resolved at this time, unless the alert is resent.
     Timestamp ends_at;
 };
 
 struct RuleSample {
     Labels labels;
-    std::optional<double> value;  ///< Nothing marks the series as stale.
+    std::optional<double> value;  ///< An empty value is a stale marker.
 };
 
 struct Effects {
     Timestamp sample_time;
     std::vector<RuleSample> samples = {};
     std::vector<Notice> for_alertmanager = {};
-    /// All alerts that fire, and those that were resolved in this step; or none.
+    /// Either empty, or all firing alerts plus those resolved in this step.
     std::vector<Notice> for_webhooks = {};
 };
 
-/// A value: a copy can take a step while the original is read.
+/// Has value semantics, so a copy can be advanced while the original is being read.
 class RuleState {
   public:
     RuleState(GroupPtr group, std::size_t index);
-    /// Goes on from where `old` is, for a rule that was loaded again.
+    /// Continues from the state `old` after the rule was reloaded.
     RuleState(GroupPtr group, std::size_t index, const RuleState& old);
 
-    /// `result` is that of the rule's query at `now` minus the group's offset. If it is an error,
-    /// the alerts stay as they are.
+    /// `result` is the rule's query result at `now` minus the group's query offset. If it is an
+    /// error, the alerts are unchanged.
     [[nodiscard]] Effects step(Timestamp now, Result<Vector> result, const Externals& externals);
-    /// The rule was removed: resolves its alerts, and ends its series.
+    /// Resolves the alerts of a removed rule and marks its series as stale.
     [[nodiscard]] Effects retire(Timestamp now, const Externals& externals);
-    /// Takes over an alert from an earlier evaluator. Its value is NaN until the query returns it.
+    /// Restores an alert from a previous evaluator. Its value is NaN until the query returns it.
     void restore(Timestamp now, const SavedAlert& saved, const Externals& externals);
-    /// Takes over an alert that has fired earlier. Unless it fires in the next step, that step
-    /// reports it as resolved, because the earlier evaluator may not have delivered that.
+    /// Restores an alert that fired earlier. Unless it fires in the next step, that step reports it
+    /// as resolved, because the previous evaluator may not have delivered the resolution.
     void restore_fired(Timestamp now, const Labels& labels, Timestamp active_at,
                        const Externals& externals);
 
@@ -108,7 +108,7 @@ class RuleState {
     [[nodiscard]] const std::map<Labels, Alert>& alerts() const { return alerts_; }
     /// kNoTimestamp before the first step.
     [[nodiscard]] Timestamp evaluated_at() const { return evaluated_at_; }
-    /// Why the last step failed; empty if it did not.
+    /// The error of the last step; empty if it succeeded.
     [[nodiscard]] const std::string& error() const { return error_; }
 
   private:
@@ -127,11 +127,11 @@ class RuleState {
     GroupPtr group_;
     std::size_t index_;
     Alerts alerts_;
-    /// From `restore_fired`, until the next step.
+    /// Alerts added by `restore_fired`. The next step clears them.
     Alerts fired_earlier_;
-    /// The series that got a value last. Those that get none next time are marked as stale.
+    /// The series written by the last step. Any that the next step omits are marked as stale.
     std::set<Labels> written_;
-    /// The alerts that webhooks know as firing, and when they were told.
+    /// The alerts last reported to webhooks as firing, and the time of that report.
     std::set<Labels> told_;
     Timestamp told_at_ = kNoTimestamp;
     Timestamp evaluated_at_ = kNoTimestamp;

@@ -17,14 +17,14 @@ namespace {
 using testing::at;
 using testing::group_of;
 
-/// One element for each letter, which is its label `node`.
+/// Returns one element per letter, with the letter as its `node` label.
 Vector nodes(const std::string& letters) {
     Vector result;
     for (const char c : letters) result.push_back({{{"__name__", "up"}, {"node", {c}}}, 2});
     return result;
 }
 
-/// "+a -b": the alert of a fires, that of b is resolved.
+/// Formats notices as "+a -b": the alert for a is firing, and the alert for b is resolved.
 std::string told(const std::vector<Notice>& notices) {
     return joined(notices, " ", [](const Notice& one) {
         return (one.is_resolved ? "-" : "+") + one.labels.at("node");
@@ -191,7 +191,7 @@ TEST_CASE("alerts are restored to their own rules, and an outage does not count 
     const RuleSet rules = restored(fresh, active_at, seen_at, at(1'000), {});
     CHECK(states(*rules[0].rules[1].state) == "d:firing");
     RuleState state = *rules[0].rules[0].state;
-    // Senders have not delivered anything again yet.
+    // Senders have not resumed delivering samples yet.
     const Effects effects = state.step(at(1'000), nodes(""), {});
     CHECK(told(effects.for_webhooks) == "+a +c");
     CHECK(effects.for_webhooks[0].starts_at == at(100));
@@ -206,8 +206,8 @@ TEST_CASE("alerts are restored to their own rules, and an outage does not count 
 
 TEST_CASE("the answer of a query is a vector, a scalar or an error") {
     const auto data = [](const std::string& type, const std::string& result) {
-        return parse_query_answer(R"({"data":{"resultType":")" + type + R"(","result":)" + result +
-                                  "}}");
+        return parse_query_response(R"({"data":{"resultType":")" + type + R"(","result":)" +
+                                    result + "}}");
     };
     const auto vector = data("vector", R"([{"metric":{"a":"b"},"value":[1,"+Inf"]}])");
     CHECK(vector->at(0).labels.at("a") == "b");
@@ -216,8 +216,8 @@ TEST_CASE("the answer of a query is a vector, a scalar or an error") {
     CHECK_FALSE(data("matrix", "[]"));
     CHECK_FALSE(data("vector", R"([{"metric":{"a":1},"value":[1,"1"]}])"));
     CHECK_FALSE(data("vector", "[3]"));
-    CHECK_FALSE(parse_query_answer("{"));
-    CHECK(parse_query_answer(R"({"status":"error","error":"why"})").error() == "why");
+    CHECK_FALSE(parse_query_response("{"));
+    CHECK(parse_query_response(R"({"status":"error","error":"why"})").error() == "why");
 }
 
 }  // namespace

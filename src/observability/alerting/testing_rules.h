@@ -23,7 +23,7 @@ inline GroupPtr group_of(const std::string& rules, const std::string& fields = "
     return groups_in("groups: [{name: g, " + fields + " rules: [" + rules + "]}]").at(0);
 }
 
-/// So many seconds after 2027-01-15T08:00:00Z.
+/// Returns the time `second` seconds after 2027-01-15T08:00:00Z.
 inline Timestamp at(std::int64_t second) {
     return {(1'800'000'000 + second) * 1'000};
 }

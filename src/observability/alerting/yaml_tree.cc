@@ -16,7 +16,7 @@ namespace {
 
 constexpr std::size_t kYamlDepthMax = 16;
 constexpr std::size_t kExpandedBytesMax = 4 * kYamlBytesMax;
-/// Counted for each node, so that many empty ones are bounded too.
+/// Fixed size charged per node, so that the number of empty nodes is also bounded.
 constexpr std::size_t kNodeBytes = 32;
 
 std::string from_yaml_chars(const yaml_char_t* text) {
@@ -48,31 +48,31 @@ class Reader {
         DLOG_TRY_ASSIGN(YamlPtr root, node(0));
         DLOG_TRY(advance());
         DLOG_TRY(advance());
-        if (event_.type != YAML_STREAM_END_EVENT) return refuse("a file has one document only");
+        if (event_.type != YAML_STREAM_END_EVENT) return reject("only one document is allowed");
         return root;
     }
 
   private:
     [[nodiscard]] std::size_t line() const { return event_.start_mark.line + 1; }
-    [[nodiscard]] std::unexpected<Mistake> refuse(std::string text) const {
-        return unexpected(Mistake{line(), std::move(text)});
+    [[nodiscard]] std::unexpected<YamlError> reject(std::string text) const {
+        return unexpected(YamlError{line(), std::move(text)});
     }
 
     Read<void> advance() {
         yaml_event_delete(&event_);
         if (yaml_parser_parse(&parser_, &event_) == 1) return {};
-        // For bytes that are not UTF-8 the library knows the offset, but not the line.
+        // For invalid UTF-8, libyaml reports the byte offset but not the line.
         const auto before = text_.substr(0, parser_.problem_offset);
         const auto lines = parser_.error == YAML_READER_ERROR
                                ? static_cast<std::size_t>(std::ranges::count(before, '\n'))
                                : parser_.problem_mark.line;
-        const std::string problem = parser_.problem == nullptr ? "no memory" : parser_.problem;
-        return unexpected(Mistake{lines + 1, "this is not YAML: " + problem});
+        const std::string problem = parser_.problem == nullptr ? "out of memory" : parser_.problem;
+        return unexpected(YamlError{lines + 1, "invalid YAML: " + problem});
     }
 
-    /// Reads from the node's first event, which is the present one, to its last.
+    /// Reads one node. The current event must be the node's first event.
     Read<YamlPtr> node(std::size_t depth) {
-        if (depth > kYamlDepthMax) return refuse("the YAML is nested too deeply");
+        if (depth > kYamlDepthMax) return reject("the YAML is nested too deeply");
         if (event_.type == YAML_ALIAS_EVENT) return alias();
         YamlNode made{.line = line(), .expanded_bytes = kNodeBytes};
         std::string anchor;
@@ -88,7 +88,7 @@ class Reader {
             anchor = from_yaml_chars(event_.data.mapping_start.anchor);
             DLOG_TRY(read_map(made, depth));
         }
-        if (made.height > kYamlDepthMax) return refuse("the YAML is nested too deeply");
+        if (made.height > kYamlDepthMax) return reject("the YAML is nested too deeply");
         YamlPtr whole = std::make_shared<const YamlNode>(std::move(made));
         if (!anchor.empty()) anchors_[anchor] = whole;
         return whole;
@@ -97,7 +97,7 @@ class Reader {
     Read<YamlPtr> alias() {
         const std::string name = from_yaml_chars(event_.data.alias.anchor);
         const auto found = anchors_.find(name);
-        if (found == anchors_.end()) return refuse("there is no anchor &" + name + " before this");
+        if (found == anchors_.end()) return reject("anchor &" + name + " is not defined");
         DLOG_TRY(count(found->second->expanded_bytes));
         return found->second;
     }
@@ -105,7 +105,7 @@ class Reader {
     Read<void> count(std::size_t bytes) {
         expanded_bytes_ += bytes;
         if (expanded_bytes_ <= kExpandedBytesMax) return {};
-        return refuse("the file is too large with its aliases written out");
+        return reject("the file is too large after alias expansion");
     }
 
     void read_scalar(YamlNode& made) const {
@@ -148,9 +148,9 @@ class Reader {
             const std::size_t name_line = line();
             DLOG_TRY_ASSIGN(const YamlPtr name, child(made, depth));
             if (name->kind != YamlNode::Kind::kText) {
-                return refuse("a name is expected here; a value that begins with { needs quotes");
+                return reject("expected a key; a value that begins with { must be quoted");
             }
-            if (!names.insert(name->text).second) return refuse(name->text + " is there twice");
+            if (!names.insert(name->text).second) return reject(name->text + " is defined twice");
             DLOG_TRY(advance());
             DLOG_TRY_ASSIGN(YamlPtr value, child(made, depth));
             if (name->text == "<<") {
@@ -159,10 +159,11 @@ class Reader {
                 made.members.push_back({name->text, name_line, std::move(value)});
             }
         }
-        // The map's own members win, then those of earlier maps (yaml.org/type/merge.html).
+        // The map's own members take precedence, then earlier merged maps
+        // (yaml.org/type/merge.html).
         for (const YamlPtr& other : merged) {
             if (other->kind != YamlNode::Kind::kMap)
-                return unexpected(Mistake{made.line, "<< takes maps"});
+                return unexpected(YamlError{made.line, "the merge key << accepts only maps"});
             for (const YamlMember& member : other->members) {
                 if (names.insert(member.name).second) made.members.push_back(member);
             }
@@ -179,8 +180,8 @@ class Reader {
 
 }  // namespace
 
-std::expected<YamlPtr, Mistake> parse_yaml(std::string_view text) {
-    if (text.size() > kYamlBytesMax) return unexpected(Mistake{1, "the file has more than 4 MiB"});
+std::expected<YamlPtr, YamlError> parse_yaml(std::string_view text) {
+    if (text.size() > kYamlBytesMax) return unexpected(YamlError{1, "the file exceeds 4 MiB"});
     return Reader(text).document();
 }
 

@@ -11,14 +11,14 @@
 
 namespace dlog::alerting {
 
-/// A mistake in a file. Lines count from 1.
-struct Mistake {
+/// An error in a file. Line numbers start at 1.
+struct YamlError {
     std::size_t line = 0;
     std::string text;
 };
 
 template <class T>
-using Read = std::expected<T, Mistake>;
+using Read = std::expected<T, YamlError>;
 
 struct YamlNode;
 using YamlPtr = std::shared_ptr<const YamlNode>;
@@ -33,20 +33,20 @@ struct YamlNode {
     enum class Kind : std::uint8_t { kNull, kText, kList, kMap };
     Kind kind = Kind::kNull;
     std::size_t line = 0;
-    std::string text = {};  ///< Numbers and booleans are texts too.
+    std::string text = {};  ///< Numbers and booleans are also kept as strings.
     std::vector<YamlPtr> items = {};
-    /// Names are distinct. Members that `<<` brings in are among them.
+    /// Names are unique. Includes the members merged in by `<<`.
     std::vector<YamlMember> members = {};
-    /// About how many bytes the node has if each alias in it is written out.
+    /// Approximate size of the node with all aliases expanded.
     std::size_t expanded_bytes = 0;
-    /// Levels of nodes below this one, also through aliases.
+    /// The number of levels below this node, following aliases.
     std::size_t height = 0;
 };
 
 inline constexpr std::size_t kYamlBytesMax = 4 << 20;
 
-/// Reads a text with at most one document. Refuses one that is nested deeply, or that its aliases
-/// make huge.
-[[nodiscard]] std::expected<YamlPtr, Mistake> parse_yaml(std::string_view text);
+/// Parses at most one YAML document. Rejects documents that are nested too deeply or are too large
+/// after alias expansion.
+[[nodiscard]] std::expected<YamlPtr, YamlError> parse_yaml(std::string_view text);
 
 }  // namespace dlog::alerting

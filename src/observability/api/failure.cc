@@ -4,14 +4,15 @@
 
 #include "base/assert.h"
 #include "base/json.h"
+#include "base/sqlstate.h"
 #include "base/text.h"
 
 namespace dlog::api {
 
 namespace {
 
-constexpr std::string_view kInvalidParameter = "22023";
-constexpr std::string_view kLimitExceeded = "54000";
+constexpr std::string_view kInvalidParameter = sqlstate::kInvalidParameterValue;
+constexpr std::string_view kLimitExceeded = sqlstate::kProgramLimitExceeded;
 
 /// https://prometheus.io/docs/prometheus/latest/querying/api/#format-overview
 std::string_view prometheus_type(int status) {
@@ -40,9 +41,9 @@ std::string jaeger_error(std::string_view path, int status, std::string_view mes
 
 int status_of(Product product, std::string_view sqlstate) {
     if (sqlstate == kInvalidParameter) return 400;
-    if (sqlstate == "42501") return 403;  // insufficient_privilege
-    if (sqlstate == "57014") return product == Product::kLoki ? 504 : 503;  // query_canceled
-    // These classes are errors of the node, or of an operator who stopped it.
+    if (sqlstate == sqlstate::kInsufficientPrivilege) return 403;
+    if (sqlstate == sqlstate::kQueryCanceled) return product == Product::kLoki ? 504 : 503;
+    // These SQLSTATE classes indicate a node failure or operator intervention.
     for (const std::string_view group : {"08", "53", "57", "58"}) {
         if (sqlstate.starts_with(group)) return 503;
     }
@@ -65,7 +66,7 @@ contract::Error over_limit(std::string message) {
     return {.sqlstate = std::string(kLimitExceeded), .message = std::move(message)};
 }
 
-Response refusal(std::string_view path, int status, std::string_view message) {
+Response rejection(std::string_view path, int status, std::string_view message) {
     DLOG_ASSERT(status >= 400 && status < 600, status);
     const Product product = product_of(path);
     if (product == Product::kLoki) return {status, printable(message) + '\n'};
@@ -77,10 +78,10 @@ Response failure(std::string_view path, const contract::Error& error) {
     const Product product = product_of(path);
     const int status = status_of(product, error.sqlstate);
     const std::string text = error.hint.empty() ? error.message : error.message + ". " + error.hint;
-    if (product == Product::kPrometheus && error.sqlstate == "57014") {
+    if (product == Product::kPrometheus && error.sqlstate == sqlstate::kQueryCanceled) {
         return {status, prometheus_error("timeout", text)};
     }
-    return refusal(path, status, text);
+    return rejection(path, status, text);
 }
 
 }  // namespace dlog::api

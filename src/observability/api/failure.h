@@ -1,4 +1,4 @@
-/// Errors in the words of the product whose API was asked.
+/// Error responses in the formats of Prometheus, Jaeger and Loki.
 #pragma once
 
 #include <cstdint>
@@ -14,15 +14,15 @@ enum class Product : std::uint8_t { kPrometheus, kJaeger, kLoki };
 
 [[nodiscard]] Product product_of(std::string_view path);
 
-/// The error of a request that is wrong. `failure` answers it with 400.
+/// Returns the error for an invalid request. `failure` maps it to HTTP 400.
 [[nodiscard]] contract::Error bad_request(std::string message);
-/// The error of a request that needs more than it may have. `failure` answers it with 422 for
-/// Prometheus, and with 400 for the others.
+/// Returns the error for a request that exceeds a limit. `failure` maps it to HTTP 422 for
+/// Prometheus, and to 400 for Jaeger and Loki.
 [[nodiscard]] contract::Error over_limit(std::string message);
 
-/// A response with this status, in the shape that errors have at this path.
-[[nodiscard]] Response refusal(std::string_view path, int status, std::string_view message);
-/// Like `refusal`, with the status that fits the error, and with its hint.
+/// Returns an error response in the format of the API that `path` belongs to.
+[[nodiscard]] Response rejection(std::string_view path, int status, std::string_view message);
+/// Like `rejection`, but derives the HTTP status from the error and appends the error's hint.
 [[nodiscard]] Response failure(std::string_view path, const contract::Error& error);
 
 }  // namespace dlog::api

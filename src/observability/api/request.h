@@ -16,7 +16,7 @@ struct Request {
     std::vector<std::pair<std::string, std::string>> parameters = {};
     Timestamp now = {};
 
-    /// Returns the first value of this name, or an empty text if there is none.
+    /// Returns the first value of the parameter, or an empty string if it is absent.
     [[nodiscard]] std::string_view parameter(std::string_view name) const;
     [[nodiscard]] std::vector<std::string_view> all_parameters(std::string_view name) const;
 };

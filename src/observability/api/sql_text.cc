@@ -24,7 +24,7 @@ std::string text_literal(std::string_view text) {
     while (!text.empty()) {
         const char32_t code = take_character(text).code;
         if (code == 0) {
-            literal += "' || chr(0) || '";  // A zero byte would end the statement.
+            literal += "' || chr(0) || '";  // A NUL byte would terminate the statement.
         } else {
             if (code == '\'') literal += '\'';
             append_utf8(literal, code);

@@ -1,10 +1,10 @@
 #include "api/times.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cmath>
 #include <cstddef>
 
+#include "base/parse_number.h"
 #include "base/time_text.h"
 
 namespace dlog::api {
@@ -21,7 +21,7 @@ constexpr Unit kUnits[] = {
     {"m", seconds(60)},         {"h", seconds(3'600)},       {"d", seconds(86'400)},
     {"w", seconds(7 * 86'400)}, {"y", seconds(365 * 86'400)}};
 constexpr std::string_view kNumberCharacters = "0123456789.";
-/// A little less than an int64 holds.
+/// Slightly below the maximum of int64.
 constexpr std::int64_t kNsMax = 9'200'000'000'000'000'000;
 
 std::string_view take_until(std::string_view& text, std::size_t end) {
@@ -30,7 +30,7 @@ std::string_view take_until(std::string_view& text, std::size_t end) {
     return taken;
 }
 
-/// The nanoseconds within its millisecond of a valid time of RFC 3339.
+/// Returns the sub-millisecond part of a valid RFC 3339 time, in nanoseconds.
 std::int64_t ns_below_ms(std::string_view time) {
     const std::size_t point = time.find('.');
     if (point == std::string_view::npos) return 0;
@@ -44,18 +44,9 @@ std::int64_t ns_below_ms(std::string_view time) {
 
 }  // namespace
 
-std::optional<std::int64_t> parse_integer(std::string_view text) {
-    std::int64_t number = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-    if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-    return number;
-}
-
 std::optional<double> parse_number(std::string_view text) {
-    double number = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-    if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-    return std::isfinite(number) ? std::optional(number) : std::nullopt;
+    const auto number = parse_as<double>(text);
+    return number && std::isfinite(*number) ? number : std::nullopt;
 }
 
 std::optional<Duration> parse_duration(std::string_view text) {

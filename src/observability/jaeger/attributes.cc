@@ -1,6 +1,7 @@
 #include "jaeger/attributes.h"
 
 #include "api/times.h"
+#include "base/parse_number.h"
 #include "builtins/json_parts.h"
 
 namespace dlog::jaeger {
@@ -13,7 +14,7 @@ ValueKind value_kind(std::string_view json) {
     if (kind == JsonKind::kArray) return ValueKind::kArray;
     if (kind == JsonKind::kObject) return ValueKind::kObject;
     if (json == "true" || json == "false") return ValueKind::kBool;
-    if (api::parse_integer(json)) return ValueKind::kInteger;
+    if (parse_as<std::int64_t>(json)) return ValueKind::kInteger;
     return api::parse_number(json) ? ValueKind::kDouble : ValueKind::kString;
 }
 

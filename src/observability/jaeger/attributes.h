@@ -1,4 +1,4 @@
-/// The attributes of spans, resources, events and links, which the table has as JSON.
+/// Reads the attributes of spans, resources, events and links, which `dlog_traces` stores as JSON.
 #pragma once
 
 #include <cstdint>
@@ -10,9 +10,9 @@ namespace dlog::jaeger {
 
 enum class ValueKind : std::uint8_t { kNull, kString, kBool, kInteger, kDouble, kArray, kObject };
 
-/// If a value begins like a number but is no finite one, it counts as a string.
+/// A value that starts like a number but is not a finite number counts as a string.
 [[nodiscard]] ValueKind value_kind(std::string_view json);
-/// A string without its quotes, nothing for null, and any other value as its JSON.
+/// Returns a string unquoted, null as an empty string, and any other value as its JSON.
 [[nodiscard]] std::string value_text(std::string_view json);
 
 struct Attribute {
@@ -20,11 +20,11 @@ struct Attribute {
     std::string_view json;
 };
 
-/// The members of an object. Any other value has none.
+/// Returns the members of a JSON object, or an empty list for any other value.
 [[nodiscard]] std::vector<Attribute> attributes_in(std::string_view object);
-/// The JSON of a member; empty if there is none.
+/// Returns the JSON of a member; empty if the member is absent.
 [[nodiscard]] std::string_view member_json(std::string_view object, std::string_view key);
-/// The `value_text` of a member; empty if there is none.
+/// Returns the `value_text` of a member; empty if the member is absent.
 [[nodiscard]] std::string member_text(std::string_view object, std::string_view key);
 /// The time of an event in nanoseconds since 1970; 0 if it has none.
 [[nodiscard]] std::int64_t event_time_ns(std::string_view event);

@@ -15,6 +15,7 @@
 #include "base/ascii.h"
 #include "base/hex.h"
 #include "base/json.h"
+#include "base/parse_number.h"
 #include "base/result.h"
 #include "base/trim.h"
 #include "builtins/json_parts.h"
@@ -36,38 +37,38 @@ using contract::Result;
 constexpr std::int64_t kLimitDefault = 100;
 constexpr Duration kSearchLookback = seconds(2 * 86'400);
 constexpr Duration kDependencyLookback = seconds(86'400);
-/// The most that Jaeger's UI lets its users ask for.
+/// The largest limit that Jaeger's UI accepts.
 constexpr std::int64_t kTracesMax = 1'500;
 constexpr std::size_t kTagsMax = 32;
 constexpr std::size_t kTraceIdSize = 32;
 
-std::unexpected<contract::Error> refuse(std::string message) {
+std::unexpected<contract::Error> reject(std::string message) {
     return unexpected(api::bad_request(std::move(message)));
 }
 
 std::unexpected<contract::Error> malformed(std::string_view name, std::string_view wanted) {
-    return refuse("unable to parse param '" + std::string(name) + "': it must be " +
+    return reject("unable to parse param '" + std::string(name) + "': it must be " +
                   std::string(wanted));
 }
 
 // ---- Parameters
 
-/// Returns the id as the table has it.
+/// Returns the trace ID as stored in the table: 32 lowercase hex digits.
 Result<std::string> trace_id_of(std::string_view text) {
     if (text.size() > kTraceIdSize)
-        return refuse("TraceID cannot be longer than 32 hex characters");
+        return reject("TraceID cannot be longer than 32 hex characters");
     if (text.empty() || std::ranges::any_of(text, [](char c) { return hex_value(c) < 0; })) {
-        return refuse("TraceID must consist of hex characters");
+        return reject("TraceID must consist of hex characters");
     }
     return std::string(kTraceIdSize - text.size(), '0') + lower_ascii(text);
 }
 
-/// Reads a whole number of units, and returns microseconds.
+/// Parses an integer parameter in units of `unit_us`, and returns microseconds.
 Result<std::int64_t> microseconds_of(const Request& request, std::string_view name,
                                      std::int64_t unit_us, std::int64_t default_us) {
     if (request.parameter(name).empty()) return default_us;
-    const auto count = api::parse_integer(request.parameter(name));
-    if (!count) return malformed(name, "a whole number");
+    const auto count = parse_as<std::int64_t>(request.parameter(name));
+    if (!count) return malformed(name, "an integer");
     return std::clamp<std::int64_t>(*count, 0, api::kLatestUs / unit_us) * unit_us;
 }
 
@@ -78,15 +79,15 @@ Result<Duration> duration_of(const Request& request, std::string_view name) {
     return *duration;
 }
 
-/// As in Jaeger, 0 stands for no limit.
+/// A limit of 0 means unlimited in Jaeger. Here it selects kTracesMax.
 Result<std::int64_t> limit_of(const Request& request, std::string_view name) {
     if (request.parameter(name).empty()) return kLimitDefault;
-    const auto limit = api::parse_integer(request.parameter(name));
-    if (!limit) return malformed(name, "a whole number");
+    const auto limit = parse_as<std::int64_t>(request.parameter(name));
+    if (!limit) return malformed(name, "an integer");
     return *limit <= 0 ? kTracesMax : std::min(*limit, kTracesMax);
 }
 
-/// Adds the members of the JSON objects that are given under this name.
+/// Adds the members of each JSON object in the parameter `name` to the search tags.
 Result<void> add_json_tags(const Request& request, std::string_view name, Search& search) {
     for (const std::string_view given : request.all_parameters(name)) {
         const std::string_view json = trim(given);
@@ -98,7 +99,7 @@ Result<void> add_json_tags(const Request& request, std::string_view name, Search
                 return member.key.starts_with('"') && member.value.starts_with('"');
             });
         if (!is_valid || (members.empty() && !trim(json, "{} ").empty())) {
-            return refuse("malformed '" + std::string(name) +
+            return reject("malformed '" + std::string(name) +
                           "' parameter, expecting a JSON object of strings");
         }
         for (const Attribute& tag : attributes_in(json))
@@ -108,9 +109,9 @@ Result<void> add_json_tags(const Request& request, std::string_view name, Search
 }
 
 Result<void> check_search(const Search& search) {
-    if (search.tags.size() > kTagsMax) return refuse("a search may have at most 32 tags");
+    if (search.tags.size() > kTagsMax) return reject("a search may have at most 32 tags");
     if (search.duration_max.ns > 0 && search.duration_max < search.duration_min) {
-        return refuse("'maxDuration' should be greater than 'minDuration'");
+        return reject("'maxDuration' should be greater than 'minDuration'");
     }
     return {};
 }
@@ -118,9 +119,9 @@ Result<void> check_search(const Search& search) {
 Result<Search> search_of(const Request& request) {
     Search search{.service = std::string(request.parameter("service")),
                   .operation = std::string(request.parameter("operation"))};
-    if (search.service.empty()) return refuse("parameter 'service' is required");
+    if (search.service.empty()) return reject("parameter 'service' is required");
     DLOG_TRY_ASSIGN(search.last_us, microseconds_of(request, "end", 1, request.now.ms * 1'000));
-    // The UI sends `start` too, and then "custom" may stand here.
+    // Jaeger's UI may send `lookback=custom` along with `start`, so an invalid value is ignored.
     const Duration lookback =
         api::parse_duration(request.parameter("lookback")).value_or(kSearchLookback);
     DLOG_TRY_ASSIGN(search.first_us,
@@ -130,7 +131,7 @@ Result<Search> search_of(const Request& request) {
     DLOG_TRY_ASSIGN(search.limit, limit_of(request, "limit"));
     for (const std::string_view tag : request.all_parameters("tag")) {
         const std::size_t colon = tag.find(':');
-        if (colon == tag.npos) return refuse("malformed 'tag' parameter, expecting key:value");
+        if (colon == tag.npos) return reject("malformed 'tag' parameter, expecting key:value");
         search.tags[std::string(tag.substr(0, colon))] = tag.substr(colon + 1);
     }
     DLOG_TRY(add_json_tags(request, "tags", search));
@@ -144,8 +145,8 @@ Result<Search> v3_search_of(const Request& request) {
     const auto first_ns = api::parse_rfc3339_ns(request.parameter("query.start_time_min"));
     const auto last_ns = api::parse_rfc3339_ns(request.parameter("query.start_time_max"));
     if (!first_ns || !last_ns) {
-        return refuse(
-            "query.start_time_min and query.start_time_max are required, as times of RFC 3339");
+        return reject(
+            "query.start_time_min and query.start_time_max are required, in RFC 3339 format");
     }
     search.first_us = *first_ns / 1'000;
     search.last_us = *last_ns / 1'000;
@@ -162,14 +163,14 @@ Result<Search> v3_search_of(const Request& request) {
 
 // ---- Responses
 
-/// The traces with commas between them. Each is dropped once it is written.
+/// Returns the traces as comma-separated JSON. Each trace is freed once it is serialized.
 Result<std::string> traces_json(std::vector<Trace> traces, std::string (*json_of)(const Trace&),
                                 const Source& source) {
     std::string json;
     for (Trace& trace : traces) {
         DLOG_TRY(api::check_cancelled(source));
         if (json.size() > api::kBodyBytesMax) {
-            return unexpected(api::over_limit("the response is too large: ask for fewer traces"));
+            return unexpected(api::over_limit("the response is too large: request fewer traces"));
         }
         if (!json.empty()) json += ',';
         json += json_of(std::exchange(trace, {}));
@@ -193,20 +194,20 @@ Result<Response> ui_response(std::vector<Trace> traces, const Source& source,
 
 Result<Response> v3_response(const Request& request, std::vector<Trace> traces,
                              const Source& source) {
-    if (traces.empty()) return api::refusal(request.path, 404, "No traces found");
+    if (traces.empty()) return api::rejection(request.path, 404, "No traces found");
     DLOG_TRY_ASSIGN(const std::string json,
                     traces_json(std::move(traces), resource_spans_json, source));
     return Response{.body = R"({"result":{"resourceSpans":[)" + json + "]}}"};
 }
 
-// ---- Paths
+// ---- Endpoints
 
 Result<Response> get_trace(const Request& request, Source& source, std::string_view given_id) {
     DLOG_TRY_ASSIGN(const std::string id, trace_id_of(given_id));
     DLOG_TRY_ASSIGN(std::vector<Trace> traces, read_traces(source, {id}));
     if (request.path.starts_with("/api/v3/"))
         return v3_response(request, std::move(traces), source);
-    if (traces.empty()) return api::refusal(request.path, 404, "trace not found");
+    if (traces.empty()) return api::rejection(request.path, 404, "trace not found");
     return ui_response(std::move(traces), source);
 }
 
@@ -215,7 +216,7 @@ Result<Response> get_traces_by_ids(const Request& request, Source& source) {
     for (const std::string_view given : request.all_parameters("traceID")) {
         DLOG_TRY_ASSIGN(ids.emplace_back(), trace_id_of(given));
     }
-    if (std::ssize(ids) > kTracesMax) return refuse("a request may name at most 1500 traces");
+    if (std::ssize(ids) > kTracesMax) return reject("a request may name at most 1500 traces");
     DLOG_TRY_ASSIGN(std::vector<Trace> traces, read_traces(source, ids));
     std::set<std::string> missing(ids.begin(), ids.end());
     for (const Trace& trace : traces) missing.erase(trace[0].trace_id);
@@ -257,7 +258,7 @@ Result<Response> list_operation_names(Source& source, std::string_view service) 
 Result<Response> list_operations(const Request& request, Source& source) {
     const bool is_v3 = request.path != "/api/operations";
     const std::string_view service = request.parameter("service");
-    if (service.empty()) return refuse("parameter 'service' is required");
+    if (service.empty()) return reject("parameter 'service' is required");
     DLOG_TRY_ASSIGN(
         const std::vector<Operation> operations,
         read_operations(source, service, request.parameter(is_v3 ? "span_kind" : "spanKind")));
@@ -287,7 +288,7 @@ Result<Response> list_dependencies(const Request& request, Source& source) {
     }));
 }
 
-/// Returns the text between the two, if the path has them at its ends.
+/// Strips the prefix `start` and the suffix `end`. Returns nothing if the path lacks either.
 std::optional<std::string_view> between(std::string_view path, std::string_view start,
                                         std::string_view end = {}) {
     if (!path.starts_with(start)) return std::nullopt;
@@ -313,11 +314,12 @@ Result<Response> route(const Request& request, Source& source) {
     }
     if (path.starts_with("/api/metrics/")) {
         // With this status, Jaeger's UI shows that monitoring is not set up.
-        return api::refusal(path, 501, "metrics of spans are not served: ask dlog_traces by SQL");
+        return api::rejection(path, 501,
+                              "span metrics are not supported: query dlog_traces with SQL");
     }
-    return api::refusal(path, 404,
-                        "there is no such path: Jaeger's API has /api/services, /api/operations, "
-                        "/api/traces and /api/dependencies");
+    return api::rejection(path, 404,
+                          "unknown path: the Jaeger API has /api/services, /api/operations, "
+                          "/api/traces and /api/dependencies");
 }
 
 }  // namespace

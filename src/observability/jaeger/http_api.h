@@ -1,4 +1,4 @@
-/// The paths of Jaeger's query service: those that its UI asks, and those of `/api/v3`.
+/// The endpoints of Jaeger's query service: the API that its UI calls, and `/api/v3`.
 #pragma once
 
 #include "api/api.h"

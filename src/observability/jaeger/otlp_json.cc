@@ -22,10 +22,10 @@ namespace {
 using builtins::children_of;
 using builtins::JsonChild;
 
-/// Values that lie deeper are given as strings of JSON.
+/// Values nested more deeply are written as JSON strings.
 constexpr int kDepthMax = 16;
 
-// The values of OTLP's enums, from 1 on.
+// The names of OTLP's enum values, starting at 1.
 constexpr std::string_view kKinds[] = {"internal", "server", "client", "producer", "consumer"};
 constexpr std::string_view kStatusCodes[] = {"ok", "error"};
 
@@ -34,7 +34,7 @@ std::string enum_json(std::span<const std::string_view> names, std::string_view 
     return std::to_string(found == names.end() ? 0 : found - names.begin() + 1);
 }
 
-/// Protobuf's JSON leaves out the fields that have their defaults.
+/// Protobuf's JSON mapping omits fields that have their default value.
 std::string message_json(std::initializer_list<std::pair<std::string_view, std::string>> fields) {
     std::string json = "{";
     for (const auto& [name, value] : fields) {
@@ -117,7 +117,7 @@ std::string otlp_span_json(const Span* span) {
                                   {"code", enum_json(kStatusCodes, span->status)}})}});
 }
 
-/// The spans of one resource, by the JSON of their scopes.
+/// The spans of one resource, keyed by the JSON of their scope.
 using Scopes = std::map<std::string_view, std::vector<const Span*>>;
 
 std::string scope_spans_json(const Scopes::value_type& spans) {
@@ -130,7 +130,7 @@ std::string scope_spans_json(const Scopes::value_type& spans) {
          {"spans", json_array(spans.second, otlp_span_json)}});
 }
 
-/// Readers need `service.name`, which a resource may lack.
+/// Clients require `service.name`, so it is added if the resource lacks it.
 std::string resource_json(std::string_view service, std::string_view resource) {
     std::string attributes = attributes_json(resource);
     if (member_json(resource, "service.name").empty()) {

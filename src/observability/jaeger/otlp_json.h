@@ -1,4 +1,4 @@
-/// Traces as OTLP's TracesData in JSON, which version 3 of Jaeger's API answers with.
+/// Serializes traces as OTLP TracesData in JSON, the response format of Jaeger's API v3.
 #pragma once
 
 #include <string>
@@ -7,7 +7,7 @@
 
 namespace dlog::jaeger {
 
-/// The elements of `resourceSpans` for one trace, with commas between them.
+/// Returns the comma-separated elements of `resourceSpans` for one trace.
 [[nodiscard]] std::string resource_spans_json(const Trace& trace);
 
 }  // namespace dlog::jaeger

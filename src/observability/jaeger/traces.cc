@@ -8,7 +8,6 @@
 #include <tuple>
 #include <utility>
 
-#include "api/failure.h"
 #include "api/sql_text.h"
 #include "base/assert.h"
 #include "base/decimal.h"
@@ -25,22 +24,22 @@ using api::text_literal;
 using contract::Chunk;
 using contract::Result;
 
-/// All spans of one response.
+/// Limits the total size of the spans in one response.
 constexpr std::size_t kSpanBytesMax = std::size_t{48} << 20;
-/// An attribute counts as at least so much, because the response wraps each in an object.
+/// Minimum size charged per attribute, because the response wraps each one in an object.
 constexpr std::size_t kAttributeBytesMin = 24;
 /// A span that is too large by itself keeps only the fields up to this size.
 constexpr std::size_t kShortFieldBytes = 128;
-/// Of services, operations or dependencies. Nobody picks one from a longer list.
+/// Limits the lists of services, operations and dependencies. A longer list is not usable.
 constexpr std::string_view kListLimit = " LIMIT 10000";
-/// A search shows the spans of a trace that began at most so long before its range.
+/// A search result includes spans that started up to this long before the search range.
 constexpr std::int64_t kTraceAgeMaxUs = std::int64_t{3'600} * 1'000'000;
-/// A start in the year 2103 and a duration of a century, so that a span's end fits into 64 bits of
-/// nanoseconds.
+/// Start times are capped at the year 2103 and durations at a century, so that a span's end fits in
+/// 64 bits of nanoseconds.
 constexpr std::int64_t kStartUsMax = std::int64_t{4'200'000'000} * 1'000'000;
 constexpr double kDurationMsMax = 3.2e12;
 
-/// Names are cut in lists, so that these stay small.
+/// Names are truncated to keep the lists small.
 constexpr std::string_view kServiceName = "left(service, 1000)";
 
 constexpr std::string_view kTextColumns =
@@ -96,7 +95,7 @@ class TraceCollector {
         while (bytes_ > kSpanBytesMax) shrink(traces_.at(by_size_.rbegin()->second));
     }
 
-    /// Returns no spans for an id that is unknown or already taken. No `add` may follow.
+    /// Returns an empty trace if the ID is unknown or already taken. Do not call `add` afterwards.
     Trace take(const std::string& id) {
         Collected& found = traces_[id];
         Trace trace;
@@ -113,7 +112,7 @@ class TraceCollector {
     }
 
   private:
-    /// Copies of a span are equivalent. A root precedes other spans with the same start.
+    /// Duplicate spans compare equal. A root span sorts before other spans with the same start.
     struct ByStart {
         static auto key(const Span& span) {
             return std::tuple(span.start_us, !span.parent_span_id.empty(),
@@ -139,7 +138,8 @@ class TraceCollector {
         for (const auto member : kTextMembers) {
             if ((last.*member).size() > kShortFieldBytes) std::string().swap(last.*member);
         }
-        // A request has at most 1,500 traces, so the largest has over 32 KiB, and a long field.
+        // A request has at most 1,500 traces, so the largest exceeds 32 KiB. Its only span must
+        // therefore have had a long field, which was just removed.
         const std::size_t bytes = charged_bytes(last);
         DLOG_ASSERT(bytes < trace.bytes, bytes, traces_.size());
         trace.lacks_fields = true;
@@ -166,7 +166,7 @@ std::string id_condition(const std::vector<std::string>& ids) {
     return "trace_id IN (" + joined(ids, ", ", text_literal) + ')';
 }
 
-/// The statement is as plain as can be: to plan it takes longer than to look into the index.
+/// The query is kept simple, because planning it takes longer than the index lookup.
 Result<std::vector<Trace>> read_where(api::Source& source, const std::vector<std::string>& ids,
                                       const std::string& condition) {
     TraceCollector collector;
@@ -182,7 +182,7 @@ Result<std::vector<Trace>> read_where(api::Source& source, const std::vector<std
     return traces;
 }
 
-/// The value of a tag that Jaeger makes of a span's own fields; empty for any other key.
+/// Returns the SQL for a tag that Jaeger derives from a span field; empty for any other key.
 std::string_view field_of_tag(std::string_view key) {
     constexpr std::pair<std::string_view, std::string_view> kFields[] = {
         {"span.kind", "kind"},
@@ -198,7 +198,7 @@ std::string_view field_of_tag(std::string_view key) {
     return {};
 }
 
-/// As in Jaeger, the tag may be one of the span, of its process, or of one of its events.
+/// Matches the tag on the span, its process or any of its events, as Jaeger does.
 std::string tag_condition(const std::string& key, const std::string& value) {
     std::string pointer = "/";  // RFC 6901
     for (const char c : key) pointer += c == '~' ? "~0" : c == '/' ? "~1" : std::string(1, c);
@@ -251,8 +251,8 @@ Result<std::vector<Trace>> find_traces(api::Source& source, const Search& search
         [&ids](const Chunk& chunk, std::size_t row) { ids.emplace_back(text_at(chunk, 0, row)); }));
     if (ids.empty()) return std::vector<Trace>();
 
-    // Many traces have more spans than the index serves. Two narrow columns tell when they began,
-    // and then all columns are read only for that time.
+    // Many traces together have too many spans for an index lookup. First find their time range
+    // from two narrow columns, then read all columns for that range only.
     const std::string is_wanted = id_condition(ids) + " AND ";
     std::int64_t first_us = search.first_us - kTraceAgeMaxUs;
     std::int64_t last_us = INT64_MAX;

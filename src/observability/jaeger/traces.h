@@ -12,7 +12,7 @@
 
 namespace dlog::jaeger {
 
-/// A row. Texts are empty for NULL.
+/// A row of `dlog_traces`. NULL is read as an empty string.
 struct Span {
     std::int64_t start_us = 0;
     Duration duration = {};
@@ -25,21 +25,21 @@ struct Span {
     std::string status = {};
     std::string status_message = {};
     std::string trace_state = {};
-    // These are JSON.
+    // The following five fields hold JSON.
     std::string attributes = {};
     std::string resource = {};
     std::string scope = {};
     std::string events = {};
     std::string links = {};
-    /// Not a column. The first span of a truncated trace says what is missing.
+    /// Not a column. Set on the first span of a truncated trace to describe what was omitted.
     std::string warning = {};
 };
 
-/// The spans of one trace by their starts: at least one, and none twice.
+/// The spans of one trace, sorted by start time. Never empty, and has no duplicates.
 using Trace = std::vector<Span>;
 
-/// A trace is found if one of its spans meets all conditions. Empty texts and durations of zero
-/// set none.
+/// A trace matches if one of its spans meets all conditions. Empty strings and zero durations are
+/// ignored.
 struct Search {
     std::string service = {};
     std::string operation = {};
@@ -53,31 +53,31 @@ struct Search {
 
 struct Operation {
     std::string name;
-    std::string kind;  ///< empty if it is unspecified
+    std::string kind;  ///< empty if unspecified
 };
 
-/// Spans of `child` whose parents are of another service.
+/// Counts the spans of the service `child` whose parent span belongs to the service `parent`.
 struct Dependency {
     std::string parent;
     std::string child;
     std::int64_t call_count = 0;
 };
 
-/// Returns those of the traces that exist, in the order of `ids`. The largest are truncated if the
-/// response would be too large.
+/// Returns the traces in the order of `ids`, skipping unknown IDs. The largest traces are truncated
+/// if the response would be too large.
 [[nodiscard]] contract::Result<std::vector<Trace>> read_traces(api::Source& source,
-                                                             const std::vector<std::string>& ids);
-/// Returns the traces with the newest spans that fit, newest first.
+                                                               const std::vector<std::string>& ids);
+/// Returns the traces with the newest matching spans, newest first.
 [[nodiscard]] contract::Result<std::vector<Trace>> find_traces(api::Source& source,
-                                                             const Search& search);
+                                                               const Search& search);
 
 [[nodiscard]] contract::Result<std::vector<std::string>> read_services(api::Source& source);
-/// Sorted by name. An empty `kind` stands for all.
+/// The result is sorted by name. An empty `kind` matches all span kinds.
 [[nodiscard]] contract::Result<std::vector<Operation>> read_operations(api::Source& source,
-                                                                     std::string_view service,
-                                                                     std::string_view kind);
+                                                                       std::string_view service,
+                                                                       std::string_view kind);
 [[nodiscard]] contract::Result<std::vector<Dependency>> read_dependencies(api::Source& source,
-                                                                        std::int64_t first_us,
-                                                                        std::int64_t last_us);
+                                                                          std::int64_t first_us,
+                                                                          std::int64_t last_us);
 
 }  // namespace dlog::jaeger

@@ -23,7 +23,7 @@ struct LargeSpans final : api::Source {
             --start_us;
             const std::array<std::string_view, 14> texts = {id, "1", "", name};
             contract::Chunk chunk{.row_count = 1,
-                                .columns = {{.data = &start_us}, {.data = &duration_ms}}};
+                                  .columns = {{.data = &start_us}, {.data = &duration_ms}}};
             for (const std::string_view& text : texts) chunk.columns.push_back({.data = &text});
             DLOG_TRY(take(chunk));
         }

@@ -9,10 +9,10 @@
 #include <utility>
 #include <vector>
 
-#include "api/times.h"
 #include "base/ascii.h"
 #include "base/assert.h"
 #include "base/json.h"
+#include "base/parse_number.h"
 #include "builtins/json_parts.h"
 #include "jaeger/attributes.h"
 
@@ -39,7 +39,7 @@ Tag tag_of(Attribute attribute) {
     if (kind == ValueKind::kBool) return {std::move(attribute.key), "bool", std::move(json)};
     if (kind == ValueKind::kDouble) return {std::move(attribute.key), "float64", std::move(json)};
     if (kind != ValueKind::kInteger) return text_tag(std::move(attribute.key), value_text(json));
-    const std::int64_t number = api::parse_integer(json).value_or(0);
+    const std::int64_t number = parse_as<std::int64_t>(json).value_or(0);
     const bool is_safe = number >= -kSafeIntegerMax && number <= kSafeIntegerMax;
     return {std::move(attribute.key), "int64", is_safe ? json : json_string(json)};
 }
@@ -97,7 +97,7 @@ struct Reference {
     std::string span_id;
 };
 
-/// The first one is the parent, if it is of the same trace.
+/// The first reference is the parent span, if it belongs to the same trace.
 std::vector<Reference> references_of(const Span& span) {
     std::vector<Reference> references;
     const bool has_parent = !span.parent_span_id.empty();

@@ -1,5 +1,5 @@
-/// Traces in the JSON of Jaeger's UI. Spans of OTLP are mapped as OpenTelemetry's specification
-/// says ("Transformation to Jaeger"), and put in order as Jaeger 1.75 does.
+/// Serializes traces as JSON for Jaeger's UI. OTLP spans are mapped according to the OpenTelemetry
+/// specification ("Transformation to Jaeger"), and ordered as in Jaeger 1.75.
 #pragma once
 
 #include <string>
@@ -9,7 +9,7 @@
 
 namespace dlog::jaeger {
 
-/// Jaeger leaves out the first half of an id if it is zero.
+/// Jaeger omits the upper half of a trace ID if it is zero.
 [[nodiscard]] std::string_view short_trace_id(std::string_view id);
 
 [[nodiscard]] std::string ui_json(const Trace& trace);

@@ -13,9 +13,9 @@ namespace {
 
 using builtins::JsonKind;
 
-/// Members that lie deeper are left out.
+/// Members nested more deeply are skipped.
 constexpr int kDepthMax = 16;
-constexpr std::string_view kBlanks = " \t\r\n";
+constexpr std::string_view kWhitespace = " \t\r\n";
 
 void add_members(std::string_view object, const std::string& prefix, int depth, bool keeps_arrays,
                  Line& line) {
@@ -31,7 +31,7 @@ void add_members(std::string_view object, const std::string& prefix, int depth, 
     }
 }
 
-/// Like Loki, it looks only at the ends and at the first key.
+/// Checks only the outer braces and the start of the first key, as Loki does.
 bool looks_like_object(std::string_view text) {
     if (text.size() < 2 || !text.starts_with('{') || !text.ends_with('}')) return false;
     const char first = trim(text.substr(1))[0];
@@ -42,7 +42,7 @@ void extract_json(const Extractor& extractor, Line& line) {
     const std::string_view text = trim(line.text());
     const bool is_indexed = !extractor.fields.empty() && text.starts_with('[');
     if (!is_indexed && !looks_like_object(text)) {
-        return line.fail("JSONParserErr", "the line is no JSON object");
+        return line.fail("JSONParserErr", "the line is not a JSON object");
     }
     if (extractor.fields.empty()) return extract_members(text, false, line);
     for (const Extractor::Field& field : extractor.fields) {
@@ -57,9 +57,10 @@ std::string_view take_until(std::string_view& text, std::size_t end) {
     return taken;
 }
 
-/// A string without its closing quote has no value, and takes the rest of the line.
+/// An unterminated string consumes the rest of the line and yields no value.
 std::string take_logfmt_value(std::string_view& text) {
-    if (!text.starts_with('"')) return std::string(take_until(text, text.find_first_of(kBlanks)));
+    if (!text.starts_with('"'))
+        return std::string(take_until(text, text.find_first_of(kWhitespace)));
     std::size_t end = 1;
     while (end < text.size() && text[end] != '"') end += text[end] == '\\' ? 2U : 1U;
     const bool is_closed = end < text.size();
@@ -67,7 +68,7 @@ std::string take_logfmt_value(std::string_view& text) {
     return is_closed ? builtins::string_in(quoted) : std::string();
 }
 
-/// Words that are no `key=value` are passed over.
+/// Tokens that are not `key=value` pairs are skipped.
 void extract_logfmt(const Extractor& extractor, Line& line) {
     for (std::string_view text = trim(line.text()); !text.empty(); text = trim(text)) {
         const std::string_view key = take_until(text, text.find_first_of("= \t\r\n"));

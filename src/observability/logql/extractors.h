@@ -1,4 +1,4 @@
-/// The stages `json` and `logfmt`, which make labels of a line's text.
+/// The LogQL stages `json` and `logfmt`, which extract labels from a log line.
 #pragma once
 
 #include <string_view>
@@ -10,8 +10,8 @@ namespace dlog::logql {
 
 void extract(const Extractor& extractor, Line& line);
 
-/// Makes a label of each member of a JSON object. The names of nested members are joined by "_".
-/// An array is left out, or becomes its JSON.
+/// Extracts a label from each member of a JSON object. Nested names are joined with "_". Arrays are
+/// skipped unless `keeps_arrays` is set, which keeps them as JSON.
 void extract_members(std::string_view object, bool keeps_arrays, Line& line);
 
 }  // namespace dlog::logql

@@ -16,12 +16,12 @@
 #include "api/times.h"
 #include "base/ascii.h"
 #include "base/json.h"
+#include "base/parse_number.h"
 #include "base/result.h"
 #include "base/split.h"
 #include "logql/lines.h"
 #include "logql/metrics.h"
 #include "logql/parser.h"
-#include "logql/values.h"
 #include "promql/text.h"
 
 namespace dlog::logql {
@@ -44,33 +44,33 @@ constexpr std::size_t kSeriesMax = 500;
 constexpr Duration kQuerySince = seconds(3'600);
 constexpr Duration kLabelsSince = seconds(6 * 3'600);
 
-/// Each reads the table.
+/// Limits the selectors per request, because each selector scans the table.
 constexpr std::size_t kMatchesMax = 16;
-/// Later times count as this one, in the year 2255, so that sums of times do not overflow.
+/// Times are clamped to this value (the year 2255), so that time arithmetic does not overflow.
 constexpr std::int64_t kLatestNs = 9'000'000'000'000'000'000;
 
-std::unexpected<contract::Error> refuse(std::string message) {
+std::unexpected<contract::Error> reject(std::string message) {
     return unexpected(api::bad_request(std::move(message)));
 }
 
 // ---- Parameters
 
-/// A whole number of more than ten digits is nanoseconds. Any other number is seconds.
+/// An integer of more than ten digits is in nanoseconds. Any other number is in seconds.
 Result<std::int64_t> time_of(const Request& request, std::string_view name,
                              std::int64_t default_ns) {
     const std::string_view text = request.parameter(name);
     std::optional<std::int64_t> ns = text.empty() ? default_ns : api::parse_rfc3339_ns(text);
-    if (!ns && text.size() > 10) ns = api::parse_integer(text);
+    if (!ns && text.size() > 10) ns = parse_as<std::int64_t>(text);
     if (ns) return std::clamp<std::int64_t>(*ns, 0, kLatestNs);
     const auto us = api::parse_time_us(text);
-    if (!us) return refuse("could not parse '" + std::string(name) + "' parameter as a time");
+    if (!us) return reject("could not parse '" + std::string(name) + "' parameter as a time");
     return std::clamp<std::int64_t>(*us, 0, kLatestNs / 1'000) * 1'000;
 }
 
 Result<Duration> duration_of(const Request& request, std::string_view name, Duration fallback) {
     if (request.parameter(name).empty()) return fallback;
     const auto duration = api::parse_duration_or_seconds(request.parameter(name));
-    if (!duration) return refuse("could not parse '" + std::string(name) + "' as a duration");
+    if (!duration) return reject("could not parse '" + std::string(name) + "' as a duration");
     return *duration;
 }
 
@@ -82,7 +82,7 @@ Result<TimeRange> range_of(const Request& request, Duration default_since) {
     DLOG_TRY_ASSIGN(range.start_ns,
                     time_of(request, "start", std::min(range.end_ns, now_ns) - since.ns));
     if (range.end_ns < range.start_ns) {
-        return refuse("end timestamp must not be before or equal to start time");
+        return reject("end timestamp must not be before or equal to start time");
     }
     DLOG_TRY(check_length({range.end_ns - range.start_ns}));
     return range;
@@ -90,10 +90,10 @@ Result<TimeRange> range_of(const Request& request, Duration default_since) {
 
 Result<std::int64_t> limit_of(const Request& request) {
     if (request.parameter("limit").empty()) return kLimitDefault;
-    const std::int64_t limit = api::parse_integer(request.parameter("limit")).value_or(0);
-    if (limit <= 0) return refuse("limit must be a positive value");
+    const std::int64_t limit = parse_as<std::int64_t>(request.parameter("limit")).value_or(0);
+    if (limit <= 0) return reject("limit must be a positive value");
     if (limit <= kLimitMax) return limit;
-    return refuse("max entries limit per query exceeded, limit > max_entries_limit (" +
+    return reject("max entries limit per query exceeded, limit > max_entries_limit (" +
                   std::to_string(limit) + " > " + std::to_string(kLimitMax) + ')');
 }
 
@@ -103,19 +103,19 @@ Result<Steps> steps_of(const Request& request, TimeRange range) {
         seconds(std::max<std::int64_t>(length_ns / seconds(kStepsDefault).ns, 1));
     DLOG_TRY_ASSIGN(const Duration step, duration_of(request, "step", usual));
     if (step.ns <= 0) {
-        return refuse(
+        return reject(
             "zero or negative query resolution step widths are not accepted. Try a positive "
             "integer");
     }
     if (length_ns / step.ns > kStepsMax) {
-        return refuse(
+        return reject(
             "exceeded maximum resolution of 11,000 points per time series. Try increasing the "
             "value of the step parameter");
     }
     return Steps{range.start_ns, step, static_cast<std::size_t>(length_ns / step.ns) + 1};
 }
 
-/// An empty text selects all streams.
+/// An empty string selects all streams.
 Result<std::vector<Matcher>> selector_of(std::string_view text) {
     return parse_selector(text.empty() ? "{}" : text);
 }
@@ -141,7 +141,7 @@ std::string sample_json(const Labels& labels, std::int64_t time_ns, double value
     return json_object({{"metric", labels_json(labels)}, {"value", point_json(time_ns, value)}});
 }
 
-/// Lines with the same labels make one stream.
+/// Groups lines with the same labels into one stream.
 std::string streams_json(const std::vector<Entry>& entries) {
     std::map<std::string_view, std::vector<const Entry*>> streams;
     for (const Entry& entry : entries) streams[entry.labels].push_back(&entry);
@@ -168,7 +168,7 @@ Result<std::string> matrix_json(const Matrix& matrix, const Steps& steps, const 
     return json_array(series);
 }
 
-// ---- Paths
+// ---- Endpoints
 
 Result<Matrix> bounded_result(const Expression& expression, const Steps& steps, Source& source) {
     DLOG_TRY_ASSIGN(Matrix matrix, evaluate(expression, steps, source));
@@ -189,8 +189,9 @@ Result<std::string> query_range(const Request& request, Source& source) {
     DLOG_TRY_ASSIGN(const std::int64_t limit, limit_of(request));
     const std::string direction = lower_ascii(request.parameter("direction"));
     const bool is_backward = direction.empty() || direction == "backward";
-    if (!is_backward && direction != "forward") return refuse("direction is forward or backward");
-    if (!request.parameter("interval").empty()) return refuse("interval is not supported");
+    if (!is_backward && direction != "forward")
+        return reject("direction must be forward or backward");
+    if (!request.parameter("interval").empty()) return reject("interval is not supported");
     DLOG_TRY_ASSIGN(const std::vector<Entry> entries,
                     read_entries(source, std::get<LogQuery>(query), range, limit, is_backward));
     return query_result("streams", streams_json(entries));
@@ -202,7 +203,7 @@ Result<std::string> query_instant(const Request& request, Source& source) {
                     time_of(request, "time", milliseconds(request.now.ms).ns));
     const auto* const expression = std::get_if<Expression>(&query);
     if (expression == nullptr) {
-        return refuse(
+        return reject(
             "log queries are not supported as an instant query type, please change your query to "
             "a range query type");
     }
@@ -217,7 +218,7 @@ Result<std::string> query_instant(const Request& request, Source& source) {
                         }));
 }
 
-/// The values of a label, or without one the names of all.
+/// Lists the values of `label`, or all label names if `label` is not given.
 Result<std::string> list_labels(const Request& request, Source& source,
                                 std::optional<std::string_view> label) {
     DLOG_TRY_ASSIGN(const auto selector, selector_of(request.parameter("query")));
@@ -236,7 +237,7 @@ Result<std::string> list_series(const Request& request, Source& source) {
     std::vector<std::string_view> matches = request.all_parameters("match[]");
     for (const std::string_view match : request.all_parameters("match")) matches.push_back(match);
     if (matches.empty()) matches.emplace_back();
-    if (matches.size() > kMatchesMax) return refuse("a request may have at most 16 selectors");
+    if (matches.size() > kMatchesMax) return reject("a request may have at most 16 selectors");
     DLOG_TRY_ASSIGN(const TimeRange range, range_of(request, kQuerySince));
     Streams all;
     for (const std::string_view match : matches) {
@@ -247,7 +248,7 @@ Result<std::string> list_series(const Request& request, Source& source) {
     return success(json_array(all, [](const auto& stream) { return labels_json(stream.first); }));
 }
 
-/// There are no chunks here, so each stream counts as one.
+/// DLog has no Loki chunks, so each stream counts as one chunk.
 Result<std::string> index_stats(const Request& request, Source& source) {
     DLOG_TRY_ASSIGN(const auto selector, selector_of(request.parameter("query")));
     DLOG_TRY_ASSIGN(const TimeRange range, range_of(request, kQuerySince));
@@ -263,7 +264,7 @@ Result<std::string> index_stats(const Request& request, Source& source) {
                         {"bytes", std::to_string(sum.bytes)}});
 }
 
-/// The bytes of lines by the values of some labels, or by their names; the greatest first.
+/// Returns the log volume in bytes, grouped by label values or label names, largest first.
 Result<std::string> index_volume(const Request& request, Source& source) {
     DLOG_TRY_ASSIGN(const auto selector, selector_of(request.parameter("query")));
     DLOG_TRY_ASSIGN(const TimeRange range, range_of(request, kQuerySince));
@@ -320,11 +321,10 @@ std::optional<Result<std::string>> route(const Request& request, Source& source)
 api::Response answer(const Request& request, Source& source) {
     auto body = route(request, source);
     if (!body) {
-        return api::refusal(
+        return api::rejection(
             request.path, 404,
-            "there is no such path. There are query_range, query, labels, label/NAME/values, "
-            "series, index/stats and index/volume. Logs come in by OTLP, and /v1/subscribe follows "
-            "them as they come");
+            "unknown path. Supported: query_range, query, labels, label/NAME/values, series, "
+            "index/stats and index/volume. Send logs with OTLP, and tail them with /v1/subscribe");
     }
     if (!*body) return api::failure(request.path, body->error());
     return {.body = **std::move(body)};

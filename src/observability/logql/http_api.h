@@ -1,4 +1,4 @@
-/// The paths of Loki's HTTP API that Grafana's data source asks
+/// The endpoints of Loki's HTTP API that Grafana's data source calls
 /// (https://grafana.com/docs/loki/latest/reference/loki-http-api/).
 #pragma once
 

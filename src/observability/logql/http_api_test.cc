@@ -27,7 +27,7 @@ api::Response ask(Table& table, std::string query, Parameters parameters = {}) {
     return answer({.path = "/loki/api/v1/query_range", .parameters = std::move(parameters)}, table);
 }
 
-/// A line for each stream or series, as testdata/queries.txt has them.
+/// Formats one line per stream or series, as in testdata/queries.txt.
 std::string text_of(const api::Response& response) {
     if (response.status != 200) return "error " + response.body;
     std::set<std::string> lines;
@@ -93,19 +93,19 @@ TEST_CASE("a search for the newest lines reads no older ones than it needs") {
 
 TEST_CASE("large requests are refused before a row is read") {
     Table table;
-    const auto refusal = [&table](std::string query, Parameters parameters = {}) {
+    const auto rejection = [&table](std::string query, Parameters parameters = {}) {
         const api::Response response = ask(table, std::move(query), std::move(parameters));
         CHECK(response.status == 400);
         return response.body;
     };
     const std::string logs = R"({service_name="a"})";
-    CHECK(refusal(logs, {{"limit", "1000000000"}}).contains("(1000000000 > 5000)"));
-    CHECK(refusal(logs, {{"end", "31536000"}}).contains("(query length: 8760h, limit: 30d1h)"));
-    CHECK(refusal("vector(1)", {{"step", "1ms"}}).contains("11,000 points"));
-    CHECK(refusal(std::string(100'000, '(')).contains("more than 300 parts"));
-    CHECK(refusal(logs + " | " + std::string(100'000, '(')).contains("more than 300 parts"));
-    CHECK(refusal(std::string(200'000, ' ')).contains("input size too long"));
-    CHECK(refusal(logs + " |~ `" + std::string(20'000, 'a') + '`').contains("too large"));
+    CHECK(rejection(logs, {{"limit", "1000000000"}}).contains("(1000000000 > 5000)"));
+    CHECK(rejection(logs, {{"end", "31536000"}}).contains("(query length: 8760h, limit: 30d1h)"));
+    CHECK(rejection("vector(1)", {{"step", "1ms"}}).contains("11,000 points"));
+    CHECK(rejection(std::string(100'000, '(')).contains("more than 300 matchers"));
+    CHECK(rejection(logs + " | " + std::string(100'000, '(')).contains("more than 300 matchers"));
+    CHECK(rejection(std::string(200'000, ' ')).contains("input size too long"));
+    CHECK(rejection(logs + " |~ `" + std::string(20'000, 'a') + '`').contains("too large"));
     CHECK(table.statements.empty());
 }
 

@@ -3,16 +3,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/ascii.h"
 #include "base/joined.h"
 #include "base/json.h"
-#include "logql/scanner.h"
 
 namespace dlog::logql {
-
-std::string_view value_of(const Labels& labels, std::string_view name) {
-    const auto found = labels.find(name);
-    return found == labels.end() ? std::string_view() : found->second;
-}
 
 std::string labels_json(const Labels& labels) {
     const auto member_of = [](const Labels::value_type& label) {

@@ -1,39 +1,39 @@
-/// A log line with its labels, on its way through the stages of a query.
+/// A log line and its labels, as processed by the stages of a LogQL pipeline.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <set>
 #include <string>
 #include <string_view>
 
+#include "template/value.h"
+
 namespace dlog::logql {
 
-/// No value is empty.
-using Labels = std::map<std::string, std::string, std::less<>>;
+/// Label values are never empty.
+using gotemplate::label_of;
+using gotemplate::Labels;
 using Names = std::set<std::string, std::less<>>;
 
 inline constexpr std::string_view kErrorLabel = "__error__";
 inline constexpr std::string_view kErrorDetailsLabel = "__error_details__";
 
-/// The value of a label; empty if there is none.
-[[nodiscard]] std::string_view value_of(const Labels& labels, std::string_view name);
 [[nodiscard]] std::string labels_json(const Labels& labels);
 [[nodiscard]] std::size_t bytes_of(const Labels& labels);
 
-/// A key as the name of a label: "http.route" becomes "http_route".
+/// Converts a key to a valid label name: "http.route" becomes "http_route".
 [[nodiscard]] std::string label_name_of(std::string_view key);
 
 class Line {
   public:
-    /// Further labels are left out, and so are those with longer names. Longer texts are cut.
+    /// Excess labels and labels with longer names are dropped. Longer strings are truncated.
     static constexpr std::size_t kLabelsMax = 1'000;
     static constexpr std::size_t kNameBytesMax = 1'024;
     static constexpr std::size_t kTextBytesMax = 256 << 10;
 
-    /// Only the `wanted` labels are kept; null stands for all. The arguments outlive the line.
+    /// Keeps only the `wanted` labels, or all if it is null. The arguments must outlive the line.
     Line(std::int64_t time_ns, std::string_view text, const Labels& stream, const Names* wanted);
     Line(const Line&) = delete;
     Line& operator=(const Line&) = delete;
@@ -44,13 +44,13 @@ class Line {
 
     [[nodiscard]] Labels& labels() { return labels_; }
     [[nodiscard]] std::string_view label(std::string_view name) const {
-        return value_of(labels_, name);
+        return label_of(labels_, name);
     }
     /// An empty value removes the label.
     void set(std::string_view name, std::string_view value);
-    /// Like `set`, but a name that the stream has gets the ending "_extracted".
+    /// Like `set`, but appends "_extracted" to a name that is already a stream label.
     void extract(std::string_view name, std::string_view value);
-    /// Notes that a stage has failed, unless an earlier one has.
+    /// Records a stage's error in the error labels. Only the first error is kept.
     void fail(std::string_view error, std::string_view details);
 
   private:

@@ -17,6 +17,7 @@
 #include "base/assert.h"
 #include "base/joined.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "base/text.h"
 #include "builtins/json_parts.h"
 #include "logql/extractors.h"
@@ -32,7 +33,7 @@ using contract::Chunk;
 using contract::Result;
 using Take = std::function<Result<void>(Line&, Position)>;
 
-/// The attributes of resources that Loki makes stream labels of by default.
+/// The resource attributes that Loki turns into stream labels by default.
 constexpr std::string_view kStreamLabels[] = {"cloud_availability_zone",
                                               "cloud_region",
                                               "container_name",
@@ -54,8 +55,8 @@ constexpr std::string_view kStreamLabels[] = {"cloud_availability_zone",
 constexpr std::string_view kServiceLabel = "service_name";
 constexpr std::string_view kUnknownService = "unknown_service";
 
-/// For a table without the column `extra_ns`, as earlier versions created it. Its records have the
-/// digits too, but its column files do not.
+/// Fallback for tables that earlier versions created without the column `extra_ns`. Their records
+/// contain the nanosecond digits, but their column files do not.
 constexpr std::string_view kExtraNsOfRecord =
     R"(try_cast(regexp_extract(_value, '^\{"timestamp":"[^".]*\.\d{6}(\d{3})', 1) AS INTEGER))";
 
@@ -79,22 +80,22 @@ enum Column : std::uint8_t {
     kScope,
     kFirstLabel,
 };
-/// The columns from kFirstLabel on.
+/// Label names for the columns starting at kFirstLabel.
 constexpr std::string_view kColumnLabels[] = {"trace_id", "span_id", "event_name", "severity_text",
                                               "severity_number"};
 
-/// For the streams of one request, and for the lines of its response.
+/// Memory limit for a request's streams, and separately for the lines of its response.
 constexpr std::size_t kHeldBytesMax = std::size_t{48} << 20;
-/// A line is known as a copy if fewer others lie between the two.
+/// A duplicate line is detected if it is within this many lines of the original.
 constexpr std::size_t kCopyDistance = 200'000;
-/// A search for the newest lines reads so much time first, and then ten times more each time.
+/// A search with a limit scans this time window first; each further window is ten times larger.
 constexpr Duration kFirstWindow = seconds(10);
 
 bool is_stream_label(std::string_view name) {
     return std::ranges::find(kStreamLabels, name) != std::end(kStreamLabels);
 }
 
-/// The parts that all lines of one resource share.
+/// The labels and metadata shared by all lines of one resource.
 struct Stream {
     Labels labels;
     Labels metadata;
@@ -112,15 +113,15 @@ Stream stream_of(std::string_view service, std::string_view resource,
         (is_stream_label(name) ? stream.labels : stream.metadata).emplace(name, std::move(value));
     }
     stream.is_selected = std::ranges::all_of(selector, [&stream](const Matcher& matcher) {
-        return matcher.matches(value_of(stream.labels, matcher.name));
+        return matcher.matches(label_of(stream.labels, matcher.name));
     });
     return stream;
 }
 
-/// A condition that all rows meet which a query wants.
+/// A SQL prefilter: every row that matches the query satisfies it.
 struct Condition {
     std::string sql;
-    bool is_exact = true;  ///< The query wants all rows that meet it.
+    bool is_exact = true;  ///< True if every row that satisfies it also matches the query.
 
     void add(const Matcher& matcher) {
         const bool is_service = matcher.name == kServiceLabel;
@@ -144,8 +145,8 @@ struct Condition {
                joined(filter.texts, " OR ", contains) + ')';
     }
 
-    /// Links from traces to logs filter by `trace_id`. Without the column, an attribute may have
-    /// it.
+    /// Links from traces to logs filter by `trace_id`. If the column is empty, an attribute may
+    /// hold the ID.
     void add(const LabelFilter& filter) {
         const auto* const matcher = std::get_if<Matcher>(&filter.test);
         if (matcher == nullptr || matcher->name != "trace_id" || !is_plain(*matcher)) return;
@@ -180,7 +181,7 @@ Condition condition_of(const std::vector<Matcher>& selector, const std::vector<S
     return condition;
 }
 
-/// Turns rows into lines, and gives those that pass the query to `take`.
+/// Converts rows to lines, and calls `take` for each line that matches the query.
 class LineReader {
   public:
     LineReader(api::Source& source, const LogQuery& query, const Names* wanted, Take take)
@@ -192,7 +193,7 @@ class LineReader {
         needs_attributes_ = wanted == nullptr || !std::ranges::all_of(*wanted, is_at_hand);
     }
 
-    /// `sql` is the statement from its condition on.
+    /// `sql` is the part of the statement after WHERE.
     Result<void> read(TimeRange range, const std::string& sql) {
         const api::TakeRows take = [&](const Chunk& chunk) -> Result<void> {
             row_count_ += static_cast<std::int64_t>(chunk.row_count);
@@ -202,11 +203,11 @@ class LineReader {
             return {};
         };
         Result<void> result = api::read_rows(source_, select_lines("extra_ns") + sql, take);
-        if (result || result.error().sqlstate != "42703") return result;  // undefined_column
+        if (result || result.error().sqlstate != sqlstate::kUndefinedColumn) return result;
         return api::read_rows(source_, select_lines(kExtraNsOfRecord) + sql, take);
     }
 
-    /// Includes the rows that gave no line.
+    /// Includes the rows that were filtered out.
     [[nodiscard]] std::int64_t row_count() const { return row_count_; }
 
   private:
@@ -218,7 +219,7 @@ class LineReader {
         if (time_ns < range.start_ns || time_ns >= range.end_ns) return {};
         const Stream& stream = stream_at(chunk, row);
         if (!stream.is_selected) return {};
-        // The first filters need no labels, which take longer to make.
+        // Leading line filters need no labels, so they run before the costly label extraction.
         const std::string_view text = text_at(chunk, kMessage, row);
         auto stage = query_.stages.begin();
         for (; stage != query_.stages.end() && std::holds_alternative<LineFilter>(*stage);
@@ -240,7 +241,7 @@ class LineReader {
     const Stream& stream_at(const Chunk& chunk, std::size_t row) {
         const std::string_view service = text_at(chunk, kService, row);
         const std::string_view resource = text_at(chunk, kResource, row);
-        // No JSON has a zero byte.
+        // JSON never contains a NUL byte, so NUL is a safe separator.
         key_.assign(resource).append(1, '\0').append(service);
         if (const auto found = streams_.find(key_); found != streams_.end()) return found->second;
         if (stream_bytes_ > kHeldBytesMax) {
@@ -252,7 +253,7 @@ class LineReader {
         return stream;
     }
 
-    /// An exporter that retries sends its lines again.
+    /// Detects duplicate lines, which an exporter sends when it retries.
     bool is_copy(std::int64_t time_ns, const Chunk& chunk, std::size_t row) {
         auto hash = static_cast<std::uint64_t>(time_ns);
         for (std::size_t column = kService; column < chunk.columns.size(); ++column) {
@@ -279,7 +280,7 @@ class LineReader {
             line.set("scope_version", builtins::as_text(member("version")).value_or(""));
             extract_members(member("attributes"), true, line);
             extract_members(text_at(chunk, kAttributes, row), true, line);
-            // Only the resource gives stream labels, whichever labels are wanted.
+            // Stream labels come only from the resource, regardless of which labels are wanted.
             std::erase_if(line.labels(), [&stream](const Labels::value_type& label) {
                 return is_stream_label(label.first) && !stream.labels.contains(label.first);
             });
@@ -307,7 +308,7 @@ class LineReader {
     std::unordered_set<std::uint64_t> newer_lines_;
 };
 
-/// The newest or the oldest of the lines that it is given.
+/// Keeps the `limit` newest or oldest of the lines added to it.
 class BestEntries {
   public:
     BestEntries(std::int64_t limit, bool is_backward) : limit_(limit), is_backward_(is_backward) {}
@@ -327,7 +328,8 @@ class BestEntries {
             entries_.erase(worst());
         }
         if (bytes_ <= kHeldBytesMax) return {};
-        return unexpected(api::over_limit("the lines take more than 48 MiB: lower the limit"));
+        return unexpected(
+            api::over_limit("the matching log lines exceed 48 MiB: lower the limit parameter"));
     }
 
     [[nodiscard]] std::vector<Entry> take() {
@@ -371,8 +373,8 @@ Result<std::map<Labels, StreamSize>> read_streams(api::Source& source,
             found->second.bytes += api::number_at<std::int64_t>(chunk, 3, row);
             if (is_new) bytes += bytes_of(found->first);
             if (bytes <= kHeldBytesMax) continue;
-            return unexpected(api::over_limit(
-                "there are too many streams: add label matchers, or ask for a shorter time"));
+            return unexpected(
+                api::over_limit("too many streams: add label matchers, or shorten the time range"));
         }
         return {};
     };
@@ -400,14 +402,15 @@ Result<std::vector<Entry>> read_entries(api::Source& source, const LogQuery& que
     const Take take = [&best](Line& line, Position position) { return best.add(line, position); };
     const Condition whole = condition_of(query.selector, query.stages, range);
     if (whole.is_exact) {
-        // Twice the limit leaves room for copies.
+        // Read twice the limit, to allow for duplicates.
         const std::int64_t row_limit = 2 * limit;
         const char* const order = is_backward ? " ORDER BY 1 DESC, 2 DESC, 3 DESC, 4 DESC LIMIT "
                                               : " ORDER BY 1, 2, 3, 4 LIMIT ";
         LineReader sorted(source, query, nullptr, take);
         DLOG_TRY(sorted.read(range, whole.sql + order + std::to_string(row_limit)));
         std::vector<Entry> entries = best.take();
-        // Otherwise too many rows were copies, or a few nanoseconds outside the range.
+        // If too many rows were duplicates or just outside the time range, the result is
+        // incomplete, and the windowed scan below runs instead.
         if (std::ssize(entries) == limit || sorted.row_count() < row_limit) return entries;
     }
     LineReader reader(source, query, nullptr, take);

@@ -15,7 +15,7 @@
 
 namespace dlog::logql {
 
-/// Nanoseconds since 1970, from `start_ns` on and before `end_ns`.
+/// The half-open range [`start_ns`, `end_ns`), in nanoseconds since 1970.
 struct TimeRange {
     std::int64_t start_ns = 0;
     std::int64_t end_ns = 0;
@@ -26,12 +26,12 @@ struct StreamSize {
     std::int64_t bytes = 0;
 };
 
-/// The sizes are zero unless they are asked for.
+/// The sizes are zero unless `wants_sizes` is set.
 [[nodiscard]] contract::Result<std::map<Labels, StreamSize>> read_streams(
     api::Source& source, const std::vector<Matcher>& selector, TimeRange range, bool wants_sizes);
 
-/// Calls `take` with each line that passes the query, in any order. Lines need only have the
-/// `wanted` labels; null stands for all.
+/// Calls `take` for each line that matches the query, in no particular order. Only the `wanted`
+/// labels are guaranteed to be present; null means all labels.
 [[nodiscard]] contract::Result<void> read_lines(
     api::Source& source, const LogQuery& query, TimeRange range, const Names* wanted,
     const std::function<contract::Result<void>(Line&)>& take);
@@ -48,10 +48,11 @@ struct Entry {
     auto operator<=>(const Entry&) const = default;
 };
 
-/// Returns the newest lines that pass the query, newest first; or the oldest, oldest first.
+/// Returns up to `limit` matching lines, starting with the newest if `is_backward` is set and with
+/// the oldest otherwise.
 [[nodiscard]] contract::Result<std::vector<Entry>> read_entries(api::Source& source,
-                                                              const LogQuery& query,
-                                                              TimeRange range, std::int64_t limit,
-                                                              bool is_backward);
+                                                                const LogQuery& query,
+                                                                TimeRange range, std::int64_t limit,
+                                                                bool is_backward);
 
 }  // namespace dlog::logql

@@ -20,8 +20,8 @@ namespace {
 using contract::Result;
 
 constexpr Duration kLengthMax = seconds(721 * 3'600);
-/// All series that the selectors and `vector` of one query make. No operator makes more than it is
-/// given.
+/// Limits the total size of the series created by a query's selectors and `vector` calls. Operators
+/// never output more series than they receive.
 constexpr std::size_t kSeriesBytesMax = std::size_t{64} << 20;
 
 Labels group_of(Labels labels, const Grouping& grouping) {
@@ -41,7 +41,7 @@ Groups groups_of(Matrix& matrix, const Grouping& grouping) {
     return groups;
 }
 
-/// How the lines of a series change from one step to the next.
+/// The change in a series' line count and bytes from one step to the next.
 struct Change {
     std::int64_t line_count = 0;
     std::int64_t bytes = 0;
@@ -91,9 +91,9 @@ std::optional<double> aggregate(Aggregation::Kind kind, const std::vector<Points
     return kind == Aggregation::Kind::kAvg ? result / count : result;
 }
 
-/// Removes the values of a step but for the greatest or least `k`. NaN comes last.
+/// Keeps only the `k` largest or smallest values at a step. NaN sorts last.
 void keep_best(const Aggregation& node, const std::vector<Points*>& group, std::size_t step) {
-    // Of equal values, the series that comes first wins.
+    // Ties are broken in favour of the earlier series.
     std::vector<std::tuple<bool, double, std::size_t>> ranks;
     for (std::size_t place = 0; place < group.size(); ++place) {
         const std::optional<double> value = (*group[place])[step];
@@ -114,7 +114,8 @@ std::optional<double> combine(const Binary& node, double left, double right, dou
     return result != 0 ? std::optional(kept) : std::nullopt;
 }
 
-/// Removes the values that have a partner in `others`, or those that have none.
+/// Keeps the values that have a match in `others` if `needs_partner` is set, and otherwise the
+/// values that have none.
 void filter_by_partners(Matrix& matrix, Matrix& others, const Grouping& matching,
                         bool needs_partner) {
     Matrix partners;
@@ -140,7 +141,7 @@ Matrix set_operation(const Binary& node, Matrix left, Matrix right) {
     }
     filter_by_partners(right, left, node.matching, false);
     left.merge(right);
-    // Only the series that both sides have are kept.
+    // After the merge, `right` holds only the series that exist on both sides.
     for (const auto& [labels, points] : right) {
         Points& own = left.at(labels);
         for (std::size_t step = 0; step < points.size(); ++step) {
@@ -202,14 +203,14 @@ class Evaluator {
 
     Result<Matrix> run(const RangeAggregation& node) { return count_lines(node, {true, {}}); }
 
-    /// A step at the time t has the lines after t - range, up to and with t. Lines whose labels are
-    /// of one group count as one series.
+    /// The step at time t covers the lines in (t - range, t]. Lines in the same label group are
+    /// counted as one series.
     Result<Matrix> count_lines(const RangeAggregation& node, const Grouping& grouping) {
         DLOG_TRY(check_length(node.range));
         const std::int64_t last_ns = steps_.time_ns(steps_.count - 1) - node.offset.ns;
         if (last_ns < 0) return Matrix();
         const std::int64_t first_ns = steps_.start_ns - node.offset.ns;
-        // The number of steps before this time.
+        // Returns the number of steps before `time_ns`.
         const auto steps_before = [&](std::int64_t time_ns) -> std::size_t {
             if (time_ns <= first_ns) return 0;
             const std::int64_t count = (time_ns - first_ns - 1) / steps_.step.ns + 1;
@@ -246,7 +247,7 @@ class Evaluator {
 
     Result<Matrix> run(const Aggregation& node) {
         DLOG_ASSERT(node.operands.size() == 1, node.operands.size());
-        // Each line may have labels of its own, and these series are never made.
+        // Sum directly into the groups, because each line could otherwise create its own series.
         const auto* const lines = std::get_if<RangeAggregation>(&node.operands[0].node);
         if (lines != nullptr && node.kind == Aggregation::Kind::kSum) {
             return count_lines(*lines, node.grouping);

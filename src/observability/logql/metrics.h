@@ -25,15 +25,15 @@ struct Steps {
     }
 };
 
-/// A place for each step.
+/// One optional value per step.
 using Points = std::vector<std::optional<double>>;
 using Matrix = std::map<Labels, Points>;
 
-/// Refuses a query over more time than Loki allows by default.
+/// Rejects a query whose time range exceeds Loki's default limit.
 [[nodiscard]] contract::Result<void> check_length(Duration length);
 
-/// Each series of the result has a value at some step. A number gives one without labels.
+/// Every series in the result has at least one value. A number yields one series without labels.
 [[nodiscard]] contract::Result<Matrix> evaluate(const Expression& expression, const Steps& steps,
-                                              api::Source& source);
+                                                api::Source& source);
 
 }  // namespace dlog::logql

@@ -10,10 +10,11 @@
 
 #include "api/failure.h"
 #include "api/times.h"
+#include "base/parse_number.h"
 #include "base/result.h"
-#include "base/trim.h"
 #include "logql/scanner.h"
 #include "logql/values.h"
+#include "promql/matcher.h"
 
 namespace dlog::logql {
 
@@ -22,12 +23,12 @@ namespace {
 using contract::Result;
 
 constexpr std::size_t kQueryBytesMax = 128 << 10;  // as in Loki
-/// Of matchers, filters, names, operands and parentheses. It also bounds the depth of a tree.
+/// Limits the number of matchers, filters, names, operands and parentheses, and thus tree depth.
 constexpr int kPartsMax = 300;
-/// A regular expression may take 8 MB.
+/// Each compiled regular expression can use up to 8 MB.
 constexpr int kPatternsMax = 16;
 constexpr std::size_t kPatternBytesMax = 16 << 10;
-/// Each reads the table.
+/// Limits the selectors per query, because each selector scans the table.
 constexpr int kSelectorsMax = 16;
 
 struct Sign {
@@ -36,7 +37,7 @@ struct Sign {
     int precedence = 0;
 };
 constexpr int kPowerPrecedence = 6;
-/// A sign stands before those that it begins with.
+/// An operator is listed before any operator that is its prefix ("<=" before "<").
 constexpr Sign kSigns[] = {{"or", Operator::kOr, 1},
                            {"and", Operator::kAnd, 2},
                            {"unless", Operator::kUnless, 2},
@@ -72,7 +73,8 @@ bool is_scalar(const Expression& expression) {
     return number != nullptr && !number->is_vector;
 }
 
-/// Reads `servers[0]` or `request.headers["User-Agent"]`. Returns nothing for anything else.
+/// Parses a path such as `servers[0]` or `request.headers["User-Agent"]`. Returns nothing if the
+/// path is invalid.
 std::optional<std::vector<std::optional<std::string>>> parse_json_path(std::string_view text) {
     std::vector<std::optional<std::string>> path;
     while (!text.empty()) {
@@ -119,7 +121,8 @@ class Parser {
 
   private:
     Result<void> count_part() {
-        if (++part_count_ > kPartsMax) return in_.fail("the query has more than 300 parts");
+        if (++part_count_ > kPartsMax)
+            return in_.fail("the query has more than 300 matchers, filters and other terms");
         return {};
     }
 
@@ -137,14 +140,13 @@ class Parser {
         if (text.size() > kPatternBytesMax) {
             return in_.fail("error parsing regexp: expression too large");
         }
-        // It is checked alone first, or a stray parenthesis could close the group around it.
-        auto search = pattern::Search::make(text, false);
-        if (search && is_anchored) search = pattern::Search::make("^(?s:" + text + ")$", false);
+        auto search =
+            is_anchored ? promql::compile_whole(text) : pattern::Search::make(text, false);
         if (!search) return in_.fail("error parsing regexp: " + search.error().substr(0, 200));
         return *std::move(search);
     }
 
-    /// Reads the string behind a sign.
+    /// Parses the string after a matcher's operator.
     Result<Matcher> finish_matcher(std::string name, bool is_negated, bool is_pattern) {
         Matcher matcher{.name = std::move(name), .is_negated = is_negated};
         DLOG_TRY_ASSIGN(matcher.text, in_.expect_string());
@@ -195,7 +197,7 @@ class Parser {
         in_.advance(2);
         do {
             DLOG_TRY(count_part());
-            if (in_.name() == "ip") return in_.refuse("ip()");
+            if (in_.name() == "ip") return in_.reject("ip()");
             DLOG_TRY_ASSIGN(std::string text, in_.expect_string());
             if (is_pattern) {
                 DLOG_TRY_ASSIGN(filter.patterns.emplace_back(), compile(text, false));
@@ -206,7 +208,7 @@ class Parser {
         return filter;
     }
 
-    /// The operator that stands here; null if there is none.
+    /// Returns the operator at the current position; null if there is none.
     const Sign* sign() const {
         const Sign* const found = std::ranges::find_if(kSigns, [this](const Sign& each) {
             return is_set_operator(each.meaning) ? in_.name() == each.text : in_.is_at(each.text);
@@ -230,7 +232,7 @@ class Parser {
         const bool is_sign = given != nullptr && is_comparison(given->meaning);
         if (!in_.take(is_sign ? given->text : "=")) return in_.fail_expecting("a comparison");
         const Operator meaning = is_sign ? given->meaning : Operator::kEqual;
-        if (in_.name() == "ip") return in_.refuse("ip()");
+        if (in_.name() == "ip") return in_.reject("ip()");
         if (in_.is_at_string() && (meaning == Operator::kEqual || meaning == Operator::kNotEqual)) {
             DLOG_TRY_ASSIGN(Matcher found,
                             finish_matcher(std::move(name), meaning != Operator::kEqual, false));
@@ -245,7 +247,7 @@ class Parser {
         return in_.fail_expecting("NUMBER or DURATION or BYTES");
     }
 
-    /// `and` binds closer than `or`. A comma or a blank means `and`.
+    /// `and` binds more tightly than `or`. A comma or whitespace also means `and`.
     Result<LabelFilter> label_filter(bool needs_all) {
         const auto take_link = [this, needs_all] {
             if (!needs_all) return in_.take_word("or");
@@ -265,7 +267,7 @@ class Parser {
 
     Result<Extractor> extractor(bool is_json) {
         Extractor extractor{.is_json = is_json};
-        if (in_.is_at("--")) return in_.refuse("a flag of logfmt");
+        if (in_.is_at("--")) return in_.reject("a logfmt flag");
         if (in_.name().empty()) return extractor;
         do {
             DLOG_TRY_ASSIGN(const std::string label, label_name());
@@ -291,51 +293,36 @@ class Parser {
         return choice;
     }
 
-    Result<std::vector<Piece>> text_template() {
-        DLOG_TRY_ASSIGN(const std::string whole, in_.expect_string());
-        std::vector<Piece> pieces;
-        for (std::string_view text = whole; !text.empty();) {
-            const std::size_t open = text.find("{{");
-            pieces.push_back({.text = std::string(text.substr(0, open))});
-            if (open == text.npos) break;
+    Result<gotemplate::Template> text_template() {
+        DLOG_TRY_ASSIGN(const std::string text, in_.expect_string());
+        for (std::size_t at = text.find("{{"); at != text.npos; at = text.find("{{", at + 2)) {
             DLOG_TRY(count_part());
-            const std::size_t close = text.find("}}", open);
-            if (close == text.npos) return in_.fail("invalid template: unclosed action");
-            const std::string_view action = trim(text.substr(open + 2, close - open - 2));
-            if (action == "__line__") {
-                pieces.push_back({.kind = Piece::Kind::kLine});
-            } else if (action.size() > 1 && action[0] == '.' &&
-                       std::ranges::all_of(action.substr(1), is_name_character)) {
-                pieces.push_back({Piece::Kind::kLabel, std::string(action.substr(1))});
-            } else {
-                return in_.refuse("a template with more than {{.label}} and {{__line__}}");
-            }
-            text.remove_prefix(close + 2);
         }
-        return pieces;
+        auto parsed = gotemplate::Template::parse(text, gotemplate::Dialect::kLoki);
+        if (parsed) return *std::move(parsed);
+        return in_.reject("this template (" + parsed.error() + ')');
     }
 
     Result<void> read_label_formats(std::vector<Stage>& stages) {
         do {
             DLOG_TRY_ASSIGN(std::string name, label_name());
             DLOG_TRY(in_.expect("="));
-            LabelFormat format{.name = std::move(name), .is_rename = !in_.is_at_string()};
-            if (format.is_rename) {
-                DLOG_TRY_ASSIGN(std::string old_name, label_name());
-                format.pieces.push_back({Piece::Kind::kLabel, std::move(old_name)});
+            LabelFormat format{.name = std::move(name)};
+            if (!in_.is_at_string()) {
+                DLOG_TRY_ASSIGN(format.old_name, label_name());
             } else {
-                DLOG_TRY_ASSIGN(format.pieces, text_template());
+                DLOG_TRY_ASSIGN(format.value, text_template());
             }
             stages.emplace_back(std::move(format));
         } while (in_.take(","));
         return {};
     }
 
-    /// Reads what follows a `|`.
+    /// Parses the pipeline stage after a `|`.
     Result<void> read_stage(std::vector<Stage>& stages) {
         DLOG_TRY(count_part());
         const std::string_view word = in_.name();
-        if (is_among(kMissingStages, word)) return in_.refuse("the stage " + std::string(word));
+        if (is_among(kMissingStages, word)) return in_.reject("the stage " + std::string(word));
         if (in_.take_word("label_format")) return read_label_formats(stages);
         Stage& stage = stages.emplace_back();
         if (in_.take_word("json") || in_.take_word("logfmt")) {
@@ -343,7 +330,7 @@ class Parser {
         } else if (in_.take_word("keep") || in_.take_word("drop")) {
             DLOG_TRY_ASSIGN(stage, label_choice(word == "keep"));
         } else if (in_.take_word("line_format")) {
-            DLOG_TRY_ASSIGN(stage.emplace<LineFormat>().pieces, text_template());
+            DLOG_TRY_ASSIGN(stage.emplace<LineFormat>().text, text_template());
         } else {
             DLOG_TRY_ASSIGN(stage, label_filter(false));
         }
@@ -352,7 +339,7 @@ class Parser {
 
     Result<void> read_stages(std::vector<Stage>& stages) {
         for (;;) {
-            if (in_.is_at("|>") || in_.is_at("!>")) return in_.refuse("a filter by pattern");
+            if (in_.is_at("|>") || in_.is_at("!>")) return in_.reject("a pattern filter");
             if (in_.is_at("|=") || in_.is_at("!=") || in_.is_at("|~") || in_.is_at("!~")) {
                 DLOG_TRY_ASSIGN(stages.emplace_back(), line_filter());
             } else if (in_.take("|")) {
@@ -379,7 +366,7 @@ class Parser {
         return *found;
     }
 
-    /// The stages may stand before the range or behind it.
+    /// Pipeline stages may appear before or after the range.
     Result<Expression> range_aggregation(std::string_view name) {
         RangeAggregation node{.counts_bytes = name.starts_with("bytes"),
                               .is_per_second = name.ends_with("rate")};
@@ -390,7 +377,7 @@ class Parser {
         if (is_enclosed) DLOG_TRY(in_.expect(")"));
         DLOG_TRY(in_.expect("["));
         DLOG_TRY_ASSIGN(node.range, duration());
-        if (node.range.ns == 0) return in_.fail("a range must be longer than 0");
+        if (node.range.ns == 0) return in_.fail("a range must be greater than 0");
         DLOG_TRY(in_.expect("]"));
         if (in_.take_word("offset")) {
             DLOG_TRY_ASSIGN(node.offset, duration());
@@ -400,7 +387,7 @@ class Parser {
         return Expression{std::move(node)};
     }
 
-    /// Reads a list of labels, if one of these words stands before it.
+    /// Parses a label list, if the next token is the keyword passed as `by` or `without`.
     Result<bool> read_grouping(std::string_view by, std::string_view without, Grouping& grouping) {
         const bool is_without = in_.take_word(without);
         if (!is_without && !in_.take_word(by)) return false;
@@ -419,7 +406,7 @@ class Parser {
         DLOG_TRY_ASSIGN(const bool is_grouped, read_grouping("by", "without", node.grouping));
         DLOG_TRY(in_.expect("("));
         if (kind >= Aggregation::Kind::kTopK) {
-            node.k = api::parse_integer(in_.quantity()).value_or(0);
+            node.k = parse_as<std::int64_t>(in_.quantity()).value_or(0);
             if (node.k <= 0) return in_.fail("invalid parameter (must be greater than 0)");
             in_.advance(in_.quantity().size());
             DLOG_TRY(in_.expect(","));
@@ -455,18 +442,18 @@ class Parser {
             return aggregation(static_cast<Aggregation::Kind>(place));
         }
         if (name.ends_with("_over_time") || is_among(kMissingFunctions, name)) {
-            return in_.refuse("the function " + std::string(name.substr(0, 40)));
+            return in_.reject("the function " + std::string(name.substr(0, 40)));
         }
         return in_.fail_expecting("a number or a function");
     }
 
-    /// Reads what follows the sign. Two numbers become one.
+    /// Parses the modifiers and the right operand. An operation on two scalars is constant-folded.
     Result<Expression> binary(Expression left, const Sign& sign) {
         Binary node{.sign = sign.meaning, .operands = {}};
         node.returns_bool = is_comparison(sign.meaning) && in_.take_word("bool");
         DLOG_TRY(read_grouping("on", "ignoring", node.matching));
-        if (in_.name().starts_with("group_")) return in_.refuse("group_left or group_right");
-        // Only ^ groups from the right.
+        if (in_.name().starts_with("group_")) return in_.reject("group_left or group_right");
+        // Only ^ is right-associative.
         const int least = sign.precedence + (sign.precedence == kPowerPrecedence ? 0 : 1);
         DLOG_TRY_ASSIGN(Expression right, expression(least));
         if (is_set_operator(sign.meaning) && (is_scalar(left) || is_scalar(right))) {

@@ -1,4 +1,4 @@
-/// Reads LogQL. The size of a query, its parts and its regular expressions are bounded here.
+/// Parses LogQL, and enforces the limits on query size, query parts and regular expressions.
 #pragma once
 
 #include <string_view>
@@ -11,7 +11,7 @@ namespace dlog::logql {
 
 [[nodiscard]] contract::Result<Query> parse_query(std::string_view text);
 
-/// Reads a stream selector alone. Unlike that of a query, it may be `{}`.
+/// Parses a standalone stream selector. Unlike a selector in a query, it may be `{}`.
 [[nodiscard]] contract::Result<std::vector<Matcher>> parse_selector(std::string_view text);
 
 }  // namespace dlog::logql

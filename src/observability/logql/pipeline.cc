@@ -17,8 +17,8 @@ bool run(const Matcher& matcher, Line& line) {
     return matcher.matches(line.label(matcher.name));
 }
 
-/// A value that cannot be read is an error, and such a line passes: only a filter on `__error__`
-/// takes it out (LogQL's documentation, "Label filter expression").
+/// An unparsable value sets the error label, and the line passes. Only a filter on `__error__`
+/// removes it (LogQL's documentation, "Label filter expression").
 bool run(const Comparison& comparison, Line& line) {
     if (!line.label(kErrorLabel).empty()) return true;
     const std::string_view text = line.label(comparison.name);
@@ -63,27 +63,22 @@ bool run(const LabelChoice& choice, Line& line) {
     return true;
 }
 
-std::string fill(const std::vector<Piece>& pieces, const Line& line) {
-    std::string text;
-    for (const Piece& piece : pieces) {
-        std::string_view part = piece.text;
-        if (piece.kind == Piece::Kind::kLabel) part = line.label(piece.text);
-        if (piece.kind == Piece::Kind::kLine) part = line.text();
-        text += part.substr(0, Line::kTextBytesMax - text.size());
-    }
-    return text;
+std::string fill(const gotemplate::Template& text, Line& line) {
+    return text.expand_line(line.labels(), line.text(), Line::kTextBytesMax);
 }
 
 bool run(const LineFormat& format, Line& line) {
-    line.set_text(fill(format.pieces, line));
+    line.set_text(fill(format.text, line));
     return true;
 }
 
 bool run(const LabelFormat& format, Line& line) {
-    const std::string value = fill(format.pieces, line);
-    if (format.is_rename && value.empty()) return true;
-    if (format.is_rename) line.set(format.pieces[0].text, {});
-    line.set(format.name, value);
+    if (format.old_name.empty()) {
+        line.set(format.name, fill(format.value, line));
+    } else if (const std::string value(line.label(format.old_name)); !value.empty()) {
+        line.set(format.old_name, {});
+        line.set(format.name, value);
+    }
     return true;
 }
 
@@ -98,10 +93,8 @@ void add_names(const LabelFilter& filter, Names& names) {
     }
 }
 
-void add_names(const std::vector<Piece>& pieces, Names& names) {
-    for (const Piece& piece : pieces) {
-        if (piece.kind == Piece::Kind::kLabel) names.insert(piece.text);
-    }
+void add_names(const gotemplate::Template& text, Names& names) {
+    names.insert(text.label_names().begin(), text.label_names().end());
 }
 
 }  // namespace
@@ -121,10 +114,10 @@ bool run_stage(const Stage& stage, Line& line) {
 void add_labels_read(const std::vector<Stage>& stages, Names& names) {
     for (const Stage& stage : stages) {
         if (const auto* const filter = std::get_if<LabelFilter>(&stage)) add_names(*filter, names);
-        if (const auto* const text = std::get_if<LineFormat>(&stage))
-            add_names(text->pieces, names);
+        if (const auto* const text = std::get_if<LineFormat>(&stage)) add_names(text->text, names);
         if (const auto* const label = std::get_if<LabelFormat>(&stage)) {
-            add_names(label->pieces, names);
+            add_names(label->value, names);
+            if (!label->old_name.empty()) names.insert(label->old_name);
         }
     }
 }

@@ -11,10 +11,10 @@ namespace dlog::logql {
 
 [[nodiscard]] bool passes(const LineFilter& filter, std::string_view text);
 
-/// Returns false if the stage refuses the line.
+/// Returns false if the stage filters out the line.
 [[nodiscard]] bool run_stage(const Stage& stage, Line& line);
 
-/// Adds the names of the labels whose values the stages look at.
+/// Adds the names of the labels that the stages read.
 void add_labels_read(const std::vector<Stage>& stages, Names& names);
 
 }  // namespace dlog::logql

@@ -1,4 +1,4 @@
-// Runs the first line of any bytes as a query. The rest is the text and the attributes of a row.
+// Runs the first line of the input as a query. The rest supplies a row's text and attributes.
 #include <cstddef>
 #include <cstdint>
 #include <string>

@@ -1,48 +1,16 @@
 #include "logql/scanner.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
-#include <utility>
 
 #include "api/failure.h"
+#include "base/ascii.h"
 #include "base/assert.h"
 #include "base/result.h"
 #include "base/utf8.h"
+#include "promql/text.h"
 
 namespace dlog::logql {
-
-namespace {
-
-/// Takes what follows a backslash. Returns false if it is no escape of Go's.
-bool take_escape(std::string_view& text, std::string& to) {
-    constexpr std::string_view kLetters = "abfnrtv\\\"'";
-    constexpr std::string_view kMeanings = "\a\b\f\n\r\t\v\\\"'";
-    if (text.empty()) return false;
-    const char letter = text[0];
-    if (kLetters.contains(letter)) {
-        to += kMeanings[kLetters.find(letter)];
-        text.remove_prefix(1);
-        return true;
-    }
-    const bool is_octal = is_digit(letter);
-    const std::size_t size = is_octal ? 3 : letter == 'x' ? 2 : letter == 'u' ? 4 : 8;
-    if (size == 8 && letter != 'U') return false;
-    if (!is_octal) text.remove_prefix(1);
-    if (text.size() < size) return false;
-    std::uint32_t code = 0;
-    const char* const end = text.data() + size;
-    if (std::from_chars(text.data(), end, code, is_octal ? 8 : 16).ptr != end) return false;
-    text.remove_prefix(size);
-    if (size > 3) {
-        append_utf8(to, code);
-    } else {
-        to += static_cast<char>(code);
-    }
-    return true;
-}
-
-}  // namespace
 
 std::string_view Scanner::name() const {
     const std::string_view text = rest();
@@ -106,7 +74,7 @@ contract::Result<std::string> Scanner::expect_string() {
         text.remove_prefix(1);
         if (c != '\\' || quote == '`') {
             value += c;
-        } else if (!take_escape(text, value)) {
+        } else if (!promql::take_escape(text, "\"'", value)) {
             return fail("invalid char escape");
         }
     }
@@ -117,7 +85,7 @@ contract::Result<std::string> Scanner::expect_string() {
 
 std::unexpected<contract::Error> Scanner::fail(std::string_view reason) const {
     const std::string_view before = text_.substr(0, at_);
-    const std::size_t line_start = before.rfind('\n') + 1;  // 0 if there is none
+    const std::size_t line_start = before.rfind('\n') + 1;  // 0 on the first line
     return unexpected(api::bad_request(
         "parse error at line " + std::to_string(std::ranges::count(before, '\n') + 1) + ", col " +
         std::to_string(count_characters(before.substr(line_start)) + 1) + ": " +
@@ -132,9 +100,9 @@ std::unexpected<contract::Error> Scanner::fail_expecting(std::string_view wanted
                 std::string(wanted));
 }
 
-std::unexpected<contract::Error> Scanner::refuse(std::string_view feature) const {
+std::unexpected<contract::Error> Scanner::reject(std::string_view feature) const {
     auto error = fail(std::string(feature) + " is not supported");
-    error.error().hint = "SQL can do this: the lines are in the table dlog_logs.";
+    error.error().hint = "Query the table dlog_logs with SQL instead.";
     return error;
 }
 

@@ -1,4 +1,4 @@
-/// The words, signs and strings of a query.
+/// Tokenizes a LogQL query.
 #pragma once
 
 #include <cstddef>
@@ -10,14 +10,7 @@
 
 namespace dlog::logql {
 
-[[nodiscard]] constexpr bool is_digit(char c) {
-    return c >= '0' && c <= '9';
-}
-[[nodiscard]] constexpr bool is_name_character(char c) {
-    return is_digit(c) || c == '_' || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
-}
-
-/// It always stands before the next token: blanks and comments are passed over.
+/// The scanner is always positioned at the next token; it skips whitespace and comments.
 class Scanner {
   public:
     explicit Scanner(std::string_view text) : text_(text) { advance(0); }
@@ -25,26 +18,27 @@ class Scanner {
     [[nodiscard]] bool is_at_end() const { return at_ == text_.size(); }
     [[nodiscard]] bool is_at(std::string_view sign) const { return rest().starts_with(sign); }
     [[nodiscard]] bool is_at_string() const { return is_at("\"") || is_at("`"); }
-    /// The name that stands here; empty if there is none.
+    /// Returns the identifier at the current position; empty if there is none.
     [[nodiscard]] std::string_view name() const;
-    /// The number that stands here with its unit, as "-1.5e3" or "1h30m"; empty if there is none.
+    /// Returns the number and unit at the current position, such as "-1.5e3" or "1h30m"; empty if
+    /// there is none.
     [[nodiscard]] std::string_view quantity() const;
 
     void advance(std::size_t size);
-    /// These two return false, and stay, if something else stands here.
+    /// `take` and `take_word` consume the token if it matches, and otherwise return false.
     bool take(std::string_view sign);
     bool take_word(std::string_view word);
 
     [[nodiscard]] contract::Result<void> expect(std::string_view sign);
     [[nodiscard]] contract::Result<std::string> expect_name();
-    /// In double quotes with Go's escapes, or in backticks without any.
+    /// Parses a double-quoted string with Go escapes, or a raw string in backticks.
     [[nodiscard]] contract::Result<std::string> expect_string();
 
-    /// An error at this place, in Loki's words.
+    /// Returns a parse error at the current position, in Loki's format.
     [[nodiscard]] std::unexpected<contract::Error> fail(std::string_view reason) const;
     [[nodiscard]] std::unexpected<contract::Error> fail_expecting(std::string_view wanted) const;
-    /// For what Loki has and DLog has not.
-    [[nodiscard]] std::unexpected<contract::Error> refuse(std::string_view feature) const;
+    /// Returns the error for a Loki feature that DLog does not support.
+    [[nodiscard]] std::unexpected<contract::Error> reject(std::string_view feature) const;
 
   private:
     [[nodiscard]] std::string_view rest() const { return text_.substr(at_); }

@@ -1,4 +1,4 @@
-/// For tests: a table of logs that answers every statement for lines with all its rows.
+/// A fake log table for tests. It returns all its rows for every statement that selects lines.
 #pragma once
 
 #include <array>

@@ -1,4 +1,4 @@
-/// A query of LogQL (https://grafana.com/docs/loki/latest/query/).
+/// The syntax tree of a LogQL query (https://grafana.com/docs/loki/latest/query/).
 #pragma once
 
 #include <cstdint>
@@ -10,6 +10,7 @@
 
 #include "base/time.h"
 #include "pattern/search.h"
+#include "template/template.h"
 
 namespace dlog::logql {
 
@@ -43,14 +44,14 @@ struct Matcher {
     std::string name = {};
     bool is_negated = false;
     std::string text = {};
-    std::optional<pattern::Search> pattern = {};  ///< of the whole value
+    std::optional<pattern::Search> pattern = {};  ///< must match the whole value
 
     [[nodiscard]] bool matches(std::string_view value) const {
         return (pattern ? pattern->find(value, 0, {}) : value == text) != is_negated;
     }
 };
 
-/// `|= "a" or "b"`: the line has one of them. If it is negated, the line has none.
+/// `|= "a" or "b"`: the line must contain one of the terms, or none if the filter is negated.
 struct LineFilter {
     bool is_negated = false;
     std::vector<std::string> texts = {};
@@ -68,7 +69,7 @@ struct Comparison {
 };
 
 struct LabelFilter;
-/// Filters with `and` or `or` between them.
+/// Label filters joined by `and` or `or`.
 struct Junction {
     bool needs_all = false;
     std::vector<LabelFilter> filters;
@@ -77,11 +78,11 @@ struct LabelFilter {
     std::variant<Matcher, Comparison, Junction> test;
 };
 
-/// `json` or `logfmt`. Without fields it extracts all.
+/// A `json` or `logfmt` stage. If no fields are listed, it extracts all of them.
 struct Extractor {
     struct Field {
         std::string label;
-        /// Keys and indexes of JSON, or the one key of logfmt.
+        /// The keys and array indexes of a JSON path, or a single logfmt key.
         std::vector<std::optional<std::string>> path;
     };
     bool is_json = false;
@@ -95,23 +96,16 @@ struct LabelChoice {
     std::vector<Matcher> matchers = {};
 };
 
-/// A piece of a template such as `{{.method}} {{ __line__ }}`.
-struct Piece {
-    enum class Kind : std::uint8_t { kText, kLabel, kLine };
-    Kind kind = Kind::kText;
-    std::string text = {};
-};
-
 struct LineFormat {
-    std::vector<Piece> pieces;
+    gotemplate::Template text;
 };
 
 /// One assignment of `label_format`.
 struct LabelFormat {
     std::string name;
-    std::vector<Piece> pieces = {};
-    /// `pieces` is one label, which goes.
-    bool is_rename = false;
+    gotemplate::Template value = {};
+    /// If not empty, this label is renamed and `value` is unused.
+    std::string old_name = {};
 };
 
 using Stage =
@@ -122,7 +116,8 @@ struct LogQuery {
     std::vector<Stage> stages = {};
 };
 
-/// The labels that count: `by` and `on` name them, `without` and `ignoring` name the others.
+/// The labels used for grouping or matching: `by` and `on` list the included labels, `without` and
+/// `ignoring` the excluded ones.
 struct Grouping {
     bool is_without = false;
     std::vector<std::string> names = {};
@@ -149,14 +144,14 @@ struct Aggregation {
     Kind kind = Kind::kSum;
     std::int64_t k = 0;
     Grouping grouping = {};
-    std::vector<Expression> operands;  ///< one
+    std::vector<Expression> operands;  ///< exactly one
 };
 
 struct Binary {
     Operator sign = Operator::kAdd;
     bool returns_bool = false;
     Grouping matching = {.is_without = true};
-    std::vector<Expression> operands;  ///< two
+    std::vector<Expression> operands;  ///< exactly two
 };
 
 struct Expression {

@@ -1,6 +1,5 @@
 #include "logql/values.h"
 
-#include <charconv>
 #include <cmath>
 #include <cstddef>
 

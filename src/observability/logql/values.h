@@ -1,4 +1,4 @@
-/// Numbers as LogQL reads, computes and writes them.
+/// Number parsing and arithmetic for LogQL.
 #pragma once
 
 #include <optional>
@@ -12,7 +12,7 @@ namespace dlog::logql {
 /// Reads "1.5"; "1m30s" as seconds; or "2KB" and "1.5 MiB" as bytes.
 [[nodiscard]] std::optional<double> parse_quantity(std::string_view text, Unit unit);
 
-/// A comparison gives 1 or 0. Not for `and`, `or` and `unless`.
+/// A comparison returns 1 or 0. Must not be called for `and`, `or` or `unless`.
 [[nodiscard]] double compute(Operator sign, double left, double right);
 
 }  // namespace dlog::logql

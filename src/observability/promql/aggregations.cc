@@ -17,7 +17,7 @@ struct Group {
     std::vector<Row*> rows = {};
 };
 
-/// In the order of their first rows.
+/// Returns the groups in order of first appearance.
 Result<std::vector<Group>> groups_of(const Operation& operation) {
     std::vector<Group> groups;
     std::unordered_map<std::string, std::size_t> indexes;
@@ -59,7 +59,7 @@ Result<Rows> reduce(const Operation& operation) {
 }
 
 Result<void> check_counts(const std::vector<double>& counts) {
-    constexpr double kLimit = 0x1p63 - 1024;  // the greatest double that fits into 64 bits
+    constexpr double kLimit = 0x1p63 - 1024;  // the largest double that fits in int64
     for (const double count : counts) {
         if (std::isnan(count)) return execution_error("Parameter value is NaN");
         if (count >= kLimit)
@@ -68,7 +68,7 @@ Result<void> check_counts(const std::vector<double>& counts) {
     return {};
 }
 
-/// topk and bottomk. An instant query gets the rows of each group with the best first.
+/// Implements topk and bottomk. An instant query returns each group's rows in rank order.
 Result<Rows> keep_best(const Operation& operation) {
     const std::vector<double>& counts = operation.scalar(0);
     DLOG_TRY(check_counts(counts));
@@ -81,7 +81,7 @@ Result<Rows> keep_best(const Operation& operation) {
             DLOG_TRY(operation.context.work(group.rows.size()));
             ranked = group.rows;
             std::erase_if(ranked, [&](const Row* row) { return is_absent(row->values[step]); });
-            // NaN is the worst for both. Of equal values, the earlier row wins.
+            // NaN ranks last for both topk and bottomk. Ties go to the earlier row.
             const auto rank = [&](const Row* row) {
                 const double value = row->values[step];
                 return std::tuple(std::isnan(value), std::isnan(value) ? 0 : sign * value, row);

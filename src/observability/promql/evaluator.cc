@@ -1,5 +1,5 @@
-// Each node is evaluated once, for all steps together. So labels are compared once for each series,
-// and a selector is one question to the storage.
+// Each tree node is evaluated once, for all steps together. Labels are therefore compared once per
+// series, and a selector needs only one storage request.
 #include "promql/evaluator.h"
 
 #include <algorithm>
@@ -8,6 +8,7 @@
 
 #include "api/failure.h"
 #include "base/assert.h"
+#include "base/calendar.h"
 #include "base/result.h"
 #include "promql/operations.h"
 #include "promql/range_functions.h"
@@ -16,18 +17,18 @@
 namespace dlog::promql {
 namespace {
 
-/// The times that a selector or subquery looks at. Each window is open at its start.
+/// The time windows that a selector or subquery reads. Each window excludes its start.
 struct Windows {
-    /// Where the window of each step ends. With `@`, its step is 0.
+    /// The end of each step's window. With `@`, the grid's step is 0.
     Grid ends;
     /// 0 for an instant vector.
     std::int64_t range_ms = 0;
-    /// How far samples are needed before and after an end.
+    /// The time range of samples needed before and after each window's end.
     std::int64_t before_ms = 0;
     std::int64_t after_ms = 0;
 };
 
-/// Returns the value of a step from the points in its window, which are at least one.
+/// Computes the value of a step from the points in its window. There is at least one point.
 using ValueOf = std::function<double(std::span<const Point> points, std::size_t step)>;
 
 void remove_stale_markers(std::vector<Series>& all) {
@@ -35,7 +36,7 @@ void remove_stale_markers(std::vector<Series>& all) {
         std::erase_if(series.points, [](const Point& point) { return is_absent(point.value); });
 }
 
-/// Frees each row as it goes.
+/// Converts rows to series, freeing each row after its conversion.
 std::vector<Series> series_of(Rows rows, const Grid& grid) {
     std::vector<Series> all;
     for (Row& row : rows) {
@@ -50,22 +51,18 @@ std::vector<Series> series_of(Rows rows, const Grid& grid) {
     return all;
 }
 
-std::int64_t floor_divide(std::int64_t number, std::int64_t divisor) {
-    return number / divisor - (number % divisor < 0 ? 1 : 0);
-}
-
 class Evaluator {
   public:
     Evaluator(const Query& query, Storage& storage)
         : query_(query), storage_(storage), context_(query.text, storage, query.bytes_max) {}
 
-    Result<Answer> answer(const Expr& expr) {
+    Result<QueryResult> answer(const Expr& expr) {
         const bool is_instant = query_.step_ms == 0;
         Grid grid{query_.start_ms, query_.step_ms};
         if (!is_instant)
             grid.count +=
                 static_cast<std::size_t>((query_.end_ms - query_.start_ms) / grid.step_ms);
-        Answer result{.type = is_instant ? expr.type : Type::kMatrix};
+        QueryResult result{.type = is_instant ? expr.type : Type::kMatrix};
         if (expr.type == Type::kString) {
             result.text = expr.text;
         } else if (expr.type == Type::kMatrix) {
@@ -80,7 +77,7 @@ class Evaluator {
     }
 
   private:
-    /// Afterwards only the memory of the result is held.
+    /// On return, only the result's memory remains charged to the query.
     Result<Rows> evaluate(const Expr& expr, const Grid& grid) {
         const std::size_t held_before = context_.held_bytes();
         DLOG_TRY_ASSIGN(Rows rows, compute(expr, grid));
@@ -145,7 +142,7 @@ class Evaluator {
         return rows;
     }
 
-    // Times
+    // ---- Evaluation of times and durations
 
     [[nodiscard]] double seconds_of(const DurationExpr& duration) const {
         using Kind = DurationExpr::Kind;
@@ -176,7 +173,7 @@ class Evaluator {
             return std::unexpected(api::bad_request(position_text(query_.text, duration.position) +
                                                     ": duration " + problem));
         };
-        // Rounded to nanoseconds first, since 1.001 * 1000 is a little less than 1001.
+        // Round to nanoseconds first, because 1.001 * 1000 is slightly less than 1001.
         const double ms = std::trunc(std::round(seconds_of(duration) * 1e9) / 1e6);
         if (!std::isfinite(ms)) return wrong("is NaN or infinite");
         if (must_be_positive && ms <= 0) return wrong("must be greater than 0");
@@ -203,9 +200,9 @@ class Evaluator {
         return windows;
     }
 
-    // Selectors and subqueries
+    // ---- Evaluation of selectors and subqueries
 
-    /// Gives `results` the values of the steps from `first` on and before `end`.
+    /// Computes the values of the steps in [`first`, `end`) and stores them in `results`.
     Result<void> slide(const std::vector<Series>& all, const Windows& windows, std::size_t first,
                        std::size_t end, const ValueOf& value_of, RowSet& results) {
         for (const Series& series : all) {
@@ -249,7 +246,7 @@ class Evaluator {
                 .window_end_ms = last_ms};
     }
 
-    /// If the samples of all steps do not fit into memory together, it reads them in parts.
+    /// Reads the steps in batches if their samples do not all fit in memory.
     Result<Rows> over_selector(const Expr& selector, const Windows& windows, bool keeps_stale,
                                const ValueOf& value_of) {
         DLOG_TRY_ASSIGN(const Filter filter, filter_of(selector));
@@ -258,7 +255,7 @@ class Evaluator {
         for (std::size_t first = 0, part = step_count; first < step_count;) {
             const std::size_t end = std::min(first + part, step_count);
             const bool can_split = end - first > 1 && windows.ends.step_ms > 0;
-            // The rest is for the results.
+            // Samples may use only part of the free memory, because the results need the rest.
             SeriesSet found(context_.free_bytes() / 4 * (can_split ? 2 : 3));
             const auto read = storage_.select(selection_of(filter, windows, first, end), found);
             if (!read && found.is_full() && can_split) {
@@ -279,7 +276,7 @@ class Evaluator {
         return rows;
     }
 
-    /// The steps of a subquery are the multiples of its step, whenever the query begins.
+    /// A subquery is evaluated at multiples of its step, independent of the query's start time.
     Result<std::vector<Series>> subquery(const Expr& expr, const Windows& windows) {
         std::int64_t step_ms = kDefaultStepMs;
         if (expr.window.step) {
@@ -292,8 +289,8 @@ class Evaluator {
         const Grid grid{first * step_ms, step_ms, static_cast<std::size_t>(last - first + 1)};
         if (grid.count > kSubqueryStepsMax) {
             contract::Error error = too_many_samples();
-            error.hint = "A subquery may have " + std::to_string(kSubqueryStepsMax) +
-                         " steps: give it a longer one.";
+            error.hint = "A subquery is limited to " + std::to_string(kSubqueryStepsMax) +
+                         " steps: increase its step.";
             return std::unexpected(std::move(error));
         }
         return evaluate_as_series(expr.operands[0], grid);
@@ -385,7 +382,7 @@ class Evaluator {
         }
     }
 
-    /// A range vector as the result of an instant query.
+    /// Evaluates a range vector as the result of an instant query.
     Result<std::vector<Series>> matrix(const Expr& range, const Grid& grid) {
         DLOG_ASSERT(query_.step_ms == 0, query_.step_ms);
         DLOG_TRY_ASSIGN(const Windows windows, windows_of(range.window, grid));
@@ -412,7 +409,7 @@ class Evaluator {
 
 }  // namespace
 
-Result<Answer> evaluate(const Expr& expr, const Query& query, Storage& storage) {
+Result<QueryResult> evaluate(const Expr& expr, const Query& query, Storage& storage) {
     DLOG_ASSERT(query.start_ms <= query.end_ms && query.step_ms >= 0 && query.lookback_ms > 0);
     DLOG_ASSERT(query.start_ms >= -kTimeMsMax && query.end_ms <= kTimeMsMax);
     DLOG_ASSERT(query.step_ms == 0 || expr.type == Type::kScalar || expr.type == Type::kVector);

@@ -23,7 +23,8 @@ TestingStorage counters() {
     return storage;
 }
 
-Result<Answer> ask(const std::string& text, Storage& storage, std::size_t bytes_max = 1 << 24) {
+Result<QueryResult> ask(const std::string& text, Storage& storage,
+                        std::size_t bytes_max = 1 << 24) {
     const Query query{.text = text, .end_ms = 3'600'000, .step_ms = 60'000, .bytes_max = bytes_max};
     return evaluate(parse(text).value(), query, storage);
 }
@@ -43,9 +44,9 @@ TEST_CASE("every function that the parser knows is evaluated") {
 
 TEST_CASE("samples that do not fit into memory together are read in parts") {
     TestingStorage storage = counters();
-    const Answer whole = ask("rate(up[2m])", storage).value();
+    const QueryResult whole = ask("rate(up[2m])", storage).value();
     REQUIRE(storage.select_count == 1);
-    const Answer parts = ask("rate(up[2m])", storage, 60'000).value();
+    const QueryResult parts = ask("rate(up[2m])", storage, 60'000).value();
     CHECK(storage.select_count > 5);
     const auto is_same = [](const Series& a, const Series& b) {
         return a.labels == b.labels &&

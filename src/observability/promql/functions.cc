@@ -91,7 +91,7 @@ Result<Rows> map_values(const Operation& operation, Change change) {
     return rows;
 }
 
-/// A row without labels.
+/// Builds a scalar: one row without labels.
 template <class ValueAt>
 Result<Rows> make_scalar(const Operation& operation, ValueAt value_at) {
     Rows rows(1);
@@ -126,16 +126,16 @@ double clamped(double value, double least, double most) {
 
 Result<Rows> clamp(const Operation& operation) {
     const bool has_least = operation.expr.text != "clamp_max";
-    const bool has_most = operation.expr.text != "clamp_min";
+    const bool has_max = operation.expr.text != "clamp_min";
     return map_values(operation, [&](double value, std::size_t step) {
         return clamped(value, has_least ? operation.scalar(1)[step] : -HUGE_VAL,
-                       has_most ? operation.scalar(has_least ? 2 : 1)[step] : HUGE_VAL);
+                       has_max ? operation.scalar(has_least ? 2 : 1)[step] : HUGE_VAL);
     });
 }
 
 Result<Rows> round_values(const Operation& operation) {
     return map_values(operation, [&](double value, std::size_t step) {
-        // With the inverse, multiples of 0.1 come out as people write them.
+        // Dividing by the inverse avoids visible rounding errors for multiples of 0.1.
         const double inverse = operation.operands.size() == 2 ? 1 / operation.scalar(1)[step] : 1;
         return std::floor(value * inverse + 0.5) / inverse;
     });
@@ -174,7 +174,7 @@ Result<Rows> sort(const Operation& operation) {
     return sorted;
 }
 
-/// The evaluator answers `timestamp` of a selector. All other values are made at their step.
+/// The evaluator handles `timestamp` of a selector. Any other value has the time of its step.
 Result<Rows> timestamp(const Operation& operation) {
     return map_values(
         operation, [&](double /*value*/, std::size_t step) { return seconds_at(operation, step); });
@@ -188,7 +188,7 @@ Result<Rows> to_vector(const Operation& operation) {
     return std::move(operation.operands[0]);
 }
 
-/// Prometheus ignores floats in these functions, and we have only floats.
+/// Prometheus ignores float samples in these functions, and DLog stores only floats.
 Result<Rows> of_native_histograms(const Operation& operation) {
     if (!operation.operands[0].empty()) {
         operation.context.inform(operation.expr,

@@ -15,7 +15,7 @@ namespace {
 
 struct Bucket {
     double bound = 0;
-    /// Of all observations up to the bound.
+    /// Cumulative count of the observations up to the bound.
     double count = 0;
 };
 
@@ -50,8 +50,8 @@ Result<std::vector<Histogram>> histograms_of(const Operation& operation) {
     return histograms;
 }
 
-/// Calls `value_of(labels, buckets, step)` wherever a histogram has buckets. These have distinct
-/// bounds: the counts of `le="1"` and `le="1.0"` are added.
+/// Calls `value_of(labels, buckets, step)` for each step at which a histogram has buckets. Buckets
+/// with equal bounds, such as `le="1"` and `le="1.0"`, are merged by adding their counts.
 template <class ValueOf>
 Result<Rows> for_histograms(const Operation& operation, ValueOf value_of) {
     DLOG_TRY_ASSIGN(const std::vector<Histogram> histograms, histograms_of(operation));
@@ -76,8 +76,8 @@ Result<Rows> for_histograms(const Operation& operation, ValueOf value_of) {
     return rows;
 }
 
-/// Raises counts that are below an earlier one, and evens out errors of rounding. Returns true if a
-/// count has fallen by more than such an error.
+/// Makes the bucket counts non-decreasing and removes rounding errors. Returns true if a count
+/// decreased by more than a rounding error.
 bool make_monotonic(std::span<Bucket> buckets) {
     constexpr double kRoundingShare = 1e-12;
     bool has_fallen = false;

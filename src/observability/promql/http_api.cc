@@ -11,6 +11,7 @@
 #include "api/times.h"
 #include "base/assert.h"
 #include "base/json.h"
+#include "base/parse_number.h"
 #include "base/result.h"
 #include "base/time_text.h"
 #include "base/utf8.h"
@@ -28,8 +29,8 @@ constexpr std::int64_t kStepsMax = 11'000;
 constexpr std::size_t kSelectorsMax = 100;
 constexpr std::size_t kExemplarsMax = 100'000;
 
-/// Clients choose by this version what they ask, so it is that of the Prometheus whose tests we
-/// pass.
+/// Clients select features by this version, so it is the Prometheus version whose tests DLog
+/// passes.
 constexpr std::string_view kBuildInfo =
     R"({"version":"3.16.0","revision":"dlog","branch":"","buildUser":"","buildDate":"",)"
     R"("goVersion":""})";
@@ -40,10 +41,10 @@ std::unexpected<contract::Error> invalid(std::string_view parameter, const std::
 }
 
 std::unexpected<contract::Error> too_large() {
-    return std::unexpected(api::over_limit("the response would be too large: ask for less"));
+    return std::unexpected(api::over_limit("the response is too large: request less data"));
 }
 
-/// Seconds, with a fraction only if they have one.
+/// Appends the time in seconds, omitting a zero fraction.
 void append_time(std::string& to, std::int64_t ms) {
     if (ms < 0) to += '-';
     const std::int64_t size = std::abs(ms);
@@ -69,7 +70,7 @@ void append_series(std::string& to, const Series& series, Type type) {
     to += type == Type::kMatrix ? "]}" : "}";
 }
 
-/// In a path, clients write the name `a.b_c` as `U__a_2e_b__c`. Other texts stay as they are.
+/// Clients escape the name `a.b_c` as `U__a_2e_b__c` in a path. Other strings are unchanged.
 std::string unescape_name(std::string_view written) {
     if (!written.starts_with("U__")) return std::string(written);
     std::string name;
@@ -99,7 +100,7 @@ struct Exemplar {
 };
 using Exemplars = std::map<Labels, std::set<Exemplar>>;
 
-/// Reads the columns from 2 on: its time, value and labels as texts.
+/// Reads an exemplar's time, value and labels from the text columns 2 to 4.
 std::optional<Exemplar> exemplar_at(const contract::Chunk& chunk, std::size_t row) {
     const auto ms = parse_rfc3339(api::text_at(chunk, 2, row));
     const std::optional<double> value = parse_value(api::text_at(chunk, 3, row));
@@ -111,7 +112,7 @@ std::optional<Exemplar> exemplar_at(const contract::Chunk& chunk, std::size_t ro
     return exemplar;
 }
 
-/// One request. The function of each path appends the member "data" of the response to `body_`.
+/// Handles one request. Each endpoint's method appends the response's "data" member to `body_`.
 class Handler {
   public:
     Handler(const api::Request& request, api::Source& source, const Resources& resources)
@@ -123,7 +124,7 @@ class Handler {
 
     api::Response answer() && {
         const std::optional<Result<void>> done = route();
-        if (!done) return api::refusal(request_.path, 404, "there is no such path");
+        if (!done) return api::rejection(request_.path, 404, "unknown path");
         if (!*done) return api::failure(request_.path, done->error());
         if (!notes_.warnings.empty())
             body_ += R"(,"warnings":)" + json_array(notes_.warnings, json_string);
@@ -155,18 +156,18 @@ class Handler {
         return label_values(unescape_name(path));
     }
 
-    // Parameters
+    // ---- Request parameter parsing
 
     [[nodiscard]] Result<std::int64_t> time(std::string_view name,
                                             std::optional<std::int64_t> otherwise) const {
         const std::string_view text = request_.parameter(name);
         if (text.empty() && otherwise) return *otherwise;
-        // Prometheus' client for Go sends these years for "no bound".
+        // Prometheus' Go client sends these years to mean "unbounded".
         if (text.starts_with("-292273086-")) return -kTimeMsMax;
         if (text.starts_with("292277025-")) return kTimeMsMax;
         if (const std::optional<double> seconds = api::parse_number(text)) {
-            constexpr auto kMost = static_cast<double>(kTimeMsMax);
-            return std::llround(std::clamp(*seconds * 1000, -kMost, kMost));
+            constexpr auto kMax = static_cast<double>(kTimeMsMax);
+            return std::llround(std::clamp(*seconds * 1000, -kMax, kMax));
         }
         if (const auto ms = parse_rfc3339(text)) return *ms;
         return invalid(name, "cannot parse " + quote(text) + " to a valid timestamp");
@@ -183,13 +184,14 @@ class Handler {
 
     [[nodiscard]] Result<std::size_t> limit() const {
         if (request_.parameter("limit").empty()) return SIZE_MAX;
-        const std::optional<std::int64_t> count = api::parse_integer(request_.parameter("limit"));
+        const std::optional<std::int64_t> count =
+            parse_as<std::int64_t>(request_.parameter("limit"));
         if (!count) return invalid("limit", "limit must be a number");
         if (*count < 0) return invalid("limit", "limit must be non-negative");
         return *count == 0 ? SIZE_MAX : static_cast<std::size_t>(*count);
     }
 
-    /// How many of `count` results the response has.
+    /// Returns how many of `count` results to include, and adds a warning if that truncates them.
     std::size_t limited(std::size_t count, std::size_t most) {
         if (count > most) notes_.warnings.insert("results truncated due to limit");
         return std::min(count, most);
@@ -207,7 +209,7 @@ class Handler {
         return Selection{filter, first_ms, last_ms};
     }
 
-    /// Counts what a list of results takes.
+    /// Charges one result list item against the memory limit.
     Result<void> hold(std::size_t text_bytes) {
         constexpr std::size_t kNodeBytes = 80;
         held_bytes_ += text_bytes + kNodeBytes;
@@ -215,7 +217,7 @@ class Handler {
         return {};
     }
 
-    // Queries
+    // ---- Query endpoints
 
     Result<void> instant_query() {
         DLOG_TRY_ASSIGN(const std::int64_t ms, time("time", request_.now.ms));
@@ -244,7 +246,7 @@ class Handler {
 
     Result<void> run(Query query) {
         DLOG_TRY_ASSIGN(const std::size_t most, limit());
-        // The node keeps the time, and ignores a value that it cannot read.
+        // The node enforces the timeout but ignores an unparsable value, so validate it here.
         if (!request_.parameter("timeout").empty()) DLOG_TRY(duration("timeout"));
         if (!request_.parameter("lookback_delta").empty()) {
             DLOG_TRY_ASSIGN(const std::int64_t lookback_ms, duration("lookback_delta"));
@@ -256,7 +258,7 @@ class Handler {
             return invalid("query", "invalid expression type " + quote(type_text(expr.type)) +
                                         " for range query, must be Scalar or instant Vector");
         }
-        DLOG_TRY_ASSIGN(Answer result, evaluate(expr, query, samples_));
+        DLOG_TRY_ASSIGN(QueryResult result, evaluate(expr, query, samples_));
         notes_ = std::move(result.notes);
         result.series.resize(limited(result.series.size(), most));
         DLOG_TRY(append_result(result, query.start_ms));
@@ -265,7 +267,7 @@ class Handler {
         return {};
     }
 
-    Result<void> append_result(const Answer& result, std::int64_t ms) {
+    Result<void> append_result(const QueryResult& result, std::int64_t ms) {
         constexpr std::string_view kNames[] = {"scalar", "vector", "matrix", "string"};  // by Type
         body_ += R"({"resultType":)" + json_string(kNames[static_cast<std::size_t>(result.type)]) +
                  R"(,"result":)";
@@ -297,9 +299,9 @@ class Handler {
                  '}';
     }
 
-    // Series and labels
+    // ---- Series and label endpoints
 
-    /// The series of all `match[]`, or all series if there is none.
+    /// Calls `take` for the series that match any `match[]`, or for all series if none is given.
     Result<void> each_matching(const TakeLabels& take) {
         const std::vector<std::string_view> texts = request_.all_parameters("match[]");
         if (texts.size() > kSelectorsMax)
@@ -323,8 +325,8 @@ class Handler {
         return {};
     }
 
-    /// Adds an item to those that the response may have: the first `most`, and one more to tell
-    /// that there are more. So a request with a limit needs little memory.
+    /// Adds an item, keeping only the first `most` items plus one to detect truncation. A request
+    /// with a limit therefore needs little memory.
     template <class Item>
     Result<void> keep(std::set<Item>& items, Item item, std::size_t bytes, std::size_t most) {
         if (!items.insert(std::move(item)).second) return {};
@@ -381,7 +383,7 @@ class Handler {
         return {};
     }
 
-    // Metadata and exemplars
+    // ---- Metadata and exemplar endpoints
 
     Result<void> metadata() {
         std::string sql =
@@ -390,8 +392,9 @@ class Handler {
             sql += " WHERE name = " + api::text_literal(metric);
         sql += " ORDER BY 1";
         if (const std::string_view text = request_.parameter("limit"); !text.empty()) {
-            // Here 0 means none, and a negative number all.
-            const std::optional<std::int64_t> count = api::parse_integer(text);
+            // For this endpoint, a limit of 0 returns nothing and a negative limit returns
+            // everything.
+            const std::optional<std::int64_t> count = parse_as<std::int64_t>(text);
             if (!count) return std::unexpected(api::bad_request("limit must be a number"));
             if (*count >= 0)
                 sql += " LIMIT " + std::to_string(std::min<std::int64_t>(*count, INT32_MAX));
@@ -416,7 +419,8 @@ class Handler {
     }
 
     Result<void> read_exemplars(const Selection& wanted, Exemplars& into) {
-        // An exemplar comes with the next sample of its series.
+        // An exemplar is stored with the next sample of its series, so read past the end of the
+        // time range.
         Selection rows = wanted;
         rows.last_ms += kLookbackMs;
         DLOG_TRY_ASSIGN(const std::string condition, SampleTable(source_).condition(rows));

@@ -9,17 +9,17 @@
 
 namespace dlog::promql {
 
-/// The engine's resources that a request uses beside statements.
+/// The engine resources that a request uses in addition to SQL statements.
 struct Resources {
-    /// With the rights of the user who asks.
+    /// Accesses the log with the privileges of the requesting user.
     contract::Log& log;
-    /// May be null.
-    SharedView* view = nullptr;
-    /// The most memory that the request may take for samples.
+    /// The cache of recent samples. May be null.
+    SharedSampleCache* view = nullptr;
+    /// The request's memory limit for samples.
     std::size_t bytes_max = 0;
 };
 
-/// Answers the paths below /api/v1/.
+/// Handles the endpoints under /api/v1/.
 [[nodiscard]] api::Response answer(const api::Request& request, api::Source& source,
                                    const Resources& resources);
 

@@ -1,6 +1,5 @@
-// The functions that make labels.
+// The PromQL functions that create labels.
 #include <algorithm>
-#include <optional>
 #include <set>
 #include <span>
 
@@ -10,7 +9,7 @@
 namespace dlog::promql {
 namespace {
 
-/// Nested calls can double a label each, so its memory is counted as it grows.
+/// Each nested call can double a label's size, so memory is charged as the label grows.
 Result<void> append_counted(Context& context, std::string& to, std::string_view text) {
     DLOG_TRY(context.hold(3 * text.size()));
     to += text;
@@ -73,7 +72,7 @@ Result<Rows> label_join(const Operation& operation) {
 }
 
 Result<Rows> absent(const Operation& operation) {
-    // The result has the labels that the selector asks for with a single "=".
+    // The result has the labels for which the selector has a single "=" matcher.
     std::vector<Label> labels;
     std::set<std::string_view> known;
     for (const Matcher& matcher : operation.expr.operands[0].matchers) {

@@ -6,6 +6,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/ascii.h"
 #include "base/assert.h"
 #include "base/joined.h"
 #include "base/text.h"
@@ -16,7 +17,7 @@
 namespace dlog::promql {
 namespace {
 
-// Each name and each value is its size in four bytes, and then its text.
+// Encodes the name and the value, each as a four-byte length followed by its bytes.
 
 void append_label(std::string& to, const Label& label) {
     for (const std::string_view text : {label.name, label.value}) {
@@ -38,12 +39,12 @@ Label take_label(std::string_view& rest) {
     return {.name = take_text(rest), .value = take_text(rest)};
 }
 
-/// Reads the one kind of JSON that labels are: an object of strings (RFC 8259).
+/// A minimal JSON parser for labels: it reads only an object of strings (RFC 8259).
 class JsonReader {
   public:
     explicit JsonReader(std::string_view text) : rest_(text) {}
 
-    /// Appends names and values in turn.
+    /// Appends names and values alternately to `texts`.
     bool read_object(std::vector<std::string>& texts) {
         if (!accept('{')) return false;
         if (accept('}')) return true;
@@ -93,7 +94,7 @@ class JsonReader {
         return is_character(code);
     }
 
-    /// Reads "u00e9".
+    /// Reads a Unicode escape such as "u00e9", after its backslash.
     char32_t read_unit() {
         std::uint16_t unit = 0;
         if (rest_.size() < 5 || rest_[0] != 'u') return kNoCharacter;
@@ -107,11 +108,7 @@ class JsonReader {
 };
 
 bool needs_quotes(std::string_view name) {
-    const auto is_plain = [](char c) {
-        return c == '_' || (c >= '0' && c <= '9') || ((c | 0x20) >= 'a' && (c | 0x20) <= 'z');
-    };
-    return name.empty() || (name[0] >= '0' && name[0] <= '9') ||
-           !std::ranges::all_of(name, is_plain);
+    return name.empty() || is_digit(name[0]) || !std::ranges::all_of(name, is_name_character);
 }
 
 }  // namespace

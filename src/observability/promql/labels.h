@@ -19,38 +19,39 @@ struct Label {
     auto operator<=>(const Label&) const = default;
 };
 
-/// Sorted by name, and without empty values: in PromQL an empty label is the same as none. All are
-/// in one string, so that sets of labels are cheap to copy, compare and hash.
+/// A label set, sorted by name. Empty values are dropped, because PromQL treats them as absent. All
+/// labels are packed into one string, so the set is cheap to copy, compare and hash.
 class Labels {
   public:
     Labels() = default;
-    /// Of several labels with one name, the last counts.
+    /// If a name occurs more than once, the last value wins.
     explicit Labels(const std::vector<Label>& labels);
-    /// Reads a row of `dlog_metrics`. Returns nothing if `json` is no object of strings.
+    /// Builds the labels of a `dlog_metrics` row. Returns nothing unless `json` is an object of
+    /// strings.
     [[nodiscard]] static std::optional<Labels> from_json(std::string_view name,
                                                          std::string_view json);
 
-    /// Views into this object.
+    /// The returned string views point into this object.
     [[nodiscard]] std::vector<Label> all() const;
     /// Empty if there is no such label.
     [[nodiscard]] std::string_view get(std::string_view name) const;
-    /// Equal labels have equal keys, and no others.
+    /// Two label sets have equal keys if and only if they are equal.
     [[nodiscard]] const std::string& key() const { return bytes_; }
 
     /// An empty value removes the label.
     [[nodiscard]] Labels with(std::string_view name, std::string_view value) const;
-    /// The names are sorted.
+    /// `names` must be sorted.
     [[nodiscard]] Labels only(std::span<const std::string> names) const;
     [[nodiscard]] Labels without(std::span<const std::string> names) const;
-    /// Without `__name__`, and `__type__` and `__unit__`, which belong to the name.
+    /// Returns a copy without `__name__` and its metadata labels `__type__` and `__unit__`.
     [[nodiscard]] Labels without_name() const;
 
-    /// `{__name__="up", job="api"}`
+    /// Formats the labels like `{__name__="up", job="api"}`.
     [[nodiscard]] std::string text() const;
     void append_json(std::string& to) const;
 
     bool operator==(const Labels&) const = default;
-    /// Label by label, as Prometheus sorts series.
+    /// Compares label by label, which is how Prometheus sorts series.
     [[nodiscard]] bool operator<(const Labels& other) const;
 
   private:
@@ -60,7 +61,7 @@ class Labels {
     std::string bytes_;
 };
 
-/// Returns true for a text that may be the name of a label, which is any UTF-8 but the empty.
+/// Any non-empty UTF-8 string is a valid label name.
 [[nodiscard]] bool is_label_name(std::string_view name);
 
 }  // namespace dlog::promql

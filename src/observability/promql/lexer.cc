@@ -5,32 +5,23 @@
 #include "base/ascii.h"
 #include "base/hex.h"
 #include "base/text.h"
-#include "base/utf8.h"
 #include "promql/text.h"
 
 namespace dlog::promql {
 namespace {
-
-bool is_digit(char c) {
-    return c >= '0' && c <= '9';
-}
-
-bool is_letter(char c) {
-    return c == '_' || (lower_ascii(c) >= 'a' && lower_ascii(c) <= 'z');
-}
 
 class Lexer {
   public:
     explicit Lexer(std::string_view text) : text_(text) {}
 
     Token next() {
-        skip_blanks();
+        skip_whitespace();
         start_ = at_;
         if (at_ == text_.size()) return end();
         const char c = peek();
         if (c == '"' || c == '\'') return string(c);
         if (c == '`') return raw_string();
-        if (is_letter(c) || (c == ':' && allows_colons())) return word();
+        if (is_letter(c) || c == '_' || (c == ':' && allows_colons())) return word();
         if (is_in_braces_) return symbol_in_braces();
         if (is_digit(c) || (c == '.' && is_digit(peek(1)))) return number();
         return symbol();
@@ -53,7 +44,7 @@ class Lexer {
         return true;
     }
 
-    /// Only names of metrics have colons.
+    /// Only metric names may contain colons.
     [[nodiscard]] bool allows_colons() const { return !is_in_braces_ && !is_in_brackets_; }
 
     [[nodiscard]] std::string_view taken() const { return text_.substr(start_, at_ - start_); }
@@ -66,15 +57,10 @@ class Lexer {
         return token(Token::Kind::kError, std::move(message));
     }
 
-    /// The next character as Go's %q writes it: 'x'.
-    [[nodiscard]] std::string shown_character() const {
-        std::string_view rest = text_.substr(at_);
-        std::string shown = quote(rest.empty() ? "\uFFFD" : take_character(rest).bytes);
-        shown.front() = shown.back() = '\'';
-        return shown;
-    }
+    /// Formats the next character like Go's %q: 'x'.
+    [[nodiscard]] std::string shown_character() const { return quote_character(text_.substr(at_)); }
 
-    void skip_blanks() {
+    void skip_whitespace() {
         while (true) {
             if (peek() == '#') at_ = std::min(text_.find_first_of("\r\n", at_), text_.size());
             if (!accept_one_of(" \t\r\n")) return;
@@ -89,14 +75,14 @@ class Lexer {
     }
 
     Token word() {
-        while (is_letter(peek()) || is_digit(peek()) || (peek() == ':' && allows_colons())) ++at_;
+        while (is_name_character(peek()) || (peek() == ':' && allows_colons())) ++at_;
         std::string lower = lower_ascii(taken());
         if (!is_in_braces_ && (lower == "inf" || lower == "nan"))
             return token(Token::Kind::kNumber);
         return token(Token::Kind::kWord, std::move(lower));
     }
 
-    /// An underscore may stand between two digits.
+    /// An underscore is allowed between two digits.
     void skip_digits(bool is_hex) {
         const auto counts = [&](char c) { return is_hex ? hex_value(c) >= 0 : is_digit(c); };
         while (counts(peek()) || (peek() == '_' && counts(peek(1)))) ++at_;
@@ -117,7 +103,7 @@ class Lexer {
             while (is_digit(peek())) ++at_;
         }
         const bool lacks_unit = kind == Token::Kind::kDuration && is_digit(text_[at_ - 1]);
-        if (lacks_unit || is_letter(peek()) || accept("."))
+        if (lacks_unit || is_letter(peek()) || peek() == '_' || accept("."))
             return error("bad number or duration syntax: " + quote(taken()));
         return token(kind);
     }
@@ -137,51 +123,16 @@ class Lexer {
             if (at_ == text_.size() || peek() == '\n') return error("unterminated quoted string");
             if (!accept("\\")) {
                 value += text_[at_++];
-            } else if (std::string problem = escape(quote_mark, value); !problem.empty()) {
-                return error(std::move(problem));
+                continue;
             }
+            std::string_view rest = text_.substr(at_);
+            const auto escaped = take_escape(rest, {&quote_mark, 1}, value);
+            at_ = text_.size() - rest.size();
+            if (!escaped) return error(escaped.error());
         }
         ++at_;
         if (!is_utf8(taken())) return error("invalid UTF-8 rune");
         return token(Token::Kind::kString, std::move(value));
-    }
-
-    /// "U+002E '.'"
-    [[nodiscard]] std::string shown_code() const {
-        std::string_view rest = text_.substr(at_);
-        const char32_t code = std::min<char32_t>(take_character(rest).code, 0x10ffff);
-        return "U+" + upper_ascii(hex(code, code > 0xffff ? 6 : 4)) + ' ' + shown_character();
-    }
-
-    /// Reads one of Go's escapes, after its backslash. Returns what is wrong with it, if anything.
-    std::string escape(char quote_mark, std::string& to) {
-        constexpr std::string_view kLetters = "abfnrtv\\";
-        if (at_ == text_.size()) return "escape sequence not terminated";
-        const char letter = peek();
-        if (letter == quote_mark || kLetters.contains(letter)) {
-            to += letter == quote_mark ? letter : "\a\b\f\n\r\t\v\\"[kLetters.find(letter)];
-            ++at_;
-            return "";
-        }
-        const bool is_octal = letter >= '0' && letter <= '7';
-        if (!is_octal && !accept_one_of("xuU")) return "unknown escape sequence " + shown_code();
-        const int base = is_octal ? 8 : 16;
-        const int digit_count = is_octal ? 3 : letter == 'x' ? 2 : letter == 'u' ? 4 : 8;
-        char32_t code = 0;
-        for (int left = digit_count; left > 0; --left) {
-            if (at_ == text_.size()) return "escape sequence not terminated";
-            const int digit = hex_value(peek());
-            if (digit < 0 || digit >= base)
-                return "illegal character " + shown_code() + " in escape sequence";
-            code = code * static_cast<char32_t>(base) + static_cast<char32_t>(digit);
-            ++at_;
-        }
-        const bool is_byte = is_octal || letter == 'x';
-        if (is_byte ? code > 0xff : !is_character(code))
-            return "escape sequence is an invalid Unicode code point";
-        if (is_byte) to += static_cast<char>(code);
-        if (!is_byte) append_utf8(to, code);
-        return "";
     }
 
     Token symbol_in_braces() {

@@ -1,4 +1,4 @@
-/// From the text of an expression to its tokens.
+/// Tokenizes a PromQL expression.
 #pragma once
 
 #include <cstddef>
@@ -14,14 +14,14 @@ struct Token {
 
     Kind kind = Kind::kEnd;
     std::size_t position = 0;
-    /// As it is written.
+    /// The token's source text.
     std::string_view text;
-    /// A string without quotes and escapes, a word in lower case, or the message of an error.
+    /// An unquoted and unescaped string, a lowercase word, or an error message.
     std::string value = {};
 };
 
-/// The last token is the end, or the first error. The parser reports that error only if it finds
-/// none before it.
+/// The last token is kEnd or the first error. The parser reports that error only if it finds no
+/// earlier one.
 [[nodiscard]] std::vector<Token> tokenize(std::string_view text);
 
 }  // namespace dlog::promql

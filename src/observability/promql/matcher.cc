@@ -8,8 +8,8 @@
 namespace dlog::promql {
 namespace {
 
-/// The texts of a pattern that only lists some: `a|b\.c`, or `(a|b)` as Grafana writes the values
-/// of a variable. Returns nothing for other patterns.
+/// Returns the alternatives of a pattern that consists only of literals: `a|b\.c`, or `(a|b)`,
+/// which Grafana generates for a variable. Returns nothing for other patterns.
 std::optional<std::vector<std::string>> listed_texts(std::string_view pattern) {
     constexpr std::string_view kSpecial = "\\.+*?()|[]{}^$";
     if (pattern.starts_with('(') && pattern.ends_with(')'))
@@ -27,7 +27,7 @@ std::optional<std::vector<std::string>> listed_texts(std::string_view pattern) {
             return std::nullopt;
         }
     }
-    sort_without_repeats(texts);
+    sort_unique(texts);
     return texts;
 }
 
@@ -35,7 +35,8 @@ std::optional<std::vector<std::string>> listed_texts(std::string_view pattern) {
 
 std::expected<pattern::Search, std::string> compile_whole(std::string_view pattern) {
     auto whole = pattern::Search::make("^(?s:" + std::string(pattern) + ")$", false);
-    // "a)|(b" is valid only between our parentheses. And an error should quote the user's text.
+    // Also compile the pattern alone: "a)|(b" is valid only inside the added parentheses, and an
+    // error should quote the user's pattern.
     if (!whole || pattern.contains(')')) DLOG_TRY(pattern::Search::make(pattern, false));
     return whole;
 }

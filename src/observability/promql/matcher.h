@@ -26,11 +26,11 @@ struct Matcher {
 };
 using Matchers = std::vector<Matcher>;
 
-/// Compiles a regular expression that must match a whole text, and whose dot matches line ends.
+/// Compiles a fully anchored regular expression in which the dot also matches newlines.
 [[nodiscard]] std::expected<pattern::Search, std::string> compile_whole(std::string_view pattern);
 
-/// A matcher that is ready for use. A compiled pattern can take megabytes, so the tree of an
-/// expression has only the text, and this lives while one selector is read.
+/// A compiled matcher. A compiled pattern can take megabytes, so the syntax tree holds only its
+/// source, and this object exists only while one selector is read.
 class LabelTest {
   public:
     [[nodiscard]] static std::expected<LabelTest, std::string> make(const Matcher& matcher);
@@ -41,7 +41,8 @@ class LabelTest {
         return pattern_ ? pattern_->program_size() : 0;
     }
     [[nodiscard]] bool passes(std::string_view value) const;
-    /// All values that pass, sorted, if they are few and known: `="a"`, `=~"a|b"`. Otherwise null.
+    /// Returns the sorted matching values if the matcher lists them (`="a"`, `=~"a|b"`); otherwise
+    /// null.
     [[nodiscard]] const std::vector<std::string>* values() const {
         return is_negated_ || pattern_ ? nullptr : &values_;
     }
@@ -60,9 +61,9 @@ class Filter {
 
     [[nodiscard]] const std::vector<LabelTest>& tests() const { return tests_; }
     [[nodiscard]] bool passes(const Labels& labels) const;
-    /// Looks only at the matchers of `__name__`.
+    /// Evaluates only the matchers on `__name__`.
     [[nodiscard]] bool passes_name(std::string_view name) const;
-    /// Null unless a matcher lists the names that can pass.
+    /// Returns the matching metric names if a matcher lists them; otherwise null.
     [[nodiscard]] const std::vector<std::string>* names() const;
 
   private:

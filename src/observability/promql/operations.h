@@ -1,5 +1,5 @@
-/// The nodes of a tree whose operands are scalars, strings and instant vectors. Each function gets
-/// the values of the node's operands, which are empty for strings, and may change them.
+/// Evaluates tree nodes whose operands are scalars, strings or instant vectors. Each function
+/// receives the operands' values (empty for strings) and may modify them.
 #pragma once
 
 #include <cstddef>
@@ -16,26 +16,26 @@ struct Operation {
     const Grid& grid;
     std::vector<Rows>& operands;
 
-    /// The values of an operand that is a scalar.
+    /// Returns the per-step values of a scalar operand.
     [[nodiscard]] const std::vector<double>& scalar(std::size_t operand) const {
         return operands[operand].front().values;
     }
 };
 
-/// For the operators from + to atan2.
+/// Applies an arithmetic operator: + - * / % ^ or atan2.
 [[nodiscard]] double arithmetic(Operator op, double left, double right);
 
 [[nodiscard]] Result<Rows> apply_operator(const Operation& operation);
 [[nodiscard]] Result<Rows> aggregate(const Operation& operation);
-/// All functions that take no range vector.
+/// Evaluates any function that does not take a range vector.
 [[nodiscard]] Result<Rows> call_function(const Operation& operation);
 
-// These are parts of `call_function`.
+// `call_function` dispatches to the following functions.
 [[nodiscard]] Result<Rows> histogram_quantile(const Operation& operation);
 [[nodiscard]] Result<Rows> histogram_fraction(const Operation& operation);
 [[nodiscard]] Result<Rows> label_replace(const Operation& operation);
 [[nodiscard]] Result<Rows> label_join(const Operation& operation);
-/// It also serves `absent_over_time`.
+/// Also implements `absent_over_time`.
 [[nodiscard]] Result<Rows> absent(const Operation& operation);
 
 }  // namespace dlog::promql

@@ -67,7 +67,8 @@ void mark_steps(const Row& row, std::vector<bool>& has_value) {
     }
 }
 
-/// Keeps the values of `rows` that have a match in `others` at their step, or those that have none.
+/// Keeps the values of `rows` that have a match in `others` at the same step, or the values without
+/// a match if `wants_match` is false.
 Result<void> keep_matched(const Operation& operation, Rows& rows, const Rows& others,
                           bool wants_match) {
     const Grouping& grouping = operation.expr.grouping;
@@ -100,9 +101,10 @@ Result<Rows> set_operator(const Operation& operation) {
     return std::move(left);
 }
 
-/// Matches each series of the "many" side with at most one of the "one" side. Without `group_left`
-/// and `group_right` the left side stands for the many. Which series match may change from step to
-/// step, and two series with the same matching labels are an error only where they overlap.
+/// Matches each series of the "many" side with at most one series of the "one" side. Without
+/// `group_left` or `group_right`, the left side is the "many" side. Matches can change from step to
+/// step, and two series with the same matching labels are an error only at steps where both have
+/// values.
 class VectorMatch {
   public:
     explicit VectorMatch(const Operation& operation)
@@ -129,7 +131,7 @@ class VectorMatch {
   private:
     /// The series of the "one" side that have the same matching labels.
     struct Group {
-        /// For each step, the one that has a value, or null.
+        /// For each step, the series that has a value, or null.
         std::vector<const Row*> rows;
         std::vector<bool> is_matched;
     };
@@ -151,7 +153,7 @@ class VectorMatch {
     }
 
     [[nodiscard]] std::unexpected<contract::Error> ambiguous(const Labels& group, const Row& one,
-                                                           const Row& other) const {
+                                                             const Row& other) const {
         const std::string first = one.labels.text();
         const std::string second = other.labels.text();
         return execution_error(

@@ -43,7 +43,7 @@ constexpr BinaryOperator kOperators[] = {
     {"^", Operator::kPower, 6},
 };
 
-/// The least precedence of an operator in the right operand. Only ^ binds from the right.
+/// Returns the minimum operator precedence in the right operand. Only ^ is right-associative.
 int right_precedence(const BinaryOperator& found) {
     return found.precedence + (found.op == Operator::kPower ? 0 : 1);
 }
@@ -62,7 +62,7 @@ bool is_aggregation(std::string_view word) {
            is_one_of(word, {"sum", "avg", "count", "min", "max", "group", "stddev", "stdvar"});
 }
 
-/// The other keywords may be names of metrics.
+/// All other keywords are valid metric names.
 bool is_reserved(std::string_view word) {
     return is_one_of(word, {"on", "ignoring", "group_left", "group_right", "bool", "atan2"});
 }
@@ -74,7 +74,7 @@ const BinaryOperator* find_operator(const Token& token) {
     return found == std::end(kOperators) ? nullptr : found;
 }
 
-/// A token as Prometheus names it in errors.
+/// Describes a token the way Prometheus' error messages do.
 std::string describe(const Token& token) {
     const std::string text(token.text);
     if (token.kind == Token::Kind::kEnd) return "end of input";
@@ -89,12 +89,12 @@ std::string describe(const Token& token) {
         return (text.contains(':') ? "metric identifier " : "identifier ") + quote(text);
     }
     const std::string shown =
-        quote(text.substr(0, place_of_character(text, 10))) + (text.size() > 10 ? "..." : "");
+        quote(text.substr(0, character_position(text, 10))) + (text.size() > 10 ? "..." : "");
     if (token.kind == Token::Kind::kString) return "string " + shown;
     return (token.kind == Token::Kind::kNumber ? "number " : "duration ") + shown;
 }
 
-/// Go's literals: hexadecimal after 0x, octal after 0, and underscores between digits.
+/// Parses a Go number literal: hexadecimal after 0x, octal after 0, and underscores between digits.
 std::optional<double> number_of(std::string_view written) {
     std::string text(written);
     std::erase(text, '_');
@@ -108,8 +108,8 @@ std::optional<double> number_of(std::string_view written) {
     return parse_value(text);
 }
 
-/// Recursive descent. Each function returns false after it has noted an error, and fills the node
-/// that it is given: a node is large, and copies of it on the stack would add up.
+/// A recursive-descent parser. Each function fills the node passed to it, because nodes are too
+/// large to copy on the stack, and returns false after recording an error.
 class Parser {
   public:
     explicit Parser(std::string_view text) : tokens_(tokenize(text)) {}
@@ -136,7 +136,7 @@ class Parser {
         return tokens_[at_++];
     }
 
-    /// Looks for a symbol, or a keyword in any case.
+    /// Tests for a symbol or a case-insensitive keyword.
     [[nodiscard]] bool is_at(std::string_view text, std::size_t ahead = 0) const {
         const Token& token = peek(ahead);
         return (token.kind == Token::Kind::kSymbol && token.text == text) ||
@@ -182,14 +182,14 @@ class Parser {
                                          std::to_string(kDepthMax) + " levels deep");
     }
 
-    /// To be called when a node has all its operands.
+    /// Must be called after all operands of the node are set.
     bool set_depth(Expr& expr) {
         for (const Expr& operand : expr.operands)
             expr.depth = std::max(expr.depth, operand.depth + 1);
         return is_shallow(expr.depth);
     }
 
-    /// Makes the node the first operand of a new one, which takes its place.
+    /// Replaces `expr` with a new node that has the old node as its first operand.
     [[gnu::noinline]] static void wrap(Expr& expr, Expr::Kind kind) {
         Expr outer{.kind = kind, .type = expr.type};
         outer.position = outer.outer_position = expr.outer_position;
@@ -201,7 +201,9 @@ class Parser {
         if (!is_shallow(++nesting_) || !unary(expr)) return false;
         while (true) {
             if (is_at("</") || is_at(">/"))
-                return fail(peek().position, "the trim operators need native histograms");
+                return fail(
+                    peek().position,
+                    "the trim operators </ and >/ are not supported: they need native histograms");
             const BinaryOperator* found = find_operator(peek());
             if (found == nullptr || found->precedence < least_precedence) break;
             wrap(expr, Expr::Kind::kBinary);
@@ -283,7 +285,7 @@ class Parser {
         return is_at("(", 1) ? call(expr) : selector(expr);
     }
 
-    /// A duration counts as its seconds.
+    /// A duration literal evaluates to its length in seconds.
     bool number(double& value) {
         const Token& token = take();
         if (token.kind == Token::Kind::kDuration) {
@@ -312,7 +314,7 @@ class Parser {
         return set_depth(expr);
     }
 
-    bool refuse_function(const Expr& expr) {
+    bool reject_function(const Expr& expr) {
         if (is_experimental_function(expr.text))
             return fail(expr.position, "function " + quote(expr.text) + " is not enabled");
         return fail(expr.position, "unknown function with name " + quote(expr.text));
@@ -322,7 +324,7 @@ class Parser {
         expr.kind = Expr::Kind::kCall;
         expr.text = take().text;
         const Signature* signature = find_signature(expr.text);
-        if (signature == nullptr) return refuse_function(expr);
+        if (signature == nullptr) return reject_function(expr);
         expr.type = signature->result;
         return arguments(expr);
     }
@@ -331,7 +333,7 @@ class Parser {
         expr.kind = Expr::Kind::kAggregation;
         expr.type = Type::kVector;
         expr.text = take().value;
-        if (is_experimental_function(expr.text)) return refuse_function(expr);
+        if (is_experimental_function(expr.text)) return reject_function(expr);
         expr.grouping.keeps = true;
         const bool is_grouping_first = !is_at("(");
         if (is_grouping_first && !grouping(expr.grouping)) return false;
@@ -357,7 +359,7 @@ class Parser {
                         std::to_string(wanted) + ", got " + std::to_string(expr.operands.size()));
     }
 
-    // Selectors
+    // ---- Parsing of series selectors
 
     bool selector(Expr& expr) {
         expr.kind = Expr::Kind::kSelector;
@@ -419,12 +421,12 @@ class Parser {
             return fail(position, "the regular expressions are too large");
         if (++patterns_ <= kPatternsMax && ++selector_patterns_ <= kSelectorPatternsMax)
             return true;
-        return fail(position, "too many regular expressions: a selector may have " +
-                                  std::to_string(kSelectorPatternsMax) + ", and a query " +
-                                  std::to_string(kPatternsMax));
+        return fail(position, "too many regular expressions: the limit is " +
+                                  std::to_string(kSelectorPatternsMax) +
+                                  " per selector, and per query " + std::to_string(kPatternsMax));
     }
 
-    // Modifiers behind a selector or subquery
+    // Modifiers after a selector or subquery
 
     static bool is_bare(const Expr& expr, Expr::Kind kind) {
         return expr.kind == kind && expr.position == expr.outer_position;
@@ -524,7 +526,7 @@ class Parser {
         const std::string& word = take().value;
         if (is_bare(expr, Expr::Kind::kSubquery))
             return fail(expr.position, word + " modifier is not supported for subqueries");
-        // The modifier is only for selectors. The error has Prometheus' own words.
+        // The modifier is valid only for selectors. The error message is copied from Prometheus.
         if (!is_bare(expr, Expr::Kind::kSelector))
             return fail(expr.outer_position, word + " modifier not implemented");
         const auto wanted =
@@ -535,7 +537,7 @@ class Parser {
         return true;
     }
 
-    // Durations
+    // ---- Parsing of durations
 
     [[nodiscard]] bool is_at_duration() const {
         const auto is_next = [&](std::string_view text) { return is_at(text); };
@@ -575,9 +577,9 @@ class Parser {
         }
     }
 
-    /// A sign applies to the operators of `signed_precedence` and above that follow it.
+    /// A unary + or - covers the following operators of at least `signed_precedence`.
     bool duration_term(DurationExpr& into, int signed_precedence) {
-        // The number of terms bounds the depth too.
+        // Limiting the number of terms also limits the depth.
         if (!is_shallow(nesting_ + ++duration_terms_)) return false;
         into.position = peek().position;
         if (is_at_number()) {
@@ -616,12 +618,12 @@ class Parser {
     std::size_t duration_terms_ = 0;
     std::size_t patterns_ = 0;
     std::size_t program_size_ = 0;
-    // Of the selector that was read last.
+    // These two members describe the most recently parsed selector.
     std::size_t selector_patterns_ = 0;
     bool needs_a_label_ = false;
 };
 
-std::unexpected<std::string> refuse(std::string_view text, const SyntaxError& error) {
+std::unexpected<std::string> reject(std::string_view text, const SyntaxError& error) {
     const std::string place =
         text.empty() ? "unknown position" : position_text(text, error.position);
     return std::unexpected(place + ": parse error: " + error.message);
@@ -629,7 +631,7 @@ std::unexpected<std::string> refuse(std::string_view text, const SyntaxError& er
 
 std::expected<void, std::string> check_size(std::string_view text) {
     if (text.size() <= kQueryBytesMax) return {};
-    return refuse(text,
+    return reject(text,
                   {0, "the expression has more than " + std::to_string(kQueryBytesMax) + " bytes"});
 }
 
@@ -644,8 +646,8 @@ std::expected<Expr, std::string> parse(std::string_view text) {
     DLOG_TRY(check_size(text));
     Parser parser(text);
     Expr expr;
-    if (!parser.whole_expression(expr)) return refuse(text, parser.error());
-    if (const auto checked = check_types(expr); !checked) return refuse(text, checked.error());
+    if (!parser.whole_expression(expr)) return reject(text, parser.error());
+    if (const auto checked = check_types(expr); !checked) return reject(text, checked.error());
     DLOG_ASSERT(expr.depth <= kDepthMax, expr.depth);
     return expr;
 }
@@ -654,7 +656,7 @@ std::expected<Matchers, std::string> parse_selector(std::string_view text) {
     DLOG_TRY(check_size(text));
     Parser parser(text);
     Expr expr;
-    if (!parser.whole_selector(expr)) return refuse(text, parser.error());
+    if (!parser.whole_selector(expr)) return reject(text, parser.error());
     return std::move(expr.matchers);
 }
 

@@ -1,4 +1,4 @@
-/// From the text of PromQL to a tree whose types are checked.
+/// Parses PromQL into a type-checked syntax tree.
 #pragma once
 
 #include <cstddef>
@@ -13,16 +13,16 @@ namespace dlog::promql {
 
 inline constexpr std::size_t kQueryBytesMax = 256 * 1024;
 inline constexpr std::size_t kTokensMax = 20'000;
-/// Limits a query's tree, so that recursion over it is safe. `a + b + c` has the depth 3.
+/// Limits the tree depth, so that recursion is safe. `a + b + c` has depth 3.
 inline constexpr std::size_t kDepthMax = 250;
-/// Regular expressions that are more than a list of texts: in a query, and in one selector.
+/// Limits on regular expressions per query and per selector. Lists of literals do not count.
 inline constexpr std::size_t kPatternsMax = 200;
 inline constexpr std::size_t kSelectorPatternsMax = 20;
 
-/// The error is in Prometheus' words: `1:9: parse error: unclosed left parenthesis`.
+/// Errors use Prometheus' wording: `1:9: parse error: unclosed left parenthesis`.
 [[nodiscard]] std::expected<Expr, std::string> parse(std::string_view text);
 
-/// Reads a selector without a range or modifiers, as the parameter `match[]` has it.
+/// Parses a selector without a range or modifiers, as used in the `match[]` parameter.
 [[nodiscard]] std::expected<Matchers, std::string> parse_selector(std::string_view text);
 
 /// The matchers of each selector in the tree.

@@ -1,4 +1,4 @@
-// Any bytes as a query: they are refused in words, or answered within the bounds.
+// Fuzzes queries. Each input is either rejected with a message, or evaluated within the limits.
 #include <cmath>
 #include <cstddef>
 #include <cstdint>
@@ -31,7 +31,7 @@ class FuzzStorage final : public TestingStorage {
 
 void check(const Expr& expr, const Query& query) {
     FuzzStorage storage;
-    const Result<Answer> answer = evaluate(expr, query, storage);
+    const Result<QueryResult> answer = evaluate(expr, query, storage);
     if (!answer && answer.error().message.empty()) std::abort();
     if (!answer) return;
     for (const Series& series : answer->series) {

@@ -14,7 +14,7 @@ double seconds_between(std::int64_t first_ms, std::int64_t last_ms) {
     return static_cast<double>(last_ms - first_ms) / 1000;
 }
 
-/// A counter that falls has begun again at 0, so what it had before counts too.
+/// A decrease in a counter is a reset to 0, so the value before the reset is added.
 double growth(std::span<const Point> points, bool is_counter) {
     double sum = points.back().value - points.front().value;
     for (std::size_t i = 1; is_counter && i < points.size(); ++i) {
@@ -23,8 +23,9 @@ double growth(std::span<const Point> points, bool is_counter) {
     return sum;
 }
 
-/// The growth over the range, divided by `seconds`. The samples cover only a part of the range, so
-/// their growth is extended to each edge, unless the series seems to begin or end within the range.
+/// Returns the increase over the range, divided by `seconds`. The samples cover only part of the
+/// range, so the increase is extrapolated to each edge, unless the series appears to start or end
+/// inside the range.
 double extrapolated(const Range& range, bool is_counter, double seconds) {
     if (range.edges != Window::Edges::kPlain) {
         const std::vector<Point> points = points_with_edges(range, is_counter);
@@ -39,7 +40,7 @@ double extrapolated(const Range& range, bool is_counter, double seconds) {
     const double interval = covered / static_cast<double>(range.points.size() - 1);
     const auto extension = [&](double gap) { return gap < interval * 1.1 ? gap : interval / 2; };
     double before = extension(seconds_between(range.start_ms, first.ms));
-    // A counter was never below 0.
+    // Do not extrapolate a counter below 0.
     if (is_counter && grown > 0 && first.value >= 0)
         before = std::min(before, covered * (first.value / grown));
     const double after = extension(seconds_between(last.ms, range.end_ms));
@@ -62,8 +63,8 @@ double instant_delta(const Range& range) {
     return range.points.size() < 2 ? kAbsent : growth(range.points.last(2), false);
 }
 
-/// The points from the last one that is not after the start, if there is one. Empty if none is
-/// after the start.
+/// Returns the points beginning with the last one at or before the range's start, if any. Empty if
+/// there is no point after the start.
 std::span<const Point> from_anchor(const Range& range) {
     const auto inside = std::ranges::upper_bound(range.points, range.start_ms, {}, &Point::ms);
     if (inside == range.points.end()) return {};
@@ -94,7 +95,7 @@ struct Line {
     double value = 0;
 };
 
-/// By least squares. The line's value is that at `origin_ms`.
+/// Fits a line by least squares. The returned value is the intercept at `origin_ms`.
 Line fit_line(std::span<const Point> points, std::int64_t origin_ms) {
     const double first = points[0].value;
     if (std::ranges::all_of(points, [&](const Point& point) { return point.value == first; }))

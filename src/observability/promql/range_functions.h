@@ -1,4 +1,4 @@
-/// The functions of range vectors, for one series at one step.
+/// Evaluates range vector functions for one series at one step.
 #pragma once
 
 #include <cstdint>
@@ -13,8 +13,8 @@
 namespace dlog::promql {
 
 struct Range {
-    /// At least one, and no stale marker. With `anchored` and `smoothed`, also those beside the
-    /// range.
+    /// Never empty, and has no stale markers. With `anchored` or `smoothed`, it includes points
+    /// just outside the range.
     std::span<const Point> points;
     /// The range does not include its start.
     std::int64_t start_ms = 0;
@@ -22,13 +22,13 @@ struct Range {
     Window::Edges edges = Window::Edges::kPlain;
     /// The time of the step, which differs from the end after `offset` or `@`.
     std::int64_t now_ms = 0;
-    /// The function's scalar, if it has one.
+    /// The function's scalar argument, if any.
     double parameter = 0;
 };
 
 class RangeFunction {
   public:
-    /// The name is that of a function with a range vector.
+    /// `name` must be a function that takes a range vector.
     explicit RangeFunction(std::string_view name);
 
     /// Fails if the function cannot use this modifier.
@@ -43,11 +43,11 @@ class RangeFunction {
     std::vector<double> values_;
 };
 
-/// The points of an anchored or smoothed range: one at each edge, and those between them. Empty if
-/// the series has ended before the range.
+/// Returns the points of an anchored or smoothed range: one at each edge, and all between them.
+/// Empty if the series ended before the range.
 [[nodiscard]] std::vector<Point> points_with_edges(const Range& range, bool is_counter);
 
-/// The value at `ms` on the line between two points. A counter that has fallen began at 0.
+/// Interpolates linearly between two points. After a counter reset, the line starts at 0.
 [[nodiscard]] double interpolate(const Point& before, const Point& after, std::int64_t ms,
                                  bool is_counter);
 

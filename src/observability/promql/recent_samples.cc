@@ -8,7 +8,7 @@
 namespace dlog::promql {
 namespace {
 
-/// The bytes of a series beside its points: its labels twice, and its entries in both maps.
+/// Estimates a series' memory without its points: two copies of its labels and two map entries.
 std::size_t series_bytes(const std::string& key, const Labels& labels) {
     constexpr std::size_t kEntryBytes = 256;
     return kEntryBytes + key.size() + labels.key().size();
@@ -30,7 +30,7 @@ void RecentSamples::add(const SampleRow& row) {
     std::vector<Point>& points = found->second.points;
     if (!points.empty() && row.point.ms <= points.back().ms) found->second.is_sorted = false;
     if (points.size() == points.capacity()) {
-        // To double would leave a third of the memory unused.
+        // Grow by a quarter, because doubling would leave a third of the memory unused.
         const std::size_t more = points.size() / 4 + 4;
         points.reserve(points.size() + more);
         bytes_ += more * sizeof(Point);

@@ -1,4 +1,4 @@
-/// The samples from some time on, in memory, by series.
+/// An in-memory store of recent samples, grouped by series.
 #pragma once
 
 #include <cstddef>
@@ -15,7 +15,7 @@
 
 namespace dlog::promql {
 
-/// Has all samples that it was given whose time is `first_ms` or later, and no others.
+/// Holds exactly the added samples whose time is `first_ms` or later.
 class RecentSamples {
   public:
     explicit RecentSamples(std::int64_t first_ms = 0) : first_ms_(first_ms) {}
@@ -23,14 +23,14 @@ class RecentSamples {
     [[nodiscard]] std::int64_t first_ms() const { return first_ms_; }
     [[nodiscard]] std::size_t bytes() const { return bytes_; }
 
-    /// Rows may come in any order, and more than once.
+    /// Rows may arrive in any order, and may be duplicated.
     void add(const SampleRow& row);
-    /// Moves `first_ms` forward, and frees the series that have no later sample.
+    /// Advances `first_ms`, evicting older samples and any series that become empty.
     void forget_before(std::int64_t ms);
 
     using TakePoints = std::function<Result<void>(const Labels&, std::span<const Point>)>;
-    /// Calls `take` for the series that have samples in the selection. It calls it several times
-    /// for a series whose rows write the same labels in different ways.
+    /// Calls `take` for each series with samples in the selection. A series is reported more than
+    /// once if its rows encode the same labels differently.
     [[nodiscard]] Result<void> select(const Selection& selection, const api::Source& source,
                                       const TakePoints& take);
 

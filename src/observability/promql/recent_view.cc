@@ -9,17 +9,18 @@ namespace dlog::promql {
 namespace {
 
 constexpr std::int64_t kMinuteMs = 60'000;
-/// A view that is shorter than the lookback answers no query alone.
+/// The minimum time range of the cache. Below PromQL's lookback delta, it could serve no query by
+/// itself.
 constexpr std::int64_t kShortestMs = 6 * kMinuteMs;
-/// To forget samples touches all series, so it is done seldom.
+/// Eviction visits every series, so it runs rarely.
 constexpr std::int64_t kForgetEveryMs = 10 * kMinuteMs;
 constexpr std::int64_t kPauseMs = 10 * kMinuteMs;
-/// One statement reads so many records. A cancelled query loses no more work than that.
+/// Records read per statement. This bounds the work lost when a query is cancelled.
 constexpr std::int64_t kPieceRecords = 500'000;
 constexpr std::int64_t kStretchRecords = 50'000;
 
-/// A topic may have column files only if it loses records at its start and nowhere else, and if its
-/// values are not encrypted. The view needs the same.
+/// Whether the topic's samples can be cached. As for column files, it must lose records only at the
+/// log start, and its values must not be encrypted.
 bool can_be_kept(const contract::Topic& topic) {
     return topic.columns != contract::ColumnPolicy::kNever && topic.secrecy.empty() &&
            !topic.is_keyed() && topic.view.empty();
@@ -27,13 +28,13 @@ bool can_be_kept(const contract::Topic& topic) {
 
 }  // namespace
 
-Result<bool> RecentView::update(contract::Log& log, api::Source& source, Timestamp now) {
+Result<bool> SampleCache::update(contract::Log& log, api::Source& source, Timestamp now) {
     if (is_updating_) clear();
     if (now < paused_until_) return false;
     is_updating_ = true;
     Result<bool> is_complete = catch_up(log, source, now);
     is_updating_ = false;
-    // The view reads all rows. Huge ones must not fail queries that would never have read them.
+    // The cache reads all rows, and a huge row must not fail a query that does not need it.
     const bool lacks_memory = !is_complete && (is_complete.error().sqlstate.starts_with("53") ||
                                                is_complete.error().sqlstate.starts_with("54"));
     if (lacks_memory) paused_until_ = {now.ms + kPauseMs};
@@ -42,14 +43,14 @@ Result<bool> RecentView::update(contract::Log& log, api::Source& source, Timesta
     return false;
 }
 
-void RecentView::clear() {
+void SampleCache::clear() {
     topic_ = nullptr;
     samples_ = RecentSamples();
     partitions_.clear();
     ++generation_;
 }
 
-Result<bool> RecentView::catch_up(contract::Log& log, api::Source& source, Timestamp now) {
+Result<bool> SampleCache::catch_up(contract::Log& log, api::Source& source, Timestamp now) {
     DLOG_TRY_ASSIGN(const contract::TopicPtr topic, log.find(kSampleTopic));
     if (topic == nullptr || !topic->is_readable || !can_be_kept(*topic)) {
         clear();
@@ -58,13 +59,13 @@ Result<bool> RecentView::catch_up(contract::Log& log, api::Source& source, Times
     // This fails if the user may not read the topic.
     DLOG_TRY_ASSIGN(const std::vector<Ranges> all, log.ranges({&topic, 1}));
     const Ranges& ranges = all.front();
-    DLOG_TRY_ASSIGN(const bool goes_on, can_go_on(log, topic, ranges));
+    DLOG_TRY_ASSIGN(const bool goes_on, can_resume(log, topic, ranges));
     if (!goes_on) DLOG_TRY(begin(log, topic, ranges, now));
     if (samples_.first_ms() + kForgetEveryMs <= now.ms - kRecentMs)
         samples_.forget_before(now.ms - kRecentMs);
     for (std::size_t number = 0; number < ranges.size(); ++number) {
         DLOG_TRY(read(source, number, ranges[number], now));
-        std::deque<Stretch>& stretches = partitions_[number].stretches;
+        std::deque<OffsetSpan>& stretches = partitions_[number].stretches;
         while (!stretches.empty() && stretches.front().newest_ms < samples_.first_ms())
             stretches.pop_front();
     }
@@ -72,12 +73,12 @@ Result<bool> RecentView::catch_up(contract::Log& log, api::Source& source, Times
     return true;
 }
 
-std::int64_t RecentView::record_capacity() const {
+std::int64_t SampleCache::record_capacity() const {
     return static_cast<std::int64_t>(bytes_max_ / (sizeof(Point) * 3 / 2));
 }
 
-Result<bool> RecentView::can_go_on(contract::Log& log, const contract::TopicPtr& topic,
-                                   const Ranges& ranges) const {
+Result<bool> SampleCache::can_resume(contract::Log& log, const contract::TopicPtr& topic,
+                                     const Ranges& ranges) const {
     if (topic_ == nullptr || topic_->id != topic->id || topic_->fields != topic->fields ||
         partitions_.size() != ranges.size())
         return false;
@@ -97,10 +98,10 @@ Result<bool> RecentView::can_go_on(contract::Log& log, const contract::TopicPtr&
     return new_records <= record_capacity();
 }
 
-Result<void> RecentView::begin(contract::Log& log, const contract::TopicPtr& topic,
-                               const Ranges& ranges, Timestamp now) {
+Result<void> SampleCache::begin(contract::Log& log, const contract::TopicPtr& topic,
+                                const Ranges& ranges, Timestamp now) {
     clear();
-    // The time index tells how many records a span has, so we read no more than will fit.
+    // The time index gives the record count of a time range, so read only as much as will fit.
     for (std::int64_t span_ms = kRecentMs;; span_ms = span_ms * 2 / 3) {
         DLOG_TRY_ASSIGN(const auto firsts, log.first_at(topic, now.ms - span_ms));
         DLOG_ASSERT(firsts.size() == ranges.size(), firsts.size(), ranges.size());
@@ -119,13 +120,13 @@ Result<void> RecentView::begin(contract::Log& log, const contract::TopicPtr& top
     }
 }
 
-Result<void> RecentView::read(api::Source& source, std::size_t number,
-                              const contract::OffsetRange& range, Timestamp now) {
+Result<void> SampleCache::read(api::Source& source, std::size_t number,
+                               const contract::OffsetRange& range, Timestamp now) {
     Partition& partition = partitions_[number];
     DLOG_ASSERT(partition.mark.end <= range.end, partition.mark.end, range.end);
     partition.mark = range.mark();
     partition.next = std::max(partition.next, range.first);
-    std::deque<Stretch>& stretches = partition.stretches;
+    std::deque<OffsetSpan>& stretches = partition.stretches;
     const auto take = [&](const SampleRow& row) -> Result<void> {
         ++read_count_;
         stretches.back().newest_ms = std::max(stretches.back().newest_ms, row.point.ms);
@@ -145,7 +146,7 @@ Result<void> RecentView::read(api::Source& source, std::size_t number,
     return {};
 }
 
-bool RecentView::make_room(Timestamp now) {
+bool SampleCache::make_room(Timestamp now) {
     while (samples_.bytes() > bytes_max_ / 4 * 3) {
         const std::int64_t span_ms = (now.ms - samples_.first_ms()) / 4 * 3;
         if (span_ms < kShortestMs) return samples_.bytes() <= bytes_max_ / 8 * 7;

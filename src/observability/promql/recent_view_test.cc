@@ -17,13 +17,13 @@ constexpr std::int64_t kMinute = 60'000;
 constexpr std::int64_t kNow = 1'800'000'000'000;
 using Values = std::vector<double>;
 
-/// A log whose records have a metric's name as their key, and a view of it. It answers the one
-/// statement of the view by offsets.
+/// A log whose record keys are metric names, with a SampleCache over it. It serves the view's only
+/// statement by offset range.
 class Fixture final : public api::Source {
   public:
     contract::TestingLog log;
-    RecentView view;
-    /// The next statement fails after so many rows.
+    SampleCache view;
+    /// The next statement fails after this many rows.
     int rows_left = -1;
     contract::Error failure{"57014", "cancelled"};
 

@@ -4,15 +4,16 @@
 
 #include "base/assert.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "promql/text.h"
 
 namespace dlog::promql {
 namespace {
 
-/// Of each kind, as in Prometheus.
+/// Maximum number of warnings, and of infos, as in Prometheus.
 constexpr std::size_t kNotesMax = 10;
 
-/// With room for a copy of the labels in a hash table.
+/// The estimate includes a copy of the labels in a hash table.
 std::size_t row_bytes(const Labels& labels, std::size_t step_count) {
     return 2 * (sizeof(Row) + labels.key().size()) + step_count * sizeof(double);
 }
@@ -33,8 +34,7 @@ void Context::release_to(std::size_t bytes) {
 Result<void> Context::check_cancelled() {
     work_ = 0;
     if (!storage_.is_cancelled()) return {};
-    return std::unexpected(contract::Error{.sqlstate = "57014",
-                                         .message = "query was canceled in expression evaluation"});
+    return contract::fail(sqlstate::kQueryCanceled, "query was canceled in expression evaluation");
 }
 
 Result<Row> Context::new_row(Labels labels, std::size_t step_count) {
@@ -66,7 +66,7 @@ std::size_t bytes_of(const Rows& rows) {
 }
 
 std::unexpected<contract::Error> execution_error(std::string message) {
-    return std::unexpected(contract::Error{.sqlstate = "22000", .message = std::move(message)});
+    return contract::fail(sqlstate::kDataException, std::move(message));
 }
 
 std::unexpected<contract::Error> same_labels_error() {

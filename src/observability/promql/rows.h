@@ -1,4 +1,4 @@
-/// The values of an expression at all steps of a query, and what they cost.
+/// The values of an expression at all steps of a query, and their memory accounting.
 #pragma once
 
 #include <cstddef>
@@ -31,11 +31,11 @@ struct Row {
     Labels labels;
     std::vector<double> values;
 };
-/// An instant vector at all steps. No two rows have the same labels. A scalar is one row that has
-/// no labels and all values.
+/// An instant vector at all steps. Rows have distinct labels. A scalar is one row without labels
+/// that has a value at every step.
 using Rows = std::vector<Row>;
 
-/// Prometheus' annotations: what is odd in a query that has an answer.
+/// Prometheus' annotations: warnings and informational messages for a successful query.
 struct Notes {
     std::set<std::string> warnings;
     std::set<std::string> infos;
@@ -47,25 +47,25 @@ class Context {
     Context(std::string_view query, Storage& storage, std::size_t bytes_max)
         : query_(query), storage_(storage), bytes_max_(bytes_max) {}
 
-    /// Counts memory before it is taken.
+    /// Charges memory against the query's limit. Call it before allocating.
     [[nodiscard]] Result<void> hold(std::size_t bytes);
     [[nodiscard]] std::size_t held_bytes() const { return held_bytes_; }
     [[nodiscard]] std::size_t free_bytes() const { return bytes_max_ - held_bytes_; }
-    /// All that was taken since `held_bytes` returned this number is free again.
+    /// Releases all memory charged since `held_bytes` returned `bytes`.
     void release_to(std::size_t bytes);
 
-    /// Counts values that are looked at, and fails soon after the query was cancelled.
+    /// Counts processed values, and periodically checks whether the query was cancelled.
     [[nodiscard]] Result<void> work(std::size_t count) {
         work_ += count + 1;
         return work_ < kWorkBetweenChecks ? Result<void>() : check_cancelled();
     }
 
-    /// A row without values, whose memory is held.
+    /// Returns a row with all values absent, and charges its memory.
     [[nodiscard]] Result<Row> new_row(Labels labels, std::size_t step_count);
 
     void warn(const Expr& about, const std::string& text);
     void inform(const Expr& about, const std::string& text);
-    /// Warns if the value is no quantile.
+    /// Adds a warning unless the quantile is between 0 and 1.
     void check_quantile(const Expr& about, double quantile);
     [[nodiscard]] Notes& notes() { return notes_; }
 
@@ -84,16 +84,16 @@ class Context {
 
 [[nodiscard]] std::size_t bytes_of(const Rows& rows);
 
-/// The error of a query that is valid but has no answer.
+/// Returns the error for a valid query that fails during evaluation.
 [[nodiscard]] std::unexpected<contract::Error> execution_error(std::string message);
 [[nodiscard]] std::unexpected<contract::Error> same_labels_error();
 
-/// Rows that are found by their labels, in the order in which they were first asked for.
+/// Rows indexed by their labels, in insertion order.
 class RowSet {
   public:
     RowSet(Context& context, std::size_t step_count) : context_(context), step_count_(step_count) {}
 
-    /// Returns the index of the row, which has no values if it is new.
+    /// Returns the index of the row with these labels, adding an empty row if there is none.
     [[nodiscard]] Result<std::size_t> find(const Labels& labels);
     [[nodiscard]] std::vector<double>& values(std::size_t index) { return rows_[index].values; }
     [[nodiscard]] Rows finish() && { return std::move(rows_); }
@@ -106,8 +106,8 @@ class RowSet {
 };
 
 void remove_empty_rows(Rows& rows);
-/// To be called after labels have changed. Makes one row of those with the same labels, and fails
-/// if two of them have a value at the same step.
+/// Merges rows with equal labels; call it after changing labels. Fails if two such rows have a
+/// value at the same step.
 [[nodiscard]] Result<void> merge_same_labels(Rows& rows);
 [[nodiscard]] Result<void> drop_names(Rows& rows);
 

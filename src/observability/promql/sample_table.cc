@@ -12,17 +12,17 @@
 namespace dlog::promql {
 namespace {
 
-// Anybody may have made the topic with other types. The casts in our statements decide how values
-// lie in memory.
+// A user may have created the topic with other column types. The casts fix the in-memory types of
+// the results.
 constexpr std::string_view kSeriesColumns = "name::TEXT, labels::TEXT";
-/// Other rows have only exemplars.
+/// Excludes rows that hold only exemplars.
 constexpr std::string_view kIsSample = "(value IS NOT NULL OR is_stale)";
 
-/// Longer lists cost a statement more than they save.
+/// Longer lists slow a statement down more than they speed it up.
 constexpr std::size_t kListedNamesMax = 500;
 constexpr std::size_t kListedValuesMax = 8;
 constexpr std::size_t kLabelConditionsMax = 8;
-/// For the texts of the series that one statement has met.
+/// Memory limit for the cache of series keys seen by one statement.
 constexpr std::size_t kKnownBytesMax = 16 << 20;
 
 std::string statement(std::string_view columns, std::string_view condition) {
@@ -37,14 +37,14 @@ std::string time_condition(std::int64_t first_ms, std::int64_t last_ms) {
     return api::time_condition(us_of(first_ms), us_of(last_ms) + 999);
 }
 
-/// No writer of JSON escapes any of its characters.
+/// Returns true if no JSON writer would escape any character of `value`.
 bool is_plain(std::string_view value) {
     constexpr std::string_view kPlain =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.:/ ";
     return !value.empty() && value.find_first_not_of(kPlain) == std::string_view::npos;
 }
 
-/// Searches the text of `labels` for values, which is much cheaper than to parse it.
+/// Builds substring searches on `labels`, which are much cheaper than parsing the JSON.
 std::string label_conditions(const Filter& filter) {
     const auto search = [](const std::string& value) {
         return "contains(labels::TEXT, " + api::text_literal('"' + value + '"') + ')';
@@ -89,7 +89,7 @@ Result<std::string> SampleTable::condition(const Selection& selection) {
     if (const std::vector<std::string>* listed = filter.names()) {
         all += name_condition(*listed);
     } else if (std::ranges::count(filter.tests(), kNameLabel, &LabelTest::name) > 0) {
-        // To read the names first is cheap, and saves the rows of all other metrics.
+        // Reading the names first is cheap, and avoids reading the rows of all other metrics.
         DLOG_TRY_ASSIGN(const std::set<std::string> found, names(selection));
         all += name_condition(found);
     }

@@ -22,41 +22,40 @@ struct SampleRow {
     std::string_view labels;  ///< JSON
     Point point;
 
-    /// Replaces `key` by a text that rows have in common only if they are of one series.
+    /// Sets `key` to a string that two rows share only if they belong to the same series.
     void write_key(std::string& key) const { key.assign(name).append(1, '\0').append(labels); }
 };
 
 using TakeSample = std::function<Result<void>(const SampleRow&)>;
 using TakeLabels = std::function<Result<void>(const Labels&)>;
 
-/// Rows without a name, or whose labels are no object of strings, belong to no series.
+/// Ignores rows that have no name, or whose labels are not a JSON object of strings.
 class SampleTable {
   public:
     explicit SampleTable(api::Source& source) : source_(source) {}
 
-    /// Returns how many samples it has added.
+    /// Returns the number of samples added.
     [[nodiscard]] Result<std::size_t> select(const Selection& selection, SeriesSet& into);
     /// Calls `take` at least once for each series that has a sample in the selection.
     [[nodiscard]] Result<void> each_series(const Selection& selection, const TakeLabels& take);
 
-    /// The samples from `first_ms` on in the records of a partition from `first` on and before
-    /// `end`.
+    /// Reads the samples at or after `first_ms` from the offsets [`first`, `end`) of a partition.
     [[nodiscard]] Result<void> read_offsets(std::int32_t partition, std::int64_t first,
                                             std::int64_t end, std::int64_t first_ms,
                                             const TakeSample& take);
 
-    /// A condition that all rows of the selection meet, and few others.
+    /// Returns a SQL prefilter that accepts all rows of the selection, and few others.
     [[nodiscard]] Result<std::string> condition(const Selection& selection);
 
   private:
-    /// The names of the metrics in the selection, as far as its matchers of `__name__` tell.
+    /// Returns the metric names in the selection's time range that pass its `__name__` matchers.
     [[nodiscard]] Result<std::set<std::string>> names(const Selection& selection);
     [[nodiscard]] Result<void> read(const std::string& condition, const TakeSample& take);
 
     api::Source& source_;
 };
 
-/// The labels of a row, if it belongs to a series.
+/// Returns the labels of a row, or nothing if the row is not a valid series.
 [[nodiscard]] std::optional<Labels> labels_of(std::string_view name, std::string_view json);
 
 }  // namespace dlog::promql

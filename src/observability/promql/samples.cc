@@ -11,7 +11,7 @@ Result<Selection> Samples::take_recent(const Selection& selection,
     Selection rest = selection;
     if (view_ == nullptr || selection.last_ms < now_.ms - kRecentMs) return rest;
     bool is_usable = false;
-    const auto use = [&](RecentView& view) -> Result<void> {
+    const auto use = [&](SampleCache& view) -> Result<void> {
         if (generation_ != view.generation()) {
             const std::uint64_t read_before = view.read_count();
             DLOG_TRY_ASSIGN(const bool is_complete, view.update(log_, source_, now_));

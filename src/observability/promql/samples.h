@@ -1,4 +1,4 @@
-/// The samples as one request reads them: recent ones from the view, and older ones by SQL.
+/// Reads the samples for one request: recent ones from the cache, and older ones by SQL.
 #pragma once
 
 #include <cstddef>
@@ -16,16 +16,16 @@ namespace dlog::promql {
 
 class Samples final : public Storage {
   public:
-    /// Where the samples came from.
+    /// The number of samples read from each source.
     struct Counts {
         std::size_t from_view = 0;
         std::size_t from_sql = 0;
-        /// Read to bring the view up to date.
+        /// Samples read to update the cache.
         std::size_t into_view = 0;
     };
 
-    /// `source` and `log` are the asking user's. If `view` is null, all is read by SQL.
-    Samples(api::Source& source, contract::Log& log, SharedView* view, Timestamp now)
+    /// `source` and `log` belong to the requesting user. If `view` is null, all reads use SQL.
+    Samples(api::Source& source, contract::Log& log, SharedSampleCache* view, Timestamp now)
         : source_(source), log_(log), view_(view), now_(now) {}
 
     Result<void> select(const Selection& selection, SeriesSet& into) override;
@@ -36,15 +36,15 @@ class Samples final : public Storage {
     [[nodiscard]] const Counts& counts() const { return counts_; }
 
   private:
-    /// Gives `take` the part of the selection that the view has, and returns the rest.
+    /// Passes the cached part of the selection to `take`, and returns the remaining part.
     [[nodiscard]] Result<Selection> take_recent(const Selection& selection,
                                                 const RecentSamples::TakePoints& take);
 
     api::Source& source_;
     contract::Log& log_;
-    SharedView* view_;
+    SharedSampleCache* view_;
     const Timestamp now_;
-    /// That of the view when this request has brought it up to date.
+    /// The cache's generation when this request updated it.
     std::optional<std::uint64_t> generation_;
     Counts counts_;
 };

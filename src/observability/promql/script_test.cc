@@ -39,7 +39,7 @@ std::int64_t ms_of(std::string_view text) {
     return parse_duration(text).value();
 }
 
-/// Takes `name{a="b"}` off a line. Returns nothing if it is no series.
+/// Consumes `name{a="b"}` from a line. Returns nothing if it is not a series.
 std::optional<Labels> take_labels(std::string_view& rest) {
     std::size_t end = std::min(rest.find_first_of("{@ \t"), rest.size());
     const std::string_view after_name = trim(rest.substr(end));
@@ -84,7 +84,7 @@ std::vector<Point> points_of(std::string_view written, Grid grid, std::vector<Po
     return points;
 }
 
-/// Notes when a query reads a series that needs what we do not have.
+/// Records when a query reads a series that needs an unsupported feature.
 class ScriptStorage final : public TestingStorage {
   public:
     struct Missing {
@@ -142,7 +142,7 @@ struct Case {
     std::string text;
     std::vector<Series> series;
     bool has_native = false;
-    /// The lines that begin with "expect": the next word, and the rest.
+    /// The lines that start with "expect", split into the next word and the rest.
     std::multimap<std::string, std::string> expectations;
 };
 
@@ -188,7 +188,7 @@ bool fits(std::string_view expectation, const std::string& message) {
     return pattern::Search::make(trim(expectation.substr(6)), false)->find(message, 0, {});
 }
 
-/// Each expectation of the kind has its message, and each message its expectation.
+/// Checks that the expectations of this kind and the messages match in both directions.
 bool has_messages(const Case& wanted, const std::string& kind, const std::set<std::string>& got) {
     if (wanted.expectations.contains("no_" + kind)) return got.empty();
     std::set<std::string> expected;
@@ -201,7 +201,7 @@ bool has_messages(const Case& wanted, const std::string& kind, const std::set<st
     return first == end || expected == got;
 }
 
-/// With the tolerance of Prometheus' runner.
+/// Compares with the tolerance of Prometheus' test runner.
 bool is_near(const Point& a, const Point& b) {
     if (a.ms != b.ms) return false;
     if (a.value == b.value || (std::isnan(a.value) && std::isnan(b.value))) return true;
@@ -226,7 +226,7 @@ std::string difference(std::vector<Series> wanted, std::vector<Series> got, bool
     return text;
 }
 
-/// Like Prometheus' runner, this asks an instant query also as the middle step of a range query.
+/// Also runs an instant query as the middle step of a range query, as Prometheus' runner does.
 std::string problem_in_range(const Case& wanted, const Expr& expr, ScriptStorage& storage) {
     const std::int64_t ms = wanted.query.start_ms;
     const auto answer = evaluate(expr, {wanted.text, ms - 60'000, ms + 60'000, 60'000}, storage);
@@ -238,14 +238,14 @@ std::string problem_in_range(const Case& wanted, const Expr& expr, ScriptStorage
     return problem.empty() ? "" : "as a range query: " + problem;
 }
 
-/// Returns what is wrong with the answer, or nothing.
+/// Describes what is wrong with the result; empty if it is correct.
 std::string problem_of(Case wanted, ScriptStorage& storage) {
     wanted.query.text = wanted.text;
     const auto expr = parse(wanted.text);
     if (!expr && expr.error().contains("not enabled"))
         storage.lacks = "feature flag: functions and fill";
     if (!expr && expr.error().contains(kNative)) storage.lacks = kNative;
-    const Result<Answer> answer =
+    const Result<QueryResult> answer =
         expr ? evaluate(*expr, wanted.query, storage) : execution_error(expr.error());
     if (wanted.expectations.contains("fail")) {
         if (answer) return "it did not fail";
@@ -262,15 +262,15 @@ std::string problem_of(Case wanted, ScriptStorage& storage) {
         std::ranges::none_of(std::array{"start()", "end()", "range()", "step()"},
                              [&](const char* call) { return wanted.text.contains(call); });
     if (!problem.empty() || answer->type == Type::kMatrix || !is_timeless) return problem;
-    // The steps beside it may read more, which does not change the middle one.
+    // The neighbouring steps may read more series, which does not affect the middle step.
     const std::string lacked = storage.lacks;
     const std::string in_range = problem_in_range(wanted, *expr, storage);
     storage.lacks = lacked;
     return in_range;
 }
 
-/// Prometheus runs its scripts with all feature flags. These cases need one, and only their answers
-/// show it.
+/// Prometheus runs its scripts with all feature flags. These cases need a flag, which only their
+/// results reveal.
 std::string needed_flag(const std::string& place) {
     if (place.starts_with("unquoted_utf8_names.test:")) return "feature flag: unquoted UTF-8 names";
     static const std::set<std::string> kDelayedNameRemoval = {
@@ -308,9 +308,9 @@ void run_command(const std::vector<std::string>& lines, const std::string& place
 }
 
 /// A command ends at an empty line or a comment.
-Counts run_scripts(const std::filesystem::path& folder) {
+Counts run_scripts(const std::filesystem::path& dir) {
     Counts counts;
-    for (const auto& entry : std::filesystem::directory_iterator(folder)) {
+    for (const auto& entry : std::filesystem::directory_iterator(dir)) {
         if (entry.path().extension() != ".test") continue;
         ScriptStorage storage;
         std::ifstream file(entry.path());
@@ -337,11 +337,11 @@ TEST_CASE("our scripts pass") {
     CHECK(counts.at("passed") > 50);
 }
 
-// tests/telemetry/promql_test.py gets the scripts, and checks the counts.
+// tests/telemetry/promql_test.py fetches the scripts and checks the counts.
 TEST_CASE("Prometheus' scripts pass" * doctest::test_suite("full")) {
-    const char* const folder = std::getenv("DLOG_PROMQL_SCRIPTS");
-    REQUIRE_MESSAGE(folder != nullptr, "DLOG_PROMQL_SCRIPTS is not set");
-    const Counts counts = run_scripts(folder);
+    const char* const dir = std::getenv("DLOG_PROMQL_SCRIPTS");
+    REQUIRE_MESSAGE(dir != nullptr, "DLOG_PROMQL_SCRIPTS is not set");
+    const Counts counts = run_scripts(dir);
     CHECK(counts.contains("passed"));
     for (const auto& [outcome, count] : counts)
         std::cout << "cases " << outcome << " = " << count << '\n';

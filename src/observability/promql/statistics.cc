@@ -21,7 +21,7 @@ double average(std::span<double> values, double /*parameter*/) {
     for (; count < values.size() && !std::isinf(all.sum + values[count]); ++count)
         all.add(values[count]);
     KahanSum mean{all.sum / static_cast<double>(count), all.lost / static_cast<double>(count)};
-    // The sum would overflow. A running mean does not, but it is less exact.
+    // If the sum would overflow, continue with a running mean, which is less precise.
     for (const double value : values.subspan(count)) {
         const auto n = static_cast<double>(++count);
         mean = {mean.sum * ((n - 1) / n), mean.lost * ((n - 1) / n)};
@@ -30,7 +30,7 @@ double average(std::span<double> values, double /*parameter*/) {
     return mean.total();
 }
 
-/// NaN only if all are.
+/// Returns NaN only if all values are NaN.
 double least(std::span<double> values, double /*parameter*/) {
     double found = values[0];
     for (const double value : values) found = value < found || std::isnan(found) ? value : found;
@@ -51,7 +51,7 @@ double one(std::span<double> /*values*/, double /*parameter*/) {
     return 1;
 }
 
-/// Of the population, by Welford's method.
+/// Computes the population variance with Welford's algorithm.
 double variance(std::span<double> values, double /*parameter*/) {
     KahanSum mean;
     KahanSum squares;
@@ -68,7 +68,7 @@ double deviation(std::span<double> values, double parameter) {
     return std::sqrt(variance(values, parameter));
 }
 
-/// Interpolates between the two nearest values. NaN counts as the least.
+/// Interpolates between the two nearest values. NaN sorts first.
 double quantile(std::span<double> values, double share) {
     DLOG_ASSERT(!values.empty());
     if (std::isnan(share)) return share;

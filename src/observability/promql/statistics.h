@@ -1,4 +1,4 @@
-/// One number from several: across series for aggregations, and across time for `…_over_time`.
+/// Reduces values to one number: across series for aggregations, and across time for `…_over_time`.
 #pragma once
 
 #include <cmath>
@@ -7,7 +7,7 @@
 
 namespace dlog::promql {
 
-/// A sum that keeps what rounding loses (Kahan, as improved by Neumaier).
+/// Compensated summation (Kahan's algorithm, with Neumaier's improvement).
 struct KahanSum {
     double sum = 0;
     double lost = 0;
@@ -25,10 +25,10 @@ struct KahanSum {
     [[nodiscard]] double total() const { return sum + lost; }
 };
 
-/// Gets at least one value, and may reorder them. Only `quantile` has a parameter.
+/// Takes at least one value, and may reorder the values. Only `quantile` uses the parameter.
 using Statistic = double (*)(std::span<double> values, double parameter);
 
-/// Finds "sum", "avg", "quantile" and the like. Returns null for other names.
+/// Looks up a statistic such as "sum", "avg" or "quantile". Returns null for an unknown name.
 [[nodiscard]] Statistic find_statistic(std::string_view name);
 
 }  // namespace dlog::promql

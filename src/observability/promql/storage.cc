@@ -9,7 +9,7 @@
 namespace dlog::promql {
 namespace {
 
-/// The bytes of a series in a hash table, beside its labels and points.
+/// Hash table overhead per series, excluding its labels and points.
 constexpr std::size_t kSeriesBytes = 160;
 
 }  // namespace
@@ -43,7 +43,7 @@ contract::Error too_many_samples() {
 
 contract::Error too_many_series() {
     contract::Error error = api::over_limit("query processing would load more than " +
-                                          std::to_string(kSeriesMax) + " series");
+                                            std::to_string(kSeriesMax) + " series");
     error.hint = "Add matchers to the selector.";
     return error;
 }

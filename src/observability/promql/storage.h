@@ -17,8 +17,8 @@ namespace dlog::promql {
 
 using contract::Result;
 
-/// A NaN that neither arithmetic nor a record yields. In a series it is Prometheus' stale marker,
-/// and in the values of an expression it stands at the steps that have none.
+/// A NaN that neither arithmetic nor a record can produce. In a series it is Prometheus' stale
+/// marker; in an expression's values it marks the steps without a value.
 inline constexpr std::uint64_t kAbsentBits = 0x7ff8'0000'0000'0002;
 inline constexpr double kAbsent = std::bit_cast<double>(kAbsentBits);
 
@@ -31,10 +31,10 @@ struct Point {
     double value = 0;
 };
 
-/// Sorts by time, and keeps one point of each time. Which one does not depend on their order: the
-/// greatest number, or else NaN, or else the stale marker.
+/// Sorts by time and keeps one point per timestamp, independent of input order: the largest number,
+/// then NaN, then the stale marker.
 void sort_points(std::vector<Point>& points);
-/// The sorted points from `first_ms` to `last_ms`, both included.
+/// Returns the points in the inclusive range [`first_ms`, `last_ms`]. `points` must be sorted.
 [[nodiscard]] std::span<const Point> points_between(std::span<const Point> points,
                                                     std::int64_t first_ms, std::int64_t last_ms);
 
@@ -45,11 +45,12 @@ struct Series {
 
 struct Selection {
     const Filter& filter;
-    /// Both are included.
+    /// Both bounds are inclusive.
     std::int64_t first_ms = 0;
     std::int64_t last_ms = 0;
-    /// If this is not 0, only the samples in windows of `window_ms` are needed. The last ends at
-    /// `window_end_ms`, and the others whole steps before it. A storage may return the others too.
+    /// If nonzero, only samples in windows of `window_ms` are needed. The last window ends at
+    /// `window_end_ms`, and the others at multiples of the step before it. This is only a hint: a
+    /// storage may return other samples too.
     std::int64_t step_ms = 0;
     std::int64_t window_ms = 0;
     std::int64_t window_end_ms = 0;
@@ -60,7 +61,7 @@ inline constexpr std::size_t kSeriesMax = 200'000;
 [[nodiscard]] contract::Error too_many_samples();
 [[nodiscard]] contract::Error too_many_series();
 
-/// Collects the samples of a selection, in any order, up to a number of bytes.
+/// Collects the samples of a selection, in any order, up to a memory limit.
 class SeriesSet {
   public:
     explicit SeriesSet(std::size_t bytes_max) : bytes_max_(bytes_max) {}
@@ -70,9 +71,9 @@ class SeriesSet {
     [[nodiscard]] Result<void> add(Series& series, std::span<const Point> points);
 
     [[nodiscard]] std::size_t bytes() const { return bytes_; }
-    /// A call has failed because of the limit, so a shorter time may fit.
+    /// True if a call failed on the memory limit. A shorter time range may fit.
     [[nodiscard]] bool is_full() const { return bytes_ > bytes_max_; }
-    /// The series in the order of their labels, with sorted points.
+    /// Returns the series sorted by labels, each with its points sorted by time.
     [[nodiscard]] std::vector<Series> finish() &&;
 
   private:

@@ -7,6 +7,7 @@
 #include "base/ascii.h"
 #include "base/assert.h"
 #include "base/hex.h"
+#include "base/result.h"
 #include "base/utf8.h"
 
 namespace dlog::promql {
@@ -27,11 +28,11 @@ std::string_view take_front(std::string_view& text, std::size_t size) {
     return front;
 }
 
-/// The fewest digits that read back as the value.
+/// Returns the shortest representation that parses back to the same value.
 std::string digits_of(double value, std::chars_format format) {
     if (std::isnan(value)) return "NaN";
     if (std::isinf(value)) return value > 0 ? "+Inf" : "-Inf";
-    char text[352];  // the least double has 324 digits after the point
+    char text[352];  // the smallest double has 324 decimal places
     const auto written = std::to_chars(text, text + sizeof text, value, format);
     DLOG_ASSERT(written.ec == std::errc());
     return {text, written.ptr};
@@ -92,7 +93,7 @@ std::string short_text(double value) {
 std::string plain_text(double value) {
     if (!std::isfinite(value) || std::fabs(value) < 1e16)
         return digits_of(value, std::chars_format::fixed);
-    // C++ writes all digits of a large number, Go the fewest and then zeros.
+    // C++ prints all digits of a large number; Go prints the shortest digits and pads with zeros.
     std::string text = digits_of(value, std::chars_format::scientific);
     std::erase(text, '.');
     const std::size_t e = text.find('e');
@@ -122,9 +123,53 @@ std::string quote(std::string_view text) {
     return all + '"';
 }
 
+std::string quote_character(std::string_view text) {
+    std::string shown = quote(text.empty() ? "\uFFFD" : take_character(text).bytes);
+    shown.front() = shown.back() = '\'';
+    return shown;
+}
+
+std::expected<void, std::string> take_escape(std::string_view& rest, std::string_view quotes,
+                                             std::string& to) {
+    constexpr std::string_view kLetters = "abfnrtv\\";
+    // For example, "U+002E '.'".
+    const auto shown = [](std::string_view text) {
+        const std::string quoted = quote_character(text);
+        const char32_t code = std::min<char32_t>(take_character(text).code, 0x10ffff);
+        return "U+" + upper_ascii(hex(code, code > 0xffff ? 6 : 4)) + ' ' + quoted;
+    };
+    if (rest.empty()) return unexpected("escape sequence not terminated");
+    const char letter = rest[0];
+    if (quotes.contains(letter) || kLetters.contains(letter)) {
+        to += quotes.contains(letter) ? letter : "\a\b\f\n\r\t\v\\"[kLetters.find(letter)];
+        rest.remove_prefix(1);
+        return {};
+    }
+    const bool is_octal = letter >= '0' && letter <= '7';
+    const bool is_byte = is_octal || letter == 'x';
+    if (!is_byte && lower_ascii(letter) != 'u')
+        return unexpected("unknown escape sequence " + shown(rest));
+    if (!is_octal) rest.remove_prefix(1);
+    const int base = is_octal ? 8 : 16;
+    const int digit_count = is_octal ? 3 : letter == 'x' ? 2 : letter == 'u' ? 4 : 8;
+    char32_t code = 0;
+    for (int left = digit_count; left > 0; --left, rest.remove_prefix(1)) {
+        if (rest.empty()) return unexpected("escape sequence not terminated");
+        const int digit = hex_value(rest[0]);
+        if (digit < 0 || digit >= base)
+            return unexpected("illegal character " + shown(rest) + " in escape sequence");
+        code = code * static_cast<char32_t>(base) + static_cast<char32_t>(digit);
+    }
+    if (is_byte ? code > 0xff : !is_character(code))
+        return unexpected("escape sequence is an invalid Unicode code point");
+    if (is_byte) to += static_cast<char>(code);
+    if (!is_byte) append_utf8(to, code);
+    return {};
+}
+
 std::string position_text(std::string_view text, std::size_t position) {
     const std::string_view before = text.substr(0, position);
-    const std::size_t line_start = before.rfind('\n') + 1;  // 0 if there is none
+    const std::size_t line_start = before.rfind('\n') + 1;  // 0 on the first line
     return std::to_string(std::ranges::count(before, '\n') + 1) + ':' +
            std::to_string(before.size() - line_start + 1);
 }

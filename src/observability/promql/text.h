@@ -1,4 +1,4 @@
-/// Durations, numbers and strings as Prometheus reads and writes them.
+/// Parses and formats durations, numbers and strings as Prometheus does.
 #pragma once
 
 #include <cstddef>
@@ -16,19 +16,26 @@ inline constexpr std::int64_t kDurationMsMax = INT64_MAX / 1'000'000;
 /// "1h30m" -> 5,400,000 ms. The units are y, w, d, h, m, s and ms, in this order; "0" needs none.
 [[nodiscard]] std::expected<std::int64_t, std::string> parse_duration(std::string_view text);
 
-/// Reads "1.5", "1e-3", "+Inf" and "NaN". Returns nothing for other texts.
+/// Parses values such as "1.5", "1e-3", "+Inf" and "NaN". Returns nothing for invalid input.
 [[nodiscard]] std::optional<double> parse_value(std::string_view text);
-/// A value as the HTTP API has it: "0.25", "1e-07", "+Inf", "NaN".
+/// Formats a value for the HTTP API: "0.25", "1e-07", "+Inf", "NaN".
 [[nodiscard]] std::string value_text(double value);
 /// Like `value_text`, but never with an exponent.
 [[nodiscard]] std::string plain_text(double value);
-/// Like Go's %g, which has an exponent from a million on, and below 0.0001.
+/// Formats like Go's %g, which uses an exponent at a million and above, and below 0.0001.
 [[nodiscard]] std::string short_text(double value);
 
-/// The text in double quotes, with Go's escapes. PromQL reads it back.
+/// Returns the string in double quotes with Go escapes, which is a valid PromQL literal.
 [[nodiscard]] std::string quote(std::string_view text);
+/// The first character of the text as Go's %q formats it: 'x'.
+[[nodiscard]] std::string quote_character(std::string_view text);
+/// Consumes a Go escape sequence, starting after its backslash, and appends its value to `to`.
+/// `quotes` lists the quotation marks that may be escaped.
+[[nodiscard]] std::expected<void, std::string> take_escape(std::string_view& rest,
+                                                           std::string_view quotes,
+                                                           std::string& to);
 
-/// "2:7": the line and the column of a byte, both counted from 1.
+/// Formats a byte position as 1-based line and column, such as "2:7".
 [[nodiscard]] std::string position_text(std::string_view text, std::size_t position);
 
 }  // namespace dlog::promql

@@ -1,4 +1,4 @@
-/// An expression of PromQL as a tree.
+/// The syntax tree of a PromQL expression.
 #pragma once
 
 #include <cstddef>
@@ -11,7 +11,7 @@
 
 namespace dlog::promql {
 
-/// No time in a query is further from 1970. So sums of a time and durations do not overflow.
+/// Maximum distance of a query time from 1970, so that adding durations cannot overflow.
 inline constexpr std::int64_t kTimeMsMax = std::int64_t{1} << 60;
 
 enum class Type : std::uint8_t { kScalar, kVector, kMatrix, kString };
@@ -53,10 +53,10 @@ struct DurationExpr {
     std::vector<DurationExpr> operands = {};
 };
 
-/// The times that a selector or subquery looks at.
+/// The time window that a selector or subquery reads.
 struct Window {
     enum class At : std::uint8_t { kEachStep, kTime, kStart, kEnd };
-    /// `anchored` and `smoothed`, which also use the samples beside a range.
+    /// The modifiers `anchored` and `smoothed` also use samples just outside a range.
     enum class Edges : std::uint8_t { kPlain, kAnchored, kSmoothed };
 
     std::optional<DurationExpr> range = {};
@@ -73,7 +73,7 @@ struct Grouping {
     std::vector<std::string> labels = {};  ///< sorted
 };
 
-/// The side of an operator that may have several series for one of the other side.
+/// The "many" side of a many-to-one or one-to-many vector match.
 enum class ManySide : std::uint8_t { kNone, kLeft, kRight };
 
 struct Expr {
@@ -91,15 +91,15 @@ struct Expr {
 
     Kind kind = Kind::kNumber;
     Type type = Type::kScalar;
-    /// Its first byte in the text.
+    /// Byte offset of the expression in the query text.
     std::size_t position = 0;
-    /// Like `position`, but with the parentheses around it.
+    /// Like `position`, but includes enclosing parentheses.
     std::size_t outer_position = 0;
     std::size_t depth = 1;
     std::vector<Expr> operands = {};
 
     double number = 0;
-    /// The string, the name of the function or aggregation, or the operator as it is written.
+    /// A string literal's value, a function or aggregation name, or an operator's source text.
     std::string text = {};
     Matchers matchers = {};
     Window window = {};
@@ -113,7 +113,7 @@ struct Expr {
     std::vector<std::string> included = {};
 };
 
-/// Why a text is no expression.
+/// A parse or type error, with its byte position in the query.
 struct SyntaxError {
     std::size_t position = 0;
     std::string message;

@@ -1,4 +1,4 @@
-/// The types of functions, and the check that a tree keeps them.
+/// Function signatures and type checking for PromQL.
 #pragma once
 
 #include <cstddef>
@@ -13,8 +13,8 @@ namespace dlog::promql {
 
 struct Signature {
     std::string_view name;
-    /// A letter for each argument: scalar, vector, matrix or text. The last may be followed by "?"
-    /// if it is optional, or by "*" if it may be given any number of times.
+    /// One letter per argument: s (scalar), v (vector), m (matrix) or t (string). The last may be
+    /// followed by "?" if it is optional, or by "*" if it may be repeated any number of times.
     std::string_view arguments;
     Type result = Type::kVector;
 };
@@ -26,7 +26,7 @@ struct Signature {
 /// Returns true for a function that Prometheus has only behind a feature flag.
 [[nodiscard]] bool is_experimental_function(std::string_view name);
 
-/// "instant vector"
+/// Returns the type's name for error messages, such as "instant vector".
 [[nodiscard]] std::string type_text(Type type);
 
 [[nodiscard]] std::expected<void, SyntaxError> check_types(const Expr& expr);

@@ -1,4 +1,4 @@
-// Rules, users and roles, as a client meets them.
+// Tests ACLs, users and roles from a client's point of view.
 #include <doctest/doctest.h>
 
 #include <string>
@@ -24,7 +24,7 @@ using testing::call;
 using testing::Cluster;
 using testing::Wire;
 
-// ---- rules ----
+// ---- ACLs ----
 
 constexpr std::int8_t kAny = 1;
 constexpr std::int8_t kMatch = 2;
@@ -41,7 +41,7 @@ protocol::CreateAclsRequest::AclCreation allow_all(std::string topic, std::strin
             .permission_type = kAllow};
 }
 
-/// The principals of the rules that say something about the topic.
+/// Returns the principals of the ACLs that apply to the topic.
 Task<std::vector<std::string>> rules_about(Wire& wire, std::string topic) {
     protocol::DescribeAclsRequest request;
     request.resource_type_filter = kAny;
@@ -62,7 +62,7 @@ Task<std::vector<std::string>> rules_about(Wire& wire, std::string topic) {
 
 Task<void> create_rules(Wire& wire) {
     protocol::CreateAclsRequest request;
-    // The test itself must still be allowed to act once there are rules.
+    // The test's own client must stay authorized once ACLs exist.
     request.creations = {allow_all("*", "User:ANONYMOUS"), allow_all("orders", "User:ann"),
                          allow_all("", "User:ann")};
     request.creations.push_back({.resource_type = 4,
@@ -75,7 +75,7 @@ Task<void> create_rules(Wire& wire) {
     const auto& results = reply.message.results;
     REQUIRE(results.size() == 4);
     CHECK(results[0].error_code == ErrorCode::kNone);
-    CHECK(results[0].error_message.value_or("").contains("first rules"));
+    CHECK(results[0].error_message.value_or("").contains("first ACLs"));
     CHECK(results[1].error_code == ErrorCode::kNone);
     CHECK(!results[1].error_message);
     CHECK(results[2].error_code == ErrorCode::kInvalidRequest);
@@ -211,7 +211,7 @@ Task<void> change_roles(Wire& wire) {
     CHECK(co_await alter_role(wire, kAppend, "Group:ops") == ErrorCode::kNone);
     CHECK(co_await members(wire) == "Group:ops\nUser:ann");
     CHECK(co_await count_roles(wire, {kRole}) == 1);
-    // Kafka's clients do not know this type.
+    // Kafka clients do not know this type.
     CHECK(co_await count_roles(wire, {}) == 0);
     CHECK(co_await alter_role(wire, kDelete, "") == ErrorCode::kNone);
     CHECK(co_await members(wire) == "none");
@@ -222,7 +222,7 @@ TEST_CASE("roles are altered, described and listed as settings") {
     cluster.run(change_roles);
 }
 
-Task<void> try_to_gain_rights(Wire& wire) {
+Task<void> try_to_gain_privileges(Wire& wire) {
     constexpr std::int8_t kCluster = 4;
     constexpr std::int8_t kAlterConfigs = 11;
     protocol::CreateAclsRequest rule;
@@ -241,7 +241,7 @@ Task<void> try_to_gain_rights(Wire& wire) {
 
 TEST_CASE("whoever may alter settings may not give roles or add rules") {
     Cluster cluster;
-    cluster.run(try_to_gain_rights);
+    cluster.run(try_to_gain_privileges);
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// Changing a node's topics and settings while it works, as a client meets it.
+// Tests changes to topics and settings on a running node, from a client's point of view.
 #include <doctest/doctest.h>
 
 #include <string>
@@ -300,23 +300,23 @@ TEST_CASE("deleted records are gone for every reader, after a loss of power too"
     cluster.run(see_deleted);
 }
 
-// ---- what the folder holds, and who writes ----
+// ---- log directories and producers ----
 
-Task<void> describe_folder(Wire& wire) {
+Task<void> describe_dir(Wire& wire) {
     co_await create_topic(wire, "t", 2);
     const Buffer batch = batch_of({"a", "b"});
     (void)co_await produce(wire, "t", 1, batch_of({"a", "b"}));
     protocol::DescribeLogDirsRequest request;
     request.topics = std::nullopt;
     const auto all = co_await call(wire, 4, request);
-    const auto& folder = all.message.results.at(0);
-    CHECK(folder.log_dir == "data");
-    CHECK(folder.total_bytes >= folder.usable_bytes);
-    CHECK(folder.usable_bytes > 0);
-    REQUIRE(folder.topics.size() == 1);
-    REQUIRE(folder.topics[0].partitions.size() == 2);
-    CHECK(folder.topics[0].partitions[0].partition_size == 0);
-    CHECK(folder.topics[0].partitions[1].partition_size == static_cast<std::int64_t>(batch.size()));
+    const auto& dir = all.message.results.at(0);
+    CHECK(dir.log_dir == "data");
+    CHECK(dir.total_bytes >= dir.usable_bytes);
+    CHECK(dir.usable_bytes > 0);
+    REQUIRE(dir.topics.size() == 1);
+    REQUIRE(dir.topics[0].partitions.size() == 2);
+    CHECK(dir.topics[0].partitions[0].partition_size == 0);
+    CHECK(dir.topics[0].partitions[1].partition_size == static_cast<std::int64_t>(batch.size()));
     request.topics.emplace().push_back({.topic = "t", .partitions = {1, 7}});
     const auto one = co_await call(wire, 4, request);
     CHECK(one.message.results.at(0).topics.at(0).partitions.size() == 1);
@@ -324,20 +324,20 @@ Task<void> describe_folder(Wire& wire) {
 
 TEST_CASE("the size of each partition and of the disk is told") {
     Cluster cluster(31);
-    cluster.run(describe_folder);
+    cluster.run(describe_dir);
 }
 
-Task<void> move_to_folders(Wire& wire) {
+Task<void> move_to_dirs(Wire& wire) {
     co_await create_topic(wire, "t", 1);
     protocol::AlterReplicaLogDirsRequest request;
-    for (const char* folder : {"data", "elsewhere"}) {
+    for (const char* dir : {"data", "elsewhere"}) {
         auto& asked = request.dirs.emplace_back();
-        asked.path = folder;
+        asked.path = dir;
         asked.topics.push_back({.name = "t", .partitions = {0, 1}});
     }
     const auto reply = co_await call(wire, 2, std::move(request));
-    const auto code = [&](std::size_t folder, std::size_t partition) {
-        return reply.message.results.at(folder).partitions.at(partition).error_code;
+    const auto code = [&](std::size_t dir, std::size_t partition) {
+        return reply.message.results.at(dir).partitions.at(partition).error_code;
     };
     CHECK(code(0, 0) == ErrorCode::kNone);
     CHECK(code(0, 1) == ErrorCode::kUnknownTopicOrPartition);
@@ -346,7 +346,7 @@ Task<void> move_to_folders(Wire& wire) {
 
 TEST_CASE("a replica is in the one folder there is, and does not move to another") {
     Cluster cluster(33);
-    cluster.run(move_to_folders);
+    cluster.run(move_to_dirs);
 }
 
 Task<void> describe_producers(Wire& wire) {

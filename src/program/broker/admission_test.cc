@@ -1,9 +1,8 @@
-// Limits on connections: how many, of one address, and how fast.
-#include "guard/admission.h"
+// Tests connection limits: total, per address and per second.
+#include "guard/connection_limits.h"
 
 #include <doctest/doctest.h>
 
-#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -69,7 +68,7 @@ TEST_CASE("a node has as many connections as max.connections says, of whatever a
     cluster.stop();
 }
 
-/// The four bytes before a request are all that is sent.
+/// Sends only the four-byte size prefix of a request.
 Task<void> announce(Wire& wire, std::int32_t size_bytes) {
     Wire other{.ports = wire.ports};
     CHECK(co_await connect(other));
@@ -114,7 +113,7 @@ Task<void> connect_often(Wire& wire) {
     const Instant begin = clock.now();
     Wire other{.ports = wire.ports};
     CHECK(!co_await is_admitted(other));
-    CHECK(clock.now() >= begin + milliseconds(50));  // It is kept waiting before it is closed.
+    CHECK(clock.now() >= begin + milliseconds(50));  // The close is delayed.
     CHECK(clock.now() <= begin + seconds(2));
     co_await port::sleep_for(clock, seconds(1));
     CHECK(co_await is_admitted(other));
@@ -135,7 +134,7 @@ Task<void> connect_in_a_row(Wire& wire) {
         Wire other{.ports = wire.ports};
         CHECK(co_await is_admitted(other));
     }
-    // The first second's are free: 10. The other 40 come at 10 a second.
+    // The first 10 connections are not throttled. The other 40 are accepted at 10 per second.
     CHECK(clock.now() >= begin + milliseconds(3'900));
     CHECK(clock.now() <= begin + seconds(6));
 }
@@ -169,7 +168,7 @@ TEST_CASE("an address is counted as long as it is limited and has connections") 
     CHECK(counts.enter(kConnections).has_value());
 }
 
-std::string refusal_of(const std::string& name, const std::string& value) {
+std::string rejection_of(const std::string& name, const std::string& value) {
     node::NodeConfig config;
     config.settings[name] = value;
     const auto applied = node::apply_settings(config);
@@ -187,10 +186,10 @@ TEST_CASE("overrides are addresses with a number behind the last colon") {
     CHECK(config.connections_per_ip_overrides.size() == 2);
     for (const char* text : {"192.0.2.1", "192.0.2.1:", "192.0.2.1:-1", "host:5", ":5", ","}) {
         CAPTURE(text);
-        CHECK(!refusal_of("max.connections.per.ip.overrides", text).empty());
+        CHECK(!rejection_of("max.connections.per.ip.overrides", text).empty());
     }
-    CHECK(!refusal_of("max.connections.per.ip", "0").empty());
-    CHECK(refusal_of("max.connections.per.ip", "1").empty());
+    CHECK(!rejection_of("max.connections.per.ip", "0").empty());
+    CHECK(rejection_of("max.connections.per.ip", "1").empty());
 }
 
 }  // namespace

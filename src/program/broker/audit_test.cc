@@ -1,4 +1,4 @@
-// Changes and refusals are written to the topic __audit.
+// Tests that changes and denied requests are written to the topic __audit.
 #include <doctest/doctest.h>
 
 #include <optional>
@@ -21,7 +21,7 @@ using testing::Cluster;
 using testing::create_topic;
 using testing::Wire;
 
-/// A rule for clients that have not signed in.
+/// Adds an ACL for anonymous clients.
 Task<void> add_rule(Wire* wire, std::string topic, access::Operation operation) {
     protocol::CreateAclsRequest request;
     auto& rule = request.creations.emplace_back();
@@ -36,7 +36,7 @@ Task<void> add_rule(Wire* wire, std::string topic, access::Operation operation) 
     CHECK(reply.message.results.at(0).error_code == ErrorCode::kNone);
 }
 
-Task<void> list_folder(port::Disk* disk, std::string path, std::vector<std::string>* names) {
+Task<void> list_dir(port::Disk* disk, std::string path, std::vector<std::string>* names) {
     auto listed = co_await disk->list(std::move(path));
     CHECK(listed.has_value());
     if (listed) *names = *std::move(listed);
@@ -44,12 +44,12 @@ Task<void> list_folder(port::Disk* disk, std::string path, std::vector<std::stri
 
 /// The bytes of the topic's only partition.
 std::string text_of_audit(Cluster& cluster) {
-    const std::string folder = "data/topics/__audit";
+    const std::string dir = "data/topics/__audit";
     std::vector<std::string> partitions;
-    cluster.host.ports().spawn.spawn(list_folder(&cluster.host.ports().disk, folder, &partitions));
+    cluster.host.ports().spawn.spawn(list_dir(&cluster.host.ports().disk, dir, &partitions));
     CHECK(cluster.world.run_until([&] { return !partitions.empty(); }, seconds(10)));
     const auto bytes =
-        cluster.host.disk().contents(folder + "/" + partitions.at(0) + "/00000000000000000000.log");
+        cluster.host.disk().contents(dir + "/" + partitions.at(0) + "/00000000000000000000.log");
     return {bytes.begin(), bytes.end()};
 }
 
@@ -57,7 +57,7 @@ bool has(std::string_view text, std::string_view part) {
     return text.find(part) != std::string_view::npos;
 }
 
-Task<void> change_and_be_refused(Wire& wire) {
+Task<void> change_and_be_rejected(Wire& wire) {
     co_await create_topic(wire, "before", 1);
     co_await create_topic(wire, "orders", 1);
     co_await add_rule(&wire, "orders", access::Operation::kDelete);
@@ -68,7 +68,7 @@ Task<void> change_and_be_refused(Wire& wire) {
     deletion.timeout_ms = 1'000;
     const auto deleted = co_await call(wire, 6, std::move(deletion));
     CHECK(deleted.message.responses.at(0).error_code == ErrorCode::kNone);
-    // Only super users see the record of it.
+    // Only super users can see the audit record.
     protocol::MetadataRequest request;
     request.topics.emplace().emplace_back().name = "__audit";
     const auto metadata = co_await call(wire, 12, std::move(request));
@@ -77,7 +77,7 @@ Task<void> change_and_be_refused(Wire& wire) {
 
 TEST_CASE("from the first rule on changes are written down before they are answered") {
     Cluster cluster;
-    cluster.run(change_and_be_refused);
+    cluster.run(change_and_be_rejected);
     const std::string text = text_of_audit(cluster);
     CHECK_MESSAGE(has(text, R"("action":"CreateAcls")"), text);
     CHECK_MESSAGE(has(text, R"("event":"refusal","principal":"User:ANONYMOUS")"), text);
@@ -86,7 +86,7 @@ TEST_CASE("from the first rule on changes are written down before they are answe
     CHECK_MESSAGE(has(text, R"("action":"DeleteTopics","resources":"topic:orders",)"
                             R"("outcome":"done")"),
                   text);
-    // There was no rule yet.
+    // No ACL existed at that time.
     CHECK_FALSE(has(text, "topic:before"));
     cluster.stop();
 }
@@ -119,7 +119,7 @@ TEST_CASE("no super user deletes the audit") {
     cluster.stop();
 }
 
-Task<void> be_refused_often(Wire& wire) {
+Task<void> be_rejected_often(Wire& wire) {
     co_await create_topic(wire, "orders", 1);
     co_await add_rule(&wire, "orders", access::Operation::kDescribe);
     for (int i = 0; i < 1'000; ++i) {
@@ -132,15 +132,15 @@ Task<void> be_refused_often(Wire& wire) {
 
 TEST_CASE("of a flood of refusals most are counted") {
     Cluster cluster;
-    cluster.run(be_refused_often);
+    cluster.run(be_rejected_often);
     const std::string text = text_of_audit(cluster);
-    std::size_t refusals = 0;
+    std::size_t rejections = 0;
     for (std::size_t at = text.find("refusal"); at != std::string::npos;
          at = text.find("refusal", at + 1)) {
-        ++refusals;
+        ++rejections;
     }
-    CHECK(refusals >= 2);
-    CHECK(refusals < 900);
+    CHECK(rejections >= 2);
+    CHECK(rejections < 900);
     CHECK(has(text, "\"passed_over\":"));
     cluster.stop();
 }

@@ -1,4 +1,4 @@
-// How clients of a node that asks for it sign in, and what becomes of those that do not.
+// Tests SASL authentication, and how a node treats clients that do not authenticate.
 #include <doctest/doctest.h>
 
 #include <map>
@@ -41,13 +41,13 @@ const sasl::testing::Issuer& issuer() {
     return kIssuer;
 }
 
-/// A node that lets in whom `issuer` names.
+/// Configures a node that requires authentication and accepts tokens from the test's issuer.
 node::NodeConfig asking_config(Duration session_max = {}) {
     node::NodeConfig config;
     config.listeners.front().protocol = protocol::SecurityProtocol::kSaslPlaintext;
     config.sign_in = {.mechanisms = {sasl::Mechanism::kOauthBearer, sasl::Mechanism::kPlain},
                       .session_max = session_max,
-                      .tokens = std::make_shared<node::TokenTrust>(sasl::TokenRules{})};
+                      .tokens = std::make_shared<node::TokenIssuers>(sasl::TokenRules{})};
     config.sign_in.tokens->replace(*sasl::KeySet::parse(issuer().key_set()));
     return config;
 }
@@ -84,7 +84,7 @@ Task<SaslResult> sign_in(Wire& wire, std::string user) {
     co_return co_await say(wire, sasl::BearerClient(token_of(user)).begin());
 }
 
-/// Whether the node answers it; otherwise the connection has ended.
+/// Returns true if the node responds to a Metadata request, false if the connection is closed.
 Task<bool> is_metadata_served(Wire& wire) {
     protocol::MetadataRequest request;
     co_await testing::send(wire, 12, std::move(request));
@@ -173,8 +173,8 @@ TEST_CASE("an address whose sign-ins fail is slowed down") {
     cluster.stop();
 }
 
-/// Says `bytes` on a connection that has gone over to SQL, and returns all that the node answers
-/// until it is ready for more, or ends the connection.
+/// Sends `bytes` on a connection that has switched to SQL. Returns all responses until the node is
+/// ready for the next query or closes the connection.
 Task<std::vector<std::string>> talk_sql(Wire& wire, Buffer bytes) {
     CHECK(co_await testing::send_bytes(wire, std::move(bytes)));
     std::vector<std::uint8_t> heard;
@@ -221,7 +221,7 @@ TEST_CASE("a session of SQL on Kafka's port ends with the sign-in before it") {
     cluster.stop();
 }
 
-/// With a password, or with a delegation token.
+/// Authenticates with a password or a delegation token.
 Task<SaslResult> sign_in_by_scram(Wire& wire, std::string name, std::string password,
                                   bool is_token) {
     sasl::ScramClient client(sasl::ScramMechanism::kSha256, std::move(name), std::move(password),
@@ -238,8 +238,8 @@ Task<SaslResult> sign_in_by_scram(Wire& wire, std::string name, std::string pass
     co_return answer;
 }
 
-/// Returns the identity of the client as the node sees it, by the names of
-/// access/caller_settings.h, or the node's answer to the question.
+/// Returns the client's identity as the node sees it, keyed as in access/caller_settings.h, or the
+/// node's response to the given query.
 Task<std::map<std::string, std::string>> ask_who(Wire& wire, std::string question = {}) {
     protocol::DescribeConfigsRequest request;
     request.resources.push_back({.resource_type = 101,
@@ -319,7 +319,7 @@ TEST_CASE("a program that was given a delegation token acts for its owner, and m
         token = co_await make_token(wire);
         CHECK(token.error == ErrorCode::kNone);
         CHECK(token.hmac.size() == 64);
-        // KIP-373: only who has the right to it makes tokens of others.
+        // KIP-373: creating a token for another user requires a privilege.
         CHECK((co_await make_token(wire, "bob")).error ==
               ErrorCode::kDelegationTokenAuthorizationFailed);
     });
@@ -372,7 +372,7 @@ TEST_CASE("what an unknown user is shown cannot be told by who knows the cluster
             const std::size_t at = first.text.find(",s=");
             REQUIRE(at != first.text.npos);
             const std::string shown = first.text.substr(at + 3, first.text.find(",i=") - at - 3);
-            // It stays as it is, also when the node has been restarted.
+            // The salt is stable, even across restarts.
             if (round > 0) CHECK(shown == salt);
             salt = shown;
         });

@@ -12,13 +12,13 @@
 #include "broker/parts.h"
 #include "consensus/raft/unclean_recovery_rules.h"
 #include "control/cluster_metrics.h"
-#include "control/controller_recovery.h"
 #include "control/cluster_side.h"
 #include "control/controller.h"
 #include "control/controller_calls.h"
+#include "control/controller_recovery.h"
 #include "control/membership.h"
+#include "control/replica_rebalancer.h"
 #include "control/replica_repair.h"
-#include "control/replica_mover.h"
 #include "guard/core_guard.h"
 #include "guard/listen.h"
 #include "kafka/api_table.h"
@@ -27,11 +27,11 @@
 #include "kafka/internal_produce.h"
 #include "metadata/preferred_leader_delay.h"
 #include "node/core.h"
+#include "node/cross_core.h"
+#include "node/disk_reserve.h"
 #include "node/metric_sums.h"
 #include "node/metrics.h"
-#include "node/cross_core.h"
 #include "node/parts.h"
-#include "node/disk_reserve.h"
 #include "partition/cleaner_budget.h"
 #include "port/clock.h"
 #include "port/disk.h"
@@ -46,14 +46,14 @@ namespace dlog::broker {
 struct Broker::Impl {
     node::NodeConfig config;
     std::optional<node::Reserve> reserve;
-    std::vector<std::unique_ptr<node::ReservedDisk>> disks;  ///< by core
+    std::vector<std::unique_ptr<node::ReservedDisk>> disks;  ///< indexed by core
     node::NodeShared shared;
     guard::NodeGuard node_guard;
     std::unique_ptr<postgres::Server> postgres;  ///< null until `serve_sql`
-    /// With their parts, which use all of the above.
+    /// Each core owns its components, which use all members declared above.
     std::vector<std::unique_ptr<node::Core>> cores;
     std::unique_ptr<control::Controller> controller;
-    /// These two only in a cluster; the first by core.
+    /// The next members are used only in a cluster. `cluster_sides` is indexed by core.
     std::vector<std::unique_ptr<control::ClusterSide>> cluster_sides;
     std::vector<port::Ports> peer_ports;
     std::unique_ptr<replicas::Cluster> cluster;
@@ -65,8 +65,8 @@ struct Broker::Impl {
 
 namespace {
 
-/// How long a stop waits until other nodes lead what was led here.
-constexpr Duration kHandOverMost = seconds(5);
+/// The maximum time that shutdown waits for leadership transfers to other nodes.
+constexpr Duration kLeadershipTransferMax = seconds(5);
 
 void start_shard(node::Core& core) {
     if (core.cluster_side != nullptr) {
@@ -131,10 +131,12 @@ Broker::~Broker() = default;
 
 namespace {
 
-/// How many times its budget a new leader may take to be heard before another one is to try.
-constexpr std::int64_t kActivationPatience = 7;
-/// Replicas that missed a rescue can restart ten times before they reach its terms.
-constexpr std::int32_t kRestartSkipMax = consensus::raft::kRescueTermGap / 10;
+/// A new leader that is not active after this multiple of `activation.ms` steps down, so that
+/// another replica can try.
+constexpr std::int64_t kActivationTimeoutFactor = 7;
+/// Limits how many Raft terms a restart may skip. A replica that missed an unclean recovery can
+/// then restart ten times before it reaches the terms that the recovery uses.
+constexpr std::int32_t kRestartSkipMax = consensus::raft::kRecoveryTermGap / 10;
 
 /// A restarted standalone node uses the current second as its epoch. Waits until that second has
 /// passed, so that the next start gets a later epoch even from an old copy of the data directory.
@@ -144,7 +146,8 @@ port::Task<void> outlast_epoch(port::Clock* clock, LeaderEpoch epoch) {
     co_await port::sleep_for(*clock, milliseconds(1000 - now.ms % 1000));
 }
 
-/// The shares of the budgets for detection, election and activation.
+/// Derives the Raft and failure detector timings from the detection, election and activation
+/// settings.
 replicas::Config cluster_config(const node::NodeConfig& node, Timestamp now) {
     replicas::Config config{.self = node.node_id,
                             .nodes = node.cluster_nodes,
@@ -155,7 +158,7 @@ replicas::Config cluster_config(const node::NodeConfig& node, Timestamp now) {
     config.failure_detector.heartbeat_interval = Duration{node.failure_detection.ns / 5};
     config.groups.election_stagger = Duration{node.election.ns * 2 / 5};
     config.groups.election_retry = Duration{node.election.ns * 3 / 4};
-    config.groups.activation = node.activation * kActivationPatience;
+    config.groups.activation = node.activation * kActivationTimeoutFactor;
     config.groups.restart_skip = static_cast<std::int32_t>(now.ms % kRestartSkipMax);
     config.groups.clock_term = node::first_epoch(now);
     config.yields_for = metadata::kClientBackoff;
@@ -165,19 +168,20 @@ replicas::Config cluster_config(const node::NodeConfig& node, Timestamp now) {
 replicas::Introduction introduction_of(const node::NodeConfig& config, const node::NodeMeta& meta,
                                        bool was_standalone) {
     replicas::Introduction own{
-        .folder_id = meta.cluster_id, .members = meta.members, .is_refilling = meta.is_refilling};
+        .dir_id = meta.cluster_id, .members = meta.members, .is_refilling = meta.is_refilling};
     if (const auto member = meta.members.find(config.node_id); member != meta.members.end()) {
-        own.folder_id = member->second;
+        own.dir_id = member->second;
         own.cluster_id = node::ClusterName{meta.cluster_id, meta.rescue}.text();
     }
-    if (was_standalone) own.members = {{config.node_id, own.folder_id}};
+    if (was_standalone) own.members = {{config.node_id, own.dir_id}};
     for (const auto& [node, endpoint] : config.cluster_nodes) own.nodes.push_back(node);
     return own;
 }
 
-/// A node of a cluster writes no log before it knows the members.
+/// Returns true if the node has topics but no member list. A cluster node writes no log before it
+/// knows the members, so such topics were written in standalone mode.
 port::Task<std::expected<bool, std::string>> has_run_standalone(node::Core& home) {
-    if (!home.shared.folder.meta.members.empty()) co_return false;
+    if (!home.shared.dir.meta.members.empty()) co_return false;
     const std::string path = home.config.data_dir + "/topics";
     const auto topics = co_await home.ports.disk.list(path);
     if (topics) co_return !topics->empty();
@@ -187,8 +191,8 @@ port::Task<std::expected<bool, std::string>> has_run_standalone(node::Core& home
 
 }  // namespace
 
-/// Finds the other nodes; returns when this one is a member of the cluster and its data folder
-/// knows that.
+/// Discovers the other nodes. Returns once this node is a cluster member and its data directory
+/// records that.
 port::Task<std::expected<void, std::string>> Broker::join_cluster() {
     Impl& self = *impl_;
     DLOG_CO_TRY_ASSIGN(const bool was_standalone,
@@ -201,7 +205,7 @@ port::Task<std::expected<void, std::string>> Broker::join_cluster() {
                          .shard = &core->shard,
                          .user = core->cluster_side});
     }
-    node::NodeMeta& meta = self.shared.folder.meta;
+    node::NodeMeta& meta = self.shared.dir.meta;
     replicas::Config config =
         cluster_config(self.config, self.controller_core().ports.clock.wall_now());
     config.catch_up = &self.shared.catch_up;
@@ -209,7 +213,7 @@ port::Task<std::expected<void, std::string>> Broker::join_cluster() {
         std::move(parts), std::move(config), static_cast<std::uint64_t>(meta.epoch.value),
         introduction_of(self.config, meta, was_standalone));
     self.shared.cluster = self.cluster.get();
-    // give_up_start() may have come before there was a cluster to tell.
+    // cancel_start() may have been called before the cluster object existed.
     if (self.controller_core().stopping.is_raised()) self.cluster->give_up();
     DLOG_CO_TRY_ASSIGN(replicas::Membership membership, co_await self.cluster->start());
     if (meta.members.empty()) {
@@ -243,22 +247,22 @@ port::Task<std::expected<void, std::string>> Broker::listen() {
             co_return std::unexpected("Cannot listen on " + asked.listen.text() + ": " +
                                       std::string(reason) + ".");
         }
-        // Not every file system has sockets, and clients need none.
-        home.ports.log.warn("the owner cannot come in by the data folder",
+        // Some file systems do not support Unix sockets, and clients can use other listeners.
+        home.ports.log.warn("cannot create the Unix socket for the data directory's owner",
                             {{"listen", asked.listen.text()}, {"reason", reason}});
     }
     co_return {};
 }
 
-/// The cluster knows that this node runs, and this node what the cluster knows.
+/// Registers this node with the controller, and brings its metadata up to date.
 port::Task<std::expected<void, std::string>> Broker::enroll() {
     Impl& self = *impl_;
     const port::Endpoint& advertised = self.shared.listeners.front().advertised;
     metadata::RegisterNode registration{.node = self.config.node_id,
-                                        .epoch = self.shared.folder.meta.epoch,
+                                        .epoch = self.shared.dir.meta.epoch,
                                         .host = advertised.host,
                                         .port = advertised.port,
-                                        .cluster_id = self.shared.folder.meta.cluster_id,
+                                        .cluster_id = self.shared.dir.meta.cluster_id,
                                         .rack = self.config.rack,
                                         .feature_level = self.config.feature_level};
     for (const node::Listener& listener : self.shared.listeners) {
@@ -284,30 +288,30 @@ port::Task<std::expected<void, std::string>> Broker::start() {
     Impl& self = *impl_;
     node::Core& home = self.controller_core();
     DLOG_ASSERT(!self.is_started);
-    DLOG_CO_TRY_ASSIGN(self.shared.folder, co_await node::open_data_folder(
-                                               home.ports, self.config.data_dir,
-                                               {.node_id = self.config.node_id,
-                                                .is_clustered = !self.config.cluster_nodes.empty(),
-                                                .process_id = self.config.process_id}));
+    DLOG_CO_TRY_ASSIGN(self.shared.dir, co_await node::open_data_dir(
+                                            home.ports, self.config.data_dir,
+                                            {.node_id = self.config.node_id,
+                                             .is_clustered = !self.config.cluster_nodes.empty(),
+                                             .process_id = self.config.process_id}));
     self.is_started = true;
     self.node_guard.meters = std::make_unique<guard::QuotaMeters>(home.ports.entropy.next());
     if (!self.config.cluster_nodes.empty()) DLOG_CO_TRY(co_await join_cluster());
     for (const auto& core : self.cores) co_await node::on(&home, core.get(), start_shard);
     DLOG_CO_TRY(co_await self.controller->open());
-    if (self.shared.folder.meta.is_taking_over) DLOG_CO_TRY(co_await control::take_over(&home));
+    if (self.shared.dir.meta.is_taking_over) DLOG_CO_TRY(co_await control::take_over(&home));
     DLOG_CO_TRY(co_await listen());
-    if (self.shared.folder.meta.is_refilling) co_await control::end_refill_if_new(&home);
+    if (self.shared.dir.meta.is_refilling) co_await control::end_refill_if_new(&home);
     DLOG_CO_TRY(co_await enroll());
     if (home.stopping.is_raised())
-        co_return std::unexpected("Stopped before the cluster answered.");
+        co_return std::unexpected("Stopped before the cluster responded.");
     DLOG_CO_TRY(co_await node::start_parts(&home));
-    co_await guard::open_doors<kafka::Gateway>(&home, &self.shared.listeners);
+    co_await guard::open_acceptors<kafka::Gateway>(&home, &self.shared.listeners);
     if (self.cluster != nullptr) {
         home.ports.spawn.spawn(control::move_replicas(&home));
-        home.ports.spawn.spawn(control::keep_membership(&home));
+        home.ports.spawn.spawn(control::run_membership(&home));
         for (const auto& each : self.cores) {
             co_await node::on(&home, each.get(), [](node::Core& core) {
-                core.ports.spawn.spawn(control::mend_replicas(&core));
+                core.ports.spawn.spawn(control::repair_replicas(&core));
             });
         }
         self.cluster->mesh().set_phase(consensus::raft::NodePhase::kServing);
@@ -317,7 +321,7 @@ port::Task<std::expected<void, std::string>> Broker::start() {
     home.ports.log.info("serving", {{"node", self.config.node_id},
                                     {"listen", self.shared.listeners.front().listen.text()},
                                     {"advertised", self.shared.listeners.front().advertised.text()},
-                                    {"epoch", self.shared.folder.meta.epoch},
+                                    {"epoch", self.shared.dir.meta.epoch},
                                     {"cores", self.cores.size()},
                                     {"topics", self.controller->state().topics().size()},
                                     {"partitions", self.controller->state().partition_count()}});
@@ -339,12 +343,12 @@ port::Task<std::optional<port::Endpoint>> Broker::serve_sql(
     const auto endpoint = co_await self.postgres->open(&home);
     if (endpoint) co_return *endpoint;
     home.ports.log.warn(
-        "PostgreSQL's clients cannot connect: choose another address with --postgres",
+        "cannot listen for PostgreSQL clients: choose another address with --postgres",
         {{"listen", listener->listen.text()}, {"reason", port::net_error_name(endpoint.error())}});
     co_return std::nullopt;
 }
 
-void Broker::give_up_start() {
+void Broker::cancel_start() {
     if (impl_->is_ready) return;
     node::Core& home = impl_->controller_core();
     home.stopping.raise();
@@ -356,12 +360,13 @@ port::Task<void> Broker::stop() {
     node::Core& home = self.controller_core();
     const bool was_ready = self.is_ready.exchange(false);
     if (!self.is_started) co_return;
-    // From now on no node hands anything over to this one, or takes its end for a loss.
+    // From now on, other nodes neither transfer leadership to this node nor treat its shutdown as a
+    // failure.
     if (self.cluster != nullptr) {
         self.cluster->mesh().set_phase(consensus::raft::NodePhase::kStopping);
     }
     if (self.cluster != nullptr && was_ready) {
-        co_await self.cluster->hand_over(home.ports.clock.now() + kHandOverMost);
+        co_await self.cluster->hand_over(home.ports.clock.now() + kLeadershipTransferMax);
     }
     co_await node::stop_parts(&home);
     for (const auto& core : self.cores) {
@@ -375,11 +380,11 @@ port::Task<void> Broker::stop() {
     if (self.cluster != nullptr) co_await self.cluster->stop();
     for (const auto& core : self.cores) co_await node::on(&home, core.get(), stop_shard);
     if (self.cluster != nullptr) co_await self.cluster->stop_journals();
-    co_await control::keep_missed_rescue(&home);
+    co_await control::save_missed_recovery(&home);
     if (self.cluster == nullptr) {
-        co_await outlast_epoch(&home.ports.clock, self.shared.folder.meta.epoch);
+        co_await outlast_epoch(&home.ports.clock, self.shared.dir.meta.epoch);
     }
-    self.shared.folder.lock.reset();
+    self.shared.dir.lock.reset();
     self.is_started = false;
     home.ports.log.info("stopped", {{"node", self.config.node_id}});
 }
@@ -388,19 +393,19 @@ const std::vector<node::Core*>& Broker::cores() const {
     return impl_->shared.cores;
 }
 
-port::Task<std::optional<Buffer>> Broker::ask_sql(CoreId core, NodeId node, Buffer question,
-                                                  Instant deadline) {
+port::Task<std::optional<Buffer>> Broker::call_sql(CoreId core, NodeId node, Buffer question,
+                                                   Instant deadline) {
     control::ClusterSide* const side = impl_->cores.at(core.value)->cluster_side;
     if (side == nullptr) co_return std::nullopt;
     co_return co_await side->ask(node, replicas::kSqlCall, std::move(question), deadline);
 }
 
 std::unique_ptr<port::Net> Broker::inner_net(CoreId core, access::Caller caller) {
-    return std::make_unique<kafka::InnerNet>(impl_->cores.at(core.value)->part<kafka::Gateway>(),
-                                             std::move(caller));
+    return std::make_unique<kafka::InternalNet>(impl_->cores.at(core.value)->part<kafka::Gateway>(),
+                                                std::move(caller));
 }
 
-port::Task<node::InnerAppended> Broker::append(CoreId core, node::InnerAppend* wanted) {
+port::Task<node::InternalAppended> Broker::append(CoreId core, node::InternalAppend* wanted) {
     return kafka::produce_inner(impl_->cores.at(core.value).get(), wanted);
 }
 

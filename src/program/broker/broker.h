@@ -1,5 +1,5 @@
-/// One node: the broker on all its cores over their ports. The server runs it on the reactor, tests
-/// on the simulator.
+/// A complete node: the broker on all of its cores, built on their ports. The server runs it on the
+/// reactor, and tests run it on the simulator.
 #pragma once
 
 #include <expected>
@@ -20,8 +20,8 @@
 
 namespace dlog::node {
 struct Core;
-struct InnerAppend;
-struct InnerAppended;
+struct InternalAppend;
+struct InternalAppended;
 }  // namespace dlog::node
 
 namespace dlog::supervisor {
@@ -30,12 +30,12 @@ class Service;
 
 namespace dlog::broker {
 
-/// Made, started, stopped and destroyed on core 0, which is also the controller's. `cores` has the
-/// ports of each core in order; their bodies outlive the node.
+/// Constructed, started, stopped and destroyed on core 0, which also runs the controller. `cores`
+/// holds the ports of each core in order. Their implementations must outlive the node.
 class Broker {
   public:
-    /// Nodes reach each other by the nets `peers`, and clients by `encrypting` where a listener
-    /// encrypts; each has one for each core, or none.
+    /// `peers` carries connections between nodes, and `encrypting` carries client connections on
+    /// TLS listeners. Each span is empty or has one entry per core.
     struct Nets {
         std::span<port::Net* const> peers;
         std::span<port::Net* const> encrypting;
@@ -45,42 +45,44 @@ class Broker {
     Broker& operator=(const Broker&) = delete;
     ~Broker();
 
-    /// Opens the data folder, recovers all partitions, folds the metadata log and listens. Returns
-    /// when clients are served, or the reason in words for the operator.
+    /// Opens the data directory, recovers all partitions, replays the metadata log and starts the
+    /// listeners. Returns once clients are served. The error is a message for the operator.
     [[nodiscard]] port::Task<std::expected<void, std::string>> start();
 
-    /// Answers SQL too: on Kafka's connections, and to PostgreSQL's clients by a listener of their
-    /// own if there is one. After `start`; `service` answers until `stop` has ended. Returns that
-    /// listener's address, or nothing when it is taken: the log says so, and the node goes on.
+    /// Enables SQL on Kafka connections, and on the PostgreSQL listener if one is given. Call it
+    /// after `start`. `service` must remain usable until `stop` has finished. Returns the
+    /// listener's address. If the address is in use, logs a warning and returns nothing; the node
+    /// keeps running.
     [[nodiscard]] port::Task<std::optional<port::Endpoint>> serve_sql(
         supervisor::Service* service, std::optional<node::Listener> postgres);
 
-    /// Ends a start that waits for other nodes: it fails soon.
-    void give_up_start();
+    /// Cancels a `start` that is waiting for other nodes, so that it fails soon.
+    void cancel_start();
 
-    /// Takes no more connections, ends those there are, makes everything durable and writes
-    /// checkpoints. Partitions that are led here go to other nodes first. After `start` has
-    /// returned, also when that failed.
+    /// Transfers partition leadership to other nodes, stops accepting connections, closes open
+    /// ones, makes all data durable and writes checkpoints. Call it after `start` has returned,
+    /// even if `start` failed.
     [[nodiscard]] port::Task<void> stop();
 
-    /// The cores for parts of the node that are Kafka clients themselves, such as SQL. They live as
-    /// long as the node.
+    /// Returns the cores, for components that act as internal Kafka clients, such as SQL. They live
+    /// as long as the node.
     [[nodiscard]] const std::vector<node::Core*>& cores() const;
     [[nodiscard]] std::unique_ptr<port::Net> inner_net(CoreId core, access::Caller caller);
-    /// As `kafka::produce_inner`. The caller is on that core.
-    [[nodiscard]] port::Task<node::InnerAppended> append(CoreId core, node::InnerAppend* wanted);
-    /// The address by which clients of `inner_net` know this node.
+    /// Appends records through `kafka::produce_inner`. Must be called on `core`.
+    [[nodiscard]] port::Task<node::InternalAppended> append(CoreId core,
+                                                            node::InternalAppend* wanted);
+    /// The address at which clients of `inner_net` reach this node.
     [[nodiscard]] port::Endpoint inner_address() const;
-    /// Asks the SQL service of another node from the core, on which the caller is. Returns nothing
-    /// if that node refuses or does not live.
-    [[nodiscard]] port::Task<std::optional<Buffer>> ask_sql(CoreId core, NodeId node,
-                                                            Buffer question, Instant deadline);
+    /// Sends an RPC to the SQL service of another node. Must be called on `core`. Returns nothing
+    /// if that node rejects the request or is down.
+    [[nodiscard]] port::Task<std::optional<Buffer>> call_sql(CoreId core, NodeId node,
+                                                             Buffer question, Instant deadline);
 
-    /// True from the end of `start` to the beginning of `stop`. May be asked on any core.
+    /// True from the end of `start` until `stop` begins. Safe to call on any core.
     [[nodiscard]] bool is_ready() const;
-    /// Where clients connect, with the real ports; empty before the start.
+    /// The client listeners with their bound ports. Empty before `start`.
     [[nodiscard]] const std::vector<node::Listener>& listeners() const;
-    /// The metrics of all cores as Prometheus reads them.
+    /// Returns the metrics of all cores in the Prometheus text format.
     [[nodiscard]] port::Task<std::string> metrics_text();
 
   private:

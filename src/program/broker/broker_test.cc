@@ -1,4 +1,4 @@
-// The life of a node, of its connections and of what is produced to it.
+// Tests the life cycle of a node, its connections and the records produced to it.
 #include "broker/broker.h"
 
 #include <doctest/doctest.h>
@@ -78,7 +78,7 @@ Task<void> fetch_again(Wire& wire) {
     }
     const auto more = co_await produce(wire, "t", 1, batch_of({"d"}));
     CHECK(more.base_offset == 3);
-    // The second start wrote it, under its own epoch.
+    // The record was written after the restart, in a new epoch.
     protocol::OffsetForLeaderEpochRequest epochs;
     auto& topic = epochs.topics.emplace_back();
     topic.topic = "t";
@@ -130,7 +130,7 @@ Task<void> produce_then_look(Wire& wire) {
     for (int i = 0; i < 5; ++i) {
         co_await send(wire, 9, produce_request("t", 0, batch_of({"x"}), 0));
     }
-    // acks=0 has no answer; what follows on the connection sees the records.
+    // acks=0 gets no response, but later requests on the connection see the records.
     protocol::ListOffsetsRequest latest;
     latest.replica_id = -1;
     auto& topic = latest.topics.emplace_back();
@@ -145,9 +145,9 @@ TEST_CASE("a request after produce requests without answers sees their records")
     cluster.run(produce_then_look);
 }
 
-// ---- moving to the core of the partitions ----
+// ---- moving a connection to its partitions' core ----
 
-/// Four produce requests under way at a time; the first record has the offset `first`.
+/// Keeps four produce requests in flight. The first record gets the offset `first`.
 Task<void> produce_four(Wire& wire, std::int32_t partition, std::int64_t first) {
     const std::int32_t before = wire.correlation_id;
     for (int i = 0; i < 4; ++i) {
@@ -162,7 +162,7 @@ Task<void> produce_four(Wire& wire, std::int32_t partition, std::int64_t first) 
     }
 }
 
-/// Many requests for one partition, and a fetch session.
+/// Sends many requests for one partition, and uses a fetch session.
 Task<void> use_one_partition(Wire& wire, std::int32_t partition) {
     protocol::FetchRequest fetch = fetch_request("t", partition, 0);
     fetch.max_wait_ms = 0;
@@ -195,7 +195,8 @@ TEST_CASE("a connection moves to the core of the partition that it uses, and nob
         Cluster cluster(seed, {}, 4);
         cluster.run(use_every_partition);
         const std::string metrics = cluster.metrics();
-        // The four partitions lie on four cores, one of which may be where it began.
+        // The four partitions are on four cores, and the connection may have started on one of
+        // them.
         const bool moved = metrics.find("dlog_connections_moved_total 3\n") != std::string::npos ||
                            metrics.find("dlog_connections_moved_total 4\n") != std::string::npos;
         CHECK_MESSAGE(moved, metrics);
@@ -230,7 +231,7 @@ Task<void> wait_for_record(Wire& wire) {
         if (values_in(data.records.view()) == std::vector<std::string>{"late"}) has_record = true;
     }
     CHECK(has_record);
-    // Nothing more comes: the wait ends when its time is over.
+    // No more records arrive, so the long poll ends at its timeout.
     protocol::FetchRequest idle = fetch_request("t", 0, 0);
     idle.max_wait_ms = 300;
     const Instant idle_begin = wire.ports.clock.now();
@@ -305,7 +306,7 @@ Task<void> send_http(Wire& wire) {
 }
 
 Task<void> send_broken_body(Wire& wire) {
-    // Metadata version 9 with a count that its bytes cannot hold.
+    // A Metadata v9 request whose array length exceeds its size.
     const std::uint8_t bytes[] = {0, 0, 0,    15,   0, 3,    0,    9,    0,   0,
                                   0, 1, 0xff, 0xff, 0, 0xff, 0xff, 0xff, 0x7f};
     CHECK(co_await send_bytes(wire, Buffer::copy_of(bytes)));
@@ -340,7 +341,7 @@ TEST_CASE("a broken, half or missing request ends its own connection and no othe
 Task<void> never_read(Wire& wire) {
     co_await create_topic(wire, "t", 1);
     co_await produce(wire, "t", 0, batch_of({std::string(500'000, 'x')}));
-    // Far more answers than any window holds; none is taken.
+    // Request far more responses than any socket buffer holds, and read none of them.
     for (int i = 0; i < 200; ++i) {
         protocol::Writer writer;
         static_cast<void>(protocol::encode_request_frame(writer, 12, 100 + i, std::string("t"),
@@ -352,7 +353,7 @@ Task<void> never_read(Wire& wire) {
     CHECK(!is_open);
 }
 
-/// Announces a request of 5 MB and sends it byte by byte until the node has had enough.
+/// Announces a 5 MB request and sends it byte by byte until the node closes the connection.
 Task<void> trickle(Wire* wire, bool* is_closed) {
     const std::uint8_t length[] = {0, 0x4c, 0x4b, 0x40};
     Buffer next = Buffer::copy_of(length);
@@ -456,7 +457,7 @@ TEST_CASE("the metadata does not outgrow a snapshot, and a deletion frees space"
     Cluster(1, config).run(fill_metadata);
 }
 
-// ---- the data folder ----
+// ---- the data directory ----
 
 Task<void> note_id_and_delete(Wire& wire, TopicId& id) {
     co_await create_topic(wire, "t", 2);
@@ -477,13 +478,13 @@ struct Found {
     bool is_done = false;
 };
 
-Task<void> make_folders(port::Ports& ports, std::string left, std::string other, Found& found) {
+Task<void> make_dirs(port::Ports& ports, std::string left, std::string other, Found& found) {
     CHECK((co_await ports.disk.make_directories(left)).has_value());
     CHECK((co_await ports.disk.make_directories(other)).has_value());
     found.is_done = true;
 }
 
-Task<void> look_for_folders(port::Ports& ports, std::string left, std::string other, Found& found) {
+Task<void> look_for_dirs(port::Ports& ports, std::string left, std::string other, Found& found) {
     found.is_left = (co_await ports.disk.stat_path(left)).has_value();
     found.is_other_there = (co_await ports.disk.stat_path(other)).has_value();
     found.is_done = true;
@@ -509,11 +510,11 @@ TEST_CASE("what a crash left of a deleted topic is removed at the next start, an
     Cluster cluster;
     TopicId id;
     cluster.run([&id](Wire& wire) { return note_id_and_delete(wire, id); });
-    const std::string left = partition::partition_folder(
+    const std::string left = partition::partition_dir(
         "data", {.topic = "t", .topic_id = id, .partition = PartitionId(1)});
     const std::string other = "data/topics/t/1-00000000";
     Found found;
-    cluster.host.ports().spawn.spawn(make_folders(cluster.host.ports(), left, other, found));
+    cluster.host.ports().spawn.spawn(make_dirs(cluster.host.ports(), left, other, found));
     CHECK(cluster.world.run_until([&] { return found.is_done; }, seconds(10)));
     cluster.stop();
     cluster.world.kill(cluster.host);
@@ -521,7 +522,7 @@ TEST_CASE("what a crash left of a deleted topic is removed at the next start, an
     cluster.world.restart(cluster.host);
     cluster.wait_for_start();
     found.is_done = false;
-    cluster.host.ports().spawn.spawn(look_for_folders(cluster.host.ports(), left, other, found));
+    cluster.host.ports().spawn.spawn(look_for_dirs(cluster.host.ports(), left, other, found));
     CHECK(cluster.world.run_until([&] { return found.is_done; }, seconds(10)));
     CHECK(!found.is_left);
     CHECK(found.is_other_there);
@@ -548,7 +549,7 @@ Task<void> use_full_disk(Wire& wire) {
     co_await delete_topic(wire, "u");
 }
 
-/// Leaves no byte free, as another program may.
+/// Fills the disk completely, as another program might.
 void fill_disk(sim::Image& image) {
     image.set_capacity_bytes(16 << 20);
     const auto file = image.open("filler", port::OpenMode::kCreate);
@@ -572,7 +573,7 @@ TEST_CASE("on a full disk a node starts, reads and deletes; it goes on when ther
     cluster.run([](Wire& wire) { return delete_topic(wire, "t"); });
     cluster.run(make_topics);
 
-    // It does the same when the disk fills up while it runs.
+    // The node behaves the same way when the disk fills up while it runs.
     fill_disk(image);
     cluster.world.run_for(seconds(3));
     cluster.run(use_full_disk);

@@ -1,7 +1,6 @@
-// Quotas as a node's clients meet them, in virtual time.
+// Tests client quotas from a client's point of view, in virtual time.
 #include <doctest/doctest.h>
 
-#include <memory>
 #include <string>
 #include <vector>
 
@@ -51,11 +50,11 @@ Buffer batch_of_size(std::size_t bytes) {
 struct Measured {
     std::int64_t bytes = 0;
     Duration longest_throttle;
-    Duration longest_wait;  // from a request to its answer
+    Duration longest_wait;  // from a request to its response
     int answers = 0;
 };
 
-/// Produces as fast as it is answered for `span` of virtual time.
+/// Produces as fast as responses arrive, for `span` of virtual time.
 Task<Measured> produce_for(Wire& wire, Duration span, std::size_t bytes) {
     Measured measured;
     port::Clock& clock = wire.ports.clock;
@@ -70,7 +69,7 @@ Task<Measured> produce_for(Wire& wire, Duration span, std::size_t bytes) {
         measured.longest_throttle =
             std::max(measured.longest_throttle, milliseconds(reply.message.throttle_time_ms));
         if (clock.now() < end && reply.message.throttle_time_ms == 0) {
-            co_await port::sleep_for(clock, milliseconds(5));  // bounds those without a quota
+            co_await port::sleep_for(clock, milliseconds(5));  // paces clients without a quota
         }
     }
     co_return measured;
@@ -214,14 +213,14 @@ Task<void> muted(Wire& wire) {
     co_await send(slow, 3, protocol::ApiVersionsRequest{});
     const auto told = co_await receive<protocol::ProduceResponse>(slow, 9, first);
     REQUIRE(told.has_value());
-    CHECK(clock.now() < begin + seconds(1));  // The answer leaves at once.
+    CHECK(clock.now() < begin + seconds(1));  // The response is sent at once.
     CHECK(told->message.throttle_time_ms > 3'900);
     const auto later =
         co_await receive<protocol::ApiVersionsResponse>(slow, 3, slow.correlation_id);
     REQUIRE(later.has_value());
-    CHECK(clock.now() >= begin + seconds(4));  // Requests sent behind it are read afterwards.
+    CHECK(clock.now() >= begin + seconds(4));  // Later requests wait for the throttle.
     CHECK(clock.now() < begin + seconds(6));
-    // Without answers a client is muted all the same.
+    // A client is muted even if it expects no responses (acks=0).
     co_await send(slow, 9, produce_request("t", 0, batch_of_size(5'000), 0));
     (void)co_await call(slow, 3, protocol::ApiVersionsRequest{});
     CHECK(clock.now() >= begin + seconds(8));
@@ -270,7 +269,7 @@ Task<void> freed_early(Wire& wire) {
     CHECK(clock.now() >= raised);
     CHECK(clock.now() < raised + seconds(2));
 
-    // Without any quota nobody is muted.
+    // Without any quota, no client is muted.
     (void)co_await set_quota(wire, slow_one, "producer_byte_rate", 1);
     (void)co_await call(slow, 9, produce_request("t", 0, batch_of_size(5'000), 1));
     (void)co_await set_quota(wire, slow_one, "producer_byte_rate", 0, true);
@@ -302,14 +301,14 @@ Task<void> mutate(Wire& wire) {
     CHECK(co_await set_quota(wire, {{"client-id", "admin"}}, "controller_mutation_rate", 1) ==
           ErrorCode::kNone);
     std::int32_t throttle_ms = 0;
-    // Eleven partitions at once are free, and one that begins within them is made whole.
+    // The burst allows eleven partitions, and a request that starts within the burst completes.
     CHECK(co_await make(admin, "a", 11, &throttle_ms) == ErrorCode::kNone);
     CHECK(co_await make(admin, "b", 5, &throttle_ms) == ErrorCode::kNone);
     CHECK(throttle_ms == 0);
     CHECK(co_await make(admin, "c", 1, &throttle_ms) == ErrorCode::kThrottlingQuotaExceeded);
     CHECK(throttle_ms > 4'000);
     CHECK(throttle_ms <= 5'000);
-    // It was muted for that time.
+    // The connection was muted for the throttle time.
     const Instant before = wire.ports.clock.now();
     protocol::CreatePartitionsRequest more;
     more.topics.push_back({.name = "b", .count = 9, .assignments = std::nullopt});
@@ -324,7 +323,7 @@ Task<void> mutate(Wire& wire) {
     // A request that creates nothing costs nothing, and other clients have quotas of their own.
     CHECK(co_await make(admin, "b", 1, &throttle_ms) == ErrorCode::kTopicAlreadyExists);
     CHECK(co_await make(wire, "c", 100, &throttle_ms) == ErrorCode::kNone);
-    // Versions that do not know the refusal are served, and wait afterwards.
+    // Request versions that lack the throttling error are served first and throttled afterwards.
     (void)co_await call(admin, 6, deletion);
     CHECK(co_await make(admin, "d", 20, &throttle_ms, 5) == ErrorCode::kNone);
     CHECK(throttle_ms > 10'000);
@@ -335,7 +334,7 @@ TEST_CASE("who makes and deletes partitions faster than its quota is refused, or
     cluster.run(mutate);
 }
 
-/// From two connections of one address at once.
+/// Runs concurrently on two connections from the same address.
 Task<void> ask_often(Wire& wire) {
     co_await create_topic(wire, "t", 1);
     (void)co_await call(wire, 9, produce_request("t", 0, batch_of_size(10), 1));
@@ -349,7 +348,7 @@ Task<void> ask_often(Wire& wire) {
         const auto reply = co_await call(i % 2 == 0 ? wire : other, 12, fetch_request("t", 0, 0));
         longest_ms = std::max(longest_ms, reply.message.throttle_time_ms);
     }
-    // A second's worth is free.
+    // One second's worth of quota is not throttled.
     CHECK((clock.now() - begun) > seconds(8));
     CHECK((clock.now() - begun) < seconds(80));
     CHECK(longest_ms > 0);

@@ -1,4 +1,4 @@
-/// Whole nodes that form a cluster, as their clients see it.
+/// Tests clusters of complete nodes from a client's point of view.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -19,7 +19,7 @@
 
 namespace dlog::broker::testing {
 
-/// Waits for all nodes and makes the topic "t" of one partition. Returns the node that leads it.
+/// Waits for all nodes and creates the topic "t" with one partition. Returns its leader.
 std::int32_t start_with_topic(Nodes& nodes) {
     nodes.wait_for_all();
     nodes.run(1, [](Wire& wire) { return create_replicated(wire, "t", 1); });
@@ -35,11 +35,11 @@ TEST_CASE("a node that joins late learns the cluster from a snapshot of its meta
         const std::string topic = "t" + std::to_string(i);
         nodes.run(1 + i % 3, [&](Wire& wire) { return create_replicated(wire, topic, 1); });
     }
-    CHECK(nodes.world.last_lines(1'000'000).contains("a snapshot of the cluster's metadata was"));
+    CHECK(nodes.world.last_lines(1'000'000).contains("took a snapshot of the cluster metadata"));
     nodes.add(4, {1, 4});
     nodes.wait_for_all();
     for (const std::string topic : {"t0", "t30", "t59"}) CHECK(leader_of(nodes, 4, topic) > 0);
-    // The node reads them from its own disk as well.
+    // The node also reads the records from its own disk.
     nodes.world.crash(nodes.host(4));
     nodes.world.restart(nodes.host(4));
     nodes.wait_for_all();
@@ -92,12 +92,12 @@ TEST_CASE("when a leader dies another one has all that was acknowledged") {
         const std::string name = "\ndlog_failover_" + phase + "seconds_";
         CHECK(metrics.contains(name + "count "));
         CHECK(!metrics.contains(name + "count 0\n"));
-        // In less than a second.
+        // The total is less than a second.
         CHECK(metrics.contains(name + "sum 0."));
     }
     CHECK(metrics.contains("\ndlog_peer_up{node=\"" + std::to_string(leader) + "\"} 0\n"));
 
-    // It comes back, and takes over when the others are gone: two of three are enough.
+    // The node restarts and can lead again: two of three replicas are a quorum.
     nodes.world.restart(nodes.host(leader));
     nodes.wait_for_all();
     nodes.world.run_for(seconds(2));
@@ -132,7 +132,7 @@ TEST_CASE("a leader that is cut off from the others sends its clients to them") 
         nodes.run(leader, [&](Wire& wire) { return hear_leader(wire, named, brokers); });
         return named;
     };
-    nodes.world.run_for(seconds(2));  // Its followers have said that they follow.
+    nodes.world.run_for(seconds(2));  // Let the followers acknowledge the leader.
     set_cut(true);
     nodes.world.run_for(seconds(1));
     CHECK(named_leader() == -1);
@@ -197,7 +197,7 @@ Task<void> create_and_describe(Wire& wire, std::size_t& leaderless) {
     count(described.message.topics);
 }
 
-/// Asks as a tool does, whose replica id is -2.
+/// Sends the request with replica id -2, as debugging tools do.
 Task<void> ask_for_end(Wire& wire, std::int64_t& end) {
     protocol::ListOffsetsRequest request;
     request.replica_id = -2;
@@ -274,7 +274,7 @@ TEST_CASE("a consumer is never sent to a replica whose node has just died") {
     nodes.run(leader, [](Wire& wire) { return append_values(wire, "t", {"a"}); });
     nodes.world.run_for(seconds(1));
     const std::int32_t near = leader % 3 + 1;
-    // Without a word to the others, who miss it only after a while.
+    // The node crashes silently, so the others detect the failure only after a delay.
     nodes.world.crash(nodes.host(near));
     RackAnswer answer;
     nodes.run(leader, [&](Wire& wire) {
@@ -387,7 +387,7 @@ TEST_CASE("every node knows who coordinates a group, and that follows the leader
 
 namespace {
 
-/// Without a `node` for all of them.
+/// An empty `node` sets the cluster-wide default.
 Task<void> set_setting(Wire& wire, std::string node, std::string name, std::string value) {
     protocol::IncrementalAlterConfigsRequest request;
     auto& resource = request.resources.emplace_back();
@@ -399,7 +399,7 @@ Task<void> set_setting(Wire& wire, std::string node, std::string name, std::stri
                   reply.message.responses.at(0).error_message.value_or(""));
 }
 
-/// With which others each node shares the topic's partitions.
+/// Finds, for each node, the other nodes that share a partition of the topic with it.
 Task<void> find_company(Wire& wire, std::string topic,
                         std::map<std::int32_t, std::set<std::int32_t>>& company) {
     const MetadataResponse answer = co_await ask_metadata(wire, std::move(topic));
@@ -479,7 +479,7 @@ TEST_CASE("what a partition left behind on a node goes with its topic, and comes
     std::vector<std::int32_t> again = before;
     std::ranges::sort(again);
     std::ranges::sort(others);
-    // Away, back before its files have gone, and away for good.
+    // Move the replica away, back before its files are deleted, and away again.
     for (const auto& wanted : {others, again, others}) {
         nodes.run(2, [&](Wire& wire) { return reassign(wire, "t", wanted); });
         REQUIRE_MESSAGE(await_replicas(nodes, 2, wanted), nodes.world.last_lines(30));
@@ -540,7 +540,7 @@ Task<void> read_setting(Wire& wire, std::string node, std::string name, std::str
 TEST_CASE("a node that is filled takes replicas from the others until it has its share") {
     Nodes nodes(4);
     nodes.wait_for_all();
-    // Nothing goes to node 4 while it is drained.
+    // No replica is assigned to node 4 while it is draining.
     const auto set = [&](const std::string& name, const std::string& value) {
         nodes.run(1, [&](Wire& wire) { return set_setting(wire, "4", name, value); });
     };
@@ -556,7 +556,7 @@ TEST_CASE("a node that is filled takes replicas from the others until it has its
     set("node.draining", "false");
     set("node.filling", "true");
     nodes.world.run_for(seconds(60));
-    // The share of a node is 6 of the 24 replicas, as far as its copysets allow.
+    // Each node should get 6 of the 24 replicas, as far as its copysets allow.
     CHECK(count_on_4() >= 5);
     CHECK(count_on_4() <= 6);
     std::string value;

@@ -1,4 +1,4 @@
-/// Conditional records, as clients of whole nodes write them (docs/conditional-records.md).
+/// Tests conditional records on complete nodes (docs/conditional-records.md).
 #include <doctest/doctest.h>
 
 #include <cstdint>
@@ -15,7 +15,8 @@ namespace {
 
 using ProduceResult = protocol::ProduceResponse::PartitionProduceResponse;
 
-/// A record; one without a value deletes its key, one without an expectation is taken in any case.
+/// A record to write. Without a value it deletes its key; without an expectation it is
+/// unconditional.
 struct Write {
     std::string key;
     std::optional<std::string> value;
@@ -41,7 +42,7 @@ Task<ProduceResult> put_conditional(Wire& wire, std::vector<Write> writes,
     return produce(wire, "t", 0, batch_of_writes(writes, spec));
 }
 
-/// The conflict that the only wrong record is refused for.
+/// Returns the conflict reported for the only rejected record.
 record::Conflict conflict_in(const ProduceResult& answer) {
     CHECK(answer.error_code == ErrorCode::kInvalidRecord);
     CHECK(answer.base_offset == -1);
@@ -68,7 +69,7 @@ TEST_CASE("a conditional record is accepted if its key has the offset, in any co
             CHECK(conflict_in(late) ==
                   record::Conflict{.key = "a", .expected = Offset(0), .actual = Offset(1)});
             CHECK(late.record_errors.at(0).batch_index == 1);
-            // The refused batch has left no record.
+            // The rejected batch left no record.
             CHECK((co_await put_conditional(wire, {{"b", "2", "-1"}}, spec)).base_offset == 2);
             CHECK(conflict_in(co_await put_conditional(wire, {{"b", "3", "-1"}}, spec)).actual ==
                   Offset(2));
@@ -76,7 +77,7 @@ TEST_CASE("a conditional record is accepted if its key has the offset, in any co
                   3);
             CHECK(conflict_in(co_await put_conditional(wire, {{"b", "4", "2"}}, spec)).actual ==
                   kNoOffset);
-            // Both are judged by the log before them.
+            // Both conditions are checked against the log as it was before the batch.
             CHECK((co_await put_conditional(wire, {{"b", "5", "-1"}, {"b", "6", "-1"}}, spec))
                       .base_offset == 4);
         });
@@ -147,7 +148,8 @@ Task<ProduceResult> put_in(Wire& wire, Identity producer, std::int32_t sequence,
     co_return reply.message.responses.at(0).partition_responses.at(0);
 }
 
-/// The key is refused until the marker is written; returns the first other answer.
+/// Retries while the key is rejected because the marker is pending. Returns the first other
+/// response.
 Task<ProduceResult> put_after_end(Wire& wire, Write write) {
     while (true) {
         ProduceResult answer = co_await put_conditional(wire, {write});
@@ -173,7 +175,7 @@ TEST_CASE("the keys of an open transaction are its own until it ends") {
               std::nullopt);
         CHECK((co_await put_conditional(wire, {{"b", "x", "-1"}})).base_offset == 3);
         CHECK(co_await end(wire, "id", producer, false) == ErrorCode::kNone);
-        // The marker is at 4.
+        // The transaction marker is at offset 4.
         CHECK((co_await put_after_end(wire, {"a", "3", "0"})).base_offset == 5);
 
         CHECK((co_await put_in(wire, producer, 0, {{"a", "4", "5"}})).base_offset == 6);
@@ -186,7 +188,7 @@ TEST_CASE("a producer's batches stay in order while the keys are read for the fi
     Cluster cluster;
     cluster.run([](Wire& wire) -> Task<void> {
         co_await create_keyed(wire);
-        // Enough to read for a while.
+        // Write enough that loading the log takes a while.
         for (int i = 0; i < 20; ++i) {
             std::vector<Write> writes;
             for (int k = 0; k < 500; ++k)

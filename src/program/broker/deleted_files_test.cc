@@ -1,4 +1,5 @@
-/// A replica whose directory or last segment was deleted does not pass for one with a shorter log.
+/// Tests that a replica whose directory or last segment was deleted is not mistaken for one with a
+/// shorter log.
 #include "broker/testing_nodes.h"
 
 namespace dlog::broker::testing {
@@ -37,7 +38,7 @@ void check_no_vote_after(void (*lose)(sim::HostDisk&)) {
     nodes.wait_for_all();
     nodes.world.run_for(seconds(10));
 
-    // The follower has its vote and the records again.
+    // The follower can vote again and has the records.
     nodes.world.kill(nodes.host(leader));
     nodes.world.run_for(seconds(5));
     const std::int32_t next = leader_of(nodes, follower, "t");

@@ -1,4 +1,4 @@
-// DescribeQuorum names the voters on the cluster's metadata.
+// Tests that DescribeQuorum lists the voters of the metadata log.
 #include "protocol/messages/describe_quorum.h"
 
 #include <doctest/doctest.h>

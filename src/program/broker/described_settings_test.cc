@@ -1,4 +1,5 @@
-// Tools read all settings, change one and write all: each value of DescribeConfigs is accepted.
+// Tools read all settings, change one and write all back, so every value from DescribeConfigs must
+// be accepted.
 #include <doctest/doctest.h>
 
 #include <cstdint>
@@ -26,7 +27,7 @@ struct Resource {
 };
 using Settings = std::vector<std::pair<std::string, std::string>>;
 
-/// The settings with a value that may be altered.
+/// Returns the settings that have a value and are not read-only.
 Task<Settings> alterable_settings(Wire& wire, Resource resource) {
     protocol::DescribeConfigsRequest request;
     request.resources.push_back({.resource_type = resource.type, .resource_name = resource.name});
@@ -81,7 +82,7 @@ Task<void> give_all_back(Wire& wire, std::string node) {
 }
 
 TEST_CASE("a node that is alone takes back every setting that it describes") {
-    // Shorter than any group may ask for: it is told of groups all the same.
+    // This value is below the minimum for groups, but is still reported for them.
     node::NodeConfig config;
     config.settings = {{"group.consumer.heartbeat.interval.ms", "500"}};
     testing::Cluster cluster(1, config);

@@ -74,7 +74,7 @@ TEST_CASE("a batch that inflates beyond the loop's budget is subject to the topi
     Cluster().run(produce_inflating_batches);
 }
 
-/// A job of its compute pool takes kJobTime of simulated time.
+/// Each job in this cluster's compute pool takes kJobTime of simulated time.
 struct SlowPool : Cluster {
     static constexpr Duration kJobTime = seconds(2);
     explicit SlowPool(node::NodeConfig config = {}, std::uint32_t cores = 1)
@@ -100,7 +100,7 @@ struct SlowPool : Cluster {
     }
 };
 
-/// The jobs of a SlowPool that fit into the time since the last call.
+/// Counts the SlowPool jobs that fit into the time since the last call.
 struct JobCounter {
     port::Clock& clock;
     Instant last = clock.now();
@@ -272,7 +272,7 @@ TEST_CASE("searches and receipts take their user's compute slot, and ledgers sha
         prove.partition = 2;
         prove.timeout_ms = 60'000;
         CHECK((co_await call(wire, 0, prove)).message.error_code == ErrorCode::kNone);
-        // Three ledgers, and then the receipt.
+        // Three jobs for the ledgers, and one for the receipt.
         CHECK(jobs() >= 4);
         CHECK(co_await count_serial_jobs(wire, 0, prove) >= 3);
         protocol::ListOffsetsRequest search;
@@ -306,7 +306,7 @@ TEST_CASE("the view after a change with many records is built in the compute poo
 
 TEST_CASE("a request with too many elements closes its connection") {
     Cluster().run([](Wire& wire) -> Task<void> {
-        // The base limit has room for these partitions, so they do not raise it.
+        // The base limit covers these partitions, so they do not raise it.
         co_await create_topic(wire, "t", 10);
         auto request = fetch_request("t", 0, 0);
         request.topics[0].partitions.resize(kafka::kRequestElementsBase + 1);

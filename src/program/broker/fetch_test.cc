@@ -1,10 +1,9 @@
-// How a fetch divides its bytes among partitions on several cores (KIP-74, KIP-227), and what a
-// leader says of its log's end.
+// Tests how a fetch divides its byte limit among partitions on several cores (KIP-74, KIP-227), and
+// which log end a leader reports.
 #include <doctest/doctest.h>
 
 #include <algorithm>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "broker/testing_nodes.h"
@@ -49,7 +48,7 @@ protocol::FetchRequest request_for(const std::vector<std::int32_t>& order,
     return request;
 }
 
-/// The partitions with records in the answer, in its order; moves the offsets behind them.
+/// Returns the partitions that have records, in response order, and advances the offsets past them.
 std::vector<std::int32_t> take_served(const protocol::FetchResponse& answer,
                                       std::vector<std::int64_t>& offsets) {
     std::vector<std::int32_t> served;
@@ -76,7 +75,7 @@ Task<void> fetch_in_turn(Wire& wire) {
         const auto answer = co_await call(wire, 12, request_for(order, offsets, batch_bytes));
         const std::vector<std::int32_t> served = take_served(answer.message, offsets);
         REQUIRE(served == std::vector<std::int32_t>{turn % kFetchedPartitions});
-        // As clients do: the partition that was served goes last.
+        // Move the served partition to the end, as clients do.
         std::ranges::rotate(order, order.begin() + 1);
     }
 }
@@ -116,7 +115,8 @@ Task<void> fetch_what_is_left(Wire& wire) {
     const std::size_t batch_bytes = co_await fill(wire);
     std::vector<std::int64_t> offsets(kFetchedPartitions);
     offsets[0] = kBatches - 1;
-    // One batch is left of partition 0; the next one gets the other two that fit, the rest nothing.
+    // Partition 0 has one batch left. The next partition gets the other two that fit, and the rest
+    // get none.
     const auto answer =
         co_await call(wire, 12, request_for({0, 1, 2, 3, 4, 5}, offsets, 3 * batch_bytes + 100));
     CHECK(take_served(answer.message, offsets) == std::vector<std::int32_t>{0, 1});
@@ -169,7 +169,7 @@ void cut_off(Nodes& nodes, std::int32_t alone) {
     }
 }
 
-/// The answer to a client that has read up to `offset` and names no epoch.
+/// Fetches from `offset` without a leader epoch, and stores the error code.
 Task<void> fetch_from(Wire& wire, std::int64_t offset, ErrorCode& error) {
     const auto reply = co_await call(wire, 10, fetch_request("t", 0, offset));
     error = reply.message.responses.at(0).partitions.at(0).error_code;
@@ -202,7 +202,7 @@ TEST_CASE("a new leader that is cut off does not call out of range what the next
     REQUIRE(leadership_at(nodes, alone, topic).is_here);
     nodes.run(alone, [&](Wire& wire) { return fetch_from(wire, 2, error); });
     CHECK(error == ErrorCode::kNotLeaderOrFollower);
-    // The leader that knows all does say so.
+    // A leader that knows the committed offset does report the error.
     nodes.run(next, [&](Wire& wire) { return fetch_from(wire, 3, error); });
     CHECK(error == ErrorCode::kOffsetOutOfRange);
 }

@@ -1,5 +1,5 @@
-/// Topics with encryption=per-key: what clients read, what lies on the nodes' disks, and what
-/// forgetting a key leaves of both.
+/// Tests topics with encryption=per-key: what clients read, what is stored on disk, and what
+/// remains of both after a key is forgotten.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -34,7 +34,7 @@ Task<ErrorCode> put_pairs(Wire& wire, std::vector<Pair> pairs, record::BatchSpec
     co_return answer.error_code;
 }
 
-/// The records of one answer, as "key=value ". Returns the offset behind them.
+/// Appends the records of one response as "key=value ". Returns the next offset.
 std::int64_t add_records(ByteView bytes, std::string& found) {
     record::BatchSplitter batches(bytes);
     record::ReaderScratch scratch;
@@ -53,7 +53,7 @@ std::int64_t add_records(ByteView bytes, std::string& found) {
     }
 }
 
-/// All records; nothing if the node does not serve them.
+/// Returns all records, or an empty string if the node does not serve them.
 Task<std::string> read_all(Wire& wire) {
     std::string found;
     for (std::int64_t next = 0; next >= 0;) {
@@ -85,7 +85,7 @@ bool has_anywhere(sim::Host& host, std::string_view wanted) {
     });
 }
 
-/// The secret that all keys of a topic which has forgotten nothing are made of
+/// Returns the root secret from which all keys derive, for a topic with no forgotten keys
 /// (docs/formats/keyring.md).
 std::string root_secret(sim::Host& host) {
     constexpr std::size_t kAt = 12 + 48 + 1;
@@ -106,7 +106,7 @@ TEST_CASE("clients know nothing of encryption, and the disk nothing of values") 
                                          .base_sequence = 0};
         CHECK(co_await put_pairs(wire, {{"ann", std::string(kSecret)}, {"bob", "1"}}, numbered) ==
               ErrorCode::kNone);
-        // Sent again it is still the same batch, though it is encrypted otherwise.
+        // A retried batch is still recognized as a duplicate, although its ciphertext differs.
         CHECK(co_await put_pairs(wire, {{"ann", std::string(kSecret)}, {"bob", "1"}}, numbered) ==
               ErrorCode::kNone);
         CHECK(co_await put_pairs(wire, {{"ann", std::nullopt}, {"bob", ""}}) == ErrorCode::kNone);
@@ -250,7 +250,7 @@ TEST_CASE("nodes tell each other which keys are gone, and not their whole keyrin
     nodes.wait_for_all();
     nodes.run(1, create_encrypted);
     put_at_leader(nodes, 1, {{"ann", "1"}, {"key 7", "1"}, {"bob", "1"}});
-    // A keyring without so many keys would be under way for longer than a node waits.
+    // At this speed, transferring a keyring with so many forgotten keys would exceed the timeout.
     nodes.world.options().net.bytes_per_second = 200'000;
     std::vector<std::string> keys;
     for (int i = 0; i < 2'000; ++i) keys.push_back("key " + std::to_string(i));
@@ -261,7 +261,7 @@ TEST_CASE("nodes tell each other which keys are gone, and not their whole keyrin
     CHECK(values_at_leader(nodes, 1) == "ann=null key 7=null bob=1 ");
 }
 
-/// Asks a node that may die before it answers.
+/// A request to a node that may crash before it responds.
 struct Attempt {
     std::int32_t node = 0;
     std::string key;
@@ -279,7 +279,7 @@ Task<void> try_to_forget(Wire& wire, Attempt* attempt) {
     attempt->is_forgotten = reply && reply->message.error_code == ErrorCode::kNone;
 }
 
-/// Kills the node so long after it was asked to forget.
+/// Kills the node at time `after` from the forget request.
 void kill_while_it_forgets(Nodes& nodes, Attempt& attempt, Duration after) {
     port::Ports& ports = nodes.client.ports();
     ports.spawn.spawn(Nodes::run_script(
@@ -310,7 +310,7 @@ TEST_CASE("wherever a node dies while it forgets, no later value is lost, and it
 
         nodes.world.restart(nodes.host(attempt.node));
         nodes.wait_for_all();
-        // The node has told the others by then which keys it has forgotten.
+        // By then the node has reported its forgotten keys to the other nodes.
         nodes.world.run_for(seconds(3));
         CHECK(values_at_leader(nodes, leader).contains(wanted));
         if (attempt.is_forgotten) {
@@ -322,7 +322,7 @@ TEST_CASE("wherever a node dies while it forgets, no later value is lost, and it
         CHECK(values_at_leader(nodes, leader)
                   .ends_with(attempt.key + "=null " + attempt.key + "=null "));
     }
-    // The times lie before its end and after it.
+    // The kill times fall both before and after the operation completes.
     CHECK(forgotten > 0);
     CHECK(forgotten < kMoments / 2);
 }
@@ -340,7 +340,7 @@ void block_links(Nodes& nodes, std::int32_t node) {
 TEST_CASE("a leader that is cut off takes no value whose key the others have destroyed") {
     Nodes nodes(3);
     nodes.wait_for_all();
-    // The only replica: nobody else can lead.
+    // With a single replica, no other node can become leader.
     nodes.run(1, [](Wire& wire) { return create_topic(wire, "t", 1, kEncrypted); });
     put_at_leader(nodes, 1, {{"ann", "1"}});
     const std::int32_t leader = leader_of(nodes, 1, "t");

@@ -1,11 +1,10 @@
-// Groups of a whole node: the way to their coordinator, and what of them survives.
+// Tests consumer groups on a complete node: coordinator routing and durability.
 #include "coordinators/groups.h"
 
 #include <doctest/doctest.h>
 
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "broker/testing_node.h"
 #include "protocol/messages/consumer_group_describe.h"
@@ -61,7 +60,7 @@ Task<ErrorCode> find_group_coordinator(Wire& wire, std::string group) {
     co_return found.error_code;
 }
 
-/// A coordinator that has not read its log yet says so.
+/// Joins the group. A coordinator that is still loading its log responds with an error.
 Task<protocol::JoinGroupResponse> join(Wire& wire, std::string group, std::string member = "") {
     for (int attempt = 0; attempt < 100; ++attempt) {
         auto reply = co_await call(wire, 9, join_request(group, member));
@@ -73,7 +72,7 @@ Task<protocol::JoinGroupResponse> join(Wire& wire, std::string group, std::strin
             co_await port::sleep_for(wire.ports.clock, milliseconds(10));
             continue;
         }
-        reply.message.members.clear();  // Their views end with the frame.
+        reply.message.members.clear();  // They point into the frame, which is freed.
         co_return std::move(reply.message);
     }
     FAIL("the coordinator does not come");
@@ -133,7 +132,7 @@ Task<std::int64_t> committed_offset(Wire& wire, std::string group, std::string t
     co_return -2;
 }
 
-/// A commit of the member for one partition that exists and two that do not.
+/// Commits offsets as `member` for one partition that exists and two that do not.
 Task<void> commit_as(Wire& wire, std::string group, std::string member, std::int64_t offset) {
     auto commit = commit_request(group, "t", 2, offset);
     commit.generation_id_or_member_epoch = 1;
@@ -166,7 +165,7 @@ Task<void> run_group(Wire& wire, std::string group, std::int64_t offset) {
 
 Task<void> run_groups(Wire& wire) {
     co_await create_topic(wire, "t", 3);
-    // Groups whose coordinators live on both cores.
+    // Use enough groups to have coordinators on both cores.
     for (int i = 0; i < 6; ++i) co_await run_group(wire, "group-" + std::to_string(i), 40 + i);
     const auto listed = co_await call(wire, 5, protocol::ListGroupsRequest{});
     CHECK(listed.message.error_code == ErrorCode::kNone);
@@ -198,7 +197,7 @@ Task<void> find_everything_again(Wire& wire) {
     for (int i = 0; i < 6; ++i) {
         CHECK(co_await committed_offset(wire, "group-" + std::to_string(i), "t", 2) == 40 + i);
     }
-    // The member is still one: who joins now waits until it has had its time to join again.
+    // The old member is still in the group, so a new member waits for the rebalance timeout.
     const Instant before = wire.ports.clock.now();
     const protocol::JoinGroupResponse joined = co_await join(wire, "group-0");
     CHECK(joined.error_code == ErrorCode::kNone);
@@ -251,7 +250,7 @@ Task<void> leave_a_join_waiting(Wire& wire) {
     CHECK(co_await find_group_coordinator(wire, "g") == ErrorCode::kNone);
     const protocol::JoinGroupResponse first = co_await join(wire, "g");
     CHECK(co_await sync(wire, "g", first.member_id, 1) == ErrorCode::kNone);
-    // The second waits for the first to join again, which it does not.
+    // The second member waits for the first to rejoin, which never happens.
     const auto asked = co_await call(wire, 9, join_request("g"));
     CHECK(asked.message.error_code == ErrorCode::kMemberIdRequired);
     co_await testing::send(wire, 9, join_request("g", asked.message.member_id));
@@ -311,7 +310,7 @@ TEST_CASE("offsets of an id that no topic has are refused (KIP-848)") {
     cluster.run(commit_by_unknown_ids);
 }
 
-/// Its tombstones are more than a batch, which may be as large as a segment.
+/// The group's tombstones exceed one batch, whose size is limited by the segment size.
 Task<void> delete_a_group_of_large_records(Wire& wire) {
     constexpr std::int32_t kPartitions = 50;
     const std::string group(30'000, 'g');
@@ -361,7 +360,7 @@ Task<void> commit_alone(port::Ports& ports, std::string group, int& acknowledged
     ++acknowledged;
 }
 
-/// Every batch of the fetched ones has all records of its decisions; returns where they end.
+/// Checks that no coordinator decision is split across batches. Returns the end offset.
 Offset check_decisions_are_whole(ByteView records) {
     Offset end = kNoOffset;
     record::BatchSplitter batches(records);

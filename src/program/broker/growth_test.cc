@@ -35,7 +35,7 @@ struct Growth : Disaster {
                    reply->message.topics.at(0).error_code == ErrorCode::kTopicAlreadyExists;
         });
     }
-    /// Waits until `node` names a leader.
+    /// Waits until `node` reports a leader.
     MetadataResponse::MetadataResponsePartition describe(std::int32_t node,
                                                          const std::string& topic) {
         MetadataResponse::MetadataResponsePartition partition;
@@ -96,7 +96,7 @@ struct Growth : Disaster {
         insist("three replicas of " + topic, [&] {
             (void)ask(founder, 0, request);
             if (!is_ready(founder)) return false;
-            const node::ViewPtr view = nodes.program(founder).node->cores().front()->view;
+            const node::MetadataPtr view = nodes.program(founder).node->cores().front()->view;
             return view->state().topic(topic)->partitions.at(0).replicas.size() == 3;
         });
     }
@@ -136,10 +136,10 @@ void check_growth_with_faults(std::uint64_t seed) {
         const std::int32_t node = stopped[growth.draw(stopped.size())];
         std::erase(stopped, node);
         growth.bring_back(node);
-        growth.strike_soon(growth.all);
+        growth.schedule_fault(growth.all);
     }
     growth.start(growth.founder);
-    growth.strike_soon(growth.all);
+    growth.schedule_fault(growth.all);
     growth.create("new");
     // Both new nodes lose power right after their registration.
     for (const std::int32_t node : growth.all_but({growth.founder})) {
@@ -149,7 +149,7 @@ void check_growth_with_faults(std::uint64_t seed) {
     CHECK(growth.describe(growth.founder, "idle").leader_epoch > growth.standalone_epoch);
     const std::vector<std::string> topics{"new", "whole", "trimmed", "emptied", "idle"};
     for (const std::string& topic : topics) {
-        growth.strike_soon(growth.all);
+        growth.schedule_fault(growth.all);
         if (growth.draw(2) == 0) growth.write(growth.founder, topic);
         growth.replicate(topic);
     }
@@ -158,7 +158,7 @@ void check_growth_with_faults(std::uint64_t seed) {
 
     growth.lose(growth.founder);
     const std::int32_t survivor = growth.founder % 3 + 1;
-    // A start needs a controller.
+    // Startup needs a controller.
     growth.lose(survivor);
     growth.start(survivor);
     for (const std::string& topic : topics) {

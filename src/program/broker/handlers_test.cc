@@ -1,4 +1,4 @@
-// Each API as a client meets it.
+// Tests each Kafka API from a client's point of view.
 #include <doctest/doctest.h>
 
 #include <optional>
@@ -66,7 +66,7 @@ Task<void> ask_api_versions(Wire& wire) {
 }
 
 Task<void> ask_unknown_api_versions(Wire& wire) {
-    // Version 77 of the request: a header and a body that this node cannot know.
+    // Request version 77, whose header and body the node cannot parse.
     protocol::Writer writer;
     const std::size_t begin = writer.begin_frame();
     writer.write(std::int16_t{18});
@@ -80,7 +80,7 @@ Task<void> ask_unknown_api_versions(Wire& wire) {
     REQUIRE(reply.has_value());
     CHECK(reply->message.error_code == ErrorCode::kUnsupportedVersion);
     CHECK(!reply->message.api_keys.empty());
-    // The connection goes on.
+    // The connection stays usable.
     const auto again = co_await call(wire, 0, protocol::ApiVersionsRequest{});
     CHECK(again.message.error_code == ErrorCode::kNone);
 }
@@ -435,7 +435,7 @@ Task<void> produce_idempotently(Wire& wire) {
     const auto other =
         co_await call(wire, 4, protocol::InitProducerIdRequest{.transactional_id = std::nullopt});
     CHECK(other.message.producer_id != id.message.producer_id);
-    // A transaction takes some time.
+    // A transaction needs a positive timeout.
     protocol::InitProducerIdRequest transactional;
     transactional.transactional_id = "tx";
     transactional.transaction_timeout_ms = 0;

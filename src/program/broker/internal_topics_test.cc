@@ -1,4 +1,5 @@
-// Clients change internal topics only on purpose, and a damaged record there costs itself alone.
+// Tests that clients cannot change internal topics by accident, and that a corrupt record there
+// affects no other record.
 #include "kafka/internal_topics.h"
 
 #include <doctest/doctest.h>
@@ -48,7 +49,7 @@ Task<std::string> write_record(Wire& wire, std::int32_t partition,
     co_return text;
 }
 
-/// Makes the topic, and a group "g" that has committed.
+/// Creates the topic, and a group "g" with a committed offset.
 Task<void> commit_first(Wire& wire) {
     co_await create_topic(wire, "t", 1);
     for (std::optional<ErrorCode> code; code != ErrorCode::kNone;) {
@@ -72,20 +73,20 @@ Task<void> write_records(Wire& wire) {
     const auto offset = coordination::make_record(
         coordination::OffsetCommitKey{.group = "g", .topic = "t", .partition = 1},
         coordination::OffsetCommitValue{.offset = 7});
-    const coordination::GroupRecord damaged{.key = Buffer::copy_of(as_bytes("?")),
+    const coordination::GroupRecord corrupt{.key = Buffer::copy_of(as_bytes("?")),
                                             .value = Buffer::copy_of(as_bytes("x"))};
     const coordination::GroupRecord tombstone{
-        .key = damaged.key, .value = Buffer(), .is_tombstone = true};
+        .key = corrupt.key, .value = Buffer(), .is_tombstone = true};
     CHECK((co_await write_record(wire, own, offset)).starts_with("INVALID_TOPIC_EXCEPTION: "));
 
     wire.client_id = "__admin_client";
     CHECK(co_await write_record(wire, own, offset) == "NONE");
     CHECK(co_await write_record(wire, own, tombstone) == "NONE");
-    CHECK(co_await write_record(wire, own, damaged) ==
-          "INVALID_RECORD: The record is none of this topic: the key has no "
+    CHECK(co_await write_record(wire, own, corrupt) ==
+          "INVALID_RECORD: The record is not valid for this topic: the key has no "
           "record type.");
     CHECK(co_await write_record(wire, (own + 1) % kInternalPartitions, offset) ==
-          "INVALID_RECORD: The record is none of this topic: its group belongs "
+          "INVALID_RECORD: The record is not valid for this topic: its group belongs "
           "to partition " +
               std::to_string(own) + ".");
     co_await create_topic(wire, "__transaction_state", 1);
@@ -142,7 +143,7 @@ TEST_CASE("only a client that says it means it changes the topic of groups") {
     Cluster(2, few_partitions()).run(change_offsets_topic);
 }
 
-// ---- damage ----
+// ---- corruption ----
 
 Task<void> commit_in_turn(Wire& wire) {
     co_await commit_first(wire);
@@ -157,7 +158,7 @@ Task<void> commit_in_turn(Wire& wire) {
     }
 }
 
-/// How many of the groups above still have their offset.
+/// Counts the test's groups that still have their committed offset.
 Task<void> count_committed(Wire& wire, int& count) {
     protocol::OffsetFetchRequest request;
     for (int i = 0; i < 20; ++i) {

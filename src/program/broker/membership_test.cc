@@ -1,4 +1,4 @@
-/// Nodes that come to a cluster which runs: new ones, and members whose disk is gone.
+/// Tests nodes that join a running cluster: new nodes, and members that lost their disk.
 #include "control/membership.h"
 
 #include "broker/testing_nodes.h"
@@ -7,7 +7,7 @@ namespace dlog::broker::testing {
 
 namespace {
 
-/// Waits until the node's new data folder has all records of the earlier one.
+/// Waits until the node has rebuilt all of its replicas in its new data directory.
 bool await_refill(Nodes& nodes, std::int32_t node) {
     return nodes.world.run_until(
         [&] {
@@ -36,7 +36,7 @@ TEST_CASE("a node whose disk is gone comes back under its number and has everyth
         REQUIRE_MESSAGE(await_refill(nodes, node), nodes.world.last_lines(60));
         nodes.world.run_for(seconds(1));
     }
-    // Each disk is a new one now.
+    // Every disk has now been replaced.
     std::vector<std::string> values;
     nodes.run(leader_of(nodes, 2, "t"), [&](Wire& wire) { return read_values(wire, "t", values); });
     CHECK(values == std::vector<std::string>{"a", "b"});
@@ -66,7 +66,7 @@ TEST_CASE("a partition that is created while two of its three nodes refill elect
     nodes.wait_for_all();
     create_on("t", {1, 4, 5});
     for (const std::int32_t node : {4, 5}) {
-        REQUIRE(!nodes.host(node).log().has("has all that this node holds"));
+        REQUIRE(!nodes.host(node).log().has("rebuilt all replicas"));
     }
     CHECK(leader_of(nodes, 1, "t") > 0);
     CHECK((await_refill(nodes, 4) && await_refill(nodes, 5)));
@@ -79,7 +79,7 @@ TEST_CASE("a disk that was replaced is refused when it comes back") {
     nodes.world.crash(nodes.host(2));
     const sim::Image old = disk.image;
     disk.replace();
-    // Starts are counted from the second in which a folder was made.
+    // Start counts begin at the second in which the data directory was created.
     nodes.world.run_for(seconds(3));
     nodes.world.restart(nodes.host(2));
     nodes.wait_for_all();
@@ -87,7 +87,7 @@ TEST_CASE("a disk that was replaced is refused when it comes back") {
     disk.image = old;
     nodes.world.restart(nodes.host(2));
     CHECK(nodes.world.run_until(
-        [&] { return nodes.world.last_lines(20).contains("reason=of a process that is gone"); },
+        [&] { return nodes.world.last_lines(20).contains("reason=from an outdated process"); },
         seconds(20)));
     CHECK(!nodes.program(2).has_started);
 }
@@ -126,7 +126,7 @@ TEST_CASE("a node that is started joins the cluster, takes replicas, and is foun
 
     CHECK(await_refill(nodes, 4));
 
-    // The others were started without it.
+    // The other nodes were started without the new node in their configuration.
     for (sim::Host* host : nodes.hosts) nodes.world.crash(*host);
     nodes.world.run_for(milliseconds(100));
     for (sim::Host* host : nodes.hosts) nodes.world.restart(*host);

@@ -16,13 +16,14 @@
 
 namespace dlog::broker {
 
-// In the order in which the parts start. They stop in the opposite order.
+// A core's components (parts) start in the order in which they are added, and stop in reverse
+// order.
 
 void add_parts(node::Core& core, guard::NodeGuard& guard, port::Net* encrypting) {
     core.parts.add<guard::CoreGuard>(core, guard, encrypting);
     core.parts.add<kafka::TopicTraffic>(core);
     core.parts.add<kafka::Gateway>(core);
-    core.parts.add<control::Rescues>(core);
+    core.parts.add<control::UncleanRecoveries>(core);
     core.parts.add<keyrings::Keyrings>(core);
     core.parts.add<ledger::Ledgers>(core);
     core.parts.add<coordinators::Transactions>(core);
@@ -32,7 +33,7 @@ void add_parts(node::Core& core, guard::NodeGuard& guard, port::Net* encrypting)
 void add_sql_parts(node::Core& core, supervisor::Service& service, postgres::Server& server) {
     core.parts.add<supervisor::ServicePart>(core, service);
     postgres::Gateway& gateway = server.join(core);
-    core.part<kafka::Gateway>().set_sql_door([&gateway](guard::AcceptedClient accepted_client) {
+    core.part<kafka::Gateway>().set_sql_acceptor([&gateway](guard::AcceptedClient accepted_client) {
         gateway.receive(std::move(accepted_client));
     });
 }

@@ -1,4 +1,4 @@
-/// The parts of which a node is made: one list, with a line for each.
+/// The list of the components (parts) that make up a node.
 #pragma once
 
 namespace dlog::guard {
@@ -19,9 +19,9 @@ class Service;
 
 namespace dlog::broker {
 
-/// Adds what a core has from the beginning. `encrypting` is null where no listener encrypts.
+/// Adds the parts that a core has from startup. `encrypting` is null if no listener uses TLS.
 void add_parts(node::Core& core, guard::NodeGuard& guard, port::Net* encrypting);
-/// Adds what answers SQL, once the node serves clients.
+/// Adds the parts that serve SQL. Called once the node serves clients.
 void add_sql_parts(node::Core& core, supervisor::Service& service, postgres::Server& server);
 
 }  // namespace dlog::broker

@@ -1,4 +1,4 @@
-// Every API asks the rules: a client without rights is refused by each of them.
+// Tests that every API checks ACLs and denies a client without privileges.
 #include <doctest/doctest.h>
 
 #include <string>
@@ -77,49 +77,50 @@ constexpr const char* kTopic = "orders";
 constexpr const char* kGroup = "billing";
 
 template <class Part>
-ErrorCode refusal_in(const Part& part);
+ErrorCode rejection_in(const Part& part);
 
 template <class Part>
-ErrorCode first_refusal(const std::vector<Part>& parts) {
+ErrorCode first_rejection(const std::vector<Part>& parts) {
     for (const Part& part : parts) {
-        const ErrorCode code = refusal_in(part);
+        const ErrorCode code = rejection_in(part);
         if (code != ErrorCode::kNone) return code;
     }
     return ErrorCode::kNone;
 }
 
-/// The first error of any depth that is about rights; kNone when there is none.
+/// Returns the first authorization error at any depth of the response, or kNone.
 template <class Part>
-ErrorCode refusal_in(const Part& part) {
+ErrorCode rejection_in(const Part& part) {
     ErrorCode code = ErrorCode::kNone;
     const auto look = [&code](ErrorCode found) {
-        const bool is_refusal = found == ErrorCode::kTopicAuthorizationFailed ||
-                                found == ErrorCode::kGroupAuthorizationFailed ||
-                                found == ErrorCode::kClusterAuthorizationFailed ||
-                                found == ErrorCode::kTransactionalIdAuthorizationFailed;
-        if (code == ErrorCode::kNone && is_refusal) code = found;
+        const bool is_rejection = found == ErrorCode::kTopicAuthorizationFailed ||
+                                  found == ErrorCode::kGroupAuthorizationFailed ||
+                                  found == ErrorCode::kClusterAuthorizationFailed ||
+                                  found == ErrorCode::kTransactionalIdAuthorizationFailed;
+        if (code == ErrorCode::kNone && is_rejection) code = found;
     };
     if constexpr (requires { part.error_code; }) look(part.error_code);
-    if constexpr (requires { first_refusal(part.topics); }) look(first_refusal(part.topics));
-    if constexpr (requires { first_refusal(part.partitions); }) {
-        look(first_refusal(part.partitions));
+    if constexpr (requires { first_rejection(part.topics); }) look(first_rejection(part.topics));
+    if constexpr (requires { first_rejection(part.partitions); }) {
+        look(first_rejection(part.partitions));
     }
-    if constexpr (requires { first_refusal(part.responses); }) look(first_refusal(part.responses));
-    if constexpr (requires { first_refusal(part.partition_responses); }) {
-        look(first_refusal(part.partition_responses));
+    if constexpr (requires { first_rejection(part.responses); })
+        look(first_rejection(part.responses));
+    if constexpr (requires { first_rejection(part.partition_responses); }) {
+        look(first_rejection(part.partition_responses));
     }
-    if constexpr (requires { first_refusal(part.results); }) look(first_refusal(part.results));
-    if constexpr (requires { first_refusal(part.filter_results); }) {
-        look(first_refusal(part.filter_results));
+    if constexpr (requires { first_rejection(part.results); }) look(first_rejection(part.results));
+    if constexpr (requires { first_rejection(part.filter_results); }) {
+        look(first_rejection(part.filter_results));
     }
-    if constexpr (requires { first_refusal(part.groups); }) look(first_refusal(part.groups));
-    if constexpr (requires { first_refusal(part.coordinators); }) {
-        look(first_refusal(part.coordinators));
+    if constexpr (requires { first_rejection(part.groups); }) look(first_rejection(part.groups));
+    if constexpr (requires { first_rejection(part.coordinators); }) {
+        look(first_rejection(part.coordinators));
     }
-    if constexpr (requires { first_refusal(part.entries); }) look(first_refusal(part.entries));
-    if constexpr (requires { first_refusal(part.markers); }) look(first_refusal(part.markers));
-    if constexpr (requires { first_refusal(part.transaction_states); }) {
-        look(first_refusal(part.transaction_states));
+    if constexpr (requires { first_rejection(part.entries); }) look(first_rejection(part.entries));
+    if constexpr (requires { first_rejection(part.markers); }) look(first_rejection(part.markers));
+    if constexpr (requires { first_rejection(part.transaction_states); }) {
+        look(first_rejection(part.transaction_states));
     }
     return code;
 }
@@ -129,14 +130,14 @@ Task<ErrorCode> request_error(Wire* wire, Request request) {
     const std::int16_t version =
         kafka::find_api(static_cast<std::int16_t>(Request::kKey))->version_max;
     const auto reply = co_await call(*wire, version, std::move(request));
-    co_return refusal_in(reply.message);
+    co_return rejection_in(reply.message);
 }
 
 /// A request that names the topic, the group or the cluster.
 struct Case {
     std::string_view api;
     Task<ErrorCode> (*ask)(Wire* wire);
-    ErrorCode refusal;
+    ErrorCode rejection;
 };
 
 constexpr ErrorCode kNoTopic = ErrorCode::kTopicAuthorizationFailed;
@@ -149,7 +150,7 @@ const Case kCases[] = {
      [](Wire* wire) -> Task<ErrorCode> {
          const Buffer batch = testing::batch_of({"a"});
          const auto reply = co_await call(*wire, 9, testing::produce_request(kTopic, 0, batch));
-         co_return refusal_in(reply.message);
+         co_return rejection_in(reply.message);
      },
      kNoTopic},
     {"Fetch",
@@ -157,7 +158,7 @@ const Case kCases[] = {
          auto request = testing::fetch_request(kTopic, 0, 0);
          request.max_wait_ms = 0;
          const auto reply = co_await call(*wire, 12, std::move(request));
-         co_return refusal_in(reply.message);
+         co_return rejection_in(reply.message);
      },
      kNoTopic},
     {"ListOffsets",
@@ -180,7 +181,7 @@ const Case kCases[] = {
          request.group_id = kGroup;
          request.topics.push_back({.name = kTopic, .partitions = {{.committed_offset = 1}}});
          const auto reply = co_await call(*wire, 9, std::move(request));
-         co_return refusal_in(reply.message);
+         co_return rejection_in(reply.message);
      },
      kNoGroup},
     {"OffsetFetch",
@@ -400,7 +401,8 @@ const Case kCases[] = {
          return request_error(wire, protocol::DescribeAclsRequest{.resource_type_filter = 1});
      },
      kNoCluster},
-    // Neither names a rule that can be: the first real one would refuse the rest to everybody.
+    // Neither request has a valid ACL, because the first real ACL would deny all remaining
+    // requests.
     {"CreateAcls",
      [](Wire* wire) {
          protocol::CreateAclsRequest request;
@@ -474,7 +476,7 @@ const Case kCases[] = {
          return request_error(wire, std::move(request));
      },
      kNoTopic},
-    // Last: the topic is gone afterwards where that is allowed.
+    // This case is last, because it deletes the topic if it is authorized.
     {"DeleteTopics",
      [](Wire* wire) {
          protocol::DeleteTopicsRequest request;
@@ -485,7 +487,7 @@ const Case kCases[] = {
      kNoTopic},
 };
 
-/// Open to everybody, closed to all, or closed to all but the client.
+/// Returns a node that allows all clients, no client, or only the test's client.
 Cluster node_with(bool is_open, bool is_client_super) {
     node::NodeConfig config;
     config.access.is_open_without_rules = is_open;
@@ -501,7 +503,7 @@ TEST_CASE("without a rule every API refuses a client, in the words of what it la
     Cluster cluster = node_with(false, false);
     for (const Case& one : kCases) {
         CAPTURE(one.api);
-        cluster.run([&one](Wire& wire) { return expect(&wire, &one, one.refusal); });
+        cluster.run([&one](Wire& wire) { return expect(&wire, &one, one.rejection); });
     }
     cluster.stop();
 }
@@ -525,8 +527,7 @@ TEST_CASE("every API that looks at topics, groups or the cluster has its case") 
         const bool asks_rules =
             api.on_topics != Operation::kAny || api.on_groups != Operation::kAny ||
             api.on_transactional_ids != Operation::kAny || api.on_cluster != Operation::kAny;
-        // The first three leave out what the client may not see, and AlterConfigs is the next one's
-        // twin.
+        // The first three filter their results instead, and AlterConfigs behaves like the next API.
         const bool is_apart = api.name == "ListGroups" || api.name == "ListTransactions" ||
                               api.name == "DescribeCluster" || api.name == "AlterConfigs";
         const bool has_case =
@@ -538,7 +539,7 @@ TEST_CASE("every API that looks at topics, groups or the cluster has its case") 
 Task<void> see_nothing(Wire& wire) {
     const auto all = co_await call(wire, 12, protocol::MetadataRequest{.topics = std::nullopt});
     CHECK(all.message.topics.empty());
-    // Whether it is there or not, the answer is the same.
+    // The response is the same whether or not the topic exists.
     for (const char* name : {kTopic, "unknown"}) {
         protocol::MetadataRequest request;
         request.topics.emplace().emplace_back().name = name;

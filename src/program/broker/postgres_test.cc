@@ -1,4 +1,5 @@
-// PostgreSQL's protocol on a whole node, over an engine that knows a few statements.
+// Tests the PostgreSQL protocol on a complete node, with a fake engine that supports a few
+// statements.
 #include <doctest/doctest.h>
 
 #include <optional>
@@ -19,7 +20,8 @@ using wire::testing::lines_of;
 using wire::testing::Says;
 using Lines = std::vector<std::string>;
 
-Task<void> open(Broker* node, supervisor::Service* service, std::optional<port::Endpoint>* endpoint) {
+Task<void> open(Broker* node, supervisor::Service* service,
+                std::optional<port::Endpoint>* endpoint) {
     *endpoint = co_await node->serve_sql(
         service,
         node::Listener{.name = "POSTGRES", .listen = {"node", 5432}, .advertised = {"node", 5432}});
@@ -30,7 +32,7 @@ struct Heard {
     std::vector<std::uint8_t> bytes;
     bool has_ended = false;
 
-    /// The whole messages so far.
+    /// Returns the complete messages received so far.
     [[nodiscard]] Lines lines() const {
         ByteView view(bytes);
         return lines_of(view);
@@ -48,7 +50,7 @@ Task<void> listen_to(port::Connection* connection, Heard* heard) {
     heard->has_ended = true;
 }
 
-/// The connection is there until the world ends.
+/// The connection stays open until the simulation ends.
 Task<void> connect_postgres(port::Ports* ports, port::Connection** connection,
                             port::Notifier* never) {
     const auto connected = co_await ports->net.connect({"node", 5432});

@@ -1,4 +1,4 @@
-/// Leaders that return by themselves, in a simulated cluster.
+/// Tests automatic preferred leader election in a simulated cluster.
 #include "control/preferred_leaders.h"
 
 #include <set>
@@ -23,7 +23,7 @@ Task<void> find_leaders(Wire& wire, std::multiset<std::int32_t>& leaders, std::s
 
 struct Leaders {
     std::multiset<std::int32_t> nodes;
-    /// How many partitions prefer another leader.
+    /// The number of partitions that are not led by their preferred replica.
     std::size_t displaced = 0;
 };
 
@@ -49,13 +49,6 @@ void make_cluster(Nodes& nodes) {
     REQUIRE_MESSAGE(await_preferred(nodes, seconds(5)), nodes.world.last_lines(40));
 }
 
-void kill_and_restart(Nodes& nodes, std::int32_t node) {
-    nodes.world.crash(nodes.host(node));
-    nodes.world.run_for(seconds(1));
-    nodes.world.restart(nodes.host(node));
-    nodes.wait_for_all();
-}
-
 }  // namespace
 
 TEST_CASE("after a restart in order of each node, each leads what prefers it within seconds") {
@@ -76,7 +69,7 @@ TEST_CASE("a node that was lost leads again once clients can follow, not before"
     Nodes nodes(3);
     make_cluster(nodes);
     const Instant lost = nodes.world.now();
-    kill_and_restart(nodes, 2);
+    nodes.kill_and_restart(2);
     nodes.world.run_for(seconds(5));
     CHECK(leaders_as_seen_by(nodes, 1).nodes.count(2) == 0);
     CHECK_MESSAGE(await_preferred(nodes, seconds(15)), nodes.world.last_lines(60));
@@ -86,7 +79,7 @@ TEST_CASE("a node that was lost leads again once clients can follow, not before"
 TEST_CASE("a node that has just come back leaves the partitions of the next one lost to others") {
     Nodes nodes(3);
     make_cluster(nodes);
-    kill_and_restart(nodes, 2);
+    nodes.kill_and_restart(2);
     nodes.world.run_for(seconds(2));
     nodes.world.crash(nodes.host(3));
     nodes.world.run_for(seconds(2));
@@ -97,7 +90,7 @@ TEST_CASE("a node that is lost again and again leads nothing until it stays") {
     Nodes nodes(3);
     make_cluster(nodes);
     for (int life = 0; life < 8; ++life) {
-        kill_and_restart(nodes, 2);
+        nodes.kill_and_restart(2);
         nodes.world.run_for(seconds(1));
     }
     nodes.world.run_for(seconds(60));
@@ -108,7 +101,7 @@ TEST_CASE("a node that is lost again and again leads nothing until it stays") {
 TEST_CASE("a node that stops is not called lost, and different nodes take over from it") {
     Nodes nodes(3);
     make_cluster(nodes);
-    // A follower that has not heard of the first election yet would take over nothing.
+    // A follower that has not yet seen the first election could not take over.
     nodes.world.run_for(seconds(1));
     nodes.program(1).stop_soon();
     REQUIRE(nodes.world.run_until([&] { return nodes.program(1).has_stopped; }, seconds(20)));
@@ -118,7 +111,7 @@ TEST_CASE("a node that stops is not called lost, and different nodes take over f
     CHECK(leaders.nodes.count(3) > kBalancedPartitions / 3);
     const std::string log = nodes.world.last_lines(1'000'000);
     CHECK(log.contains("a node has stopped"));
-    CHECK(!log.contains("it counts as lost"));
+    CHECK(!log.contains("is considered down"));
 }
 
 }  // namespace dlog::broker::testing

@@ -1,4 +1,4 @@
-/// Receipts of a cluster's records, through crashes, elections and deletions.
+/// Tests receipts in a cluster across crashes, elections and deletions.
 #include <map>
 #include <set>
 #include <string>
@@ -39,7 +39,7 @@ Task<bool> append(Wire& wire, std::vector<std::string> values) {
     co_return answer.error_code == ErrorCode::kNone;
 }
 
-/// In a cluster of three. Two of the nodes have to have countersigned it.
+/// Verifies a checkpoint of a three-node cluster. Two nodes must have cosigned it.
 proof::Checkpoint checked(const std::string& text, std::int64_t offset) {
     const auto receipt = proof::parse_receipt(text);
     REQUIRE_MESSAGE(receipt.has_value(), receipt.error().reason);
@@ -97,10 +97,7 @@ TEST_CASE("every receipt holds against every later tree, whoever leads") {
             signed_roots[checkpoint.tree.size] = checkpoint.tree.root;
             const std::int32_t leader = leader_of(nodes, 1, "t");
             REQUIRE(leader > 0);
-            nodes.world.crash(nodes.host(leader));
-            nodes.world.run_for(seconds(1));
-            nodes.world.restart(nodes.host(leader));
-            nodes.wait_for_all();
+            nodes.kill_and_restart(leader);
         }
         std::vector<std::uint64_t> sizes;
         for (const auto& [size, root] : signed_roots) sizes.push_back(size);
@@ -110,21 +107,21 @@ TEST_CASE("every receipt holds against every later tree, whoever leads") {
     }
 }
 
-/// Has a node asked to countersign, as another node does.
+/// Requests a cosignature from a node, as a peer would.
 Task<void> ask_to_sign(NodeProgram& program, std::string checkpoint,
-                       ledger::CountersignAnswer& answer, bool& is_done) {
+                       ledger::CountersignReply& answer, bool& is_done) {
     node::Core& home = *program.node->cores()[0];
     ledger::CountersignCall call;
     call.topic_id = home.view->find("t")->topic->id;
     call.checkpoint = std::move(checkpoint);
     const auto bytes =
         co_await ledger::answer_countersign_call(home, replicas::encode_body(std::move(call)));
-    if (bytes) answer = replicas::decode_body<ledger::CountersignAnswer>(bytes->view()).value();
+    if (bytes) answer = replicas::decode_body<ledger::CountersignReply>(bytes->view()).value();
     is_done = true;
 }
 
-ledger::CountersignAnswer answer_of(Nodes& nodes, std::int32_t node, std::string checkpoint) {
-    ledger::CountersignAnswer answer;
+ledger::CountersignReply answer_of(Nodes& nodes, std::int32_t node, std::string checkpoint) {
+    ledger::CountersignReply answer;
     bool is_done = false;
     nodes.host(node).ports().spawn.spawn(
         ask_to_sign(nodes.program(node), std::move(checkpoint), answer, is_done));
@@ -169,7 +166,7 @@ Task<void> rotate_key(Wire& wire, std::string& key) {
     key = reply.message.key;
 }
 
-/// Proves the record by the key that was the log's at the beginning, and returns the present one.
+/// Verifies the record starting from the log's first key, and returns the current key.
 std::string key_of_log(const std::string& text, const proof::VerifierKey& first) {
     const auto receipt = proof::parse_receipt(text);
     REQUIRE(receipt.has_value());
@@ -196,11 +193,8 @@ TEST_CASE("a new key signs on all nodes at once, and who trusts the first one go
         at_leader(nodes, node, [&](Wire& wire) { return try_to_prove(wire, 1, receipt); });
         CHECK(key_of_log(receipt, first) == key);
         (void)checked(receipt, 1);
-        // Each in a new life, one after the other.
-        nodes.world.crash(nodes.host(node));
-        nodes.world.run_for(seconds(1));
-        nodes.world.restart(nodes.host(node));
-        nodes.wait_for_all();
+        // Restart the nodes one at a time.
+        nodes.kill_and_restart(node);
         at_leader(nodes, node, [&](Wire& wire) { return try_to_prove(wire, 0, receipt); });
         CHECK(key_of_log(receipt, first) == key);
     }
@@ -216,7 +210,8 @@ void overwrite(sim::HostDisk& disk, const std::string& path, std::size_t at, Byt
     }
 }
 
-/// Changes the first batch of "t" and its checksum. `spoils_tree` damages the saved tree too.
+/// Tampers with the first batch of "t" and fixes its checksum. `spoils_tree` also corrupts the
+/// saved tree.
 void forge(sim::HostDisk& disk, bool spoils_tree) {
     int forged = 0;
     for (const std::string& path : disk.image.files_under("data/topics/t")) {
@@ -237,7 +232,7 @@ void forge(sim::HostDisk& disk, bool spoils_tree) {
     CHECK(forged == (spoils_tree ? 2 : 1));
 }
 
-/// Returns the values that a consumer reads from the replica on `node`; none if it serves nobody.
+/// Returns the values that a consumer reads from the replica on `node`; none if it serves no reads.
 std::vector<std::string> values_on(Nodes& nodes, std::int32_t node) {
     RackAnswer answer;
     nodes.run(node, [&](Wire& wire) {
@@ -260,7 +255,7 @@ void check_renewal(bool changes_leader, bool spoils_tree) {
     forge(disk, spoils_tree);
     nodes.world.restart(nodes.host(changed));
     nodes.wait_for_all();
-    // Its old files are there to be looked at.
+    // The replica's old files are kept for inspection.
     const auto is_set_aside = [&] {
         return !disk.image.files_under("data/set-aside/topics/t").empty();
     };
@@ -272,7 +267,7 @@ void check_renewal(bool changes_leader, bool spoils_tree) {
         CHECK((values.empty() || values == std::vector<std::string>{"a", "b", "c"}));
     }
     CHECK_MESSAGE(values.size() == 3, nodes.world.last_lines(40));
-    // From now on it is a replica as any other.
+    // From now on it behaves like any other replica.
     const std::int32_t another = changed % 3 + 1;
     at_leader(nodes, another, [](Wire& wire) { return append(wire, {"d"}); });
     std::string receipt;
@@ -348,7 +343,7 @@ TEST_CASE("a replica that never had the deleted records takes their hashes from 
     nodes.run(leader, [](Wire& wire) { return append_values(wire, "t", {"a", "b"}); });
     nodes.run(leader, [](Wire& wire) { return append_values(wire, "t", {"c", "d", "e"}); });
     nodes.world.run_for(seconds(3));
-    // Its disk is lost, and what it had been told is deleted before it is back.
+    // The node loses its disk, and the records it had are deleted before it returns.
     nodes.world.crash(nodes.host(late));
     nodes.host(late).disk().replace();
     nodes.run(leader, [](Wire& wire) { return advance_log_start(wire, 3); });
@@ -378,7 +373,7 @@ Task<void> delete_verified_topic(Wire& wire) {
     CHECK(reply.message.responses.at(0).error_code == ErrorCode::kNone);
 }
 
-/// Counts the logs that a node remembers for the log of checkpoints.
+/// Counts the logs that a node tracks for the checkpoint log.
 std::size_t remembered_logs(NodeProgram& program) {
     std::size_t logs = 0;
     for (const node::Core* const core : program.node->cores()) {
@@ -388,7 +383,7 @@ std::size_t remembered_logs(NodeProgram& program) {
 }
 
 TEST_CASE("the log of checkpoints forgets a deleted topic") {
-    // At once the second checkpoint still waits to be written, later none does.
+    // Without a pause the second checkpoint is still pending; after the pause none is.
     for (const std::int64_t pause : {0, 30}) {
         CAPTURE(pause);
         Cluster cluster;

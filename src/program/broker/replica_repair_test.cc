@@ -1,4 +1,4 @@
-/// Damaged replicas get back from others what they lack.
+/// Tests that corrupt replicas fetch their missing data from other replicas.
 #include "control/replica_repair.h"
 
 #include "broker/testing_nodes.h"
@@ -7,7 +7,7 @@
 
 namespace dlog::broker::testing {
 
-/// Batches that no other node needs to have.
+/// Appends batches without waiting for replication.
 Task<void> append_alone(Wire& wire, int batches) {
     for (int i = 0; i < batches; ++i) {
         const Buffer batch = batch_of({std::string(3000, 'x')});
@@ -19,8 +19,9 @@ Task<void> append_alone(Wire& wire, int batches) {
     }
 }
 
-/// Something happens to the first segment of a follower's, which has others; returns the follower.
-std::int32_t damage_follower(Nodes& nodes, bool (*damage)(sim::HostDisk&, const std::string&)) {
+/// Corrupts the first of a follower's several segments. Returns the follower.
+std::int32_t corrupt_follower(Nodes& nodes,
+                              bool (*corruption)(sim::HostDisk&, const std::string&)) {
     nodes.wait_for_all();
     nodes.run(1, [](Wire& wire) { return create_replicated(wire, "t", 1); });
     const std::int32_t leader = leader_of(nodes, 1, "t");
@@ -31,11 +32,11 @@ std::int32_t damage_follower(Nodes& nodes, bool (*damage)(sim::HostDisk&, const 
     const std::int32_t follower = leader % 3 + 1;
     nodes.world.run_for(seconds(1));
     nodes.world.crash(nodes.host(follower));
-    std::string damaged;
+    std::string corrupt;
     for (const std::string& path : nodes.host(follower).disk().image.files_under("data/topics/t")) {
-        if (path.ends_with("/00000000000000000000.log")) damaged = path;
+        if (path.ends_with("/00000000000000000000.log")) corrupt = path;
     }
-    REQUIRE(damage(nodes.host(follower).disk(), damaged));
+    REQUIRE(corruption(nodes.host(follower).disk(), corrupt));
     nodes.world.restart(nodes.host(follower));
     nodes.wait_for_all();
     return follower;
@@ -44,15 +45,15 @@ std::int32_t damage_follower(Nodes& nodes, bool (*damage)(sim::HostDisk&, const 
 bool flip_bit(sim::HostDisk& disk, const std::string& path) {
     return disk.flip_bit(path, 1000, 3);
 }
-bool spoil_page(sim::HostDisk& disk, const std::string& path) {
-    return disk.spoil_page(path, 1000);
+bool corrupt_page(sim::HostDisk& disk, const std::string& path) {
+    return disk.corrupt_page(path, 1000);
 }
 
 TEST_CASE("damage that nobody reads is found and mended within log.scrub.interval.ms") {
     Nodes nodes(3, 1, {{"log.segment.bytes", "1048576"}, {"log.scrub.interval.ms", "20000"}});
-    const std::int32_t follower = damage_follower(nodes, flip_bit);
+    const std::int32_t follower = corrupt_follower(nodes, flip_bit);
     nodes.world.run_for(seconds(45));
-    CHECK(nodes.world.last_lines(20).contains("damaged records were written anew"));
+    CHECK(nodes.world.last_lines(20).contains("repaired corrupt records"));
     RackAnswer answer;
     nodes.run(follower, [&](Wire& wire) {
         return fetch_from_rack(wire, "r" + std::to_string(follower), answer);
@@ -61,9 +62,9 @@ TEST_CASE("damage that nobody reads is found and mended within log.scrub.interva
     CHECK(!answer.values.empty());
 }
 
-void check_mended_when_read(bool (*damage)(sim::HostDisk&, const std::string&)) {
+void check_repaired_when_read(bool (*corruption)(sim::HostDisk&, const std::string&)) {
     Nodes nodes(3, 1, {{"log.segment.bytes", "1048576"}});
-    const std::int32_t follower = damage_follower(nodes, damage);
+    const std::int32_t follower = corrupt_follower(nodes, corruption);
     nodes.world.run_for(seconds(2));
     RackAnswer answer;
     const auto read = [&](Wire& wire) {
@@ -71,21 +72,21 @@ void check_mended_when_read(bool (*damage)(sim::HostDisk&, const std::string&)) 
     };
     for (int i = 0; i < 2; ++i) {
         answer = {};
-        // The first time another node has what is damaged here.
+        // On the first read, another node supplies the data that is corrupt here.
         nodes.run(follower, read);
         CHECK_MESSAGE(answer.error == ErrorCode::kNone, nodes.world.last_lines(20));
         CHECK(!answer.values.empty());
         nodes.world.run_for(seconds(3));
     }
-    CHECK(nodes.world.last_lines(20).contains("damaged records were written anew"));
+    CHECK(nodes.world.last_lines(20).contains("repaired corrupt records"));
 }
 
 TEST_CASE("a follower's damaged records are written anew from another node") {
-    check_mended_when_read(flip_bit);
+    check_repaired_when_read(flip_bit);
 }
 
 TEST_CASE("so is what a follower's device cannot read any more") {
-    check_mended_when_read(spoil_page);
+    check_repaired_when_read(corrupt_page);
 }
 
 /// Stops a follower of a new topic, and removes its only segment of 9 MB. Returns the follower.
@@ -140,7 +141,7 @@ TEST_CASE("a segment that other replicas store differently is fetched once, and 
     nodes.world.kill(host);
     nodes.world.restart(host);
     nodes.world.run_for(seconds(40));
-    CHECK(host.log().has("stores them differently"));
+    CHECK(host.log().has("file layout differs"));
     CHECK(!nodes.world.run_until(has_partial_file, seconds(35)));
 }
 
@@ -150,7 +151,7 @@ TEST_CASE("a segment that is missing at the start is reported, and fetched in se
     nodes.world.restart(nodes.host(follower));
     nodes.wait_for_all();
     nodes.world.run_for(seconds(40));
-    CHECK(nodes.world.last_lines(50).contains("damaged records were written anew"));
+    CHECK(nodes.world.last_lines(50).contains("repaired corrupt records"));
 }
 
 TEST_CASE("a leader whose log is damaged where nothing is committed gives way to others") {

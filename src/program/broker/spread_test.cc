@@ -1,7 +1,6 @@
-/// Topics with replication.mode=record: each batch lies with some replicas, and all serve it.
-#include <algorithm>
+/// Tests record-level replication: each batch is stored on some replicas, and all replicas serve
+/// it.
 #include <string>
-#include <vector>
 
 #include "broker/testing_nodes.h"
 
@@ -31,7 +30,7 @@ std::string value_of(int number) {
     return value;
 }
 
-/// Reads [0, count) from the node that the wire leads to, as a consumer in its rack does.
+/// Reads [0, count) from the connected node, as a consumer in that node's rack does.
 Task<void> read_from_rack(Wire& wire, std::string rack, int count, int& found) {
     for (found = 0; found < count;) {
         auto request = fetch_request("t", 0, found);
@@ -86,7 +85,7 @@ TEST_CASE("a spread topic lies with a write quorum, and every replica serves all
     CHECK(stored < 3 * kCount * kValueBytes + 100'000);
     for (std::int32_t node = 1; node <= 5; ++node) check_read(nodes, node, kCount);
 
-    // Any two may fail: the others have all of it, and go on.
+    // Any two nodes may fail: the others still have all records and keep serving.
     nodes.world.crash(nodes.host(leader));
     const std::int32_t next = next_leader_of(nodes, leader % 5 + 1, "t", leader);
     REQUIRE(next > 0);

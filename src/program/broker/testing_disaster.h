@@ -1,5 +1,5 @@
-/// For this room's tests: a cluster that loses nodes for long, with a client that outlives every
-/// fault, and faults that strike in the middle of a test's steps.
+/// Test fixture: a cluster with long node outages, a client that survives every fault, and faults
+/// injected in the middle of test steps.
 #pragma once
 
 #include <algorithm>
@@ -38,7 +38,7 @@ class Disaster {
     }
     [[nodiscard]] std::string lines() const { return nodes.world.last_lines(50); }
 
-    /// Runs the world, strikes when a fault is due, and restarts the nodes that ask for it.
+    /// Runs the simulation, injects faults when they are due, and restarts nodes that request it.
     bool run_until(const std::function<bool()>& is_done, Duration limit) {
         sim::World& world = nodes.world;
         const Instant deadline = world.now() + limit;
@@ -74,7 +74,7 @@ class Disaster {
         }
     }
 
-    /// Returns nothing if the node does not answer.
+    /// Returns nothing if the node does not respond.
     template <class Request>
     std::optional<Reply<typename Request::Response>> ask(std::int32_t node, std::int16_t version,
                                                          const Request& request) {
@@ -97,7 +97,7 @@ class Disaster {
         lost_.erase(node);
         if (!nodes.host(node).is_up()) nodes.world.restart(nodes.host(node));
     }
-    /// Clients still reach both sides.
+    /// Partitions the network around `side`. Clients still reach both sides.
     void cut_off(const NodeSet& side) {
         for (const std::int32_t one : side) {
             for (const std::int32_t other : all_but(side)) {
@@ -111,13 +111,13 @@ class Disaster {
 
     /// Within the next two seconds one of `victims` is killed or loses power for a moment, or a
     /// connection breaks. Each order of magnitude of the delay is as likely as the others.
-    void strike_soon(const NodeSet& victims) {
+    void schedule_fault(const NodeSet& victims) {
         const auto scale = std::int64_t{1} << (7 + draw(14));
         const Duration delay = microseconds(scale + static_cast<std::int64_t>(draw(scale)));
         const std::int32_t victim = victims[draw(victims.size())];
         agenda_.emplace(nodes.world.now() + delay, [this, victim] { strike(victim); });
     }
-    /// Waits until all faults have struck and their victims run again.
+    /// Waits until all faults have been injected and the affected nodes run again.
     void await_calm() {
         REQUIRE(run_until([this] { return agenda_.empty(); }, seconds(10)));
     }
@@ -165,7 +165,8 @@ class Disaster {
         if (stopping_.contains({node, nodes.host(node).life()})) return program.has_stopped;
         return program.has_started || !program.failure.empty();
     }
-    /// Does what `dlog serve` does: it stops the node when its start has ended, and makes another.
+    /// Restarts a node as `dlog serve` does: stops it once its startup has finished, and creates a
+    /// new one.
     void step_restart(std::int32_t node) {
         if (stopping_.emplace(node, nodes.host(node).life()).second) {
             return nodes.program(node).stop_soon();

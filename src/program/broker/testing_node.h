@@ -1,5 +1,5 @@
-/// For this room's tests: a whole node on the simulator, spoken to in Kafka's protocol by a client
-/// that only encodes and decodes.
+/// Test fixture: a complete node on the simulator, and a minimal client that only encodes and
+/// decodes Kafka messages.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -39,7 +39,7 @@ struct NodeProgram final : sim::Program {
         }
         config.restart = [this] {
             wants_restart = true;
-            node->give_up_start();
+            node->cancel_start();
         };
         node = std::make_unique<Broker>(cores, std::move(config));
         host.ports().spawn.spawn(start(*this));
@@ -89,7 +89,7 @@ inline Task<bool> send_bytes(Wire& wire, Buffer bytes) {
 template <class Message>
 struct Reply {
     Message message;
-    Buffer frame;  // what the message's views point into
+    Buffer frame;  // the buffer that the message's views point into
 };
 
 template <class Request>
@@ -202,7 +202,7 @@ inline Task<void> create_topic(Wire& wire, std::string name, std::int32_t partit
     CHECK(reply.message.topics.at(0).error_code == ErrorCode::kNone);
 }
 
-/// Leaves the node's metrics in `text`; called on the node's first core.
+/// Stores the node's metrics in `text`. Called on the node's first core.
 inline Task<void> read_metrics(Broker& node, std::string& text) {
     text = co_await node.metrics_text();
 }
@@ -213,7 +213,7 @@ using Script = std::function<Task<void>(Wire&)>;
 enum class Ending : std::uint8_t { kCleanStop, kKill, kPowerLoss };
 inline constexpr Ending kEndings[] = {Ending::kCleanStop, Ending::kKill, Ending::kPowerLoss};
 
-/// A node on two cores and a client's machine.
+/// A node with two cores, and a client host.
 struct Cluster {
     explicit Cluster(std::uint64_t seed = 1, node::NodeConfig config = {}, std::uint32_t cores = 2)
         : world(seed), host(world.add_host("node", cores)), client(world.add_host("client")) {
@@ -257,7 +257,7 @@ struct Cluster {
         return text;
     }
 
-    /// Ends the process and waits until its successor serves.
+    /// Ends the process and waits until the restarted node serves clients.
     void restart(Ending ending) {
         if (ending == Ending::kCleanStop) stop();
         if (ending == Ending::kPowerLoss) {

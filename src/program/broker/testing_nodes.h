@@ -1,5 +1,4 @@
-/// For this room's tests: whole nodes on the simulator that form a cluster, and what their clients
-/// ask.
+/// Test fixture: a cluster of complete nodes on the simulator, and common client requests.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -39,7 +38,8 @@ struct Nodes {
         for (const std::int32_t node : all) add(node, all);
     }
 
-    /// The next node, which knows of the nodes `known`. Without any, it runs standalone.
+    /// Adds a node that is configured with the nodes `known`. If there are none, it runs
+    /// standalone.
     void add(std::int32_t node, const std::vector<std::int32_t>& known) {
         hosts.push_back(&world.add_host(host_name(node), 2));
         configure(node, known);
@@ -83,6 +83,12 @@ struct Nodes {
     void wait_for_all() {
         const bool is_ready = world.run_until([&] { return are_all_ready(); }, seconds(30));
         REQUIRE_MESSAGE(is_ready, world.last_lines(40));
+    }
+    void kill_and_restart(std::int32_t node) {
+        world.crash(host(node));
+        world.run_for(seconds(1));
+        world.restart(host(node));
+        wait_for_all();
     }
 
     static Task<void> run_script(port::Ports& ports, std::string host, Script script,
@@ -134,7 +140,7 @@ inline Task<void> create_replicated(Wire& wire, std::string name, std::int32_t p
                   reply.message.topics.at(0).error_message.value_or(""));
 }
 
-/// Makes the topic "t", whose records can be proven.
+/// Creates the verified topic "t".
 inline Task<void> create_verified(Wire& wire) {
     return create_replicated(wire, "t", 1, {{"verification", "true"}});
 }
@@ -145,14 +151,14 @@ inline Task<void> find_leader(Wire& wire, std::string topic, std::int32_t& leade
     leader = answer.topics.at(0).partitions.at(0).leader_id;
 }
 
-/// The leader of partition 0, as `node` tells.
+/// Returns the leader of partition 0, as reported by `node`.
 inline std::int32_t leader_of(Nodes& nodes, std::int32_t node, const std::string& topic) {
     std::int32_t leader = -1;
     nodes.run(node, [&](Wire& wire) { return find_leader(wire, topic, leader); });
     return leader;
 }
 
-/// Waits for a leader other than `before`. A node takes its time to notice that another is gone.
+/// Waits for a leader other than `before`. Failure detection takes some time.
 inline std::int32_t next_leader_of(Nodes& nodes, std::int32_t node, const std::string& topic,
                                    std::int32_t before) {
     for (int tries = 0; tries < 1000; ++tries) {
@@ -163,8 +169,8 @@ inline std::int32_t next_leader_of(Nodes& nodes, std::int32_t node, const std::s
     return -1;
 }
 
-/// Runs `script` on the leader of "t", which `asked` names, until it returns true: a node that
-/// comes back may lead again at any moment.
+/// Runs `script` on the leader of "t", as reported by `asked`, until it returns true. Retries are
+/// needed because a restarted node may regain leadership at any time.
 inline void at_leader(Nodes& nodes, std::int32_t asked, std::function<Task<bool>(Wire&)> script) {
     for (int tries = 0; tries < 200; ++tries) {
         bool is_done = false;
@@ -197,7 +203,7 @@ struct RackAnswer {
     std::int32_t preferred = 0;
 };
 
-/// The answer to a consumer that names its rack.
+/// Fetches as a consumer that specifies its rack.
 inline Task<void> fetch_from_rack(Wire& wire, std::string rack, RackAnswer& answer) {
     auto request = fetch_request("t", 0, 0);
     request.rack_id = std::move(rack);
@@ -221,7 +227,7 @@ inline Task<void> replicas_of(Wire& wire, std::string topic, std::vector<std::in
     replicas = answer.topics.at(0).partitions.at(0).replica_nodes;
 }
 
-/// Asks `node` until the partition is held by others than `before`; false when it stays.
+/// Polls `node` until the partition's replicas are `wanted`. Returns false on timeout.
 inline bool await_replicas(Nodes& nodes, std::int32_t node, std::vector<std::int32_t> wanted) {
     std::vector<std::int32_t> replicas;
     for (int tries = 0; tries < 300 && replicas != wanted; ++tries) {

@@ -1,4 +1,4 @@
-/// For this room's tests: a transactional producer's words with its coordinator.
+/// Test helpers: the requests that a transactional producer sends to its coordinator.
 #pragma once
 
 #include <cstdint>
@@ -38,7 +38,7 @@ inline Task<void> find_coordinator(Wire& wire, std::string id, std::int32_t& nod
     }
 }
 
-/// Asks until the coordinator has an answer.
+/// Retries InitProducerId until the coordinator is ready.
 inline Task<ErrorCode> init(Wire& wire, std::string id, Identity& identity,
                             std::int32_t timeout_ms = 60'000) {
     protocol::InitProducerIdRequest request;

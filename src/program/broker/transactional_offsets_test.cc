@@ -28,7 +28,7 @@ bool needs_retry(ErrorCode error) {
            error == ErrorCode::kUnstableOffsetCommit;
 }
 
-/// Makes the coordinator's topic, as with every client.
+/// Waits for the coordinator. The lookup creates its internal topic, as for any client.
 Task<void> await_coordinator(Wire& wire, std::int8_t key_type, std::string key) {
     protocol::FindCoordinatorRequest request;
     request.key_type = key_type;
@@ -71,7 +71,7 @@ protocol::TxnOffsetCommitRequest request_of(Producer producer, std::int64_t offs
     return request;
 }
 
-/// From version 5 on the group's partition joins the transaction by the commit itself (KIP-890).
+/// Since version 5, the commit itself adds the group's partition to the transaction (KIP-890).
 Task<ErrorCode> ask_to_commit(Wire& wire, protocol::TxnOffsetCommitRequest request,
                               std::int16_t version = 5) {
     while (true) {
@@ -98,7 +98,7 @@ Task<void> end_transaction(Wire& wire, Producer& producer, bool is_commit) {
     producer = {.id = reply.message.producer_id, .epoch = reply.message.producer_epoch};
 }
 
-/// -1 for none, -2 for one that is not stable yet.
+/// Returns -1 if there is no committed offset, and -2 if it is not stable yet.
 Task<std::int64_t> committed(Wire& wire, bool requires_stable) {
     protocol::OffsetFetchRequest request;
     request.require_stable = requires_stable;
@@ -179,21 +179,22 @@ TEST_CASE("offsets that are not the producer's to commit get Kafka's error each"
         co_await create_topic(wire, "t", 1);
         Producer producer;
         co_await init_offset_producer(wire, producer);
-        const auto refusal = [&](auto change) {
+        const auto rejection = [&](auto change) {
             protocol::TxnOffsetCommitRequest request = request_of(producer, 10);
             change(request);
             return ask_to_commit(wire, std::move(request));
         };
-        CHECK(co_await refusal([](auto& request) { request.producer_id = 999'999; }) ==
+        CHECK(co_await rejection([](auto& request) { request.producer_id = 999'999; }) ==
               ErrorCode::kInvalidProducerIdMapping);
-        CHECK(co_await refusal([](auto& request) { request.transactional_id = "unknown"; }) ==
+        CHECK(co_await rejection([](auto& request) { request.transactional_id = "unknown"; }) ==
               ErrorCode::kInvalidProducerIdMapping);
-        CHECK(co_await refusal([](auto& request) { ++request.producer_epoch; }) ==
+        CHECK(co_await rejection([](auto& request) { ++request.producer_epoch; }) ==
               ErrorCode::kInvalidProducerEpoch);
-        CHECK(co_await refusal([](auto& request) { request.topics[0].name = "unknown"; }) ==
+        CHECK(co_await rejection([](auto& request) { request.topics[0].name = "unknown"; }) ==
               ErrorCode::kUnknownTopicOrPartition);
-        CHECK(co_await refusal([](auto& request) { request.generation_id_or_member_epoch = 7; }) ==
-              ErrorCode::kIllegalGeneration);
+        CHECK(co_await rejection([](auto& request) {
+                  request.generation_id_or_member_epoch = 7;
+              }) == ErrorCode::kIllegalGeneration);
         CHECK(co_await commit(wire, producer, 11) == ErrorCode::kNone);
         co_await end_transaction(wire, producer, true);
         co_await await_committed(wire, 11);

@@ -1,4 +1,4 @@
-/// Transactions of a producer that speaks Kafka's protocol, over the partitions of whole nodes.
+/// Tests Kafka transactions across the partitions of complete nodes.
 #include <doctest/doctest.h>
 
 #include <cstdint>
@@ -23,7 +23,7 @@ struct Place {
     std::int32_t partition = 0;
 };
 
-/// As a client of Kafka 4 does: the broker adds the partition to the transaction.
+/// Writes like a Kafka 4 client: the broker adds the partition to the transaction.
 Task<ErrorCode> write(Wire& wire, std::string id, Identity identity, Place place,
                       std::vector<std::string> values, std::int32_t sequence = 0,
                       std::int16_t version = 12) {
@@ -39,7 +39,7 @@ Task<ErrorCode> write(Wire& wire, std::string id, Identity identity, Place place
     co_return reply.message.responses.at(0).partition_responses.at(0).error_code;
 }
 
-/// Makes the topic "t", and the producer "id".
+/// Creates the topic "t" and initializes the producer "id".
 Task<Identity> begin(Wire& wire, std::int32_t partitions) {
     co_await create_topic(wire, "t", partitions);
     std::int32_t node = -1;
@@ -79,7 +79,7 @@ Task<void> await_state(Wire& wire, std::string id, std::string wanted) {
     CHECK(co_await state_of(wire, id) == wanted);
 }
 
-/// The values that a read_committed consumer may deliver, each with a space behind it.
+/// Reads the values that a read_committed consumer may deliver, each followed by a space.
 Task<void> read_committed(Wire& wire, std::string topic, std::int32_t partition,
                           std::string& values) {
     auto request = fetch_request(topic, partition, 0);
@@ -126,7 +126,7 @@ TEST_CASE("what a transaction wrote is read when it has been committed, and neve
         co_await read_committed(wire, "t", 0, values);
         CHECK(values.empty());
         CHECK(co_await end(wire, "id", producer, true) == ErrorCode::kNone);
-        // The next one begins while the markers of the first are being written.
+        // The next transaction begins while the markers of the first are being written.
         CHECK(co_await write(wire, "id", producer, {"t", 0}, {"x"}) == ErrorCode::kNone);
         CHECK(co_await end(wire, "id", producer, false) == ErrorCode::kNone);
         co_await await_state(wire, "id", "CompleteAbort");
@@ -143,7 +143,7 @@ TEST_CASE("what a transaction wrote is read when it has been committed, and neve
 
 using Ranges = std::vector<protocol::ListRangesResponse::RangesPartitionResponse>;
 
-/// Asks for the ranges in both partitions of "t" up to these ends.
+/// Requests the ranges of both partitions of "t" up to `ends`.
 Task<void> list_ranges(Wire& wire, std::vector<std::int64_t> ends, std::int64_t producer,
                        Ranges& ranges) {
     protocol::ListRangesRequest request;
@@ -291,7 +291,7 @@ TEST_CASE("batches of one connection stay in order while the first waits to join
 TEST_CASE("a transaction outlives the failover of its coordinator and of a participant") {
     Nodes nodes(3);
     nodes.wait_for_all();
-    // The topic's leader must be another node than the coordinator.
+    // The partition leader and the coordinator must be different nodes.
     std::int32_t coordinator = -1;
     nodes.run(1, [&](Wire& wire) { return find_coordinator(wire, "id", coordinator); });
     std::int32_t participant = coordinator;
@@ -308,7 +308,7 @@ TEST_CASE("a transaction outlives the failover of its coordinator and of a parti
     nodes.run(participant, [&](Wire& wire) -> Task<void> {
         CHECK(co_await write(wire, "id", producer, {topic, 0}, {"a"}) == ErrorCode::kNone);
     });
-    // Without its leader the partition cannot take the marker.
+    // Without its leader, the partition cannot accept the marker.
     nodes.world.crash(nodes.host(participant));
     nodes.run(coordinator, [&](Wire& wire) -> Task<void> {
         CHECK(co_await end(wire, "id", producer, true) == ErrorCode::kNone);
@@ -325,7 +325,7 @@ TEST_CASE("a transaction outlives the failover of its coordinator and of a parti
     std::string values;
     nodes.run(leader, [&](Wire& wire) { return read_committed(wire, topic, 0, values); });
     CHECK(values == "a ");
-    // The producer goes on.
+    // The producer continues.
     nodes.run(leader, [&](Wire& wire) -> Task<void> {
         CHECK(co_await write(wire, "id", producer, {topic, 0}, {"b"}) == ErrorCode::kNone);
     });

@@ -1,5 +1,5 @@
-/// Partitions and clusters that lose their quorum and are rescued, and the nodes that come back.
-/// DLOG_RESCUE_SEEDS runs more seeds, from DLOG_SEED on.
+/// Tests unclean recovery of partitions and clusters that lost their quorum, and the return of the
+/// lost nodes. DLOG_RESCUE_SEEDS runs more seeds, starting at DLOG_SEED.
 #include <cstdlib>
 #include <map>
 #include <string>
@@ -25,8 +25,8 @@ using Outcome = protocol::RescuePartitionsResponse::RescuedPartition;
 
 constexpr std::string_view kUnclean = "unclean.leader.election.enable";
 
-Task<void> make_survivor(port::Ports ports, control::FolderSurvey* found) {
-    const auto survey = co_await control::survey_folder(ports, "data");
+Task<void> make_survivor(port::Ports ports, control::DirectorySurvey* found) {
+    const auto survey = co_await control::survey_dir(ports, "data");
     REQUIRE_MESSAGE(survey.has_value(), survey.error());
     *found = *survey;
     CHECK((co_await control::mark_survivor(ports, "data")).has_value());
@@ -36,7 +36,7 @@ Task<void> look_for(port::Ports ports, std::string path, bool* is_there) {
     *is_there = (co_await ports.disk.stat_path(std::move(path))).has_value();
 }
 
-/// A cluster with the topic "t" of one partition, and what its clients were told.
+/// A cluster with the single-partition topic "t", and the acknowledgements its clients received.
 struct Drill : Disaster {
     Drill(std::int32_t count, std::uint64_t seed, Configs configs = {}) : Disaster(count, seed) {
         nodes.run(1, [&](Wire& wire) { return create_replicated(wire, "t", 1, configs); });
@@ -61,8 +61,8 @@ struct Drill : Disaster {
         return reply->message.topics[0].partitions[0];
     }
 
-    /// Writes one record at the leader that `asked` names. Returns false without an
-    /// acknowledgement.
+    /// Writes one record to the leader reported by `asked`. Returns false if it is not
+    /// acknowledged.
     bool try_write(std::int32_t asked, const std::string& kind) {
         const auto partition = partition_at(asked);
         if (!partition || partition->leader_id < 0) return false;
@@ -114,7 +114,7 @@ struct Drill : Disaster {
         run_for(seconds(2));
     }
 
-    /// Returns nothing without an answer from a controller.
+    /// Returns nothing if no controller responds.
     std::optional<Outcome> rescue(bool is_dry_run, std::int64_t end_least = 0) {
         protocol::RescuePartitionsRequest request;
         request.is_dry_run = is_dry_run;
@@ -134,12 +134,12 @@ struct Drill : Disaster {
         return reply->message.replica_election_results.at(0).partition_result.at(0).error_code;
     }
 
-    /// Stops the node and runs `dlog cluster rescue --data-dir` on its disk.
-    control::FolderSurvey rescue_folder(std::int32_t node) {
+    /// Stops the node and runs `dlog cluster recover --data-dir` on its disk.
+    control::DirectorySurvey rescue_dir(std::int32_t node) {
         lose(node);
         sim::Host& tool = nodes.world.add_host("tool" + std::to_string(tools++));
         tool.disk().image = nodes.host(node).disk().image;
-        control::FolderSurvey survey;
+        control::DirectorySurvey survey;
         REQUIRE(sim::run_task(nodes.world, tool.ports(), make_survivor(tool.ports(), &survey)));
         nodes.world.crash(tool);
         nodes.host(node).disk().image = tool.disk().image;
@@ -165,7 +165,8 @@ struct Drill : Disaster {
         });
     }
 
-    /// All replicas serve the same bytes: every record that was promised, and none that was lost.
+    /// Checks that all replicas serve the same bytes: every record that must survive, and no lost
+    /// record.
     void check_replicas() {
         std::string batches;
         insist("equal replicas", [&] {
@@ -182,10 +183,10 @@ struct Drill : Disaster {
         CHECK(std::set(values.begin(), values.end()).size() == values.size());
         CHECK(!batches.contains("lost"));
         for (const std::int32_t node : all) {
-            CHECK_MESSAGE(!nodes.host(node).log().has("somebody has changed"), lines());
+            CHECK_MESSAGE(!nodes.host(node).log().has("tampered with"), lines());
         }
     }
-    /// One more record gets a receipt that most replicas have signed.
+    /// Checks that a new record gets a receipt signed by a majority of replicas.
     void check_receipt() {
         // Replicas sign once the metadata says that they have joined.
         run_for(seconds(2));
@@ -222,7 +223,7 @@ struct Drill : Disaster {
     NodeSet replicas;
     std::int32_t survivor = 0;
     NodeSet others;
-    /// The acknowledged records that no rescue may lose, by offset.
+    /// The acknowledged records that must survive any unclean recovery, by offset.
     std::map<std::int64_t, std::string> promised;
     int written = 0;
     int tools = 0;
@@ -233,7 +234,7 @@ TEST_CASE("a rescue says before what it may lose, and replicas that come back co
     drill.write(1, "kept", 1);
     CHECK(drill.rescue(false).value().error_code == ErrorCode::kElectionNotNeeded);
     drill.lose_quorum(5);
-    // The default gives no record up.
+    // By default, no record is given up.
     drill.run_for(seconds(8));
     const Outcome plan = drill.rescue(true).value();
     CHECK(plan.error_code == ErrorCode::kNone);
@@ -245,7 +246,7 @@ TEST_CASE("a rescue says before what it may lose, and replicas that come back co
     CHECK(!drill.try_write(drill.survivor, "refused"));
 
     CHECK(drill.rescue(false, 4).value().error_code == ErrorCode::kNone);
-    // A consumer that has read records of a lost epoch learns where the log was cut (KIP-320).
+    // A consumer that read records of a lost epoch learns where the log was truncated (KIP-320).
     protocol::OffsetForLeaderEpochRequest question;
     question.topics.push_back({.topic = "t", .partitions = {{.leader_epoch = 1'000}}});
     const auto cut = drill.ask(drill.survivor, 4, question).value().message;
@@ -331,7 +332,7 @@ TEST_CASE("two nodes that were each made the survivor say so, and one more rescu
     drill.lose(drill.others[1]);
     const std::int32_t rival = drill.others[0];
     drill.cut_off({rival});
-    for (const std::int32_t node : {rival, drill.survivor}) (void)drill.rescue_folder(node);
+    for (const std::int32_t node : {rival, drill.survivor}) (void)drill.rescue_dir(node);
     drill.insist("both starts",
                  [&] { return drill.is_ready(rival) && drill.is_ready(drill.survivor); });
     for (const std::int32_t node : {rival, drill.survivor}) {
@@ -345,15 +346,15 @@ TEST_CASE("two nodes that were each made the survivor say so, and one more rescu
         drill.insist("the alarm", [&] {
             return drill.metrics_of(node).contains("\ndlog_rescue_rival_clusters 1\n");
         });
-        CHECK(drill.nodes.host(node).log().has("the cluster is split in two"));
+        CHECK(drill.nodes.host(node).log().has("split brain"));
     }
-    (void)drill.rescue_folder(drill.survivor);
+    (void)drill.rescue_dir(drill.survivor);
     drill.bring_back(drill.others[1]);
     drill.await_replicas(3);
     drill.check_replicas();
 }
 
-// Seeds.
+// Randomized tests.
 
 std::uint64_t number_from(const char* name, std::uint64_t otherwise) {
     const char* const text = std::getenv(name);
@@ -379,8 +380,8 @@ Configs configs_of(Way way, std::uint64_t seed) {
     return configs;
 }
 
-/// The others fail, or go on by themselves behind a cut and acknowledge records that are lost.
-/// Returns true if they go on.
+/// The other nodes either fail, or continue in a network partition and acknowledge records that
+/// will be lost. Returns true if they continue.
 bool take_others_away(Drill& drill) {
     drill.diverge(drill.draw(6));
     drill.cut_off(drill.others);
@@ -393,16 +394,16 @@ bool take_others_away(Drill& drill) {
 
 void rescue_partition(Drill& drill, Way way) {
     const NodeSet left = drill.all_but(drill.others);
-    drill.strike_soon(left);
-    drill.strike_soon({drill.survivor});
+    drill.schedule_fault(left);
+    drill.schedule_fault({drill.survivor});
     if (way == Way::kSetting) drill.run_for(seconds(5));
-    if (way == Way::kSetting) drill.strike_soon(left);
+    if (way == Way::kSetting) drill.schedule_fault(left);
     drill.insist("the rescue", [&] {
         if (way == Way::kCommand) (void)drill.rescue(false, 3);
         if (way == Way::kElectLeaders) (void)drill.elect_unclean();
         return drill.try_write(drill.survivor, "new");
     });
-    drill.strike_soon(left);
+    drill.schedule_fault(left);
     drill.write(drill.survivor, "new", drill.draw(8));
 }
 
@@ -416,7 +417,7 @@ void bring_others_back(Drill& drill, bool may_serve_lost) {
         }
         drill.bring_back(node);
         for (std::uint64_t round = drill.draw(4); round > 0; --round) {
-            drill.strike_soon(drill.draw(2) == 0 ? drill.all : NodeSet{node});
+            drill.schedule_fault(drill.draw(2) == 0 ? drill.all : NodeSet{node});
             drill.write(drill.survivor, "new", 1);
             CHECK((may_serve_lost || !drill.batches_at(node).value_or("").contains("lost")));
             drill.run_for(milliseconds(static_cast<std::int64_t>(drill.draw(700))));
@@ -467,11 +468,11 @@ TEST_CASE("a partition that is rescued again and again ends with one log") {
                 const bool is_lost = !is_cut && std::ranges::count(away, node) > 0;
                 is_lost ? drill.lose(node) : drill.bring_back(node);
             }
-            // Some rounds end in the middle of a rescue.
+            // Some rounds end in the middle of an unclean recovery.
             const Instant end = drill.nodes.world.now() +
                                 milliseconds(static_cast<std::int64_t>(5'000 + drill.draw(4'000)));
             while (drill.nodes.world.now() < end) {
-                if (drill.draw(8) == 0) drill.strike_soon(holders);
+                if (drill.draw(8) == 0) drill.schedule_fault(holders);
                 (void)drill.try_write(drill.draw(2) == 0 ? bystander : away[0], "any");
                 drill.run_for(milliseconds(300));
             }
@@ -492,14 +493,14 @@ TEST_CASE("a cluster is rescued under faults, and its old nodes join it again") 
         Drill drill(3, seed, configs);
         const bool do_others_go_on = take_others_away(drill);
         if (do_others_go_on) drill.create(drill.others[0], "unknown");
-        const control::FolderSurvey survey = drill.rescue_folder(drill.survivor);
+        const control::DirectorySurvey survey = drill.rescue_dir(drill.survivor);
         CHECK(survey.nodes.size() == 3);
         const auto line =
-            std::ranges::find(survey.partitions, "t", &control::FolderSurvey::Partition::topic);
+            std::ranges::find(survey.partitions, "t", &control::DirectorySurvey::Partition::topic);
         CHECK((line != survey.partitions.end() && line->end == Offset(3)));
         rescue_partition(drill, way);
         if (do_others_go_on) drill.write(drill.others[0], "lost", 2);
-        // Old nodes are a cluster of their own until they reach a rescued one.
+        // The old nodes form a separate cluster until they reach a recovered node.
         bring_others_back(drill, true);
         if (!configs.empty() && configs[0].first == "verification") drill.check_receipt();
 

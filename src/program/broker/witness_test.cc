@@ -1,12 +1,11 @@
-/// A witness outside of a cluster, through crashes, elections and a new key of the log.
-#include <algorithm>
+/// Tests an external witness across crashes, elections and rotation of the log's key.
 #include <map>
 #include <memory>
 #include <string>
 #include <utility>
 
 #include "broker/testing_nodes.h"
-#include "ledger/log_keys.h"
+#include "ledger/signing_keys.h"
 #include "node/core.h"
 #include "port/spawn.h"
 #include "proof/key_chain.h"
@@ -19,30 +18,31 @@
 namespace dlog::broker::testing {
 namespace {
 
-/// Answers as `dlog witness` does, without a network.
+/// Responds as `dlog witness` does, without a network.
 class Witness final : public node::HttpPoster {
   public:
-    using Answer = node::HttpPoster::Answer;
+    using PostResponse = node::HttpPoster::PostResponse;
 
-    Task<std::expected<Answer, std::string>> post(const port::Ports* ports, std::string url,
-                                                  std::string body, Duration /*timeout*/) override {
+    Task<std::expected<PostResponse, std::string>> post(const port::Ports* ports, std::string url,
+                                                        std::string body,
+                                                        Duration /*timeout*/) override {
         co_await port::yield(ports->spawn);
         if (is_away) co_return std::unexpected("does not answer");
         if (url.ends_with("/add-keys")) {
             const auto chain = proof::KeyChain::parse(body);
             REQUIRE(chain);
             proof::trust_successors(logs, *chain);
-            co_return Answer{.status = 200};
+            co_return PostResponse{.status = 200};
         }
         const auto origin = proof::find_origin(body);
         REQUIRE(origin);
         std::string& latest = signed_[*origin];
-        proof::WitnessAnswer answer =
+        proof::WitnessResponse answer =
             proof::answer_add_checkpoint(body, latest, logs, key, {1'000});
-        // 422 would say that the cluster has signed another history.
+        // Status 422 would mean that the cluster signed a conflicting history.
         CHECK_MESSAGE(answer.status != 422, answer.body);
         if (answer.status == 200) latest = answer.signed_checkpoint;
-        co_return Answer{.status = answer.status, .body = std::move(answer.body)};
+        co_return PostResponse{.status = answer.status, .body = std::move(answer.body)};
     }
 
     proof::SignerKey key = proof::testing::signer(proof::KeyKind::kWitness, "witness", 9);
@@ -59,7 +59,7 @@ struct Proven {
     std::string receipt;
 };
 
-/// Appends a record where the topic's leader is, and asks for its receipt.
+/// Appends a record on the topic's leader, and requests its receipt.
 Proven write_and_prove(Nodes& nodes, std::int32_t asked) {
     Proven proven;
     at_leader(nodes, asked, [&](Wire& wire) -> Task<bool> {
@@ -95,7 +95,7 @@ TEST_CASE(
     nodes.run(1, create_verified);
     const node::Core& core = *nodes.program(1).node->cores()[0];
     const proof::VerifierKey log_key =
-        ledger::signer_for(core, core.shared.folder.meta.cluster_id)->verifier();
+        ledger::signer_for(core, core.shared.dir.meta.cluster_id)->verifier();
     witness->logs = {.logs = {log_key}};
     const proof::Trust trust{
         .logs = {log_key}, .witnesses = {witness->key.verifier()}, .witnesses_min = 1};
@@ -110,15 +110,12 @@ TEST_CASE(
         if (round == 2) nodes.run(1, rotate_witnessed_key);
         const std::int32_t leader = leader_of(nodes, 1, "t");
         REQUIRE(leader > 0);
-        nodes.world.crash(nodes.host(leader));
-        nodes.world.run_for(seconds(1));
-        nodes.world.restart(nodes.host(leader));
-        nodes.wait_for_all();
+        nodes.kill_and_restart(leader);
     }
     witness->is_away = true;
     const Proven refused = write_and_prove(nodes, 1);
     CHECK(refused.error == ErrorCode::kInvalidRequest);
-    CHECK(refused.reason.contains("only 0 of the 1 witnesses"));
+    CHECK(refused.reason.contains("only 0 of the 1 required"));
     CHECK(refused.reason.contains("http://witness does not answer"));
     witness->is_away = false;
     CHECK(write_and_prove(nodes, 1).error == ErrorCode::kNone);

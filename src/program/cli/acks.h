@@ -1,4 +1,4 @@
-/// The option --acks.
+/// Parses the --acks option.
 #pragma once
 
 #include <string_view>

@@ -36,10 +36,10 @@ std::expected<client::ProducerConfig, std::string> bench_producer_config(
     config.is_idempotent = invocation.is_on("idempotent") && config.acks == client::Acks::kAll;
     if (invocation.is_given("idempotent") && invocation.is_on("idempotent") &&
         !config.is_idempotent) {
-        return unexpected<std::string>("--idempotent needs --acks all");
+        return unexpected<std::string>("--idempotent requires --acks all");
     }
     const auto codec = codec::compression_named(invocation.option("compression"));
-    if (!codec) return unexpected<std::string>("--compression names no codec");
+    if (!codec) return unexpected<std::string>("unknown --compression codec");
     config.compression = *codec;
     DLOG_TRY_ASSIGN(const std::int64_t batch,
                     number_of(invocation, "batch-size", 1, std::int64_t{16} << 20));

@@ -20,18 +20,18 @@ namespace dlog::cli {
 struct Invocation;
 struct Session;
 
-/// Reads an option that is a whole number.
+/// Parses an integer option in the range [least, greatest].
 [[nodiscard]] std::expected<std::int64_t, std::string> number_of(const Invocation& invocation,
                                                                  const char* name,
                                                                  std::int64_t least,
                                                                  std::int64_t greatest);
 
-/// The options of every benchmark that writes.
+/// The options shared by all benchmarks that produce records.
 struct Load {
     std::string topic;
     std::uint64_t records = 0;
-    std::size_t size = 0;   ///< of a value
-    std::int64_t rate = 0;  ///< records a second; 0: as fast as possible
+    std::size_t size = 0;   ///< value size in bytes
+    std::int64_t rate = 0;  ///< records per second; 0 means unlimited
     client::ProducerConfig producer;
     bool is_json = false;
     bool is_quiet = false;
@@ -47,12 +47,12 @@ struct Load {
 [[nodiscard]] port::Task<client::Result<client::TopicInfoPtr>> ensure_topic(
     Session& session, std::string topic, std::int32_t partitions);
 
-/// Record values that depend only on the seed.
+/// Generates record values deterministically from a seed.
 class Payloads {
   public:
-    /// The last `compressible` percent of each value repeat one byte.
+    /// The last `compressible` percent of each value is a single repeated byte.
     Payloads(std::uint64_t seed, std::size_t size, std::int64_t compressible);
-    /// Valid until the next call.
+    /// Returns the next value, which is valid until the next call.
     [[nodiscard]] MutableBytes next();
 
   private:
@@ -68,13 +68,13 @@ struct Throughput {
     Duration elapsed;
 
     [[nodiscard]] double records_per_second() const;
-    /// In 10^6 bytes.
+    /// One megabyte is 10^6 bytes.
     [[nodiscard]] double megabytes_per_second() const;
     /// "100000 records, 12345.6 records/s, 12.35 MB/s"
     [[nodiscard]] std::string text() const;
 };
 
-/// Nanoseconds as milliseconds: "1.234".
+/// Formats nanoseconds as milliseconds: "1.234".
 [[nodiscard]] std::string ms_text(double ns);
 /// "p50 1.234 ms, …, max 12.345 ms"
 [[nodiscard]] std::string latency_text(const Histogram& latencies);
@@ -91,7 +91,7 @@ class BenchProgress {
         interval_.bytes += bytes;
     }
     void add_latency(Duration latency) { latencies_.add(latency.ns); }
-    /// If a second is over, prints its line.
+    /// Prints a progress line if a second has passed since the previous one.
     void tick(Instant now);
 
   private:
@@ -102,11 +102,11 @@ class BenchProgress {
     Histogram latencies_;
 };
 
-/// Says when to send each record: `rate` records a second from `start` on; 0: no limit.
+/// Schedules sends at `rate` records per second from `start`. A rate of 0 means unlimited.
 class Pace {
   public:
     Pace(Instant start, std::int64_t rate) : start_(start), rate_(rate) {}
-    /// When record number `index` is due; `now` without a rate.
+    /// Returns the scheduled send time of record `index`, or `now` if the rate is unlimited.
     [[nodiscard]] Instant due(std::uint64_t index, Instant now) const;
 
   private:

@@ -1,5 +1,5 @@
-/// The table of all commands of `dlog`. Parsing, help, shell completion and the documentation are
-/// made from it.
+/// The table of all `dlog` commands. It drives parsing, help, shell completion and the
+/// documentation.
 #pragma once
 
 #include <span>
@@ -22,7 +22,7 @@ struct Option {
     bool is_on_by_default = false;
 };
 
-/// An argument without a name.
+/// A positional argument.
 struct Argument {
     std::string name;
     std::string documentation;
@@ -35,6 +35,9 @@ struct Example {
     std::string documentation;
 };
 
+/// `dlog help all` lists every command.
+inline constexpr std::string_view kAllCommands = "all";
+
 struct Command {
     std::string name;     ///< "serve", "topic create"
     std::string summary;  ///< one line
@@ -44,10 +47,10 @@ struct Command {
     std::vector<Example> examples;
 };
 
-/// Every command, in the order in which help lists them. Made at the first call.
+/// Returns every command, in help order. The table is built on the first call.
 [[nodiscard]] const std::vector<Command>& commands();
 
-/// nullptr if there is no command with this name.
+/// Looks up a command by its current or former name. Returns null if there is none.
 [[nodiscard]] const Command* find_command(std::string_view name);
 
 /// Options that every command has.

@@ -1,4 +1,4 @@
-/// Counts how many of the records that a command sends are written.
+/// Tracks the delivery results of the records that a command produces.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +9,7 @@
 
 namespace dlog::cli {
 
-/// Counts what was delivered and keeps the first failure.
+/// Counts delivered and failed records, and keeps the first error.
 struct Deliveries final : client::DeliveryListener {
     void delivered(const client::Delivery& delivery) override {
         if (delivery.error == nullptr) {

@@ -5,9 +5,9 @@ namespace dlog::cli {
 
 enum ExitCode : int {
     kOk = 0,
-    kFailed = 1,       ///< The operation failed, or damage was found.
-    kUsage = 2,        ///< The command line or the configuration is wrong; nothing was done.
-    kUnreachable = 3,  ///< No broker answered.
+    kFailed = 1,       ///< The operation failed, or corruption was found.
+    kUsage = 2,        ///< The command line or configuration is invalid; nothing was done.
+    kUnreachable = 3,  ///< No broker responded.
 };
 
 }  // namespace dlog::cli

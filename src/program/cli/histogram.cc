@@ -12,7 +12,7 @@ namespace {
 
 constexpr unsigned kBits = 7;
 constexpr std::uint64_t kHalf = std::uint64_t{1} << kBits;
-/// Exponents 0 to 55 have 128 buckets each, behind the 128 exact ones.
+/// There are 128 exact buckets, followed by 128 buckets for each exponent from 0 to 55.
 constexpr std::size_t kBuckets = (63 - kBits + 1) * kHalf;
 
 std::size_t bucket_of(std::uint64_t value) {
@@ -21,7 +21,7 @@ std::size_t bucket_of(std::uint64_t value) {
     return shift * kHalf + (value >> shift);
 }
 
-/// The greatest number of a bucket.
+/// Returns the largest value in a bucket.
 std::uint64_t top_of(std::size_t bucket) {
     if (bucket < 2 * kHalf) return bucket;
     const std::uint64_t shift = bucket / kHalf - 1;
@@ -41,13 +41,6 @@ void Histogram::add(std::int64_t value) {
     ++count_;
     sum_ += static_cast<double>(counted);
     max_ = std::max(max_, counted);
-}
-
-void Histogram::merge(const Histogram& other) {
-    for (std::size_t i = 0; i < kBuckets; ++i) buckets_[i] += other.buckets_[i];
-    count_ += other.count_;
-    sum_ += other.sum_;
-    max_ = std::max(max_, other.max_);
 }
 
 void Histogram::clear() {

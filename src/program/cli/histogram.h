@@ -1,4 +1,4 @@
-/// Counts whole numbers in buckets that grow with the numbers, so percentiles over any range need
+/// A histogram of integers with log-linear buckets. It computes percentiles over any range with
 /// little memory and no sorting.
 #pragma once
 
@@ -7,25 +7,23 @@
 
 namespace dlog::cli {
 
-/// Numbers below 128 are exact. Larger ones keep the seven bits after their first, so a result is
-/// at most 1/128 too large and never too small.
+/// Values below 128 are exact. Larger values keep the seven bits after the leading one, so a result
+/// is at most 1/128 too large and never too small.
 class Histogram {
   public:
     Histogram();
 
     /// Negative numbers count as 0.
     void add(std::int64_t value);
-    /// Adds everything that `other` has counted.
-    void merge(const Histogram& other);
     void clear();
 
     [[nodiscard]] std::uint64_t count() const { return count_; }
-    /// Exact; 0 if nothing was counted.
+    /// Returns the exact maximum, or 0 if the histogram is empty.
     [[nodiscard]] std::int64_t max() const { return max_; }
-    /// The least bucket's greatest number that `percent` (0 to 100) of the numbers do not exceed;
-    /// 0 when nothing was counted.
+    /// Returns the upper bound of the bucket that contains the given percentile (0 to 100), or 0 if
+    /// the histogram is empty.
     [[nodiscard]] std::int64_t percentile(double percent) const;
-    /// 0 if nothing was counted.
+    /// Returns 0 if the histogram is empty.
     [[nodiscard]] double mean() const;
 
   private:

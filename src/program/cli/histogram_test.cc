@@ -36,7 +36,7 @@ TEST_CASE("a percentile is at most 1/128 too large and never too small") {
     Histogram histogram;
     std::vector<std::int64_t> values;
     for (int i = 0; i < 20'000; ++i) {
-        // Every magnitude alike.
+        // Sample all orders of magnitude equally.
         const auto value = static_cast<std::int64_t>(random.next() >> (1 + random.below(62)));
         values.push_back(value);
         histogram.add(value);
@@ -59,26 +59,12 @@ TEST_CASE("the greatest number that there is has a bucket") {
     CHECK(histogram.percentile(50) == INT64_MAX);
 }
 
-TEST_CASE("merged histograms answer as one that counted everything") {
-    Random random(5);
-    Histogram left;
-    Histogram right;
-    Histogram all;
-    for (int i = 0; i < 5'000; ++i) {
-        const auto value = static_cast<std::int64_t>(random.below(1'000'000'000));
-        (random.chance(1, 3) ? left : right).add(value);
-        all.add(value);
-    }
-    left.merge(right);
-    CHECK(left.count() == all.count());
-    CHECK(left.max() == all.max());
-    CHECK(left.mean() == doctest::Approx(all.mean()));
-    for (const double percent : {1.0, 50.0, 99.0, 99.99}) {
-        CHECK(left.percentile(percent) == all.percentile(percent));
-    }
-    left.clear();
-    CHECK(left.count() == 0);
-    CHECK(left.percentile(99) == 0);
+TEST_CASE("a cleared histogram is empty") {
+    Histogram histogram;
+    histogram.add(5);
+    histogram.clear();
+    CHECK(histogram.count() == 0);
+    CHECK(histogram.percentile(99) == 0);
 }
 
 }  // namespace

@@ -1,11 +1,11 @@
 #include "cli/parse.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "base/ascii.h"
 #include "base/assert.h"
 #include "base/nearest.h"
+#include "base/parse_number.h"
 #include "base/result.h"
 #include "cli/command.h"
 
@@ -13,28 +13,18 @@ namespace dlog::cli {
 
 namespace {
 
-/// A setting that is on when it is named alone.
+/// The value name of a boolean option, which means true when given without a value.
 constexpr std::string_view kTrueOrFalse = "true|false";
 
 template <class T>
 using Parsed = std::expected<T, UsageError>;
 
-const Option* find_option(const Command& command, std::string_view name) {
+const Option* find_option(const Command& command, auto Option::* member, const auto& value) {
     for (const Option& option : command.options) {
-        if (option.name == name) return &option;
+        if (option.*member == value) return &option;
     }
     for (const Option& option : common_options()) {
-        if (option.name == name) return &option;
-    }
-    return nullptr;
-}
-
-const Option* find_letter(const Command& command, char letter) {
-    for (const Option& option : command.options) {
-        if (option.letter == letter) return &option;
-    }
-    for (const Option& option : common_options()) {
-        if (option.letter == letter) return &option;
+        if (option.*member == value) return &option;
     }
     return nullptr;
 }
@@ -66,7 +56,7 @@ bool is_choice(std::string_view choices, std::string_view value) {
     return false;
 }
 
-/// Walks the words behind a command's name.
+/// Parses the arguments that follow the command name.
 class Parser {
   public:
     Parser(const Command& command, std::span<const std::string> words)
@@ -102,9 +92,9 @@ class Parser {
     [[nodiscard]] Parsed<void> take_long(std::string word) {
         const std::size_t equals = word.find('=');
         const std::string name = word.substr(0, equals);
-        const Option* option = find_option(command_, name);
+        const Option* option = find_option(command_, &Option::name, name);
         if (option == nullptr && name.starts_with("no-")) {
-            const Option* positive = find_option(command_, name.substr(3));
+            const Option* positive = find_option(command_, &Option::name, name.substr(3));
             if (positive != nullptr && positive->is_on_by_default) {
                 invocation_.options.emplace_back(positive->name, "false");
                 return {};
@@ -128,7 +118,7 @@ class Parser {
     [[nodiscard]] Parsed<void> take_letters(std::string_view letters) {
         while (!letters.empty()) {
             const std::string shown = std::string("-") + letters[0];
-            const Option* option = find_letter(command_, letters[0]);
+            const Option* option = find_option(command_, &Option::letter, letters[0]);
             if (option == nullptr) {
                 return unexpected(UsageError{"unknown option " + shown, &command_});
             }
@@ -142,8 +132,7 @@ class Parser {
         return {};
     }
 
-    /// The word behind an option that wants a value is that value, also when it begins with '-'
-    /// (`--from -1h`).
+    /// Takes the next argument as the option's value, even if it starts with '-' (`--from -1h`).
     [[nodiscard]] Parsed<void> take_next_word(const Option& option, const std::string& shown) {
         if (at_ == words_.size()) {
             return unexpected(UsageError{
@@ -175,7 +164,7 @@ class Parser {
         }
         if (invocation_.arguments.size() > most) {
             return unexpected(UsageError{"`dlog " + command_.name +
-                                             "` does not know what to do with \"" +
+                                             "` got an unexpected argument \"" +
                                              invocation_.arguments[most] + "\"",
                                          &command_});
         }
@@ -188,7 +177,7 @@ class Parser {
     Invocation invocation_;
 };
 
-/// The command that the first one or two words name, and how many words that took.
+/// The command named by the first one or two arguments, and the number of arguments consumed.
 struct Named {
     const Command* command = nullptr;
     std::size_t words = 0;
@@ -204,7 +193,7 @@ Named named_command(std::span<const std::string> words) {
     return {};
 }
 
-/// `topic` of `topic create` and others.
+/// Whether `word` is a command family, such as `topic` in `topic create`.
 bool is_family(std::string_view word) {
     const std::string start = std::string(word) + " ";
     return std::ranges::any_of(
@@ -212,7 +201,7 @@ bool is_family(std::string_view word) {
 }
 
 UsageError unknown_command(std::span<const std::string> words) {
-    // "topic" alone, or "topic crate": name the ones that begin alike.
+    // For "topic" alone or a typo such as "topic crate", suggest the family's subcommands.
     std::vector<std::string> family;
     std::vector<std::string> names;
     for (const Command& command : commands()) {
@@ -239,7 +228,8 @@ Parsed<Invocation> parse_help(std::span<const std::string> words) {
     Invocation help{.kind = Invocation::Kind::kHelp};
     if (words.empty()) return help;
     help.command = named_command(words).command;
-    if (help.command == nullptr && words.size() == 1 && is_family(words[0])) {
+    if (help.command == nullptr && words.size() == 1 &&
+        (words[0] == kAllCommands || is_family(words[0]))) {
         help.family = words[0];
         return help;
     }
@@ -254,7 +244,7 @@ std::string Invocation::option(std::string_view name) const {
         if (at->first == name) return at->second;
     }
     DLOG_ASSERT(command != nullptr);
-    const Option* described = find_option(*command, name);
+    const Option* described = find_option(*command, &Option::name, name);
     DLOG_ASSERT(described != nullptr, name);
     if (described->is_on_by_default) return "true";
     return described->default_value;
@@ -296,9 +286,7 @@ std::expected<Invocation, UsageError> parse(std::span<const std::string> words) 
 std::expected<std::int64_t, std::string> whole_number(std::string_view name, std::string_view text,
                                                       std::int64_t least, std::int64_t greatest) {
     std::int64_t number = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-    if (error != std::errc() || end != text.data() + text.size() || number < least ||
-        number > greatest) {
+    if (!parse_into(text, number) || number < least || number > greatest) {
         const bool is_argument = name.starts_with(upper_ascii(name.front()));
         return unexpected((is_argument ? "" : "--") + std::string(name) +
                           " must be a whole number from " + std::to_string(least) + " to " +

@@ -1,5 +1,4 @@
-/// Turns the words of a command line into a command with its options, checked against the table of
-/// command.h.
+/// Parses a command line into a command and its options, validated against the table in command.h.
 #pragma once
 
 #include <expected>
@@ -14,35 +13,35 @@ namespace dlog::cli {
 
 struct Command;
 
-/// An error in a command line, in words that say what to do.
+/// A command-line error, with a message that says how to fix it.
 struct UsageError {
     std::string message;
-    /// The command whose help explains more; nullptr for the program's help.
+    /// The command whose help to suggest, or nullptr for the top-level help.
     const Command* command = nullptr;
 };
 
 struct Invocation {
     enum class Kind { kRun, kHelp, kVersion };
     Kind kind = Kind::kRun;
-    /// nullptr only for the help of several commands, and for the version.
+    /// Null only for top-level help, command family help and --version.
     const Command* command = nullptr;
-    /// Help of the commands that begin with this word, as in `dlog topic --help`.
+    /// The command family to show help for, such as "topic" in `dlog topic --help`.
     std::string family;
     /// Options in the order given; a switch has "true" or "false".
     std::vector<std::pair<std::string, std::string>> options;
     std::vector<std::string> arguments;
 
-    /// The last value given, else the table's default, else empty.
+    /// Returns the last value given, otherwise the option's default, otherwise an empty string.
     [[nodiscard]] std::string option(std::string_view name) const;
     [[nodiscard]] bool is_given(std::string_view name) const;
     [[nodiscard]] bool is_on(std::string_view name) const { return option(name) == "true"; }
     [[nodiscard]] std::vector<std::string> all(std::string_view name) const;
 };
 
-/// `words` are argv without the program's name. No command at all means `serve`.
+/// `words` is argv without the program name. The default command is `serve`.
 [[nodiscard]] std::expected<Invocation, UsageError> parse(std::span<const std::string> words);
 
-/// Reads an option's whole number within limits. The error is a message for the user.
+/// Parses an integer option in the range [least, greatest]. The error is a user-facing message.
 [[nodiscard]] std::expected<std::int64_t, std::string> whole_number(std::string_view name,
                                                                     std::string_view text,
                                                                     std::int64_t least,

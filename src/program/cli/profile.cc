@@ -7,14 +7,13 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdlib>
-#include <cstring>
 #include <filesystem>
 #include <fstream>
 #include <vector>
 
+#include "base/ascii.h"
 #include "base/json.h"
 #include "base/result.h"
-#include "base/text.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
 #include "cli/read_text.h"
@@ -33,19 +32,18 @@ namespace fs = std::filesystem;
 constexpr std::string_view kEnding = ".conf";
 constexpr std::size_t kNameBytesMax = 64;
 
-std::expected<std::string, std::string> profile_folder() {
+std::expected<std::string, std::string> profile_dir() {
     const char* const configured = std::getenv("XDG_CONFIG_HOME");
     if (configured != nullptr && *configured == '/') return configured + std::string("/dlog");
     const char* const home = std::getenv("HOME");
     if (home == nullptr || *home == '\0') {
-        return unexpected("HOME is not set, so there is no place for profiles");
+        return unexpected("cannot locate profiles: HOME is not set");
     }
     return home + std::string("/.config/dlog");
 }
 
 bool is_name_letter(char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' ||
-           c == '_' || c == '.';
+    return is_alphanumeric(c) || c == '-' || c == '_' || c == '.';
 }
 
 std::string_view trimmed(std::string_view text) {
@@ -61,12 +59,12 @@ std::string value_of(const Settings& settings, const std::string& name) {
     return found == settings.end() ? "" : found->second;
 }
 
-/// A path that still leads there when the command runs in another folder.
+/// Makes a path absolute, so that it stays valid in any working directory.
 std::string absolute(const std::string& path) {
     return fs::absolute(path).lexically_normal();
 }
 
-/// The options of `profile add`, by the settings that they stand for.
+/// Maps the file options of `profile add` to their settings.
 constexpr std::pair<std::string_view, std::string_view> kFileOptions[] = {
     {"password-file", "sasl.password.file"},
     {"token-file", "sasl.token.file"},
@@ -82,10 +80,10 @@ std::expected<std::string, std::string> profile_path(std::string_view name) {
                          std::ranges::all_of(name, is_name_letter);
     if (!is_name) {
         return unexpected("\"" + std::string(name) +
-                          "\" cannot name a profile: use letters, digits, '-', '_' and '.'");
+                          "\" is not a valid profile name: use letters, digits, '-', '_' and '.'");
     }
-    DLOG_TRY_ASSIGN(const std::string folder, profile_folder());
-    return folder + "/" + std::string(name) + std::string(kEnding);
+    DLOG_TRY_ASSIGN(const std::string dir, profile_dir());
+    return dir + "/" + std::string(name) + std::string(kEnding);
 }
 
 std::expected<Settings, std::string> read_profile(std::string_view name) {
@@ -93,7 +91,7 @@ std::expected<Settings, std::string> read_profile(std::string_view name) {
     std::ifstream file(path);
     if (!file) {
         return unexpected("there is no profile " + std::string(name) +
-                          "\n  `dlog profile list` shows them, `dlog profile add` makes one");
+                          "\n  see `dlog profile list`, or create it with `dlog profile add`");
     }
     Settings settings;
     int number = 0;
@@ -106,7 +104,7 @@ std::expected<Settings, std::string> read_profile(std::string_view name) {
             return unexpected("line " + std::to_string(number) + " of " + path +
                               " is not NAME=VALUE");
         }
-        // A password may begin or end in a blank.
+        // A password may have leading or trailing whitespace, so it is not trimmed.
         const std::size_t value_begin = line.find('=') + 1;
         const std::string setting(trimmed(text.substr(0, equals)));
         settings[setting] = setting == "sasl.password" ? line.substr(value_begin)
@@ -119,7 +117,7 @@ std::expected<void, std::string> write_profile(std::string_view name, const Sett
     DLOG_TRY_ASSIGN(const std::string path, profile_path(name));
     std::string text;
     for (const auto& [setting, value] : settings) {
-        if (value.contains('\n')) return unexpected(setting + " has a line end");
+        if (value.contains('\n')) return unexpected(setting + " contains a newline");
         text += setting + "=" + value + "\n";
     }
     std::error_code error;
@@ -170,16 +168,16 @@ int profile_add(const Invocation& invocation) {
     if (const auto written = write_profile(name, settings); !written) {
         return tell(kFailed, written.error());
     }
-    return write_out("kept " + name + ": `dlog topic list --profile " + name + "`\n") ? kOk
-                                                                                      : kFailed;
+    return write_out("saved " + name + ": `dlog topic list --profile " + name + "`\n") ? kOk
+                                                                                       : kFailed;
 }
 
 int profile_list(const Invocation& invocation) {
-    const auto folder = profile_folder();
-    if (!folder) return tell(kFailed, folder.error());
+    const auto dir = profile_dir();
+    if (!dir) return tell(kFailed, dir.error());
     std::vector<std::string> names;
     std::error_code error;
-    for (const auto& entry : fs::directory_iterator(*folder, error)) {
+    for (const auto& entry : fs::directory_iterator(*dir, error)) {
         const std::string file = entry.path().filename();
         if (!file.ends_with(kEnding)) continue;
         names.push_back(file.substr(0, file.size() - kEnding.size()));

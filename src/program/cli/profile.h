@@ -1,5 +1,5 @@
-/// Profiles: a cluster's address and sign-in, saved under a name. Each is a file of lines
-/// `name=value` with librdkafka's names, which kcat reads as well (`kcat -F FILE`).
+/// A profile stores a cluster's address and credentials under a name. Each is a file of
+/// `name=value` lines with librdkafka property names, so kcat can read it too (`kcat -F FILE`).
 #pragma once
 
 #include <expected>
@@ -13,10 +13,10 @@ struct Invocation;
 
 using Settings = std::map<std::string, std::string>;
 
-/// The path of a profile's file, which may not exist. The error says why the name is not allowed.
+/// Returns the path of the profile's file, which may not exist. Fails if the name is invalid.
 [[nodiscard]] std::expected<std::string, std::string> profile_path(std::string_view name);
 
-/// Errors are sentences that name the file.
+/// Loads a profile. Errors are user-facing messages that name the file.
 [[nodiscard]] std::expected<Settings, std::string> read_profile(std::string_view name);
 /// Replaces the file atomically. Only its owner can read it.
 [[nodiscard]] std::expected<void, std::string> write_profile(std::string_view name,

@@ -19,7 +19,8 @@ struct ProgressNumbers {
 
 /// "12.3 MB"
 [[nodiscard]] std::string size_text(std::uint64_t bytes);
-/// One line without an end, at most 78 columns: a bar when the total is known, counts and the rate.
+/// Formats a line of at most 78 columns, without a newline: a bar if the total is known, the counts
+/// and the rate.
 [[nodiscard]] std::string progress_text(const ProgressNumbers& numbers);
 
 /// Draws the line on standard error at most five times a second.

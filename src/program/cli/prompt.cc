@@ -23,8 +23,8 @@ constexpr char kEnd = 4;        // Ctrl-D
 constexpr char kBackspace = 8;
 constexpr char kDelete = 127;
 
-/// The terminal without echo and line editing, and without signals from keys: these would end the
-/// process and leave the terminal like that.
+/// Disables terminal echo, line editing and keyboard signals while in scope. A signal would kill
+/// the process without restoring the terminal.
 class SilentTerminal {
   public:
     SilentTerminal() : file_(::open("/dev/tty", O_RDWR | O_CLOEXEC)) {
@@ -44,7 +44,7 @@ class SilentTerminal {
     void say(std::string_view text) const {
         static_cast<void>(!::write(file_, text.data(), text.size()));
     }
-    /// kEnd when nobody types any more.
+    /// Reads one byte. Returns kEnd at end of input.
     [[nodiscard]] char next() const {
         char typed = kEnd;
         return ::read(file_, &typed, 1) == 1 ? typed : kEnd;
@@ -58,15 +58,15 @@ class SilentTerminal {
 
 }  // namespace
 
-std::expected<std::string, std::string> ask_secret(std::string_view question) {
+std::expected<std::string, std::string> prompt_secret(std::string_view question) {
     std::string typed;
     bool is_interrupted = false;
     {
         const SilentTerminal terminal;
         if (!terminal.is_there()) {
             return unexpected(
-                "a password is needed, and there is no terminal to ask for it\n  DLOG_PASSWORD may "
-                "hold it, or -X sasl.password.file=FILE name a file with it");
+                "a password is required, but there is no terminal to prompt on\n  set "
+                "DLOG_PASSWORD, or use -X sasl.password.file=FILE");
         }
         terminal.say(question);
         for (char key = terminal.next(); key != '\n' && key != '\r'; key = terminal.next()) {
@@ -76,7 +76,7 @@ std::expected<std::string, std::string> ask_secret(std::string_view question) {
                 typed += key;
                 continue;
             }
-            // A character of UTF-8 goes as a whole.
+            // Backspace deletes a whole UTF-8 character.
             while (!typed.empty() && !begins_character(typed.back())) typed.pop_back();
             if (!typed.empty()) typed.pop_back();
         }
@@ -89,7 +89,8 @@ std::expected<std::string, std::string> ask_secret(std::string_view question) {
 
 std::expected<void, std::string> confirm(std::string_view question) {
     if (::isatty(STDIN_FILENO) == 0) {
-        return unexpected("nothing was changed: there is no terminal to ask\n  add --yes to go on");
+        return unexpected(
+            "nothing was changed: no terminal for confirmation\n  add --yes to proceed");
     }
     std::fputs((std::string(question) + " [y/N] ").c_str(), stderr);
     std::array<char, 64> typed{};

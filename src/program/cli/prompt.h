@@ -1,4 +1,4 @@
-/// Asks the person at the terminal.
+/// Interactive prompts for passwords and confirmations.
 #pragma once
 
 #include <expected>
@@ -7,12 +7,12 @@
 
 namespace dlog::cli {
 
-/// Reads a line without showing it. Uses the terminal even if standard input and output are
-/// redirected. The error is a sentence, for example if there is no terminal.
-[[nodiscard]] std::expected<std::string, std::string> ask_secret(std::string_view question);
+/// Reads a line without echo. Uses the terminal even if standard input and output are redirected.
+/// Returns a user-facing error if, for example, there is no terminal.
+[[nodiscard]] std::expected<std::string, std::string> prompt_secret(std::string_view question);
 
-/// Asks on standard error and reads "y" or "yes" from standard input, which must be a terminal. The
-/// error is a sentence that names --yes.
+/// Prompts on standard error and expects "y" or "yes" on standard input. If standard input is not a
+/// terminal, the error suggests --yes.
 [[nodiscard]] std::expected<void, std::string> confirm(std::string_view question);
 
 }  // namespace dlog::cli

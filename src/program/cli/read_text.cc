@@ -22,10 +22,10 @@ std::unexpected<std::string> cannot_read(const std::string& path) {
 }
 
 std::expected<std::ifstream, std::string> open_file(const std::string& path) {
-    // A folder can be opened as a file, and then not be read.
+    // Opening a directory as a file succeeds, but reading it fails.
     std::error_code error;
     if (std::filesystem::is_directory(path, error)) {
-        return unexpected(printable(path) + " is a folder");
+        return unexpected(printable(path) + " is a directory");
     }
     std::ifstream file(path, std::ios::binary);
     if (!file) return cannot_read(path);

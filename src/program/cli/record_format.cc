@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::string_view kTokens = "tpokvThKV";
 
-/// Takes an escape off the front of `text`, which stands behind the backslash.
+/// Consumes an escape sequence from `text`, which starts after the backslash.
 std::expected<char, std::string> take_escape(std::string_view& text) {
     const char c = text.empty() ? '\0' : text[0];
     if (!text.empty()) text.remove_prefix(1);
@@ -39,7 +39,7 @@ std::expected<char, std::string> take_escape(std::string_view& text) {
         }
         default:
             return unexpected<std::string>(
-                "--format: after a backslash come n, t, r, 0, x and two digits, or a backslash");
+                "--format: invalid escape; use \\n, \\t, \\r, \\0, \\xNN or \\\\");
     }
 }
 
@@ -88,7 +88,7 @@ std::expected<RecordFormat, std::string> RecordFormat::parse(std::string_view te
             text.remove_prefix(1);
         } else if (kTokens.find(text[0]) == std::string_view::npos) {
             return unexpected("--format: %" + std::string(1, text[0]) +
-                              " is unknown; known are %t %p %o %k %v %T %h %K %V and %%");
+                              " is unknown; use %t %p %o %k %v %T %h %K %V or %%");
         } else {
             format.pieces_.push_back({.token = text[0]});
             text.remove_prefix(1);

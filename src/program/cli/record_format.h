@@ -20,8 +20,8 @@ namespace dlog::cli {
 /// A parsed --format.
 class RecordFormat {
   public:
-    /// The error names the token that is unknown and lists those that are known. `null_marker` is
-    /// printed for keys and values that are null.
+    /// `null_marker` is printed for null keys and values. On an unknown token, the error lists the
+    /// valid ones.
     [[nodiscard]] static std::expected<RecordFormat, std::string> parse(
         std::string_view text, std::string_view null_marker = {});
 
@@ -42,7 +42,7 @@ class RecordFormat {
     std::string null_marker_;
 };
 
-/// The headers as a JSON array of objects with name and value, since names may repeat.
+/// Formats the headers as a JSON array of name/value objects, since names may repeat.
 [[nodiscard]] std::string headers_json(const record::Record& record);
 /// A consumed record as one JSON object.
 [[nodiscard]] std::string record_json(std::string_view topic, std::int32_t partition,

@@ -50,8 +50,7 @@ TEST_CASE("escapes of the format are read, the record's own bytes are left alone
 }
 
 TEST_CASE("an unknown token or escape is refused with the known ones") {
-    CHECK(RecordFormat::parse("%q").error().find("%q is unknown; known are %t") !=
-          std::string::npos);
+    CHECK(RecordFormat::parse("%q").error().find("%q is unknown; use %t") != std::string::npos);
     CHECK_FALSE(RecordFormat::parse("50%").has_value());
     CHECK_FALSE(RecordFormat::parse("\\q").has_value());
     CHECK_FALSE(RecordFormat::parse("\\x4").has_value());

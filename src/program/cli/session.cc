@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <cstdio>
 #include <cstdlib>
 
@@ -15,6 +14,7 @@
 #include "cli/parse.h"
 #include "cli/target.h"
 #include "cli/terminal.h"
+#include "files/write_all.h"
 #include "port/clock.h"
 #include "reactor/reactor.h"
 
@@ -27,14 +27,14 @@ using protocol::ErrorCode;
 std::string_view advice(const client::Error& error) {
     switch (error.kind) {
         case client::ErrorKind::kUnreachable:
-            return "is a node running there? `dlog serve` starts one, --bootstrap names another";
+            return "is a node running there? start one with `dlog serve`, or set --bootstrap";
         case client::ErrorKind::kTimedOut:
-            return "is the node overloaded or stopped? --timeout-ms waits longer";
+            return "is the node overloaded or stopped? raise --timeout-ms to wait longer";
         case client::ErrorKind::kDisconnected:
             if (error.detail.contains("speaks TLS"))
-                return "-X security.protocol=ssl speaks it too";
-            return error.detail.contains("asks for a sign-in")
-                       ? "--profile NAME, or -X sasl.username=NAME, say who asks"
+                return "enable TLS with -X security.protocol=ssl";
+            return error.detail.contains("requires authentication")
+                       ? "authenticate with --profile NAME or -X sasl.username=NAME"
                        : "";
         case client::ErrorKind::kBroker:
             break;
@@ -43,14 +43,14 @@ std::string_view advice(const client::Error& error) {
     }
     switch (error.code) {
         case ErrorCode::kUnknownTopicOrPartition:
-            return "`dlog topic list` shows the topics, `dlog topic create` makes one";
+            return "`dlog topic list` shows the topics, `dlog topic create` creates one";
         case ErrorCode::kTopicAlreadyExists:
-            return "--if-not-exists makes that no error";
+            return "use --if-not-exists to ignore this error";
         case ErrorCode::kMessageTooLarge:
         case ErrorCode::kRecordListTooLarge:
             return "raise the topic's max.message.bytes, or send smaller records";
         case ErrorCode::kKafkaStorageError:
-            return "the node's disk is full or failing, or files are missing; its log says more";
+            return "the node's disk is full or failing, or files are missing; see its log";
         default:
             return {};
     }
@@ -63,7 +63,7 @@ struct SessionRun {
     Duration timeout;
     Duration statement_timeout;
     SessionBody body;
-    /// Connections that are closing still use them when the body has ended.
+    /// Must outlive the body, because closing connections still use these ports.
     std::unique_ptr<client::SecurePorts> secured = nullptr;
     std::function<void()> stop = {};
     std::function<void()> interrupt = {};
@@ -81,7 +81,8 @@ port::Task<void> run_session_body(const port::Ports* ports, SessionRun* run) {
     client::Cluster cluster(run->secured->ports(), run->config);
     Session session{*ports,    cluster,       run->timeout, run->statement_timeout,
                     run->stop, run->interrupt};
-    // If no broker answers now, fail at once. A broker that goes away later may come back: wait.
+    // Fail fast if no broker is reachable at the start. Later disconnects are retried, since the
+    // broker may return.
     const auto first = co_await cluster.any_connection();
     run->exit_code = first ? co_await run->body(session) : tell(first.error());
     cluster.close();
@@ -90,7 +91,8 @@ port::Task<void> run_session_body(const port::Ports* ports, SessionRun* run) {
 void handle_signals(reactor::Reactor& reactor, SessionRun& run) {
     reactor.on_signal([&run, count = 0](int signal) mutable {
         if (signal == SIGINT && run.interrupt) return run.interrupt();
-        // When a terminal goes, SIGHUP may come from the shell and from the system.
+        // When a terminal closes, both the shell and the kernel may send SIGHUP, so do not count
+        // it.
         if (signal != SIGHUP) ++count;
         if (!run.stop || count > 1) end_by(signal);
         run.stop();
@@ -103,16 +105,16 @@ Instant Session::deadline() const {
     return ports.clock.now() + timeout;
 }
 
-int run_session(const Invocation& invocation, SessionBody body, bool stops_in_order) {
+int run_session(const Invocation& invocation, SessionBody body, bool stops_gracefully) {
     auto target = find_target(invocation);
     if (!target) return tell(kUsage, target.error());
     const auto timeout_ms =
         whole_number("timeout-ms", invocation.option("timeout-ms"), 1, 86'400'000);
     if (!timeout_ms) return tell(kUsage, timeout_ms.error());
     client::ClusterConfig config{.bootstrap = std::move(target->bootstrap)};
-    // The node takes changes of internal topics from this client id only.
+    // Nodes accept writes to internal topics only from the client id "__admin_client".
     config.connection.client_id = invocation.is_given("internal") ? "__admin_client" : "dlog-cli";
-    // All addresses are tried before the time is over, also if none of them answers.
+    // Split the timeout, so that every address is tried even if none responds.
     const auto addresses = static_cast<std::int64_t>(config.bootstrap.size());
     config.connection.connect_timeout =
         milliseconds(std::clamp<std::int64_t>(*timeout_ms / addresses, 1, 10'000));
@@ -126,8 +128,8 @@ int run_session(const Invocation& invocation, SessionBody body, bool stops_in_or
     reactor::Reactor reactor({.core_count = 1,
                               .io_threads = 4,
                               .compute_threads = 2,
-                              .handles_signals = stops_in_order});
-    if (stops_in_order) handle_signals(reactor, run);
+                              .handles_signals = stops_gracefully});
+    if (stops_gracefully) handle_signals(reactor, run);
     reactor.run_and_wait(CoreId(0),
                          [&](port::Ports& ports) { return run_session_body(&ports, &run); });
     reactor.stop();
@@ -160,13 +162,7 @@ int tell(int exit_code, std::string_view text) {
 }
 
 bool write_out(std::string_view text) {
-    while (!text.empty()) {
-        const ssize_t count = ::write(STDOUT_FILENO, text.data(), text.size());
-        if (count < 0 && errno == EINTR) continue;
-        if (count <= 0) return false;
-        text.remove_prefix(static_cast<std::size_t>(count));
-    }
-    return true;
+    return files::write_all(STDOUT_FILENO, as_bytes(text));
 }
 
 }  // namespace dlog::cli

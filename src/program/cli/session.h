@@ -1,5 +1,5 @@
-/// Helpers for commands that connect to a broker: the event loop, the cluster, the deadline, and
-/// messages about failures.
+/// Shared support for commands that connect to a broker: event loop, cluster client, deadlines and
+/// error reporting.
 #pragma once
 
 #include <functional>
@@ -19,14 +19,14 @@ struct Invocation;
 struct Session {
     const port::Ports& ports;
     client::Cluster& cluster;
-    /// Limits one request with its retries: --timeout-ms.
+    /// The timeout for one request including its retries (--timeout-ms).
     Duration timeout;
-    /// --timeout-ms for statements of SQL, which have no limit unless the option is given: zero.
+    /// The timeout for SQL statements: --timeout-ms if given, otherwise zero, which means no limit.
     Duration statement_timeout;
-    /// If the session stops in order, the first signal to stop calls this. Before it is set, and
-    /// from the second signal on, a signal ends the process.
+    /// With graceful shutdown, the first termination signal calls this. If it is not set, or on a
+    /// second signal, the process exits immediately.
     std::function<void()>& stop;
-    /// If this is set and the session stops in order, Ctrl-C only calls this.
+    /// With graceful shutdown, Ctrl-C calls this instead of `stop` if it is set.
     std::function<void()>& interrupt;
 
     [[nodiscard]] Instant deadline() const;
@@ -35,17 +35,17 @@ struct Session {
 /// The body of a command; its result is the exit code.
 using SessionBody = std::move_only_function<port::Task<int>(Session&)>;
 
-/// Runs `body` on a loop of its own with the cluster that the command's options name
-/// (target.h).
-/// `stops_in_order` is for a body that sets `Session::stop`.
+/// Runs `body` on its own event loop, connected to the cluster that the options specify (target.h).
+/// `stops_gracefully` enables graceful shutdown through `Session::stop`.
 [[nodiscard]] int run_session(const Invocation& invocation, SessionBody body,
-                              bool stops_in_order = false);
+                              bool stops_gracefully = false);
 
-/// Prints what went wrong and what to do next, and returns the exit code for it.
+/// Prints the error and a hint to standard error, and returns the matching exit code.
 int tell(const client::Error& error);
-/// Also names the object that failed, for commands that handle several.
+/// Prints the error prefixed with the object's name, for commands that handle several objects.
 int tell(std::string_view name, const client::Error& error);
-/// Prints `text` as the failure. Keeps line ends; the rest is made `printable`.
+/// Prints `text` to standard error and returns `exit_code`. Each line is sanitized with
+/// `printable`.
 int tell(int exit_code, std::string_view text);
 
 /// Commands flush their buffered output when it reaches this size.

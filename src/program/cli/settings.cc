@@ -11,7 +11,8 @@ namespace dlog::cli {
 
 namespace {
 
-/// "64MiB" as the number that brokers understand; anything else is left for the broker to judge.
+/// Converts a size such as "64MiB" to a byte count. Other values pass through for the broker to
+/// validate.
 std::string plain_bytes(const std::string& text) {
     const auto bytes = server::parse_bytes(text);
     return bytes ? std::to_string(*bytes) : text;

@@ -19,7 +19,7 @@ port::Task<client::Result<Offset>> skip_deleted(Session& session, client::Fetche
     DLOG_CO_TRY_ASSIGN(const auto first, co_await client::list_offsets(
                                              session.cluster, fetched->topic, std::move(partition),
                                              client::kEarliestOffset, session.deadline()));
-    // An offset behind the end was never written, or is no more: that is no retention.
+    // An offset past the log end was never written or was truncated; retention is not the cause.
     if (first.size() != 1 || first.front().offset <= fetched->next_offset) {
         co_return unexpected(*fetched->error);
     }

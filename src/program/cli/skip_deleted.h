@@ -3,15 +3,14 @@
 
 #include "base/ids.h"
 #include "cli/session.h"
-#include "client/error.h"
 #include "client/consumer/fetcher.h"
+#include "client/error.h"
 #include "port/task.h"
 
 namespace dlog::cli {
 
-/// `fetched` ended with an error. If the records to read next were deleted meanwhile, continues at
-/// the first offset that is left and returns it. For any other reason, returns the error of
-/// `fetched`.
+/// Handles the error in `fetched`. If the next records were deleted, seeks to the log start offset
+/// and returns it. Otherwise returns the original error.
 [[nodiscard]] port::Task<client::Result<Offset>> skip_deleted(Session& session,
                                                               client::Fetcher& fetcher,
                                                               const client::Fetched* fetched);

@@ -1,7 +1,6 @@
 #include "cli/start_point.h"
 
-#include <charconv>
-
+#include "base/parse_number.h"
 #include "base/result.h"
 #include "base/time_text.h"
 
@@ -14,17 +13,15 @@ std::expected<StartPoint, std::string> parse_start_point(std::string_view text, 
     std::int64_t number = 0;
     const bool is_before_end = text.starts_with("end-");
     const std::string_view digits = is_before_end ? text.substr(4) : text;
-    const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), number);
-    const bool is_number = error == std::errc() && end == digits.data() + digits.size();
-    if (is_number && number >= 0 && !digits.starts_with('-')) {
+    if (parse_into(digits, number) && number >= 0 && !digits.starts_with('-')) {
         return StartPoint{is_before_end ? Kind::kBeforeEnd : Kind::kOffset, number};
     }
     const auto time = parse_time(text, now);
     if (time) return StartPoint{Kind::kTime, time->ms};
     if (text.starts_with('-')) return unexpected(time.error());
-    return unexpected("cannot tell where to begin: \"" + std::string(text) +
-                      "\" is none of beginning, end, end-N, an offset, a time "
-                      "(2026-11-22T20:00:00Z) or a span before now (-1h)");
+    return unexpected("invalid start position \"" + std::string(text) +
+                      "\": use beginning, end, end-N, an offset, a timestamp "
+                      "(2026-11-22T20:00:00Z) or a relative time (-1h)");
 }
 
 }  // namespace dlog::cli

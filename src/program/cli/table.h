@@ -1,4 +1,4 @@
-/// Text in columns.
+/// Formats rows as an aligned text table.
 #pragma once
 
 #include <string>
@@ -6,8 +6,8 @@
 
 namespace dlog::cli {
 
-/// Pads every column but the last to its widest cell, with two blanks between columns and two
-/// before the first. All rows must have equally many cells, which are made `printable`.
+/// Pads every column but the last to its widest cell, with two spaces before each column. All rows
+/// must have the same number of cells. Cells are sanitized with `printable`.
 [[nodiscard]] std::string table_text(std::vector<std::vector<std::string>> rows);
 
 }  // namespace dlog::cli

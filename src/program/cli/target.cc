@@ -1,7 +1,6 @@
 #include "cli/target.h"
 
 #include <cstdlib>
-#include <string_view>
 
 #include "base/result.h"
 #include "cli/parse.h"
@@ -17,7 +16,7 @@ std::string variable(const char* name) {
     return value == nullptr ? "" : value;
 }
 
-/// Empty for none.
+/// Returns an empty string if no profile is selected.
 std::string profile_name(const Invocation& invocation) {
     return invocation.is_given("profile") ? invocation.option("profile") : variable("DLOG_PROFILE");
 }
@@ -43,11 +42,10 @@ std::expected<void, std::string> add_given_settings(const Invocation& invocation
         const std::string name = given.substr(0, equals);
         if (name == "sasl.password") {
             return unexpected(
-                "a password among the options can be seen by every user of this machine\n"
-                "  -X sasl.password.file=FILE reads it from a file, DLOG_PASSWORD may hold it, and "
-                "without both it is asked for");
+                "a password on the command line is visible to every user of this machine\n  use -X "
+                "sasl.password.file=FILE or DLOG_PASSWORD, or omit it to be prompted");
         }
-        // The profile's password belongs to the profile's user.
+        // Overriding the user invalidates the profile's password.
         if (name == "sasl.username") {
             settings.erase("sasl.password");
             settings.erase("sasl.password.file");
@@ -65,7 +63,7 @@ std::expected<void, std::string> add_password(Settings& settings) {
     }
     std::string password = variable("DLOG_PASSWORD");
     if (password.empty()) {
-        DLOG_TRY_ASSIGN(password, ask_secret("Password of " + user->second + ": "));
+        DLOG_TRY_ASSIGN(password, prompt_secret("Password for " + user->second + ": "));
     }
     settings["sasl.password"] = std::move(password);
     return {};

@@ -17,19 +17,20 @@ struct Target {
     client::Security security;
 };
 
-/// The error is a sentence. May ask for a password on the terminal.
+/// Resolves the cluster and credentials, and may prompt for a password. The error is a user-facing
+/// message.
 [[nodiscard]] std::expected<Target, std::string> find_target(const Invocation& invocation);
 
-/// The brokers to ask first: --bootstrap, else the profile's, else DLOG_BOOTSTRAP.
+/// Returns the bootstrap servers from --bootstrap, the profile or DLOG_BOOTSTRAP, in that order.
 [[nodiscard]] std::string bootstrap_text(const Invocation& invocation);
 [[nodiscard]] std::string bootstrap_without_profile(const Invocation& invocation);
 
-/// Adds the settings of `-X NAME=VALUE`. Refuses a password: every user of the machine sees it.
+/// Adds the settings of `-X NAME=VALUE`. Rejects a password, because all local users can see
+/// command lines.
 [[nodiscard]] std::expected<void, std::string> add_given_settings(const Invocation& invocation,
                                                                   Settings& settings);
 
-/// If there is a user but no source of the password, takes DLOG_PASSWORD, or else asks on the
-/// terminal.
+/// If a user is set without a password, takes it from DLOG_PASSWORD or prompts on the terminal.
 [[nodiscard]] std::expected<void, std::string> add_password(Settings& settings);
 
 }  // namespace dlog::cli

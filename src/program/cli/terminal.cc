@@ -22,7 +22,8 @@ namespace dlog::cli {
 
 namespace {
 
-/// The alternate screen (xterm's 1049), no cursor; and back.
+/// Escape sequences that enter and leave the alternate screen (xterm mode 1049) with a hidden
+/// cursor.
 constexpr std::string_view kEnter = "\x1b[?1049h\x1b[?25l\x1b[2J";
 constexpr std::string_view kLeave = "\x1b[0m\x1b[?25h\x1b[?1049l";
 constexpr int kSignals[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGWINCH, SIGTSTP};
@@ -39,21 +40,21 @@ sigset_t handled_signals() {
     return set;
 }
 
-/// The process crashes: only what may be called from a signal's handler (signal-safety(7)).
-void put_right(int signal) {
+/// Restores the terminal on a crash. Must be async-signal-safe (signal-safety(7)).
+void restore_terminal(int signal) {
     static_cast<void>(!::write(STDOUT_FILENO, kLeave.data(), kLeave.size()));
     if (entered_keyboard >= 0) ::tcsetattr(entered_keyboard, TCSANOW, &modes_before);
-    ::raise(signal);  // its own action again: the handler is gone
+    ::raise(signal);  // SA_RESETHAND has restored the default action
 }
 
 void handle_crashes(bool is_on) {
     struct sigaction action{};
-    if (is_on) action.sa_handler = put_right;
+    if (is_on) action.sa_handler = restore_terminal;
     action.sa_flags = static_cast<int>(SA_RESETHAND | SA_NODEFER);
     for (const int signal : kCrashes) ::sigaction(signal, &action, nullptr);
 }
 
-/// Standard input, or the terminal itself when that is something else.
+/// Opens standard input if it is a terminal, otherwise /dev/tty.
 int open_keyboard() {
     return ::isatty(STDIN_FILENO) != 0 ? ::fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 3)
                                        : ::open("/dev/tty", O_RDWR | O_CLOEXEC);
@@ -91,7 +92,7 @@ void Terminal::enter() {
     entered_keyboard = keyboard_;
     handle_crashes(true);
     termios modes = modes_before;
-    // Ctrl-C and Ctrl-Z stay signals.
+    // Keep ISIG, so that Ctrl-C and Ctrl-Z still raise signals.
     modes.c_lflag &= ~static_cast<tcflag_t>(ICANON | ECHO);
     modes.c_cc[VMIN] = 0;
     modes.c_cc[VTIME] = 0;
@@ -120,7 +121,7 @@ void Terminal::draw(std::string_view text) const {
     static_cast<void>(write_out(text));
 }
 
-/// Stops the process with the shell's screen and modes, until somebody continues it.
+/// Restores the terminal and suspends the process until SIGCONT.
 void Terminal::stop_process() {
     leave();
     ::raise(SIGSTOP);

@@ -1,5 +1,4 @@
-/// Uses the terminal as a full screen with keys: sets and restores its modes, and handles its
-/// signals.
+/// Full-screen terminal support: sets and restores terminal modes, and handles keys and signals.
 #pragma once
 
 #include <atomic>
@@ -17,37 +16,36 @@ struct ScreenSize {
     std::size_t height = 24;
 };
 
-/// Belongs to the thread that waits on it, but any thread may call `ring`. Make it before the
-/// process starts threads, so that they leave the signals to it. Only one may exist at a time.
+/// Owned by the thread that calls `wait`; any thread may call `ring`. Create it before starting
+/// other threads, so that they inherit its signal mask. Only one instance may exist at a time.
 class Terminal {
   public:
-    /// nullptr if standard output is not a terminal that can be drawn on, or there is no keyboard.
+    /// Returns nullptr if standard output is not a capable terminal, or there is no keyboard input.
     [[nodiscard]] static std::unique_ptr<Terminal> open();
     Terminal(const Terminal&) = delete;
     Terminal& operator=(const Terminal&) = delete;
     /// Calls `leave` and restores the default handling of the signals.
     ~Terminal();
 
-    /// Switches to another screen than the shell's, to keys without Enter, and hides the cursor.
-    /// `leave`, the destructor and a process that aborts switch back. Do not print to standard
-    /// output meanwhile.
+    /// Switches to the alternate screen and unbuffered key input, and hides the cursor. `leave`,
+    /// the destructor or a crash restores the terminal. Do not print to standard output in between.
     void enter();
     void leave();
-    /// The size of standard output. 80 by 24 if that is no terminal.
+    /// Returns the terminal size, or 80 by 24 if standard output is not a terminal.
     [[nodiscard]] static ScreenSize size();
     void draw(std::string_view text) const;
 
     struct Wake {
         std::string typed;
         bool rang = false;
-        bool needs_drawing = false;  ///< the size changed, or it was left and entered again
-        bool hung_up = false;        ///< the terminal is gone
-        int ended_by = 0;            ///< the signal that asks the process to end
+        bool needs_drawing = false;  ///< resized, or resumed after Ctrl-Z
+        bool hung_up = false;        ///< the terminal was closed
+        int ended_by = 0;            ///< the termination signal received, or 0
     };
-    /// Waits until something happens, at most `limit`. Ctrl-Z stops the process in here, with the
-    /// terminal's modes restored.
+    /// Waits up to `limit` for input, a signal or `ring`. Ctrl-Z suspends the process inside this
+    /// call, with the terminal modes restored.
     [[nodiscard]] Wake wait(Duration limit);
-    /// On any thread: makes `wait` return.
+    /// Wakes up `wait`. Thread-safe.
     void ring() const;
 
   private:

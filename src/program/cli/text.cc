@@ -9,11 +9,7 @@ std::size_t columns_of(std::string_view text) {
 }
 
 std::string clipped(std::string_view text, std::size_t width) {
-    return std::string(text.substr(0, place_of_character(text, width)));
-}
-
-std::string plural(std::size_t count, std::string_view what) {
-    return std::to_string(count) + ' ' + std::string(what) + (count == 1 ? "" : "s");
+    return std::string(text.substr(0, character_position(text, width)));
 }
 
 }  // namespace dlog::cli

@@ -7,7 +7,7 @@ namespace dlog::cli {
 
 /// Some programs, such as Excel, begin a file with these bytes. They are not part of the text.
 inline constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
-inline constexpr std::string_view kNoUtf8 =
-    "this is not UTF-8: convert the file, as by iconv -f latin1 -t utf8";
+inline constexpr std::string_view kInvalidUtf8 =
+    "invalid UTF-8: convert the file, for example with iconv -f latin1 -t utf8";
 
 }  // namespace dlog::cli

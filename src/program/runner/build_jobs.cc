@@ -9,7 +9,7 @@
 namespace dlog::runner {
 
 std::unique_ptr<contract::TableCopy> BuildJobs::run(contract::Log& log, std::string_view request,
-                                                  const std::atomic<bool>& is_unwanted) {
+                                                    const std::atomic<bool>& is_unwanted) {
     static constexpr std::chrono::milliseconds kCancelInterval(100);
     const std::lock_guard lock(mutex_);
     std::chrono::nanoseconds charged = cpu_time_of_thread();
@@ -28,7 +28,8 @@ std::unique_ptr<contract::TableCopy> BuildJobs::run(contract::Log& log, std::str
     };
     if (!pause()) return nullptr;
     auto file = engine_.build_column_file(log, request, pause);
-    // The next job waits for this, so the file is delivered at once.
+    // Charge the CPU time now, but leave the throttling pause to the next job, so that this file is
+    // not delayed.
     charge();
     return file;
 }

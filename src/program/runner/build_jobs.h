@@ -1,4 +1,4 @@
-/// Runs the jobs of the column builder one at a time, within its share of a core.
+/// Runs the column builder's jobs one at a time, within its CPU budget.
 #pragma once
 
 #include <atomic>
@@ -12,16 +12,17 @@
 
 namespace dlog::runner {
 
-/// Any thread may call it.
+/// Thread-safe.
 class BuildJobs {
   public:
     /// `cpu_percent` is from 1 to 100.
     BuildJobs(contract::Engine& engine, std::uint32_t cpu_percent)
         : engine_(engine), cpu_percent_(cpu_percent) {}
 
-    /// As `Engine::build_column_file`.
-    [[nodiscard]] std::unique_ptr<contract::TableCopy> run(contract::Log& log, std::string_view request,
-                                                         const std::atomic<bool>& is_unwanted);
+    /// See `Engine::build_column_file`.
+    [[nodiscard]] std::unique_ptr<contract::TableCopy> run(contract::Log& log,
+                                                           std::string_view request,
+                                                           const std::atomic<bool>& is_unwanted);
 
   private:
     using Clock = std::chrono::steady_clock;
@@ -29,7 +30,7 @@ class BuildJobs {
     contract::Engine& engine_;
     const std::uint32_t cpu_percent_;
     std::mutex mutex_;
-    /// The end of the pause that pays for the CPU time used so far.
+    /// The end of the throttling pause for the CPU time used so far.
     Clock::time_point resume_at_;
 };
 

@@ -14,7 +14,7 @@ namespace {
 
 using std::chrono::nanoseconds;
 
-/// The pause after a turn without a job.
+/// The pause after an iteration that found no job.
 constexpr std::chrono::milliseconds kIdlePause(500);
 
 std::int64_t now_ms() {
@@ -35,7 +35,7 @@ nanoseconds rest_after(nanoseconds worked, std::uint32_t percent) {
     return worked * (100 - percent) / percent;
 }
 
-ColumnThread::ColumnThread(contract::ColumnKeeper& keeper, std::uint32_t cpu_percent,
+ColumnThread::ColumnThread(contract::ColumnMaintainer& keeper, std::uint32_t cpu_percent,
                            Callbacks callbacks)
     : keeper_(keeper),
       cpu_percent_(cpu_percent),
@@ -65,9 +65,9 @@ void ColumnThread::work() {
     for (bool has_worked = false; rest(has_worked ? nanoseconds(0) : kIdlePause);) {
         const Source source = callbacks_.find_source();
         const contract::Result<bool> kept = keeper_.keep({.log = source.log,
-                                                        .now_ms = now_ms(),
-                                                        .topics_version = source.topics_version,
-                                                        .pause = [this] { return rest({}); }});
+                                                          .now_ms = now_ms(),
+                                                          .topics_version = source.topics_version,
+                                                          .pause = [this] { return rest({}); }});
         has_worked = kept.value_or(false);
         if (!kept && std::exchange(last_error, kept.error().message) != kept.error().message)
             callbacks_.complain(kept.error());

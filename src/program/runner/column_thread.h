@@ -1,4 +1,4 @@
-/// The thread that makes and merges column files, within its share of a core.
+/// The thread that builds and merges column files, within its CPU budget.
 #pragma once
 
 #include <chrono>
@@ -14,34 +14,35 @@ namespace dlog::runner {
 
 class ColumnThread {
   public:
-    /// The log as the keeper reads it, with the version of its topics.
+    /// The log that the column maintainer reads, and the version of its topic metadata.
     struct Source {
         contract::Log& log;
         std::int64_t topics_version = -1;
     };
-    /// The thread calls all of these.
+    /// All callbacks run on the column thread.
     struct Callbacks {
         std::function<Source()> find_source;
-        /// Hears of the usage whenever it has changed.
+        /// Called whenever the usage changes.
         std::function<void(const contract::ColumnUsage& usage)> report;
-        /// Hears of an error unless it is the same as the last one.
+        /// Called for each error, unless it repeats the previous one.
         std::function<void(const contract::Error& error)> complain;
     };
 
     /// `cpu_percent` is from 1 to 100.
-    ColumnThread(contract::ColumnKeeper& keeper, std::uint32_t cpu_percent, Callbacks callbacks);
+    ColumnThread(contract::ColumnMaintainer& keeper, std::uint32_t cpu_percent,
+                 Callbacks callbacks);
     ColumnThread(const ColumnThread&) = delete;
     ColumnThread& operator=(const ColumnThread&) = delete;
-    /// Waits for the thread, which gives its job up after the next row group.
+    /// Joins the thread, which abandons its job after the next row group.
     ~ColumnThread();
 
   private:
     void work();
-    /// Sleeps for the CPU time that the thread has used since its last rest, and at least for
-    /// `least`. Returns false if the thread is to stop.
+    /// Throttles the thread for the CPU time used since the last call, sleeping at least `least`.
+    /// Returns false if the thread must stop.
     bool rest(std::chrono::nanoseconds least);
 
-    contract::ColumnKeeper& keeper_;
+    contract::ColumnMaintainer& keeper_;
     const std::uint32_t cpu_percent_;
     const Callbacks callbacks_;
     std::chrono::nanoseconds paid_cpu_{0};
@@ -52,7 +53,7 @@ class ColumnThread {
 };
 
 [[nodiscard]] std::chrono::nanoseconds cpu_time_of_thread();
-/// How long to sleep after `worked`, so that the work has this share of the time.
+/// Returns how long to sleep after `worked` to limit CPU usage to `percent`.
 [[nodiscard]] std::chrono::nanoseconds rest_after(std::chrono::nanoseconds worked,
                                                   std::uint32_t percent);
 

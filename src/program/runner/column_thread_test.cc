@@ -17,7 +17,7 @@ TEST_CASE("with a share of 5 percent, the thread rests 19 times as long as it ha
 }
 
 TEST_CASE("the thread gives up a job without end when it is to stop") {
-    struct Endless : contract::ColumnKeeper {
+    struct Endless : contract::ColumnMaintainer {
         contract::Result<bool> keep(const Turn& turn) override {
             begun.release();
             while (turn.pause()) {

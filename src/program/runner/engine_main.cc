@@ -1,4 +1,4 @@
-/// The program dlog-engine: runs the statements of a node's clients.
+/// The dlog-engine program, which runs the SQL statements of a node's clients.
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -21,10 +21,10 @@
 #include "backend/apis.h"
 #include "base/bytes.h"
 #include "base/heap.h"
-#include "ipc/start_options.h"
-#include "duck/freed_memory.h"
 #include "contract/engine.h"
+#include "duck/freed_memory.h"
 #include "ipc/shm/layout.h"
+#include "ipc/start_options.h"
 #include "remote/frame_stream.h"
 #include "remote/node_link.h"
 #include "remote/remote_log.h"
@@ -44,52 +44,52 @@ namespace {
 constexpr int kFirstStream = 3;
 constexpr std::chrono::seconds kLookInterval(10);
 
-/// Maps memory that the node has passed, and closes its descriptor. Ends the program if that fails.
+/// Maps shared memory passed by the node and closes its descriptor. Exits on failure.
 MutableBytes map_memory(int descriptor, std::size_t size, int protection) {
     void* const at = ::mmap(nullptr, size, protection, MAP_SHARED, descriptor, 0);
     if (at == MAP_FAILED) {
-        std::perror("dlog-engine: the node's memory");
+        std::perror("dlog-engine: cannot map shared memory");
         std::exit(EXIT_FAILURE);
     }
     ::close(descriptor);
     return {static_cast<std::uint8_t*>(at), size};
 }
 
-void make_folder(const std::string& folder) {
-    if (folder.empty()) return;
-    std::error_code ignored;  // DuckDB says what is wrong with a folder when it needs it.
-    std::filesystem::create_directories(folder, ignored);
-    // An earlier version has let everybody in.
-    std::filesystem::permissions(folder, std::filesystem::perms::others_all,
+void make_dir(const std::string& dir) {
+    if (dir.empty()) return;
+    std::error_code ignored;  // DuckDB reports a bad directory when it first needs it.
+    std::filesystem::create_directories(dir, ignored);
+    // An earlier version left the directory accessible to all users.
+    std::filesystem::permissions(dir, std::filesystem::perms::others_all,
                                  std::filesystem::perm_options::remove, ignored);
 }
 
-/// Gives up what statements do not need, and opens the engine. Ends the program if that fails.
+/// Drops the privileges that statements do not need, and opens the engine. Exits on failure.
 std::unique_ptr<contract::Engine> open_engine_in_sandbox(ipc::StartOptions& options) {
-    // Tables are as private as their topics.
+    // Table files contain topic data, so they must be as private as the topics.
     ::umask(::umask(0) | S_IWGRP | S_IRWXO);
-    make_folder(options.engine.spill_folder);
-    make_folder(options.engine.tables_folder);
-    make_folder(options.engine.columns_folder);
-    // Sessions begin in UTC, whatever the machine's zone is. It is read from a file.
+    make_dir(options.engine.spill_dir);
+    make_dir(options.engine.tables_dir);
+    make_dir(options.engine.columns_dir);
+    // Sessions start in UTC regardless of the host's time zone. The zone is read from a file.
     ::setenv("TZ", "UTC", 1);
     ::tzset();
     bool is_held = sandbox::limit_process(options.process_bytes);
     const bool has_files = sandbox::limit_files(
-        {options.engine.spill_folder, options.engine.tables_folder, options.engine.columns_folder});
+        {options.engine.spill_dir, options.engine.tables_dir, options.engine.columns_dir});
     if (has_files) {
         is_held = sandbox::limit_calls(sandbox::Files::kAllowed) && is_held;
     } else {
-        options.engine.spill_folder.clear();
-        options.engine.tables_folder.clear();
-        options.engine.columns_folder.clear();
+        options.engine.spill_dir.clear();
+        options.engine.tables_dir.clear();
+        options.engine.columns_dir.clear();
     }
     auto opened = contract::open_engine(options.engine);
     if (!has_files) is_held = sandbox::limit_calls(sandbox::Files::kForbidden) && is_held;
     if (!is_held) {
         std::fputs(
-            "dlog-engine: this kernel refuses seccomp or resource limits, which statements "
-            "of strangers need\n  containers need a profile that allows seccomp\n",
+            "dlog-engine: the kernel rejected seccomp or resource limits, which the SQL sandbox "
+            "requires\n  containers need a profile that allows seccomp\n",
             stderr);
         std::exit(EXIT_FAILURE);
     }
@@ -100,28 +100,30 @@ std::unique_ptr<contract::Engine> open_engine_in_sandbox(ipc::StartOptions& opti
     return *std::move(opened);
 }
 
-/// Returns the log for work between statements. `logs` has a link to each core.
-runner::TableKeeper::FindLog keeper_logs(std::deque<remote::NodeLink>& logs,
-                                         remote::NodePages pages) {
+/// Returns a function that gives background threads access to the log through a given core. `logs`
+/// has one link per core.
+runner::TableRefresher::FindLog maintenance_logs(std::deque<remote::NodeLink>& logs,
+                                                 remote::NodePages pages) {
     const auto by_core = std::make_shared<std::deque<remote::RemoteLog>>();
-    for (remote::NodeLink& link : logs) by_core->emplace_back(link, ipc::kKeeperSession, pages);
+    for (remote::NodeLink& link : logs)
+        by_core->emplace_back(link, ipc::kMaintenanceSession, pages);
     return [by_core, pages](std::size_t core) -> contract::Log& {
         by_core->at(core).trust_topics(pages.topics_version(core));
         return by_core->at(core);
     };
 }
 
-/// Starts the thread that keeps tables up to date.
-std::unique_ptr<runner::TableKeeper> keep_tables(contract::Engine& engine,
-                                                 const runner::TableKeeper::FindLog& find_log,
-                                                 remote::FrameStream& first_core) {
+/// Starts the table refresher thread.
+std::unique_ptr<runner::TableRefresher> keep_tables(contract::Engine& engine,
+                                                    const runner::TableRefresher::FindLog& find_log,
+                                                    remote::FrameStream& first_core) {
     const auto report = [&first_core](const contract::TableMemory& memory) {
         ipc::TableUsage usage;
         usage.index_bytes = static_cast<std::int64_t>(memory.index_bytes);
         usage.tail_bytes = static_cast<std::int64_t>(memory.tail_bytes);
         (void)first_core.send({}, usage);
     };
-    return std::make_unique<runner::TableKeeper>(engine, find_log, report);
+    return std::make_unique<runner::TableRefresher>(engine, find_log, report);
 }
 
 void report_columns(remote::FrameStream& first_core, const contract::ColumnUsage& usage) {
@@ -131,30 +133,33 @@ void report_columns(remote::FrameStream& first_core, const contract::ColumnUsage
     message.made_rows = usage.made_rows;
     message.merged_rows = usage.merged_rows;
     message.copied_files = usage.copied_files;
-    message.damaged_files = usage.damaged_files;
+    message.corrupt_files = usage.corrupt_files;
     message.failed_jobs = usage.failed_jobs;
     (void)first_core.send({}, message);
 }
 
-/// Starts the thread that keeps column files, if there may be any. It asks on the same core as
-/// `tables`.
-std::unique_ptr<runner::ColumnThread> keep_columns(
-    contract::Engine& engine, std::uint32_t cpu_percent, const runner::TableKeeper::FindLog& find_log,
-    const runner::TableKeeper& tables, remote::NodePages pages, remote::FrameStream& first_core) {
-    if (engine.column_keeper() == nullptr) return nullptr;
+/// Starts the thread that maintains column files, if they are enabled. It sends its requests to the
+/// same core as `tables`.
+std::unique_ptr<runner::ColumnThread> keep_columns(contract::Engine& engine,
+                                                   std::uint32_t cpu_percent,
+                                                   const runner::TableRefresher::FindLog& find_log,
+                                                   const runner::TableRefresher& tables,
+                                                   remote::NodePages pages,
+                                                   remote::FrameStream& first_core) {
+    if (engine.column_maintainer() == nullptr) return nullptr;
     const auto find_source = [find_log, &tables, pages] {
         const std::size_t core = tables.core();
         const std::int64_t version = pages.topics_version(core);
         return runner::ColumnThread::Source{.log = find_log(core), .topics_version = version};
     };
     const auto complain = [](const contract::Error& error) {
-        // Class 57: the node stops, or no session has begun.
+        // SQLSTATE class 57 means that the node is stopping or no session has started yet.
         if (error.sqlstate.starts_with("57")) return;
         std::fprintf(stderr, "dlog-engine: column files: %s. %s\n", error.message.c_str(),
                      error.hint.c_str());
     };
     return std::make_unique<runner::ColumnThread>(
-        *engine.column_keeper(), cpu_percent,
+        *engine.column_maintainer(), cpu_percent,
         runner::ColumnThread::Callbacks{
             .find_source = find_source,
             .report = std::bind_front(report_columns, std::ref(first_core)),
@@ -163,7 +168,7 @@ std::unique_ptr<runner::ColumnThread> keep_columns(
 
 /// Returns an empty function unless this process is the column builder.
 runner::TableFiles::Build serve_builds(contract::Engine& engine, const ipc::StartOptions& options,
-                                       const runner::TableKeeper::FindLog& find_log) {
+                                       const runner::TableRefresher::FindLog& find_log) {
     if (!options.engine.is_builder) return {};
     const auto jobs = std::make_shared<runner::BuildJobs>(engine, options.columns_cpu_percent);
     return [jobs, find_log](std::string_view request, const std::atomic<bool>& is_unwanted) {
@@ -171,7 +176,7 @@ runner::TableFiles::Build serve_builds(contract::Engine& engine, const ipc::Star
     };
 }
 
-/// Serves each core on a thread of its own, and returns when the node has gone.
+/// Serves each core on a dedicated thread. Returns when the node disconnects.
 void serve(std::deque<runner::Sessions>& cores, runner::QueryThreads& queries,
            runner::TableFiles& files) {
     std::counting_semaphore<> ended(0);
@@ -188,10 +193,10 @@ void serve(std::deque<runner::Sessions>& cores, runner::QueryThreads& queries,
             continue;
         }
         files.drop_idle();
-        // The allocators keep what a large statement has freed.
+        // The allocators retain memory freed by large statements, so return it to the OS.
         if (queries.finish(std::chrono::milliseconds(0))) {
-            duck::give_back_memory();
-            give_back_memory();
+            duck::release_free_memory();
+            release_free_memory();
         }
     }
 }
@@ -201,7 +206,7 @@ void serve(std::deque<runner::Sessions>& cores, runner::QueryThreads& queries,
 int main(int count, char** arguments) {
     auto options = ipc::parse_arguments({arguments + 1, arguments + count});
     if (!options) {
-        std::fprintf(stderr, "dlog-engine: %s\n  a node starts this program by itself\n",
+        std::fprintf(stderr, "dlog-engine: %s\n  only a node should start this program\n",
                      options.error().c_str());
         return 2;
     }
@@ -210,7 +215,7 @@ int main(int count, char** arguments) {
     const int first_lender = kFirstStream + 2 * static_cast<int>(core_count);
     const int memory_file = first_lender + static_cast<int>(core_count);
     const int notes_file = memory_file + 1;
-    // Whatever else the node had open when it started this.
+    // Close all other descriptors inherited from the node.
     ::closefrom(notes_file + 1);
     const ByteView memory = map_memory(memory_file, core_count * shm::kCoreBytes, PROT_READ);
     const MutableBytes notes =
@@ -226,8 +231,8 @@ int main(int count, char** arguments) {
     }
     backend::Apis apis(options->engine.memory_bytes);
     runner::QueryThreads queries(options->statements_max);
-    runner::Ticker ticker(runner::kShortMost);
-    const auto find_log = keeper_logs(logs, remote::NodePages(memory));
+    runner::Ticker ticker(runner::kShortMax);
+    const auto find_log = maintenance_logs(logs, remote::NodePages(memory));
     runner::TableFiles files(*engine, serve_builds(*engine, *options, find_log));
     const auto keeper = keep_tables(*engine, find_log, clients.front());
     const auto columns = keep_columns(*engine, options->columns_cpu_percent, find_log, *keeper,
@@ -246,10 +251,10 @@ int main(int count, char** arguments) {
                            files, *keeper);
     }
     ipc::Started started;
-    started.has_landlock = !options->engine.tables_folder.empty();
+    started.has_landlock = !options->engine.tables_dir.empty();
     (void)clients.front().send({}, started);
     serve(cores, queries, files);
-    // A statement that still runs has no client any more.
+    // A statement that is still running has lost its client, so do not wait for it.
     if (!queries.finish(std::chrono::milliseconds(100))) ::_exit(EXIT_SUCCESS);
     queries.stop();
     ticker.stop();

@@ -12,7 +12,7 @@ namespace dlog::runner {
 
 namespace {
 
-/// Set while this thread runs a socket's handler. It looks for a job right afterwards.
+/// Set while this thread runs a socket handler, after which it always checks for a job.
 thread_local bool is_in_handler = false;
 
 }  // namespace
@@ -40,7 +40,7 @@ void QueryThreads::add(const std::string& user, Job job) {
 
 bool QueryThreads::begin_wait(const std::string& user) {
     std::unique_lock lock(mutex_);
-    if (blocked_ == ipc::kWaitingStatementsMost) return false;
+    if (blocked_ == ipc::kWaitingStatementsMax) return false;
     ++users_[user].blocked;
     ++blocked_;
     lock.unlock();
@@ -65,7 +65,8 @@ bool QueryThreads::finish(std::chrono::milliseconds most) {
 bool QueryThreads::may_start(const Users::value_type& user) const {
     const auto& [name, jobs] = user;
     DLOG_ASSERT(jobs.running <= running_ && jobs.blocked <= blocked_, jobs.running, running_);
-    // A wait may outlast its job, if it is on one of DuckDB's threads.
+    // `blocked_` may exceed `running_`, because a wait on one of DuckDB's threads may outlive its
+    // job.
     const std::size_t working = running_ - std::min(blocked_, running_);
     const std::size_t own = std::min(working, jobs.running - std::min(jobs.blocked, jobs.running));
     if (jobs.waiting.empty() || working >= most_) return false;
@@ -88,9 +89,9 @@ void QueryThreads::run_job(Users::iterator user, std::unique_lock<std::mutex>& l
     last_user_ = user->first;
     ++user->second.running;
     ++running_;
-    // One thread stays free for the sockets.
+    // Keep one thread free to poll the sockets.
     if (running_ == threads_.size()) threads_.emplace_back([this] { work(); });
-    // Several jobs may have come with one wake, or have waited because users had their shares.
+    // One wakeup may cover several jobs, or jobs may have been held back by per-user limits.
     const bool has_more = next_user() != users_.end();
     lock.unlock();
     if (has_more) sockets_.wake();
@@ -120,7 +121,7 @@ void QueryThreads::work() {
         }
         lock.lock();
     }
-    // The next thread ends too.
+    // Wake the next thread so that it exits too.
     sockets_.wake();
 }
 

@@ -1,4 +1,4 @@
-/// Threads on which statements run and may wait.
+/// The thread pool that runs statements. Its threads may block.
 #pragma once
 
 #include <chrono>
@@ -17,15 +17,16 @@
 
 namespace dlog::runner {
 
-/// Any thread may add jobs. Up to a number of them run at a time. Threads are made as needed, and
-/// stay.
+/// Any thread may add jobs. A limited number of jobs run concurrently. Threads are created on
+/// demand and then kept.
 ///
-/// A thread without a job waits for `sockets`, and there is always such a thread once a job has
-/// begun. If a socket's handler adds a job, the same thread goes on with it: a client's statement
-/// wakes one thread. Handlers must be short.
+/// Idle threads wait on `sockets`, and once a job has started there is always an idle thread. If a
+/// socket handler adds a job, the same thread runs it, so a client's statement wakes only one
+/// thread. Handlers must be short.
 ///
-/// Users take turns. One may have at most half of the threads that the others leave, so that nobody
-/// who comes later finds all of them taken. Jobs of no user, "", may have all.
+/// Users are scheduled round-robin. Each may use at most half of the threads not used by other
+/// users, so that a later user still finds a free thread. Jobs with the empty user name may use all
+/// threads.
 class QueryThreads {
   public:
     using Job = std::move_only_function<void()>;
@@ -36,14 +37,14 @@ class QueryThreads {
     ~QueryThreads() { stop(); }
 
     void add(const std::string& user, Job job);
-    /// A job of the user waits for another session until `end_wait`. It does not count as running
-    /// meanwhile, or the session that it waits for might get no thread. Returns false if
-    /// `ipc::kWaitingStatementsMost` jobs wait already.
+    /// Marks one of the user's jobs as blocked on another session until `end_wait`. A blocked job
+    /// does not count as running, because the other session might otherwise get no thread. Returns
+    /// false if `ipc::kWaitingStatementsMax` jobs are already blocked.
     [[nodiscard]] bool begin_wait(const std::string& user);
     void end_wait(const std::string& user);
-    /// Waits until nothing is waiting or under way. Returns false if that takes longer than `most`.
+    /// Waits until no job is queued or running. Returns false after a timeout of `most`.
     [[nodiscard]] bool finish(std::chrono::milliseconds most);
-    /// Ends the threads. No job is waiting or under way any more, and no handler will add one.
+    /// Joins the threads. No job may be queued or running, and no handler may add one.
     void stop();
     [[nodiscard]] ReadySockets& sockets() { return sockets_; }
 
@@ -51,24 +52,25 @@ class QueryThreads {
     struct User {
         std::deque<Job> waiting;
         std::size_t running = 0;
-        std::size_t blocked = 0;  ///< calls of `begin_wait` that have not ended
+        std::size_t blocked = 0;  ///< `begin_wait` calls without an `end_wait` yet
 
         [[nodiscard]] bool is_idle() const { return waiting.empty() && running + blocked == 0; }
     };
     using Users = std::map<std::string, User>;
 
     void work();
-    /// The user whose job is next, or the end if no job may start. Needs the lock, as those below.
+    /// Returns the user whose job runs next, or end() if no job may start. This method and those
+    /// below require the lock.
     [[nodiscard]] Users::iterator next_user();
     [[nodiscard]] bool may_start(const Users::value_type& user) const;
-    /// Gives the lock back while the job runs.
+    /// Releases the lock while the job runs.
     void run_job(Users::iterator user, std::unique_lock<std::mutex>& lock);
 
     const std::size_t most_;
     ReadySockets sockets_;
     std::mutex mutex_;
-    Users users_;            ///< with jobs that wait or run
-    std::string last_user_;  ///< whose job began last
+    Users users_;            ///< users with queued or running jobs
+    std::string last_user_;  ///< the user whose job started last
     std::size_t running_ = 0;
     std::size_t blocked_ = 0;
     std::vector<std::thread> threads_;

@@ -104,7 +104,7 @@ TEST_CASE("a user's jobs leave half of the free threads to those who come later"
     HeldJobs jobs(4);
     jobs.add("ann", 6);
     for (int i = 0; i < 2; ++i) jobs.begun.acquire();
-    // Ann's other jobs came first, and wait all the same.
+    // Ann's other jobs were queued first, but still wait.
     jobs.add("bob", 2);
     jobs.begun.acquire();
     std::binary_semaphore is_done(0);

@@ -13,7 +13,7 @@ namespace dlog::runner {
 
 ReadySockets::ReadySockets()
     : epoll_(::epoll_create1(EPOLL_CLOEXEC)), waker_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
-    // Each write is an edge, so nobody has to read the counter.
+    // Edge-triggered: every write raises an event, so the counter never needs to be read.
     epoll_event event{.events = EPOLLIN | EPOLLET, .data = {.fd = waker_}};
     const int added = ::epoll_ctl(epoll_, EPOLL_CTL_ADD, waker_, &event);
     DLOG_ASSERT(added == 0, errno);
@@ -38,13 +38,13 @@ bool ReadySockets::watch(int socket, Handler handler) {
 
 void ReadySockets::forget(int socket) {
     const std::lock_guard lock(mutex_);
-    // epoll forgets a socket by itself only when all of its descriptors are closed.
+    // epoll removes a socket automatically only when all of its descriptors are closed.
     if (handlers_.erase(socket) > 0) ::epoll_ctl(epoll_, EPOLL_CTL_DEL, socket, nullptr);
 }
 
 ReadySockets::Handler ReadySockets::wait() {
     epoll_event event{};
-    // One at a time: the other sockets must not wait for what this handler begins.
+    // Take one event at a time, so that other sockets do not wait for this handler's job.
     const int count = ::epoll_wait(epoll_, &event, 1, -1);
     DLOG_ASSERT(count == 1 || errno == EINTR, count, errno);
     if (count != 1) return {};

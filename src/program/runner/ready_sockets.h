@@ -1,4 +1,4 @@
-/// Lets several threads wait for the same sockets.
+/// Lets several threads poll the same set of sockets.
 #pragma once
 
 #include <functional>
@@ -7,7 +7,7 @@
 
 namespace dlog::runner {
 
-/// Any thread may call it. A socket that becomes readable wakes one of the waiting threads.
+/// Thread-safe. A socket that becomes readable wakes one of the waiting threads.
 class ReadySockets {
   public:
     using Handler = std::function<void()>;
@@ -17,22 +17,22 @@ class ReadySockets {
     ReadySockets& operator=(const ReadySockets&) = delete;
     ~ReadySockets();
 
-    /// Lets `wait` return the handler once, when the socket is readable or its peer has gone.
-    /// Returns false if the kernel refuses.
+    /// Makes `wait` return the handler once, when the socket is readable or its peer disconnects.
+    /// Returns false if epoll_ctl fails.
     [[nodiscard]] bool watch(int socket, Handler handler);
-    /// To be called before the socket is closed. A thread may just have got its handler.
+    /// Must be called before closing the socket. Another thread may already hold its handler.
     void forget(int socket);
 
     /// Returns the handler of a readable socket, or an empty one after `wake`.
     [[nodiscard]] Handler wait();
-    /// Ends one call of `wait`, now or the next. Calls that come close together may count as one.
+    /// Interrupts the current or next `wait` call. Wakeups in quick succession may be coalesced.
     void wake();
 
   private:
     const int epoll_;
     const int waker_;
     std::mutex mutex_;
-    std::map<int, Handler> handlers_;  ///< for each socket that `epoll_` knows
+    std::map<int, Handler> handlers_;  ///< one per socket registered with `epoll_`
 };
 
 }  // namespace dlog::runner

@@ -12,8 +12,8 @@ namespace dlog::runner {
 
 namespace {
 
-/// A user's views have a share of the threads of their own, or slow ones would keep their owner
-/// from dropping them.
+/// A user's view refreshes get a separate thread quota. Otherwise slow views could prevent their
+/// owner from dropping them.
 std::string queue_of(const std::string& user, const wire::SessionKind& kind) {
     const auto* const statement = std::get_if<wire::HttpStatement>(&kind);
     const bool keeps_view =
@@ -34,7 +34,7 @@ ServedSession::ServedSession(const SessionHome& home, std::int64_t number, std::
           remote::RemoteNode::Hooks{
               .begin_wait = [this] { return home_.threads.begin_wait(queue_); },
               .end_wait = [this] { home_.threads.end_wait(queue_); },
-              .give_connection_back = [this] { recall(); }})),
+              .return_socket = [this] { recall(); }})),
       log_(std::make_shared<remote::RemoteLog>(home.log, number, home.pages, node_)),
       conversation_(backend::make_conversation(std::move(kind), &home.apis, log_.get())) {}
 
@@ -43,7 +43,7 @@ void ServedSession::advance(std::int64_t topics_version, Buffer input) {
     start(topics_version, std::move(input));
 }
 
-void ServedSession::advance_with(std::unique_ptr<LentConnection> client,
+void ServedSession::advance_with(std::unique_ptr<HandedOffSocket> client,
                                  std::int64_t topics_version, Buffer input) {
     const std::lock_guard lock(mutex_);
     client_ = std::move(client);
@@ -63,7 +63,7 @@ void ServedSession::read_client() {
 
 bool ServedSession::check_time() {
     const std::lock_guard lock(mutex_);
-    if (client_ != nullptr && is_answering_ && Clock::now() - began_at_ >= kShortMost) give_back();
+    if (client_ != nullptr && is_answering_ && Clock::now() - began_at_ >= kShortMax) give_back();
     is_timed_ = client_ != nullptr && is_answering_;
     return is_timed_;
 }
@@ -84,7 +84,7 @@ void ServedSession::interrupt(wire::Interrupt reason) {
 }
 
 void ServedSession::close() {
-    // Its end may wait for the log, as its statements do.
+    // Closing may block on the log, as statements do, so it runs on a query thread.
     home_.threads.add(queue_, [self = shared_from_this()] {
         if (self->session_ != nullptr) self->conversation_->close(*self->session_);
     });
@@ -113,7 +113,7 @@ void ServedSession::run(std::int64_t topics_version, Buffer input) {
     if (opened != nullptr) session_ = std::move(opened);
     is_running_ = true;
     lock.unlock();
-    wire::Answer answer = conversation_->advance(*session_, std::move(input));
+    wire::Response answer = conversation_->advance(*session_, std::move(input));
     lock.lock();
     is_running_ = false;
     statement_timeout_ = answer.statement_timeout;
@@ -131,10 +131,11 @@ void ServedSession::run(std::int64_t topics_version, Buffer input) {
     }
 }
 
-bool ServedSession::answer_client(wire::Answer& answer) {
+bool ServedSession::answer_client(wire::Response& answer) {
     const bool needs_input = answer.next == wire::Next::kInput;
     const std::size_t size = answer.bytes.size();
-    // The node closes the connection, so it gets the last words. It also waits out a pause.
+    // Leave a final response or a pause to the node, because only the node closes or pauses a
+    // connection.
     const bool is_end = answer.next == wire::Next::kEnd || answer.pause.has_value();
     const ByteView bytes = answer.bytes.view();
     const std::size_t written = is_end ? 0 : client_->write(bytes, wire::ends_ready(bytes));
@@ -152,8 +153,8 @@ bool ServedSession::answer_client(wire::Answer& answer) {
 }
 
 void ServedSession::await_client(std::unique_lock<std::mutex>& lock) {
-    const std::shared_ptr<LentConnection> client = client_;
-    // The next statement may be there already, and its thread would wait for the lock.
+    const std::shared_ptr<HandedOffSocket> client = client_;
+    // Unlock first: the next statement may have arrived, and its thread would wait for the lock.
     lock.unlock();
     const bool is_watched = client->watch([weak = weak_from_this()] {
         if (const auto self = weak.lock()) self->read_client();

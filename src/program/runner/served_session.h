@@ -16,15 +16,16 @@
 #include "remote/node_pages.h"
 #include "remote/remote_log.h"
 #include "remote/remote_node.h"
-#include "runner/socket_handoff.h"
 #include "runner/query_threads.h"
+#include "runner/socket_handoff.h"
 #include "runner/ticker.h"
 #include "wire/frames.h"
 
 namespace dlog::runner {
 
-/// Beside a statement that takes so long, the way through the node costs nothing.
-inline constexpr std::chrono::milliseconds kShortMost(10);
+/// A statement that runs longer than this returns the client's socket to the node, because relaying
+/// the response then adds negligible overhead.
+inline constexpr std::chrono::milliseconds kShortMax(10);
 
 /// The sessions of one core share these objects, which outlive the sessions and their jobs.
 struct SessionHome {
@@ -38,23 +39,23 @@ struct SessionHome {
     backend::Apis& apis;
 };
 
-/// The thread that serves its core calls it. Statements run on `threads`, one at a time. These
-/// also wait for a lent connection, so the thread that reads a statement runs it.
+/// Called by the thread that serves its core. Statements run on `threads`, one at a time. Those
+/// threads also poll a handed-off socket, so the thread that reads a statement runs it.
 ///
-/// With the client's connection it takes only the short way: whole messages in, answers that the
-/// socket takes at once. For all else it gives the connection back. The node then keeps the time,
-/// notices a client that goes, and waits for one that is slow.
+/// A handed-off socket is used only for the fast path: complete input messages, and responses that
+/// can be written without blocking. In all other cases the session returns the socket to the node,
+/// which enforces timeouts, detects disconnects and waits for slow clients.
 class ServedSession : public std::enable_shared_from_this<ServedSession> {
   public:
     ServedSession(const SessionHome& home, std::int64_t number, std::string user,
                   wire::SessionKind kind);
 
-    /// Begins the next piece of the answer, which goes to the node.
+    /// Starts producing the next response chunk, which is sent to the node.
     void advance(std::int64_t topics_version, Buffer input);
-    /// Like `advance`, but the answer goes to the client. Without a connection it goes to the node.
-    void advance_with(std::unique_ptr<LentConnection> client, std::int64_t topics_version,
+    /// Like `advance`, but responds directly to the client, or to the node if `client` is null.
+    void advance_with(std::unique_ptr<HandedOffSocket> client, std::int64_t topics_version,
                       Buffer input);
-    /// Gives the connection back, if it is lent.
+    /// Returns a handed-off socket to the node.
     void recall();
     void interrupt(wire::Interrupt reason);
     void close();
@@ -63,36 +64,37 @@ class ServedSession : public std::enable_shared_from_this<ServedSession> {
   private:
     using Clock = std::chrono::steady_clock;
 
-    /// The lent connection is readable.
+    /// Called when the handed-off socket is readable.
     void read_client();
-    /// Gives the connection back if one piece takes long. Returns true while that may still happen.
+    /// Returns the socket to the node if a response chunk takes too long. Returns true if another
+    /// check is needed.
     [[nodiscard]] bool check_time();
 
-    // These need the lock.
+    // The following methods require the lock.
     void start(std::int64_t topics_version, Buffer input);
-    /// Returns true if the client has got all of the answer. Else `answer` is what is left.
-    [[nodiscard]] bool answer_client(wire::Answer& answer);
-    /// Has `read_client` called when the client sends more. Releases the lock.
+    /// Returns true if the whole response was sent. Otherwise `answer` holds the remainder.
+    [[nodiscard]] bool answer_client(wire::Response& answer);
+    /// Schedules `read_client` for the client's next input. Releases the lock.
     void await_client(std::unique_lock<std::mutex>& lock);
     void give_back(Buffer unread = {});
 
-    /// On a thread for statements.
+    /// Runs on a query thread.
     void run(std::int64_t topics_version, Buffer input);
 
     const SessionHome& home_;
     const std::int64_t number_;
     const std::string user_;
-    const std::string queue_;  ///< the name by which it takes turns for `threads`
+    const std::string queue_;  ///< the scheduling key in `threads`
     const std::shared_ptr<remote::RemoteNode> node_;
     const std::shared_ptr<remote::RemoteLog> log_;
 
     std::mutex mutex_;
     std::unique_ptr<contract::Session> session_;  ///< opened with the first statement
     const std::unique_ptr<backend::Conversation> conversation_;
-    std::shared_ptr<LentConnection> client_;  ///< `await_client` holds it for a moment too
-    bool is_answering_ = false;               ///< A piece is owed.
-    bool is_running_ = false;                 ///< That piece has a thread.
-    bool is_timed_ = false;                   ///< The ticker calls `check_time`.
+    std::shared_ptr<HandedOffSocket> client_;  ///< `await_client` briefly shares ownership
+    bool is_answering_ = false;                ///< A response chunk is pending.
+    bool is_running_ = false;                  ///< A thread is producing that chunk.
+    bool is_timed_ = false;                    ///< The ticker calls `check_time`.
     Clock::time_point began_at_;
     Duration statement_timeout_;
 };

@@ -13,12 +13,12 @@
 namespace dlog::runner {
 
 Sessions::Sessions(const SessionHome& home, int lender, std::span<shm::Note> notes,
-                   TableFiles& files, TableKeeper& keeper)
+                   TableFiles& files, TableRefresher& keeper)
     : home_(home), lender_(lender), notes_(notes), files_(files), keeper_(keeper) {}
 
 void Sessions::serve() {
     while (std::optional<remote::FromNode> frame = home_.clients.read()) take(*std::move(frame));
-    // No client begins another statement.
+    // Prevent clients from starting further statements.
     for (const auto& [number, session] : sessions_) session->recall();
 }
 
@@ -33,11 +33,11 @@ void Sessions::advance(std::int64_t number, const ipc::Advance& message, Buffer 
     if (message.note < 0) return session->advance(message.topics_version, std::move(input));
     const auto note = static_cast<std::size_t>(message.note);
     DLOG_ASSERT(note < notes_.size(), note);
-    session->advance_with(LentConnection::receive(lender_, home_.threads.sockets(), notes_[note]),
+    session->advance_with(HandedOffSocket::receive(lender_, home_.threads.sockets(), notes_[note]),
                           message.topics_version, std::move(input));
 }
 
-void Sessions::tell_activity(std::int64_t call, const ipc::AskActivity& question) {
+void Sessions::report_activity(std::int64_t call, const ipc::ActivityRequest& question) {
     ipc::ActivityList list;
     for (const std::int64_t number : question.sessions) {
         ServedSession* const session = find(number);
@@ -63,19 +63,19 @@ void Sessions::take(remote::FromNode frame) {
         return;
     }
     if (const auto* const asked = std::get_if<ipc::OpenRequest>(&frame.message)) {
-        // The node keeps the time.
+        // Pass no timeout, because the node enforces it.
         return open(asked->user, wire::ApiRequest{ipc::request_in(*asked), Duration()});
     }
-    if (std::holds_alternative<ipc::AskCopies>(frame.message)) {
+    if (std::holds_alternative<ipc::CopiesRequest>(frame.message)) {
         return files_.answer(std::move(frame.payload), [&clients = home_.clients,
                                                         number](std::optional<Buffer> answer) {
             ipc::Copies message;
-            message.is_refused = !answer;
+            message.is_rejected = !answer;
             (void)clients.send({.session = number}, message, answer.value_or(Buffer()));
         });
     }
-    if (const auto* const asked = std::get_if<ipc::AskActivity>(&frame.message)) {
-        return tell_activity(number, *asked);
+    if (const auto* const asked = std::get_if<ipc::ActivityRequest>(&frame.message)) {
+        return report_activity(number, *asked);
     }
     if (const auto* const wanted = std::get_if<ipc::Advance>(&frame.message)) {
         return advance(number, *wanted, std::move(frame.payload));

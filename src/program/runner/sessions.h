@@ -14,30 +14,31 @@
 
 namespace dlog::runner {
 
-/// Belongs to the thread that serves. It outlives the jobs of its sessions.
+/// Owned by the thread that serves the core. It outlives the jobs of its sessions.
 class Sessions {
   public:
-    /// The core's connections come over the socket `lender`. `notes` and `files` outlive this.
+    /// The core passes client sockets over the socket `lender`. `notes` and `files` must outlive
+    /// this object.
     Sessions(const SessionHome& home, int lender, std::span<shm::Note> notes, TableFiles& files,
-             TableKeeper& keeper);
+             TableRefresher& keeper);
     Sessions(const Sessions&) = delete;
     Sessions& operator=(const Sessions&) = delete;
 
-    /// Takes the frames of the node. Returns when the node has gone.
+    /// Handles frames from the node until it disconnects.
     void serve();
 
   private:
     void take(remote::FromNode frame);
     void advance(std::int64_t number, const ipc::Advance& message, Buffer input);
-    void tell_activity(std::int64_t call, const ipc::AskActivity& question);
-    /// Null if the session has ended.
+    void report_activity(std::int64_t call, const ipc::ActivityRequest& question);
+    /// Returns null if the session has ended.
     [[nodiscard]] ServedSession* find(std::int64_t number) const;
 
     const SessionHome home_;
     const int lender_;
     const std::span<shm::Note> notes_;
     TableFiles& files_;
-    TableKeeper& keeper_;
+    TableRefresher& keeper_;
     std::map<std::int64_t, std::shared_ptr<ServedSession>> sessions_;
 };
 

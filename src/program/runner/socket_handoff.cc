@@ -10,8 +10,8 @@
 
 namespace dlog::runner {
 
-std::unique_ptr<LentConnection> LentConnection::receive(int lender, ReadySockets& sockets,
-                                                        shm::Note& note) {
+std::unique_ptr<HandedOffSocket> HandedOffSocket::receive(int lender, ReadySockets& sockets,
+                                                          shm::Note& note) {
     char byte = 0;
     iovec part{&byte, 1};
     alignas(cmsghdr) char control[CMSG_SPACE(sizeof(int))] = {};
@@ -21,30 +21,30 @@ std::unique_ptr<LentConnection> LentConnection::receive(int lender, ReadySockets
     message.msg_control = control;
     message.msg_controllen = sizeof(control);
     if (::recvmsg(lender, &message, MSG_DONTWAIT) != 1) return nullptr;
-    const cmsghdr* const rights = CMSG_FIRSTHDR(&message);
-    if (rights == nullptr || rights->cmsg_len != CMSG_LEN(sizeof(int))) return nullptr;
+    const cmsghdr* const header = CMSG_FIRSTHDR(&message);
+    if (header == nullptr || header->cmsg_len != CMSG_LEN(sizeof(int))) return nullptr;
     int socket = -1;
-    std::memcpy(&socket, CMSG_DATA(rights), sizeof(socket));
-    return std::make_unique<LentConnection>(socket, sockets, note);
+    std::memcpy(&socket, CMSG_DATA(header), sizeof(socket));
+    return std::make_unique<HandedOffSocket>(socket, sockets, note);
 }
 
-LentConnection::~LentConnection() {
+HandedOffSocket::~HandedOffSocket() {
     sockets_.forget(socket_);
     ::close(socket_);
 }
 
-bool LentConnection::watch(ReadySockets::Handler handler) {
+bool HandedOffSocket::watch(ReadySockets::Handler handler) {
     return sockets_.watch(socket_, std::move(handler));
 }
 
-Buffer LentConnection::read() const {
+Buffer HandedOffSocket::read() const {
     std::uint8_t room[16 << 10];
     const ssize_t count = ::recv(socket_, room, sizeof(room), MSG_DONTWAIT);
     if (count <= 0) return {};
     return Buffer::copy_of(ByteView(room, static_cast<std::size_t>(count)));
 }
 
-std::size_t LentConnection::write(ByteView bytes, bool is_last) {
+std::size_t HandedOffSocket::write(ByteView bytes, bool is_last) {
     note_.begin_write();
     const ssize_t sent =
         bytes.empty() ? 0

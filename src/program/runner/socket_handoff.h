@@ -1,4 +1,4 @@
-/// A client's connection, which the node has lent to the engine.
+/// A client socket that the node has handed off to the engine.
 #pragma once
 
 #include <cstddef>
@@ -11,25 +11,25 @@
 
 namespace dlog::runner {
 
-/// Never waits for the client. For one thread at a time.
-class LentConnection {
+/// Never blocks on the client. Not thread-safe.
+class HandedOffSocket {
   public:
-    /// Takes the next connection that the node has sent over `lender`. Returns null if it has not
-    /// come, since this process has no descriptor left.
-    [[nodiscard]] static std::unique_ptr<LentConnection> receive(int lender, ReadySockets& sockets,
-                                                                 shm::Note& note);
-    LentConnection(int socket, ReadySockets& sockets, shm::Note& note)
+    /// Receives the next socket that the node sent over `lender`. Returns null if none arrived
+    /// because this process ran out of file descriptors.
+    [[nodiscard]] static std::unique_ptr<HandedOffSocket> receive(int lender, ReadySockets& sockets,
+                                                                  shm::Note& note);
+    HandedOffSocket(int socket, ReadySockets& sockets, shm::Note& note)
         : socket_(socket), sockets_(sockets), note_(note) {}
-    LentConnection(const LentConnection&) = delete;
-    LentConnection& operator=(const LentConnection&) = delete;
-    /// The connection stays open, since the node has it too.
-    ~LentConnection();
+    HandedOffSocket(const HandedOffSocket&) = delete;
+    HandedOffSocket& operator=(const HandedOffSocket&) = delete;
+    /// The connection stays open, because the node also holds a descriptor.
+    ~HandedOffSocket();
 
-    /// As `ReadySockets::watch`.
+    /// See `ReadySockets::watch`.
     [[nodiscard]] bool watch(ReadySockets::Handler handler);
-    /// Returns what the client has sent, up to 16 KiB. It is empty if the client has gone.
+    /// Reads up to 16 KiB from the client. The result is empty if the client has disconnected.
     [[nodiscard]] Buffer read() const;
-    /// Returns how many of the bytes the socket took. With `is_last`, they end an answer.
+    /// Returns the number of bytes written. `is_last` means that `bytes` complete a response.
     [[nodiscard]] std::size_t write(ByteView bytes, bool is_last);
 
   private:

@@ -1,7 +1,6 @@
 #include "runner/table_files.h"
 
 #include <atomic>
-#include <string_view>
 #include <utility>
 #include <variant>
 
@@ -12,15 +11,15 @@ namespace dlog::runner {
 
 namespace {
 
-/// A call waits so long for a copy that is being made.
-constexpr std::chrono::milliseconds kWaitMost(200);
-/// A node that asks for no more for so long does not want the copy any more.
-constexpr std::chrono::seconds kIdleMost(20);
+/// How long a request waits for a copy that is still being made.
+constexpr std::chrono::milliseconds kWaitMax(200);
+/// A copy that is not requested for this long is considered abandoned.
+constexpr std::chrono::seconds kIdleMax(20);
 
-template <class Answer>
-std::optional<Buffer> encode(Answer answer) {
+template <class ReplyType>
+std::optional<Buffer> encode(ReplyType answer) {
     protocol::Writer writer;
-    if (!protocol::write_record(writer, std::variant<Answer>(std::move(answer)))) {
+    if (!protocol::write_record(writer, std::variant<ReplyType>(std::move(answer)))) {
         return std::nullopt;
     }
     return writer.take();
@@ -31,10 +30,10 @@ std::optional<Buffer> encode(Answer answer) {
 struct TableFiles::Copy {
     std::atomic<bool> is_unwanted = false;
     bool is_made = false;
-    /// A call has it: a second one at the same time is refused.
+    /// A request is using the copy. A second concurrent request is rejected.
     bool is_taken = false;
     Clock::time_point asked_at = Clock::now();
-    /// Null if it could not be made.
+    /// Null if the copy failed.
     std::unique_ptr<contract::TableCopy> file;
     std::int64_t sent = 0;
 };
@@ -47,14 +46,13 @@ void TableFiles::answer(Buffer question, Reply reply) {
 
 std::optional<Buffer> TableFiles::answer_to(ByteView question) {
     const auto call =
-        protocol::read_record<std::variant<ipc::TablePositionCall, ipc::TableCopyCall>>(
-            question);
+        protocol::read_record<std::variant<ipc::TablePositionCall, ipc::TableCopyCall>>(question);
     if (!call) return std::nullopt;
     if (const auto* const wanted = std::get_if<ipc::TableCopyCall>(&*call)) {
         return next_piece(*wanted);
     }
     const auto& asked = std::get<ipc::TablePositionCall>(*call);
-    ipc::TablePositionAnswer answer;
+    ipc::TablePositionReply answer;
     answer.position = engine_.table_position(asked.topic_id, asked.version);
     return encode(answer);
 }
@@ -64,8 +62,8 @@ std::optional<Buffer> TableFiles::next_piece(const ipc::TableCopyCall& call) {
     const CopyPtr copy = copy_for(call);
     if (copy == nullptr && call.at != 0) return std::nullopt;
     const auto is_made = [&] { return is_stopping_ || (copy != nullptr && copy->is_made); };
-    if (!made_.wait_for(lock, kWaitMost, is_made)) {
-        ipc::TableCopyAnswer answer;
+    if (!made_.wait_for(lock, kWaitMax, is_made)) {
+        ipc::TableCopyReply answer;
         answer.is_waiting = true;
         return encode(std::move(answer));
     }
@@ -76,7 +74,7 @@ std::optional<Buffer> TableFiles::next_piece(const ipc::TableCopyCall& call) {
     bool is_end = true;
     if (copy->file != nullptr && call.at == copy->sent) {
         if (const auto bytes = copy->file->next()) {
-            ipc::TableCopyAnswer answer;
+            ipc::TableCopyReply answer;
             if (*bytes) answer.bytes = as_bytes(**bytes);
             copy->sent += static_cast<std::int64_t>(answer.bytes.size());
             is_end = answer.bytes.empty();
@@ -94,9 +92,10 @@ TableFiles::CopyPtr TableFiles::copy_for(const ipc::TableCopyCall& call) {
         known->second->asked_at = Clock::now();
         return known->second;
     }
-    // The builder has one requester, so a new job means that it has abandoned the others.
+    // The column file builder has only one client, so a new job means that its earlier jobs are
+    // abandoned.
     if (build_ && call.at == 0) drop_all();
-    if (is_stopping_ || call.at != 0 || copies_.size() >= kCopiesMost) return nullptr;
+    if (is_stopping_ || call.at != 0 || copies_.size() >= kCopiesMax) return nullptr;
     const CopyPtr copy = copies_.emplace(call.number, std::make_shared<Copy>()).first->second;
     threads_.add({}, [this, copy, topic_id = call.topic_id, version = call.version] {
         auto file = build_ ? build_(version, copy->is_unwanted)
@@ -117,7 +116,7 @@ void TableFiles::drop_all() {
 void TableFiles::drop_idle() {
     const std::lock_guard lock(mutex_);
     std::erase_if(copies_, [now = Clock::now()](const auto& one) {
-        const bool is_idle = now - one.second->asked_at > kIdleMost;
+        const bool is_idle = now - one.second->asked_at > kIdleMax;
         if (is_idle) one.second->is_unwanted = true;
         return is_idle;
     });

@@ -1,4 +1,4 @@
-/// Gives other nodes copies of the files in which this engine keeps the rows of tables.
+/// Serves copies of this engine's table files to other nodes.
 #pragma once
 
 #include <atomic>
@@ -15,28 +15,29 @@
 #include <utility>
 
 #include "base/buffer.h"
-#include "ipc/messages/copies.h"
 #include "contract/engine.h"
+#include "ipc/messages/copies.h"
 #include "runner/query_threads.h"
 
 namespace dlog::runner {
 
-/// Any thread may call it.
+/// Thread-safe.
 class TableFiles {
   public:
-    /// In the column builder, this takes the place of `Engine::copy_table`.
+    /// In the process that builds column files, this function is called instead of
+    /// `Engine::copy_table`.
     using Build = std::function<std::unique_ptr<contract::TableCopy>(
         std::string_view request, const std::atomic<bool>& is_unwanted)>;
     explicit TableFiles(contract::Engine& engine, Build build = {})
         : engine_(engine), build_(std::move(build)) {}
 
-    /// Nothing to refuse.
+    /// An empty optional rejects the request.
     using Reply = std::move_only_function<void(std::optional<Buffer> answer)>;
-    /// Calls `reply` once, on a thread of its own.
+    /// Calls `reply` once, on a worker thread.
     void answer(Buffer question, Reply reply);
-    /// Forgets copies that nobody has asked for in a while. To be called now and then.
+    /// Discards copies that have not been requested recently. Call it periodically.
     void drop_idle();
-    /// Makes no more copies, and waits until nothing is under way.
+    /// Stops making copies and waits for running jobs.
     void stop();
 
   private:
@@ -44,15 +45,15 @@ class TableFiles {
     using CopyPtr = std::shared_ptr<Copy>;
     using Clock = std::chrono::steady_clock;
 
-    /// Returns nothing if there is no such file, or no such copy any more.
+    /// Returns nullopt if the file does not exist or the copy was discarded.
     [[nodiscard]] std::optional<Buffer> answer_to(ByteView question);
     [[nodiscard]] std::optional<Buffer> next_piece(const ipc::TableCopyCall& call);
-    /// Begins the copy if the call is the first one for it. Null if there is none, or no room.
+    /// Starts the copy on its first request. Returns null for an unknown copy, or at `kCopiesMax`.
     [[nodiscard]] CopyPtr copy_for(const ipc::TableCopyCall& call);
-    /// Needs the mutex.
+    /// Requires the mutex.
     void drop_all();
 
-    static constexpr std::size_t kCopiesMost = 2;
+    static constexpr std::size_t kCopiesMax = 2;
 
     contract::Engine& engine_;
     const Build build_;
@@ -60,8 +61,8 @@ class TableFiles {
     std::condition_variable made_;
     std::map<std::int64_t, CopyPtr> copies_;
     bool is_stopping_ = false;
-    /// While copies are made, threads are left for short questions.
-    QueryThreads threads_{2 * kCopiesMost + 1};
+    /// Sized so that threads remain free for short requests while copies are being made.
+    QueryThreads threads_{2 * kCopiesMax + 1};
 };
 
 }  // namespace dlog::runner

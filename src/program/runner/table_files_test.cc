@@ -16,19 +16,19 @@
 namespace dlog::runner {
 namespace {
 
-/// Has one table, whose file is three bytes. Copies are made when `is_free`.
+/// An engine with one table whose file has three bytes. Copies complete once `is_free` is set.
 class SmallEngine final : public contract::Engine {
   public:
     std::unique_ptr<contract::Session> connect(std::shared_ptr<contract::Log> /*log*/,
-                                             std::string_view /*user*/) override {
+                                               std::string_view /*user*/) override {
         return nullptr;
     }
     std::int64_t table_position(std::string_view topic_id, std::string_view version) override {
         return topic_id == "t" && version == "1" ? 7 : 0;
     }
     std::unique_ptr<contract::TableCopy> copy_table(std::string_view topic_id,
-                                                  std::string_view version,
-                                                  const std::atomic<bool>& is_unwanted) override {
+                                                    std::string_view version,
+                                                    const std::atomic<bool>& is_unwanted) override {
         while (!is_free && !is_unwanted) std::this_thread::yield();
         if (is_unwanted || table_position(topic_id, version) == 0) return nullptr;
         return std::make_unique<Letters>();
@@ -47,7 +47,7 @@ class SmallEngine final : public contract::Engine {
     };
 };
 
-/// Calls of another node for copies, with the answers as text.
+/// Simulates another node's copy RPCs and formats the responses as text.
 struct CopyCalls {
     template <class Answer, class Call>
     std::string text(Call call, std::string (*text_of)(const Answer&)) {
@@ -65,7 +65,7 @@ struct CopyCalls {
         ipc::TablePositionCall call;
         call.topic_id = topic_id;
         call.version = "1";
-        return text<ipc::TablePositionAnswer>(
+        return text<ipc::TablePositionReply>(
             std::move(call), [](const auto& answer) { return std::to_string(answer.position); });
     }
     std::string piece(std::int64_t number, std::int64_t at, const std::string& topic_id = "t") {
@@ -74,7 +74,7 @@ struct CopyCalls {
         call.version = "1";
         call.number = number;
         call.at = at;
-        return text<ipc::TableCopyAnswer>(std::move(call), [](const auto& answer) {
+        return text<ipc::TableCopyReply>(std::move(call), [](const auto& answer) {
             return answer.is_waiting ? "waits" : std::string(as_text(answer.bytes));
         });
     }
@@ -89,7 +89,7 @@ TEST_CASE("other nodes get copies of tables piece by piece, two at a time") {
     CHECK(calls.position("t") == "7");
     CHECK(calls.position("u") == "0");
     for (const std::int64_t number : {1, 2, 3}) CHECK(calls.piece(number, 0) == "waits");
-    // While copies are made, short questions are answered.
+    // Short requests are served while copies are being made.
     CHECK(calls.position("t") == "7");
     calls.engine.is_free = true;
     CHECK(calls.piece(1, 0) == "a");

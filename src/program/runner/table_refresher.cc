@@ -10,31 +10,31 @@ namespace dlog::runner {
 TableRounds::Clock::time_point TableRounds::fold(contract::Log& log, Clock::time_point now,
                                                  const std::atomic<bool>& is_unwanted) {
     std::map<std::string, Turn> turns;
-    Clock::time_point next = now + kPauseMost;
+    Clock::time_point next = now + kPauseMax;
     for (const contract::TopicPtr& topic : engine_.open_tables()) {
         const auto known = turns_.find(topic->id);
         Turn turn = known == turns_.end() ? Turn{.due = now} : known->second;
         if (turn.due <= now && !is_unwanted) {
-            const contract::Result<bool> has_grown = engine_.fold_table(log, topic, is_unwanted);
-            turn.pause = std::min(2 * turn.pause, has_grown ? kPauseMost : kFailedPauseMost);
-            if (has_grown.value_or(false)) turn.pause = kPauseLeast;
+            const contract::Result<bool> has_grown = engine_.refresh_table(log, topic, is_unwanted);
+            turn.pause = std::min(2 * turn.pause, has_grown ? kPauseMax : kFailedPauseMax);
+            if (has_grown.value_or(false)) turn.pause = kPauseMin;
             turn.due = now + turn.pause;
         }
         next = std::min(next, turn.due);
         turns.emplace(topic->id, turn);
     }
     turns_ = std::move(turns);
-    // Tables whose turns are close share a round.
-    return std::max(next, now + kPauseLeast);
+    // Tables that are due at about the same time are refreshed together.
+    return std::max(next, now + kPauseMin);
 }
 
-TableKeeper::TableKeeper(contract::Engine& engine, FindLog find_log, Report report)
+TableRefresher::TableRefresher(contract::Engine& engine, FindLog find_log, Report report)
     : engine_(engine),
       find_log_(std::move(find_log)),
       report_(std::move(report)),
       thread_([this] { work(); }) {}
 
-TableKeeper::~TableKeeper() {
+TableRefresher::~TableRefresher() {
     {
         const std::lock_guard lock(mutex_);
         is_stopping_ = true;
@@ -43,7 +43,7 @@ TableKeeper::~TableKeeper() {
     thread_.join();
 }
 
-void TableKeeper::work() {
+void TableRefresher::work() {
     ::pthread_setname_np(::pthread_self(), "dlog-keeper");
     TableRounds rounds(engine_);
     contract::TableMemory reported;

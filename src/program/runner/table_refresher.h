@@ -15,48 +15,49 @@
 
 namespace dlog::runner {
 
-/// Asks each table for new records: often while it grows, and seldom while it does not. For one
-/// thread.
+/// Polls each table for new records: often while it grows, rarely while it does not. Not
+/// thread-safe.
 class TableRounds {
   public:
     using Clock = std::chrono::steady_clock;
-    static constexpr std::chrono::milliseconds kPauseLeast{100};
-    static constexpr std::chrono::milliseconds kPauseMost{1600};
-    /// The longest pause while the log answers with errors.
-    static constexpr std::chrono::milliseconds kFailedPauseMost{60'000};
+    static constexpr std::chrono::milliseconds kPauseMin{100};
+    static constexpr std::chrono::milliseconds kPauseMax{1600};
+    /// The maximum backoff while the log returns errors.
+    static constexpr std::chrono::milliseconds kFailedPauseMax{60'000};
 
     explicit TableRounds(contract::Engine& engine) : engine_(engine) {}
 
-    /// Folds the tables that are due at `now`. Returns when to call it again.
+    /// Applies new records to the tables that are due at `now`. Returns the time of the next call.
     Clock::time_point fold(contract::Log& log, Clock::time_point now,
                            const std::atomic<bool>& is_unwanted);
 
   private:
     struct Turn {
         Clock::time_point due;
-        std::chrono::milliseconds pause = kPauseLeast;
+        std::chrono::milliseconds pause = kPauseMin;
     };
 
     contract::Engine& engine_;
-    std::map<std::string, Turn> turns_;  ///< by the topic's id
+    std::map<std::string, Turn> turns_;  ///< keyed by topic id
 };
 
-/// Runs `TableRounds` on a thread of its own, which has the low priority of the whole process.
-class TableKeeper {
+/// Runs `TableRounds` on a dedicated thread, which inherits the process's low priority.
+class TableRefresher {
   public:
-    /// Returns the log as the core's lane reads it for no session. Only the keeper's thread calls.
+    /// Returns access to the log through `core`, outside any client session. Called only on the
+    /// refresher thread.
     using FindLog = std::function<contract::Log&(std::size_t core)>;
-    /// Hears of the tables' memory whenever it has changed.
+    /// Called whenever the tables' memory usage changes.
     using Report = std::function<void(const contract::TableMemory& memory)>;
 
-    TableKeeper(contract::Engine& engine, FindLog find_log, Report report);
-    TableKeeper(const TableKeeper&) = delete;
-    TableKeeper& operator=(const TableKeeper&) = delete;
-    /// Waits for the thread, which may be waiting for the node.
-    ~TableKeeper();
+    TableRefresher(contract::Engine& engine, FindLog find_log, Report report);
+    TableRefresher(const TableRefresher&) = delete;
+    TableRefresher& operator=(const TableRefresher&) = delete;
+    /// Joins the thread, which may be blocked on the node.
+    ~TableRefresher();
 
-    /// A session has begun on this core, so its lane knows a user in whose name it can read. Any
-    /// thread may call it.
+    /// Sets the core through which tables are read. A session must have started on it, because
+    /// reads need a user's identity. Thread-safe.
     void use_core(std::size_t core) { core_ = core; }
     [[nodiscard]] std::size_t core() const { return core_; }
 

@@ -12,18 +12,19 @@ namespace {
 
 using namespace std::chrono_literals;
 
-/// Has one table, and answers for it as the test says.
+/// An engine with one table and scripted results.
 class OneTable : public contract::Engine {
   public:
     std::unique_ptr<contract::Session> connect(std::shared_ptr<contract::Log> /*log*/,
-                                             std::string_view /*user*/) override {
+                                               std::string_view /*user*/) override {
         return nullptr;
     }
     std::vector<contract::TopicPtr> open_tables() override {
         return {std::make_shared<contract::Topic>(contract::Topic{.name = "t", .id = "1"})};
     }
-    contract::Result<bool> fold_table(contract::Log& /*log*/, const contract::TopicPtr& /*topic*/,
-                                    const std::atomic<bool>& /*is_unwanted*/) override {
+    contract::Result<bool> refresh_table(contract::Log& /*log*/,
+                                         const contract::TopicPtr& /*topic*/,
+                                         const std::atomic<bool>& /*is_unwanted*/) override {
         ++folds;
         return answer;
     }

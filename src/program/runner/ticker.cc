@@ -32,7 +32,7 @@ bool Ticker::is_asleep() {
 void Ticker::run() {
     std::unique_lock lock(mutex_);
     while (!changed_.wait_for(lock, interval_, [this] { return is_ending_; })) {
-        // It sleeps only after a whole interval without checks, so steady work never wakes it.
+        // Sleep only after a full interval without checks, so a steady load needs no wakeups.
         is_asleep_ = checks_.empty();
         if (is_asleep_) {
             changed_.wait(lock, [this] { return !is_asleep_ || is_ending_; });

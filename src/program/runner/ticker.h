@@ -1,4 +1,4 @@
-/// A thread that looks at work which may take too long.
+/// A thread that periodically checks for work that runs too long.
 #pragma once
 
 #include <chrono>
@@ -10,10 +10,10 @@
 
 namespace dlog::runner {
 
-/// Any thread may call it. While it has no checks, its thread sleeps.
+/// Thread-safe. The thread sleeps while no checks are registered.
 class Ticker {
   public:
-    /// Returns true if it is to be called again.
+    /// Returns true to be called again.
     using Check = std::move_only_function<bool()>;
 
     explicit Ticker(std::chrono::milliseconds interval);
@@ -21,9 +21,9 @@ class Ticker {
     Ticker& operator=(const Ticker&) = delete;
     ~Ticker() { stop(); }
 
-    /// Calls `check` at each tick. The first comes within one interval.
+    /// Calls `check` on every tick. The first tick occurs within one interval.
     void add(Check check);
-    /// When it returns, no check runs any more.
+    /// No check runs after this returns.
     void stop();
     /// Returns true if its thread sleeps until the next `add`.
     [[nodiscard]] bool is_asleep();

@@ -13,13 +13,13 @@ namespace {
 
 using client::Cluster;
 
-/// The outcome of the one topic that was asked for.
+/// Returns the outcome of a request for a single topic.
 port::Task<client::Result<void>> only(
     port::Task<client::Result<std::vector<client::TopicOutcome>>> ask) {
     DLOG_CO_TRY_ASSIGN(const auto outcomes, co_await std::move(ask));
     if (outcomes.size() != 1) {
         co_return unexpected(client::Error{.kind = client::ErrorKind::kBadResponse,
-                                           .detail = "an answer about one topic was expected"});
+                                           .detail = "expected a response for exactly one topic"});
     }
     co_return outcomes.front().result;
 }
@@ -45,7 +45,7 @@ port::Task<client::Result<std::vector<TopicDescription>>> list(Cluster& cluster,
 
 port::Task<client::Result<TopicDescription>> describe_one(Cluster& cluster, std::string name,
                                                           Instant deadline) {
-    cluster.forget_topic(name);  // what is asked for is what is so now
+    cluster.forget_topic(name);  // Bypass the metadata cache.
     DLOG_CO_TRY_ASSIGN(const auto info, co_await cluster.topic(name, false, deadline));
     co_return topic_description(*info);
 }
@@ -55,10 +55,7 @@ port::Task<client::Result<std::vector<PartitionOffset>>> list_all_offsets(Cluste
                                                                           Timestamp time,
                                                                           Instant deadline) {
     DLOG_CO_TRY_ASSIGN(const auto info, co_await cluster.topic(topic, false, deadline));
-    std::vector<std::int32_t> partitions;
-    for (std::size_t i = 0; i < info->partitions.size(); ++i) {
-        partitions.push_back(static_cast<std::int32_t>(i));
-    }
+    const std::vector<std::int32_t> partitions = info->partition_numbers();
     DLOG_CO_TRY_ASSIGN(const auto found,
                        co_await client::list_offsets(cluster, topic, partitions, time, deadline));
     std::vector<PartitionOffset> offsets;

@@ -1,4 +1,4 @@
-/// The public classes: each holds a share of its core.
+/// The public classes. Each holds a counted reference to its implementation.
 #include "dlog/client.h"
 
 #include <cstring>
@@ -24,7 +24,7 @@ void let_go(T*& core) {
 
 }  // namespace
 
-// Words.
+// The functions of the public value types.
 
 Text Text::copy_of(std::string_view view) {
     Text text;
@@ -56,7 +56,7 @@ std::int32_t partition_of_key(Partitioning partitioning, std::string_view key,
         .value_or(-1);
 }
 
-// Client.
+// The functions of Client.
 
 Result<Client> Client::connect(std::string_view bootstrap, ClientOptions options) {
     auto core = sdk::Core::open(bootstrap, options);
@@ -112,12 +112,12 @@ Result<TransactionalProducer> Client::transactional_producer(std::string_view tr
     if (transactional_id.empty()) {
         return std::unexpected(sdk::error_of(ErrorKind::kBadRequest,
                                              "transactional_producer: the transactional id is "
-                                             "empty; give it a name that outlives this program"));
+                                             "empty; use an id that is stable across restarts"));
     }
     auto core = sdk::ProducerCore::open(sdk::Ref<sdk::Core>(core_), options, transactional_id);
     if (!core) return std::unexpected(std::move(core).error());
     const Result<void> initialized = (*core)->initialize();
-    TransactionalProducer producer(core->leave());  // closes what it holds
+    TransactionalProducer producer(core->leave());  // closes the core if initialization failed
     if (!initialized) return std::unexpected(initialized.error());
     return producer;
 }
@@ -126,7 +126,7 @@ Result<void> Client::produce_transactional(std::string_view topic, Bytes key, By
     return single_->write({.topic = topic, .key = key, .value = value});
 }
 
-// Producer.
+// The functions of Producer.
 
 Producer::Producer(Producer&& other) noexcept : core_(std::exchange(other.core_, nullptr)) {}
 
@@ -161,7 +161,7 @@ std::uint64_t Producer::undelivered_records() const {
     return core_->undelivered_records();
 }
 
-// TransactionalProducer.
+// The functions of TransactionalProducer.
 
 Result<void> TransactionalProducer::begin() {
     return core()->begin();
@@ -179,7 +179,7 @@ Result<void> TransactionalProducer::abort() {
     return core()->abort();
 }
 
-// Consumer.
+// The functions of Consumer.
 
 Records::Records(sdk::RecordsCore* core)
     : core_(core), first_(core->records.data()), size_(core->records.size()) {}

@@ -15,11 +15,11 @@ namespace dlog::sdk {
 
 namespace {
 
-/// A refusal that is not polled for comes again and again.
+/// Caps the error queue, because errors repeat while the application is not polling.
 constexpr std::size_t kErrorsMax = 100;
 
-/// For the batch's records at once. Its count is the sender's word: memory follows the records that
-/// are really there.
+/// Reserves space for the batch's records. The record count in the header is untrusted, so the
+/// reservation is capped.
 void make_room(std::vector<Record>& records, const record::BatchHeader& header) {
     constexpr std::int32_t kExpectedMax = 10'000;
     const auto expected = static_cast<std::size_t>(std::min(header.record_count, kExpectedMax));
@@ -43,9 +43,7 @@ port::Task<client::Result<std::vector<client::ListedOffset>>> find_offsets(
         partitions.push_back(*partition);
     } else {
         DLOG_CO_TRY_ASSIGN(const auto info, co_await cluster.topic(topic, false, deadline));
-        for (std::size_t i = 0; i < info->partitions.size(); ++i) {
-            partitions.push_back(static_cast<std::int32_t>(i));
-        }
+        partitions = info->partition_numbers();
     }
     if (from.kind() == From::Kind::kOffset) {
         std::vector<client::ListedOffset> given;
@@ -60,7 +58,7 @@ port::Task<client::Result<std::vector<client::ListedOffset>>> find_offsets(
                                                                  deadline, isolation));
     const auto is_none = [](const client::ListedOffset& one) { return one.offset == kNoOffset; };
     if (!std::any_of(found.begin(), found.end(), is_none)) co_return found;
-    // If no record is that late, begin with records that are written from now on.
+    // If no record is at or after that time, start at the end of the log.
     DLOG_CO_TRY_ASSIGN(const auto ends,
                        co_await client::list_offsets(cluster, topic, partitions,
                                                      client::kLatestOffset, deadline, isolation));
@@ -92,12 +90,12 @@ Result<Ref<ConsumerCore>> ConsumerCore::open(const Ref<Core>& core,
     if (options.fetch_bytes_max <= 0 || options.partition_bytes_max <= 0 ||
         options.fetch_bytes_min < 0 || options.poll_records_max == 0) {
         return unexpected(
-            error_of(ErrorKind::kBadRequest, "ConsumerOptions: a limit is 0 or less"));
+            error_of(ErrorKind::kBadRequest, "ConsumerOptions: limits must be positive"));
     }
     if (options.group.session_timeout.ns <= 0 || options.group.heartbeat_interval.ns <= 0 ||
         options.group.poll_interval_max.ns <= 0) {
         return unexpected(error_of(ErrorKind::kBadRequest,
-                                   "GroupOptions: timeouts and intervals are above zero"));
+                                   "GroupOptions: timeouts and intervals must be positive"));
     }
     Ref<ConsumerCore> self(new ConsumerCore(core, options));
     const bool is_running =
@@ -106,7 +104,7 @@ Result<Ref<ConsumerCore>> ConsumerCore::open(const Ref<Core>& core,
     return self;
 }
 
-// The user's thread.
+// These run on the user's thread.
 
 Error ConsumerCore::not_assigned(const TopicPartition& partition) {
     return error_of(ErrorKind::kBadRequest,
@@ -119,7 +117,7 @@ Result<std::vector<client::ListedOffset>> ConsumerCore::find(std::string_view to
                                                              From from) {
     if (from.kind() == From::Kind::kOffset && from.number() < 0) {
         return unexpected(error_of(ErrorKind::kBadRequest,
-                                   "offset " + std::to_string(from.number()) + " is below 0"));
+                                   "offset " + std::to_string(from.number()) + " is negative"));
     }
     return core_->call<std::vector<client::ListedOffset>>(
         [name = std::string(topic), partition, from, isolation = isolation_of(options_)](
@@ -132,9 +130,9 @@ Result<void> ConsumerCore::assign(std::string_view topic, std::optional<std::int
                                   From from) {
     const bool is_known = is_subscribed_ && partition && position({topic, *partition}).has_value();
     if (is_subscribed_ && !is_known) {
-        return unexpected(error_of(ErrorKind::kBadRequest,
-                                   "a consumer that is subscribed has its partitions from its "
-                                   "group: it assigns none itself"));
+        return unexpected(
+            error_of(ErrorKind::kBadRequest,
+                     "cannot assign partitions manually to a consumer that has a subscription"));
     }
     DLOG_TRY_ASSIGN(const auto found, find(topic, partition, from));
     const auto name = std::make_shared<const std::string>(topic);
@@ -191,7 +189,7 @@ Result<void> ConsumerCore::set_paused(const TopicPartition& partition, bool is_p
     const auto place = places_.find(partition);
     if (place == places_.end()) return unexpected(not_assigned(partition));
     if (std::exchange(place->second.is_paused, is_paused) == is_paused) return {};
-    // Drop the records fetched ahead, so that a paused partition takes no room from others.
+    // Drop prefetched records, so that a paused partition uses none of the shared buffer.
     place_at(place->first, Offset{place->second.position});
     return {};
 }
@@ -220,8 +218,8 @@ void ConsumerCore::take_queue() {
     queue_.clear();
 }
 
-/// An error of a partition comes after what was read before it; that nothing comes at the moment is
-/// told when the time is up.
+/// A partition error is returned after the records that precede it. A retriable fetch error is
+/// returned only when the poll times out.
 std::optional<Error> ConsumerCore::take_error(bool is_late) {
     if (!errors_.empty()) {
         Error error = std::move(errors_.front());
@@ -287,8 +285,8 @@ void ConsumerCore::move_position(const Item& item, std::int64_t position) {
     place->second.position = std::max(place->second.position, position);
 }
 
-/// The partition rests: what was fetched behind the damage is dropped, and nothing more comes until
-/// it is sought.
+/// Suspends the partition after corruption: drops its later prefetched batches, and fetches nothing
+/// until the next seek.
 void ConsumerCore::give_up(const Item& item, Error error) {
     const std::lock_guard lock(mutex_);
     errors_.push_back(std::move(error));
@@ -344,7 +342,7 @@ Result<void> ConsumerCore::decode_batch(Item& item, RecordsCore& records) {
     return {};
 }
 
-/// Keeps the memory that the records of the item's last batch view, as long as the records.
+/// Keeps the memory of the item's last decoded batch alive as long as the records.
 void ConsumerCore::keep_memory(const Item& item, bool is_compressed, RecordsCore& records) {
     if (records.topics.empty() || records.topics.back() != item.key.topic) {
         records.topics.push_back(item.key.topic);
@@ -357,7 +355,7 @@ void ConsumerCore::keep_memory(const Item& item, bool is_compressed, RecordsCore
     }
 }
 
-// The client's thread.
+// These run on the client thread.
 
 port::Task<void> ConsumerCore::listen(Ref<ConsumerCore> self) {
     for (;;) {
@@ -371,7 +369,7 @@ port::Task<void> ConsumerCore::listen(Ref<ConsumerCore> self) {
     }
 }
 
-/// False when the consumer was closed.
+/// Applies the queued commands to the fetcher. Returns false if the consumer was closed.
 bool ConsumerCore::obey() {
     std::vector<Command> commands;
     {
@@ -437,7 +435,7 @@ void ConsumerCore::hand_over(const client::Error& error) {
     changed_.notify_all();
 }
 
-/// Puts a partition whose offset is gone where `on_missing_offset` says.
+/// Applies `on_missing_offset` to a partition whose offset is out of range.
 port::Task<void> ConsumerCore::start_over(Ref<ConsumerCore> self, Key key, std::uint64_t version) {
     client::Cluster& cluster = self->core_->cluster();
     const From from =

@@ -53,8 +53,8 @@ class ConsumerCore final : public Part {
         std::string group;
         client::Committer committer;
         std::vector<client::CommittedOffset> offsets;
-        /// The member is outside its group at the moment: others may have its partitions.
-        bool is_stray = false;
+        /// The consumer is currently not a group member, so others may own its partitions.
+        bool is_misplaced = false;
     };
     Result<Progress> progress();
     Result<void> rewind();
@@ -84,7 +84,7 @@ class ConsumerCore final : public Part {
     struct Place {
         std::int64_t position = 0;
         std::int64_t high_watermark = -1;
-        /// Grows when the partition is assigned or sought: older fetched batches are dropped.
+        /// Increases on every assign or seek. Batches fetched under an older version are dropped.
         std::uint64_t version = 0;
         bool is_paused = false;
     };
@@ -97,7 +97,7 @@ class ConsumerCore final : public Part {
         std::size_t next_batch = 0;
         std::size_t size_bytes = 0;
     };
-    /// Tells the fetcher to begin, stop or pause a partition.
+    /// A command for the fetcher to assign, unassign or pause a partition.
     struct Command {
         enum class Kind : std::uint8_t { kAssign, kUnassign, kPause } kind;
         Key key;
@@ -107,17 +107,17 @@ class ConsumerCore final : public Part {
 
     ConsumerCore(Ref<Core> core, const ConsumerOptions& options);
 
-    // The user's thread.
+    // These run on the user's thread.
     Result<std::vector<client::ListedOffset>> find(std::string_view topic,
                                                    std::optional<std::int32_t> partition,
                                                    From from);
     void place_at(const Key& key, Offset offset);
     void command(Command command);
     [[nodiscard]] static Error not_assigned(const TopicPartition& partition);
-    /// With the lock: moves the fetched batches to `mine_`.
+    /// Moves the fetched batches to `mine_`. The caller holds the lock.
     void take_queue();
     [[nodiscard]] bool is_wanted(const Item& item);
-    /// Decodes from `mine_`.
+    /// Decodes the batches that the user's thread has taken from the queue (`mine_`).
     void decode_into(RecordsCore& records);
     [[nodiscard]] Result<void> decode_batch(Item& item, RecordsCore& records);
     void keep_memory(const Item& item, bool is_compressed, RecordsCore& records);
@@ -126,10 +126,10 @@ class ConsumerCore final : public Part {
     void let_go(const Item& item);
     [[nodiscard]] std::optional<Error> take_error(bool is_late);
 
-    // The user's thread, as a member of a group.
+    // Group membership. These run on the user's thread.
     using Offsets = std::vector<client::CommittedOffset>;
     [[nodiscard]] Result<void> need_group() const;
-    /// The names of topics, or a pattern of them.
+    /// A subscription: topic names or a pattern.
     using Wanted = std::variant<std::vector<std::string>, std::string>;
     Result<void> subscribe(Wanted wanted);
     [[nodiscard]] Offsets offsets_to_commit();
@@ -141,7 +141,7 @@ class ConsumerCore final : public Part {
     static port::Task<client::Result<client::Committer>> committer_on(
         const client::GroupMember* member);
 
-    // The client's thread.
+    // These run on the client thread.
     static port::Task<void> subscribe_on(Ref<ConsumerCore> self, Wanted wanted);
     static port::Task<void> commit_on(Ref<ConsumerCore> self, Offsets offsets);
     void poke();
@@ -155,9 +155,9 @@ class ConsumerCore final : public Part {
     const Ref<Core> core_;
     const ConsumerOptions options_;
     Doorbell bell_;
-    std::unique_ptr<GroupSession> group_;  ///< none without a group's id
+    std::unique_ptr<GroupSession> group_;  ///< null without a group id
 
-    // The user's thread.
+    // Used only by the user's thread.
     bool is_subscribed_ = false;
     Instant next_commit_;
     std::deque<Item> mine_;
@@ -168,17 +168,17 @@ class ConsumerCore final : public Part {
     Places places_;
     std::uint64_t next_version_ = 0;
     std::deque<Item> queue_;
-    std::size_t queued_bytes_ = 0;  ///< of `queue_` and `mine_`
+    std::size_t queued_bytes_ = 0;  ///< total of `queue_` and `mine_`
     std::deque<Error> errors_;
-    std::optional<Error> trouble_;  ///< why nothing comes at the moment
+    std::optional<Error> trouble_;  ///< the last retriable fetch error
     std::vector<Command> commands_;
     bool is_woken_up_ = false;
-    bool has_event_ = false;  ///< of the group
+    bool has_event_ = false;  ///< a rebalance event is pending
     bool is_full_ = false;    ///< the fetcher waits for `queued_bytes_` to fall
     bool is_closing_ = false;
     bool has_ended_ = false;
 
-    // The client's thread.
+    // Used only by the client thread.
     client::Fetcher fetcher_;
     std::map<Key, std::uint64_t, ByName> versions_;
     port::Notifier news_;

@@ -1,4 +1,4 @@
-/// The part of a consumer that belongs to a group.
+/// The consumer group functions of ConsumerCore.
 #include <algorithm>
 #include <utility>
 
@@ -15,7 +15,7 @@ using Kind = GroupSession::Event::Kind;
 
 namespace {
 
-/// Whether it only says that the group has moved on without this member, which the rebalance tells.
+/// Whether the error needs no report: it is retriable, or the next rebalance will reflect it.
 bool is_about_membership(const client::Error& error) {
     switch (error.code) {
         case ErrorCode::kRebalanceInProgress:
@@ -41,25 +41,25 @@ void each(const client::TopicPartitions& partitions, Visit visit) {
 Result<void> ConsumerCore::need_group() const {
     if (group_ != nullptr) return {};
     return unexpected(error_of(ErrorKind::kBadRequest,
-                               "this consumer belongs to no group: ConsumerOptions::group.id"));
+                               "this consumer has no group: set ConsumerOptions::group.id"));
 }
 
 Result<void> ConsumerCore::subscribe(std::span<const std::string_view> topics) {
     std::vector<std::string> names(topics.begin(), topics.end());
     if (names.empty() || std::ranges::find(names, "") != names.end()) {
         return unexpected(
-            error_of(ErrorKind::kBadRequest, "subscribe: no topic, or one without a name"));
+            error_of(ErrorKind::kBadRequest, "subscribe: empty topic list or topic name"));
     }
     return subscribe(Wanted(std::move(names)));
 }
 
 Result<void> ConsumerCore::subscribe_pattern(std::string_view pattern) {
     if (pattern.empty()) {
-        return unexpected(error_of(ErrorKind::kBadRequest, "subscribe_pattern: it is empty"));
+        return unexpected(error_of(ErrorKind::kBadRequest, "subscribe_pattern: empty pattern"));
     }
     if (const auto checked = pattern::check_pattern(pattern); !checked) {
         return unexpected(error_of(ErrorKind::kBadRequest,
-                                   "subscribe_pattern: it cannot be used: " + checked.error()));
+                                   "subscribe_pattern: invalid pattern: " + checked.error()));
     }
     return subscribe(Wanted(std::string(pattern)));
 }
@@ -70,7 +70,7 @@ Result<void> ConsumerCore::subscribe(Wanted wanted) {
         const std::lock_guard lock(mutex_);
         if (!is_subscribed_ && !places_.empty()) {
             return unexpected(
-                error_of(ErrorKind::kBadRequest, "this consumer has partitions assigned by hand"));
+                error_of(ErrorKind::kBadRequest, "cannot subscribe after a manual assign"));
         }
     }
     const Instant now = monotonic_now();
@@ -96,14 +96,14 @@ port::Task<void> ConsumerCore::subscribe_on(Ref<ConsumerCore> self, Wanted wante
     if (!std::exchange(self->has_started_member_, true)) member.start();
 }
 
-/// There is an event: a poll that waits is to take it.
+/// Wakes a waiting `poll` to handle a rebalance event.
 void ConsumerCore::poke() {
     const std::lock_guard lock(mutex_);
     has_event_ = true;
     changed_.notify_all();
 }
 
-// Rebalances, within `poll`.
+// The functions below handle rebalance events inside `poll`.
 
 void ConsumerCore::take_part() {
     const Instant now = monotonic_now();
@@ -137,7 +137,7 @@ void ConsumerCore::follow(GroupSession::Event event) {
         return;
     }
     const bool may_commit = event.kind == Kind::kRevoked && options_.group.commits_by_itself;
-    // Were it refused, the records come again at whoever reads them next.
+    // If the commit fails, the next owner of the partitions reads the records again.
     if (may_commit) static_cast<void>(commit());
     if (observer != nullptr && event.kind == Kind::kRevoked) observer->revoked(list);
     if (observer != nullptr && event.kind == Kind::kLost) observer->lost(list);
@@ -154,18 +154,18 @@ void ConsumerCore::begin_at(const GroupSession::Event& event) {
                 place_at({name, number}, start->second);
                 continue;
             }
-            // It rests until it is sought.
+            // The partition is not fetched until the next seek.
             places_[{name, number}] = {.position = -1, .version = ++next_version_};
-            errors_.push_back(error_of(
-                ErrorKind::kBadRequest,
-                client::partition_text(topic, number) + ": group " +
-                    std::string(options_.group.id.view()) +
-                    " has committed no offset, and on_missing_offset does not say where to begin"));
+            errors_.push_back(
+                error_of(ErrorKind::kBadRequest,
+                         client::partition_text(topic, number) + ": group " +
+                             std::string(options_.group.id.view()) +
+                             " has committed no offset, and on_missing_offset is kFail"));
         }
     }
 }
 
-// Commits.
+// The functions below commit offsets.
 
 ConsumerCore::Offsets ConsumerCore::offsets_to_commit() {
     Offsets offsets;
@@ -193,7 +193,7 @@ Result<void> ConsumerCore::commit() {
 Result<void> ConsumerCore::commit(const TopicPartition& partition, std::int64_t offset) {
     if (offset < 0) {
         return unexpected(
-            error_of(ErrorKind::kBadRequest, "offset " + std::to_string(offset) + " is below 0"));
+            error_of(ErrorKind::kBadRequest, "offset " + std::to_string(offset) + " is negative"));
     }
     return commit(Offsets{{std::string(partition.topic), partition.partition, Offset{offset}, ""}});
 }
@@ -202,19 +202,19 @@ Result<ConsumerCore::Progress> ConsumerCore::progress() {
     DLOG_TRY(need_group());
     if (options_.group.commits_by_itself) {
         return unexpected(error_of(ErrorKind::kBadRequest,
-                                   "send_offsets: this consumer commits outside the transaction as "
-                                   "well; set GroupOptions::commits_by_itself to false"));
+                                   "send_offsets: the consumer has auto-commit enabled; set "
+                                   "GroupOptions::commits_by_itself to false"));
     }
     Progress progress{.group = std::string(options_.group.id.view()),
                       .committer = {},
                       .offsets = offsets_to_commit()};
     if (!is_subscribed_) return progress;
-    // The member belongs to the thread of the consumer's own client.
+    // The member may be accessed only on the thread of the consumer's own client.
     DLOG_TRY_ASSIGN(progress.committer,
                     core_->call<client::Committer>([this](client::Cluster&, Instant) {
                         return committer_on(&group_->member());
                     }));
-    progress.is_stray = progress.committer.generation < 0;
+    progress.is_misplaced = progress.committer.generation < 0;
     return progress;
 }
 
@@ -248,8 +248,7 @@ Result<void> ConsumerCore::rewind() {
         return unexpected(
             error_of(ErrorKind::kBadRequest,
                      client::partition_text(uncommitted.front().first, uncommitted.front().second) +
-                         ": the group has committed no offset, and on_missing_offset does not say "
-                         "where to begin"));
+                         ": the group has committed no offset, and on_missing_offset is kFail"));
     }
     const bool is_end = options_.on_missing_offset == MissingOffset::kEnd;
     for (const auto& [topic, partition] : uncommitted) {

@@ -13,11 +13,12 @@ namespace dlog::sdk {
 
 namespace {
 
-/// About two seconds at the default waits: a loaded cluster takes one to tell of a new topic.
+/// About two seconds with the default backoff. A loaded cluster can take one to publish a new
+/// topic.
 constexpr int kUnknownTopicTries = 7;
-constexpr std::uint32_t kTracesPerSecondMost = 1'000;
-/// How long the end of a client waits for its last spans to be written.
-constexpr Duration kLastSpansMost = seconds(2);
+constexpr std::uint32_t kTracesPerSecondMax = 1'000;
+/// How long shutdown waits for the last spans to be written.
+constexpr Duration kLastSpansMax = seconds(2);
 
 port::Task<client::Result<void>> say_hello(client::Cluster& cluster) {
     const auto connection = co_await cluster.any_connection();
@@ -59,8 +60,8 @@ Result<Ref<Core>> Core::open(std::string_view bootstrap, const ClientOptions& op
     if (!endpoints) return std::unexpected(error_of(ErrorKind::kBadRequest, endpoints.error()));
     if (options.backoff_min.ns <= 0 || options.request_timeout.ns <= 0 ||
         options.connect_timeout.ns <= 0) {
-        return std::unexpected(
-            error_of(ErrorKind::kBadRequest, "ClientOptions: timeouts and waits are above zero"));
+        return std::unexpected(error_of(
+            ErrorKind::kBadRequest, "ClientOptions: timeouts and backoff_min must be positive"));
     }
     const auto security = security_of(options.security);
     if (!security) return std::unexpected(security.error());
@@ -80,9 +81,9 @@ Result<Ref<Core>> Core::open(std::string_view bootstrap, const ClientOptions& op
 }
 
 Result<void> Core::observe(const ObservabilityConfig& config) {
-    if (config.traces_per_second < 1 || config.traces_per_second > kTracesPerSecondMost) {
-        return std::unexpected(error_of(ErrorKind::kBadRequest,
-                                        "ObservabilityConfig: traces_per_second is 1 to 1,000"));
+    if (config.traces_per_second < 1 || config.traces_per_second > kTracesPerSecondMax) {
+        return std::unexpected(error_of(
+            ErrorKind::kBadRequest, "ObservabilityConfig: traces_per_second must be 1 to 1,000"));
     }
     const Text& service = config.service.view().empty() ? config.options.client_id : config.service;
     return call<void>([&](client::Cluster& cluster, Instant deadline) {
@@ -111,7 +112,7 @@ bool Core::run_part(Ref<Part> part, reactor::Reactor::Start start) {
 }
 
 void Core::forget_part(const Part& part) {
-    Ref<Part> last;  // destroyed after the lock is
+    Ref<Part> last;  // destroyed after the lock is released
     const std::lock_guard lock(mutex_);
     const auto found = std::find_if(parts_.begin(), parts_.end(),
                                     [&](const Ref<Part>& one) { return one.get() == &part; });
@@ -120,10 +121,10 @@ void Core::forget_part(const Part& part) {
     parts_.erase(found);
 }
 
-/// Everything that waits for the brokers ends with kClosed, and those who wait for it are told.
+/// Fails all pending broker calls with kClosed, and notifies their callers.
 port::Task<void> Core::close(Core* core) {
     constexpr int kTriesMax = 2000;
-    if (core->cluster_ == nullptr) co_return;  // It was not to be opened.
+    if (core->cluster_ == nullptr) co_return;  // `open` failed before creating it.
     core->cluster_->close();
     core->idle_sessions_.clear();
     for (const Ref<Part>& part : core->parts_) part->end();
@@ -134,7 +135,7 @@ port::Task<void> Core::close(Core* core) {
         if (is_over) break;
         co_await port::sleep_for(clock, milliseconds(1));
     }
-    if (core->spans_ != nullptr) co_await core->spans_->finish(clock.now() + kLastSpansMost);
+    if (core->spans_ != nullptr) co_await core->spans_->finish(clock.now() + kLastSpansMax);
 }
 
 void Core::shut_down() {
@@ -142,7 +143,7 @@ void Core::shut_down() {
         const std::lock_guard lock(mutex_);
         if (std::exchange(is_closed_, true)) return;
     }
-    // From here on nobody adds to parts_ or takes from it.
+    // `parts_` no longer changes after this point.
     reactor_->run_and_wait(CoreId(0), [this](port::Ports&) { return close(this); });
     for (const Ref<Part>& part : parts_) part->silence();
     reactor_->stop();

@@ -34,27 +34,27 @@ namespace dlog::sdk {
 
 class SpanWriter;
 
-/// A producer or consumer as its core sees it.
+/// The interface through which the client shuts down a producer or consumer.
 class Part : public Shared {
   public:
-    /// On the client's thread: ends all waits and work under way. The cluster is closed.
+    /// Stops all waits and in-flight work. Called on the client thread after the cluster is closed.
     virtual void end() = 0;
-    /// On any thread: true if no work is left whose outcome somebody waits for.
+    /// True if no caller is still waiting for a result. Thread-safe.
     [[nodiscard]] virtual bool has_ended() = 0;
-    /// On any thread: posts nothing more to the client's thread, which is about to end.
+    /// Stops posting to the client thread, which is about to exit. Thread-safe.
     virtual void silence() = 0;
-    /// Called after the client's thread has ended: gives up the work that is left.
+    /// Abandons the remaining work. Called after the client thread has exited.
     virtual void abandon() = 0;
 };
 
-/// A session of SQL, and the statement that it ran last, which the broker still has prepared.
+/// A pooled SQL session and its last statement, which is still prepared on the broker.
 struct IdleSession {
     std::unique_ptr<client::SqlSession> session;
     std::string statement;
     std::vector<QueryColumn> columns;
 };
 
-/// Owned by the Client and by every object that it made. The client's thread runs from `open` to
+/// Shared by the Client and every object that it created. The client thread runs from `open` to
 /// `shut_down`, which only the Client calls; afterwards every call returns kClosed.
 class Core final : public Shared {
   public:
@@ -64,7 +64,7 @@ class Core final : public Shared {
     [[nodiscard]] Result<Ref<Core>> open_another() const { return open(bootstrap_, options_); }
     ~Core() override;
     void shut_down();
-    /// Comes before the first producer, whose requests are traced then.
+    /// Enables tracing of produce requests. Call it before the first producer is created.
     [[nodiscard]] Result<void> observe(const ObservabilityConfig& config);
     /// Null without `observe`.
     [[nodiscard]] client::SendTracer* tracer() const;
@@ -72,30 +72,31 @@ class Core final : public Shared {
     [[nodiscard]] const port::Ports& ports() const { return reactor_->ports(CoreId(0)); }
     /// The client's thread only.
     [[nodiscard]] client::Cluster& cluster() { return *cluster_; }
-    /// The client's thread only. The sessions that `look_up` uses again.
+    /// The session pool of `look_up`. Only for the client thread.
     [[nodiscard]] std::vector<IdleSession>& idle_sessions() { return idle_sessions_; }
     [[nodiscard]] bool is_own_thread() const { return std::this_thread::get_id() == thread_; }
     [[nodiscard]] Duration request_timeout() const { return request_timeout_; }
 
     /// On any thread: runs a coroutine on the client's thread. False if that thread has ended.
     [[nodiscard]] bool run(reactor::Reactor::Start start);
-    /// Like `run`, for the coroutine of `part`. From then on `part` is told when the client ends.
+    /// Like `run`, and registers `part` to be notified when the client shuts down.
     [[nodiscard]] bool run_part(Ref<Part> part, reactor::Reactor::Start start);
     void forget_part(const Part& part);
 
     template <class T>
-    using Ask = std::move_only_function<port::Task<client::Result<T>>(client::Cluster&, Instant)>;
-    /// On a thread of the user: runs `ask` on the client's thread and waits for its result. `ask`
-    /// returns a coroutine that owns what it needs.
+    using ClusterCall =
+        std::move_only_function<port::Task<client::Result<T>>(client::Cluster&, Instant)>;
+    /// Runs `ask` on the client thread, and blocks the user's thread until it finishes. `ask` must
+    /// return a coroutine that owns its arguments.
     template <class T>
-    [[nodiscard]] Result<T> call(Ask<T> ask) {
+    [[nodiscard]] Result<T> call(ClusterCall<T> ask) {
         if (is_own_thread()) {
             return std::unexpected(
-                error_of(ErrorKind::kWouldBlock, "a blocking call on the client's own thread"));
+                error_of(ErrorKind::kWouldBlock, "cannot block on the client's own thread"));
         }
         auto waiting = std::make_shared<Waiting<T>>();
         const bool is_running = run([this, &ask, waiting](port::Ports&) -> port::Task<void> {
-            return answer<T>(cluster_.get(), &ask, Answering<T>{waiting}, request_timeout_);
+            return answer<T>(cluster_.get(), &ask, PendingCall<T>{waiting}, request_timeout_);
         });
         if (!is_running) return std::unexpected(error_of(ErrorKind::kClosed, kClosedText));
         std::unique_lock lock(waiting->mutex);
@@ -114,7 +115,7 @@ class Core final : public Shared {
         return is_closed_;
     }
 
-    // Any thread may call these. They remember what need not be asked again.
+    // Remembers which checks have passed, so that they are not repeated. Thread-safe.
     [[nodiscard]] bool has_noted(const std::string& fact) {
         const std::lock_guard lock(mutex_);
         return noted_.contains(fact);
@@ -134,14 +135,14 @@ class Core final : public Shared {
         std::optional<client::Result<T>> result;
         bool is_done = false;
     };
-    /// Lets the caller continue when the coroutine that holds it has ended or was destroyed.
+    /// Unblocks the caller when the coroutine that holds it finishes or is destroyed.
     template <class T>
-    struct Answering {
+    struct PendingCall {
         std::shared_ptr<Waiting<T>> waiting;
-        explicit Answering(std::shared_ptr<Waiting<T>> on) : waiting(std::move(on)) {}
-        Answering(Answering&& other) noexcept = default;
-        Answering& operator=(Answering&&) = delete;
-        ~Answering() {
+        explicit PendingCall(std::shared_ptr<Waiting<T>> on) : waiting(std::move(on)) {}
+        PendingCall(PendingCall&& other) noexcept = default;
+        PendingCall& operator=(PendingCall&&) = delete;
+        ~PendingCall() {
             if (waiting == nullptr) return;
             const std::lock_guard lock(waiting->mutex);
             waiting->is_done = true;
@@ -149,8 +150,8 @@ class Core final : public Shared {
         }
     };
     template <class T>
-    static port::Task<void> answer(client::Cluster* cluster, Ask<T>* ask, Answering<T> answering,
-                                   Duration timeout) {
+    static port::Task<void> answer(client::Cluster* cluster, ClusterCall<T>* ask,
+                                   PendingCall<T> answering, Duration timeout) {
         const Instant deadline = cluster->ports().clock.now() + timeout;
         client::Result<T> result = co_await (*ask)(*cluster, deadline);
         const std::lock_guard lock(answering.waiting->mutex);
@@ -175,7 +176,7 @@ class Core final : public Shared {
     std::set<std::string> noted_;
 };
 
-/// Lets functions of the library that have only the client reach its core.
+/// Gives library functions access to the private core of a `Client`.
 struct ClientAccess {
     [[nodiscard]] static Core& core_of(const Client& client) { return *client.core_; }
 };

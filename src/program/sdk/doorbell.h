@@ -23,7 +23,7 @@ class Doorbell {
         is_rung_ = true;
         if (waiter_) spawn_.post(CoreId(0), waiter_);
     }
-    /// From now on nothing is posted: the client's thread is about to end.
+    /// Stops posting wakeups, because the client thread is about to exit.
     void silence() {
         const std::lock_guard lock(mutex_);
         is_silenced_ = true;

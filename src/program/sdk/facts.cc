@@ -3,6 +3,7 @@
 #include <unordered_set>
 #include <utility>
 
+#include "base/hex.h"
 #include "base/json_text.h"
 #include "base/quotes.h"
 #include "base/result.h"
@@ -18,31 +19,24 @@ namespace dlog {
 
 namespace {
 
-/// PostgreSQL's code for a table that does not exist, at the end of an error's text.
+/// The SQLSTATE for an undefined table, as it appears at the end of an error message.
 constexpr std::string_view kNoTable = "[42P01]";
 
 std::string time_sql(TimePoint time) {
     return time.is_set() ? sdk::literal(time) : "NULL::TIMESTAMPTZ";
 }
 
-/// Writes characters that an IRI cannot have as %XX.
+/// Percent-encodes the characters that an IRI cannot contain.
 std::string iri_of(std::string_view name) {
     std::string iri;
     for (const char c : name) {
-        if (sparql::is_iri_text({&c, 1})) {
-            iri += c;
-            continue;
-        }
-        const auto byte = static_cast<unsigned char>(c);
-        iri += '%';
-        iri += "0123456789ABCDEF"[byte >> 4U];
-        iri += "0123456789ABCDEF"[byte & 15U];
+        iri += sparql::is_iri_text({&c, 1}) ? std::string(1, c) : percent_encoded({&c, 1});
     }
     return iri;
 }
 
-/// The columns that `read_facts` takes behind the attribute and the value. One more may follow,
-/// which says whether the fact was removed.
+/// The columns that `read_facts` expects after the attribute and the value. An optional last column
+/// marks a removed fact.
 constexpr const char* kColumns =
     "epoch_ms(valid_from), epoch_ms(valid_to), source, author, epoch_ms(_timestamp), _offset";
 
@@ -67,8 +61,8 @@ Result<KnownFacts> read_facts(Result<QueryRows> rows) {
     return facts;
 }
 
-/// Returns for each change whether a later one undoes it. That is a change of the same fact, or a
-/// `set` of the same attribute.
+/// Returns, for each change, whether a later change overrides it: either a change of the same fact,
+/// or a `set` of the same attribute.
 std::vector<bool> find_undone(std::span<const FactChange> changes) {
     std::vector<bool> is_undone(changes.size());
     std::unordered_set<std::string> later;
@@ -83,7 +77,8 @@ std::vector<bool> find_undone(std::span<const FactChange> changes) {
     return is_undone;
 }
 
-/// One statement, so that it is one transaction, which runs again if it meets another writer.
+/// Builds a single statement, so that the changes are one transaction, which is retried on a write
+/// conflict.
 std::string change_sql(const std::string& table, std::span<const FactChange> changes) {
     std::string quads;
     const std::vector<bool> is_undone = find_undone(changes);
@@ -92,7 +87,7 @@ std::string change_sql(const std::string& table, std::span<const FactChange> cha
         const std::string subject = in_quotes(change.entity.text(), '\'');
         const std::string predicate = in_quotes(change.attribute.text(), '\'');
         const std::string object = in_quotes(change.value.text(), '\'');
-        // A fact whose change is undone may be there from before: it is removed.
+        // If a later change undoes this one, remove the fact, because it may already exist.
         const bool is_new = change.kind != FactChange::Kind::kRemove && !is_undone[i];
         const FactNotes notes = is_new ? change.notes : FactNotes();
         quads += quads.empty() ? "SELECT " : " UNION ALL SELECT ";
@@ -196,7 +191,7 @@ std::string Facts::source() const {
 Result<void> Facts::transact(std::span<const FactChange> changes) const {
     if (as_of_.is_set()) {
         return std::unexpected(
-            sdk::error_of(ErrorKind::kBadRequest, "transact: the past cannot be changed"));
+            sdk::error_of(ErrorKind::kBadRequest, "transact: an as_of handle is read-only"));
     }
     if (changes.empty()) return {};
     const std::string table = in_quotes(table_, '"');
@@ -223,15 +218,14 @@ Result<KnownFacts> Facts::entity(const Term& entity) const {
 }
 
 Result<KnownFacts> Facts::history(const Term& entity, const Term& attribute) const {
-    // Reads the topic's records. The record of a deletion has a key and no value: a header says
-    // who took the fact back.
+    // Reads the topic's raw records. A deletion is a tombstone, with its author in a header.
     std::string start = "[";
     append_json_string(start, entity.text());
     start += ',';
     append_json_string(start, attribute.text());
     start += ',';
-    // All records are read, since the log has no index of keys. Only the values of those that are
-    // wanted are parsed: `kColumns` would parse all.
+    // The log has no key index, so all records are read. Only the matching values are parsed;
+    // `kColumns` would parse all of them.
     std::string sql =
         "SELECT $2::VARCHAR, json_extract_string(_key, '$[2]'), "
         "epoch_ms(TRY_CAST(row->>'valid_from' AS TIMESTAMPTZ)), "
@@ -241,7 +235,7 @@ Result<KnownFacts> Facts::history(const Term& entity, const Term& attribute) con
         "FROM (SELECT *, TRY_CAST(_value AS JSON) AS row FROM dlog_records." +
         in_quotes(table_, '"') + " WHERE starts_with(_key, $1)";
     if (as_of_.is_set()) sql += " AND _timestamp <= " + time_sql(as_of_);
-    // Times order the partitions against each other. Each keeps its own order if a clock goes back.
+    // Merge partitions by timestamp, but keep offset order within each even if a clock went back.
     sql +=
         ") ORDER BY max(_timestamp) OVER (PARTITION BY _partition ORDER BY _offset), _partition, "
         "_offset";
@@ -267,7 +261,7 @@ Facts Facts::valid_at(TimePoint time) const {
     return facts;
 }
 
-// ---- The client's own knowledge base
+// ---- The client's default table of facts
 
 Facts Client::facts(std::string_view table) {
     return {core_, table};

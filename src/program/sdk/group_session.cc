@@ -2,7 +2,6 @@
 
 #include "base/result.h"
 #include "client/admin/admin.h"
-#include "port/clock.h"
 #include "sdk/convert.h"
 
 namespace dlog::sdk {
@@ -62,7 +61,7 @@ bool GroupSession::is_over() {
     return !is_under_way_ || is_cancelled_;
 }
 
-/// Tries until it works: without knowing where to begin there is nothing to read.
+/// Retries until it succeeds, because nothing can be read without start offsets.
 port::Task<void> GroupSession::find_starts(Event* event) {
     client::Backoff backoff(cluster_.config(), cluster_.random());
     for (;;) {
@@ -89,7 +88,7 @@ port::Task<client::Result<void>> GroupSession::find_committed(Event* event) {
     co_return client::Result<void>();
 }
 
-/// Finds where to begin in partitions without a committed offset.
+/// Looks up the start offsets of partitions without a committed offset.
 port::Task<client::Result<void>> GroupSession::find_missing(Event* event) {
     if (on_missing_offset_ == MissingOffset::kFail) co_return client::Result<void>();
     const Timestamp time =

@@ -1,5 +1,5 @@
-/// A consumer's membership of a group, between the client's thread, where the member lives, and the
-/// user's, which takes part in rebalances within `poll`.
+/// Connects a group member, which runs on the client thread, with the user's thread, which handles
+/// rebalance events inside `poll`.
 #pragma once
 
 #include <atomic>
@@ -11,8 +11,8 @@
 #include <string>
 #include <utility>
 
-#include "client/consumer/read_committed.h"
 #include "client/consumer/group_member.h"
+#include "client/consumer/read_committed.h"
 #include "dlog/consumer.h"
 #include "port/sync.h"
 #include "port/task.h"
@@ -27,21 +27,21 @@ namespace dlog::sdk {
 
 class GroupSession final : public client::GroupListener {
   public:
-    /// One step of a rebalance, for the user's thread to take.
+    /// One rebalance event, which the user's thread handles.
     struct Event {
         enum class Kind : std::uint8_t { kAssigned, kRevoked, kLost } kind = Kind::kAssigned;
         client::TopicPartitions partitions;
-        /// For kAssigned: the first offset to read. A partition without one is missing here.
+        /// For kAssigned: the start offset of each partition that has one.
         std::map<std::pair<std::string, std::int32_t>, Offset> starts;
     };
 
-    /// `ring` is called on the client's thread when there is an event, `tell` if there is an error.
+    /// Both callbacks run on the client thread: `ring` for an event, and `tell` for an error.
     GroupSession(client::Cluster& cluster, const ConsumerOptions& options,
                  std::function<void()> ring, std::function<void(const client::Error&)> tell);
 
-    // The client's thread.
+    // Only for the client thread.
     [[nodiscard]] client::GroupMember& member() { return member_; }
-    /// `take`, `finish` or `cancel` was called.
+    /// Wakes the member after `take`, `finish` or `cancel`.
     void hear() { heard_.notify_all(); }
     port::Task<void> revoked(client::TopicPartitions partitions) override;
     port::Task<void> lost(client::TopicPartitions partitions) override;
@@ -49,12 +49,12 @@ class GroupSession final : public client::GroupListener {
     void failed(client::Error error) override { tell_(error); }
     [[nodiscard]] Instant last_poll() const override { return Instant{last_poll_ns_.load()}; }
 
-    // Any thread.
-    /// True if the previous poll was too long ago, so that the member waits for this one.
+    // These are thread-safe.
+    /// Records a poll. Returns true if the poll interval was exceeded, so the member must be woken.
     bool polled(Instant now);
     [[nodiscard]] std::optional<Event> take();
     void finish();
-    /// From now on nobody takes events: the member continues as if each had been handled.
+    /// Stops delivering events. The member continues as if each had been handled.
     void cancel();
 
   private:

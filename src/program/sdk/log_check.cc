@@ -13,8 +13,8 @@
 #include "client/proofs.h"
 #include "leaves/batch_leaves.h"
 #include "port/clock.h"
+#include "proof/consistency_proof.h"
 #include "proof/frontier.h"
-#include "proof/growth.h"
 #include "proof/key_chain.h"
 
 namespace dlog::sdk {
@@ -23,7 +23,7 @@ using port::Task;
 
 namespace {
 
-/// Brokers send a quarter of that in one answer.
+/// The size limit for the hashes in one response: four times what a broker sends.
 constexpr std::size_t kHashBytesMax = 1 << 20;
 
 client::Error corrupt(std::string reason) {
@@ -38,24 +38,24 @@ client::Error refused(std::string reason) {
 class ProvenLog {
   public:
     explicit ProvenLog(proof::Trust trust) : trust_(std::move(trust)) {}
-    /// Goes on from a checkpoint that was proven before.
+    /// Continues from a previously verified checkpoint.
     ProvenLog(proof::Trust trust, proof::SignedCheckpoint known)
         : trust_(std::move(trust)), newest_(std::move(known)) {}
 
     [[nodiscard]] const std::optional<proof::SignedCheckpoint>& newest() const { return newest_; }
-    /// The hashes are those of values as they are stored, and not as clients read them.
+    /// If true, the hashes cover the encrypted values, not the values that clients read.
     [[nodiscard]] bool is_encrypted() const { return is_encrypted_; }
     [[nodiscard]] std::int64_t size() const {
         return newest_ ? static_cast<std::int64_t>(newest_->checkpoint.tree.size) : 0;
     }
-    /// The hash of the record at `offset`, or nullptr if no answer so far has it.
+    /// Returns the hash of the record at `offset`, or nullptr if the last response did not have it.
     [[nodiscard]] const proof::Hash* find(Offset offset) const {
         const std::int64_t index = offset.value - first_.value;
         if (index < 0 || std::cmp_greater_equal(index, leaves_.size())) return nullptr;
         return &leaves_[static_cast<std::size_t>(index)];
     }
 
-    /// Checks an answer and takes its hashes.
+    /// Verifies a response and stores its hashes.
     [[nodiscard]] proof::Result<void> take(const protocol::ProveLeavesResponse& answer) {
         DLOG_TRY_ASSIGN(const proof::KeyChain keys, proof::KeyChain::parse(as_text(answer.keys)));
         const bool is_trusting = trust_.logs.empty() && trust_.retired.empty();
@@ -67,11 +67,11 @@ class ProvenLog {
         } else {
             DLOG_TRY_ASSIGN(newest_, proof::open_checkpoint(growth.checkpoint, trust_));
         }
-        if (answer.hashes.size() > kHashBytesMax) return proof::malformed("too many hashes came");
+        if (answer.hashes.size() > kHashBytesMax) return proof::malformed("too many hashes");
         std::vector<proof::Hash> leaves = proof::hashes_in(answer.hashes);
         const auto first = static_cast<std::uint64_t>(answer.first_offset);
         if (first >= proof::kLeavesMax) return proof::malformed("no record has this offset");
-        // A block of leaves has the shape of a tree of its own.
+        // The returned hashes form a Merkle subtree, so compute its root and verify that.
         proof::Frontier block(proof::Hashing::kBlake3);
         block.append(leaves);
         DLOG_TRY(proof::verify_part(block.hashing(), {first, first + leaves.size()}, block.root(),
@@ -87,10 +87,10 @@ class ProvenLog {
     std::optional<proof::SignedCheckpoint> newest_;
     bool is_encrypted_ = false;
     Offset first_{0};
-    std::vector<proof::Hash> leaves_;  ///< From `first_` on, proven.
+    std::vector<proof::Hash> leaves_;  ///< Verified hashes, starting at `first_`.
 };
 
-/// Has the partition's leader prove the hash of the record at `offset`.
+/// Fetches and verifies the hash of the record at `offset` from the partition leader.
 Task<client::Result<void>> learn(client::Cluster* cluster, const LogPart* part, Offset offset,
                                  ProvenLog* log, Instant deadline) {
     DLOG_CO_TRY_ASSIGN(const auto answer,
@@ -102,19 +102,19 @@ Task<client::Result<void>> learn(client::Cluster* cluster, const LogPart* part, 
     // One key signs for all logs of a cluster. A log's name is CLUSTER/TOPIC/PARTITION/ID.
     const std::string& name = log->newest()->checkpoint.origin;
     if (!name.contains("/" + part->topic + "/" + std::to_string(part->partition) + "/")) {
-        co_return unexpected(corrupt("the answer is about another log, " + printable(name)));
+        co_return unexpected(corrupt("the response is for another log, " + printable(name)));
     }
     if (log->find(offset) == nullptr) {
-        co_return unexpected(corrupt("the answer has other records' hashes"));
+        co_return unexpected(corrupt("the response lacks the requested record's hash"));
     }
     co_return client::Result<void>();
 }
 
-/// How far a part was read, and what is used again for each batch.
+/// The progress of a check, and the buffers reused for each batch.
 struct Reading {
     proof::LeafHasher hasher;
     record::ReaderScratch scratch;
-    Offset next;  ///< Behind the last record that was compared.
+    Offset next;  ///< The offset after the last compared record.
     std::int64_t records = 0;
 };
 
@@ -127,7 +127,7 @@ Task<client::Result<void>> compare(client::Cluster* cluster, const LogPart* part
         const auto leaves = leaves::hash_batch(batch, reading->hasher, reading->scratch);
         if (!leaves) co_return unexpected(corrupt(leaves.error()));
         for (const leaves::RecordLeaf& record : *leaves) {
-            // A record that comes twice counts once: else it would make up for one that is missing.
+            // Count a duplicate record only once, so that it cannot hide a missing one.
             if (record.offset < reading->next || record.offset >= part->end) continue;
             if (log->find(record.offset) == nullptr)
                 DLOG_CO_TRY(
@@ -135,7 +135,7 @@ Task<client::Result<void>> compare(client::Cluster* cluster, const LogPart* part
             if (*log->find(record.offset) != record.leaf) {
                 co_return unexpected(
                     corrupt("the record at offset " + std::to_string(record.offset.value) +
-                            " is not the one that was signed: somebody has changed it"));
+                            " is not the one that was signed: it has been modified"));
             }
             reading->next = record.offset + 1;
             ++reading->records;
@@ -144,7 +144,7 @@ Task<client::Result<void>> compare(client::Cluster* cluster, const LogPart* part
     co_return client::Result<void>();
 }
 
-/// Goes on where the log begins, if retention has deleted what was to come next.
+/// Skips to the log start offset if retention has deleted the next records.
 Task<client::Result<void>> pass_deleted(client::Cluster* cluster, const LogPart* part,
                                         client::Fetcher* fetcher, const client::Fetched* failed) {
     if (failed->error->code != protocol::ErrorCode::kOffsetOutOfRange) {
@@ -159,7 +159,7 @@ Task<client::Result<void>> pass_deleted(client::Cluster* cluster, const LogPart*
     co_return client::Result<void>();
 }
 
-/// Reads up to the end of the part. Fails if the node sends nothing more for a request's timeout.
+/// Reads to the end of the range. Fails if there is no progress within the request timeout.
 Task<client::Result<void>> read_all(client::Cluster* cluster, const LogPart* part,
                                     client::Fetcher* fetcher, ProvenLog* log, Reading* reading) {
     Offset reached = part->first;
@@ -179,9 +179,9 @@ Task<client::Result<void>> read_all(client::Cluster* cluster, const LogPart* par
             reached = position;
             deadline = cluster->default_deadline();
         } else if (cluster->ports().clock.now() >= deadline) {
-            co_return unexpected(client::Error{
-                .kind = client::ErrorKind::kTimedOut,
-                .detail = "no records came from offset " + std::to_string(reached.value) + " on"});
+            co_return unexpected(client::Error{.kind = client::ErrorKind::kTimedOut,
+                                               .detail = "no records received from offset " +
+                                                         std::to_string(reached.value) + " on"});
         }
     }
     co_return client::Result<void>();
@@ -193,18 +193,18 @@ Task<client::Result<CheckedLog>> check_log(client::Cluster& cluster, LogPart par
                                            proof::Trust trust) {
     ProvenLog log(std::move(trust));
     if (part.end != kNoOffset && part.end <= part.first) {
-        co_return unexpected(refused("the part has no records: it ends before it begins"));
+        co_return unexpected(refused("the offset range is empty"));
     }
     DLOG_CO_TRY(co_await learn(&cluster, &part, part.first, &log, cluster.default_deadline()));
     if (log.is_encrypted()) {
         co_return unexpected(
-            refused("the topic's values are encrypted, and it is the encrypted "
-                    "ones that were signed: `dlog audit` checks them"));
+            refused("the topic is encrypted, and the signatures cover the encrypted values: use "
+                    "`dlog audit`"));
     }
     if (part.end == kNoOffset) part.end = Offset{log.size()};
     if (part.end.value > log.size()) {
         co_return unexpected(refused("the log has " + std::to_string(log.size()) +
-                                     " records so far, and is to be checked up to " +
+                                     " records so far, but the range ends at " +
                                      std::to_string(part.end.value)));
     }
     client::Fetcher fetcher(cluster, {});
@@ -223,14 +223,14 @@ Task<client::Result<void>> check_record(client::Cluster& cluster, std::string to
                                         proof::Trust trust, Instant deadline) {
     const Offset offset = proven->content.record.offset;
     const proof::Hash leaf = proof::leaf_of(proven->content.record);
-    // The answering node must not choose the key. Without one from the caller it is the receipt's.
+    // The responding node must not choose the key. If the caller gave none, use the receipt's key.
     if (trust.logs.empty()) trust.logs.push_back(proven->log.log_key);
     ProvenLog log(std::move(trust), proven->log);
     const LogPart part{.topic = std::move(topic), .partition = partition, .first = offset};
     DLOG_CO_TRY(co_await learn(&cluster, &part, offset, &log, deadline));
     if (*log.find(offset) != leaf) {
-        co_return unexpected(corrupt("the log has another record at offset " +
-                                     std::to_string(offset.value) + " by now"));
+        co_return unexpected(corrupt("the log has a different record at offset " +
+                                     std::to_string(offset.value) + " than the receipt"));
     }
     co_return client::Result<void>();
 }

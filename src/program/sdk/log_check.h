@@ -13,7 +13,7 @@
 
 namespace dlog::sdk {
 
-/// Some records of one partition. Without `end` it ends where the log does.
+/// An offset range of one partition. Without `end`, it extends to the end of the log.
 struct LogPart {
     std::string topic;
     std::int32_t partition = 0;
@@ -23,16 +23,16 @@ struct LogPart {
 
 struct CheckedLog {
     proof::SignedCheckpoint log;
-    std::int64_t records = 0;  ///< How many were read and hashed.
-    std::int64_t missing = 0;  ///< How many have only their hashes left.
+    std::int64_t records = 0;  ///< The number of records read and hashed.
+    std::int64_t missing = 0;  ///< The number of offsets with a hash but no record.
 };
 
-/// Reads and hashes the records. Without a key of a log in `trust` it believes the keys that the
-/// log names. Fails with ErrorKind::kCorrupt if a record is not the one that was signed.
+/// Reads and hashes the records. If `trust` has no log key, trusts the keys that the log presents.
+/// Fails with ErrorKind::kCorrupt if a record differs from its signed hash.
 [[nodiscard]] port::Task<client::Result<CheckedLog>> check_log(client::Cluster& cluster,
                                                                LogPart part, proof::Trust trust);
 
-/// Checks that the log still has the record at its place, and has only grown since the receipt.
+/// Checks that the record is still at its offset, and that the log is consistent with the receipt.
 [[nodiscard]] port::Task<client::Result<void>> check_record(client::Cluster& cluster,
                                                             std::string topic,
                                                             std::int32_t partition,

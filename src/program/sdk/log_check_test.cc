@@ -1,4 +1,4 @@
-// A broker that signs its log, and then lies about it.
+// Tests against a broker that signs its log and then serves different data.
 #include "sdk/log_check.h"
 
 #include <doctest/doctest.h>
@@ -12,7 +12,7 @@
 
 #include "client/fake_broker.h"
 #include "leaves/batch_leaves.h"
-#include "proof/growth.h"
+#include "proof/consistency_proof.h"
 #include "proof/key_chain.h"
 #include "proof/testing_log.h"
 #include "protocol/messages/prove_leaves.h"
@@ -29,12 +29,12 @@ using client::test::Frame;
 constexpr std::uint64_t kRecords = 5;
 constexpr std::uint64_t kLeavesPerAnswer = 2;
 
-/// Answers ProveLeaves as the partition's leader does.
+/// Responds to ProveLeaves as the partition leader does.
 struct FakeTree {
     std::string origin = "cluster/orders/0/00000000";
-    std::vector<proof::Hash> leaves;  ///< That are signed.
-    std::vector<proof::Hash> sent;    ///< As the answers have them.
-    std::vector<proof::Hash> later;   ///< If set, what is signed from the second answer on.
+    std::vector<proof::Hash> leaves;  ///< The signed hashes.
+    std::vector<proof::Hash> sent;    ///< The hashes sent in responses.
+    std::vector<proof::Hash> later;   ///< If set, the signed hashes from the second response on.
     bool is_encrypted = false;
 
     [[nodiscard]] std::string signed_head() const {
@@ -128,7 +128,7 @@ struct LogCheckSetup {
         REQUIRE(world.run_until([&] { return outcome.has_value(); }, seconds(60)));
         return *std::move(outcome);
     }
-    /// Why the log does not pass; empty if it does.
+    /// Returns the verification error, or an empty string if the log passes.
     std::string reason(Offset first = Offset{0}, Offset end = kNoOffset) {
         const CheckResult checked = check(first, end);
         return checked ? std::string() : checked.error().detail;
@@ -176,7 +176,7 @@ TEST_CASE("a broker that sends no more records is given up") {
     const CheckResult checked = setup.check();
     REQUIRE_FALSE(checked.has_value());
     CHECK(checked.error().kind == client::ErrorKind::kTimedOut);
-    CHECK(checked.error().detail == "no records came from offset 2 on");
+    CHECK(checked.error().detail == "no records received from offset 2 on");
 }
 
 TEST_CASE("hashes that the signed tree does not have are refused") {
@@ -195,15 +195,15 @@ TEST_CASE("a log that has another past in a later answer is refused") {
 TEST_CASE("another log of the cluster does not pass for the one that was asked for") {
     LogCheckSetup setup;
     setup.tree.origin = "cluster/others/0/00000000";
-    CHECK(setup.reason() == "the answer is about another log, cluster/others/0/00000000");
+    CHECK(setup.reason() == "the response is for another log, cluster/others/0/00000000");
 }
 
 TEST_CASE("what cannot be compared is refused") {
     LogCheckSetup setup;
     CHECK(setup.reason(Offset{0}, Offset{6}).contains("the log has 5 records so far"));
-    CHECK(setup.reason(Offset{2}, Offset{2}).contains("no records"));
+    CHECK(setup.reason(Offset{2}, Offset{2}).contains("range is empty"));
     setup.tree.is_encrypted = true;
-    CHECK(setup.reason().contains("values are encrypted"));
+    CHECK(setup.reason().contains("topic is encrypted"));
 }
 
 }  // namespace

@@ -13,7 +13,7 @@ namespace dlog::sdk {
 
 namespace {
 
-/// A topic whose partitions were learned so recently is not asked about for another.
+/// A record for an unknown partition triggers a metadata refresh at most this often.
 constexpr Duration kAskAgain = seconds(1);
 
 client::ProducerConfig sender_config(const ProducerOptions& options,
@@ -49,26 +49,29 @@ client::AccumulatorConfig accumulator_config(const ProducerOptions& options, std
             .is_transactional = is_transactional};
 }
 
-std::string_view problem_of(const ProducerOptions& options) {
+std::string_view problem_of(const ProducerOptions& options, bool is_transactional) {
+    if (is_transactional && !options.is_idempotent) {
+        return "ProducerOptions: a transactional producer requires is_idempotent";
+    }
     if (options.is_idempotent && options.acks != Acks::kAll) {
-        return "ProducerOptions: is_idempotent needs Acks::kAll; set it to false with other acks";
+        return "ProducerOptions: is_idempotent requires Acks::kAll; disable it for other acks";
     }
     if (options.in_flight_max < 1 || options.in_flight_max > 5) {
-        return "ProducerOptions: in_flight_max is 1 to 5, since brokers remember five batches";
+        return "ProducerOptions: in_flight_max must be 1 to 5; brokers track five batches";
     }
     if (options.transaction_timeout.ns <= 0) {
-        return "ProducerOptions: transaction_timeout is above zero";
+        return "ProducerOptions: transaction_timeout must be positive";
     }
     if (options.batch_bytes_max == 0 || options.batch_bytes_max > (std::size_t{1} << 30)) {
-        return "ProducerOptions: batch_bytes_max is 1 to 2^30";
+        return "ProducerOptions: batch_bytes_max must be 1 to 2^30";
     }
     if (options.request_bytes_max == 0 || options.buffer_bytes_max == 0) {
-        return "ProducerOptions: request_bytes_max and buffer_bytes_max are above 0";
+        return "ProducerOptions: request_bytes_max and buffer_bytes_max must be positive";
     }
     return {};
 }
 
-/// The headers as the rooms below have them, in memory that the thread keeps.
+/// Converts the headers to the internal type, in a thread-local buffer.
 std::span<const record::RecordHeader> headers_of(const ProducerRecord& record) {
     if (record.headers.size() == 0) return {};
     thread_local std::vector<record::RecordHeader> converted;
@@ -95,7 +98,7 @@ ProducerCore::ProducerCore(Ref<Core> core, const ProducerOptions& options,
 
 Result<Ref<ProducerCore>> ProducerCore::open(const Ref<Core>& core, const ProducerOptions& options,
                                              std::string_view transactional_id) {
-    const std::string_view problem = problem_of(options);
+    const std::string_view problem = problem_of(options, !transactional_id.empty());
     if (!problem.empty()) return unexpected(error_of(ErrorKind::kBadRequest, problem));
     Ref<ProducerCore> self(new ProducerCore(core, options, transactional_id));
     const bool is_running =
@@ -104,7 +107,7 @@ Result<Ref<ProducerCore>> ProducerCore::open(const Ref<Core>& core, const Produc
     return self;
 }
 
-// Any thread.
+// These run on any thread.
 
 Result<void> ProducerCore::partition_by_choice(const ProducerRecord& record,
                                                client::ProducerRecord& inner) {
@@ -113,15 +116,15 @@ Result<void> ProducerCore::partition_by_choice(const ProducerRecord& record,
     if (!count) return {};
     inner.partition = options_.partitioner->choose(record, *count);
     if (inner.partition >= 0 && inner.partition < *count) return {};
-    return unexpected(error_of(ErrorKind::kBadRequest,
-                               "the partitioner chose " + std::to_string(inner.partition) + " of " +
-                                   std::to_string(*count) + " partitions"));
+    return unexpected(error_of(ErrorKind::kBadRequest, "the partitioner chose invalid partition " +
+                                                           std::to_string(inner.partition) +
+                                                           " of " + std::to_string(*count)));
 }
 
 Result<ProducerCore::Step> ProducerCore::try_append(const ProducerRecord& record,
                                                     DeliveryObserver* observer) {
     if (is_closing_) return unexpected(error_of(ErrorKind::kClosed, "the producer was closed"));
-    if (refusal_) return unexpected(*refusal_);
+    if (rejection_) return unexpected(*rejection_);
     const Timestamp now = record.timestamp.is_set() ? Timestamp{record.timestamp.ms} : wall_now();
     client::ProducerRecord inner{.topic = record.topic,
                                  .partition = record.partition,
@@ -152,7 +155,7 @@ Result<ProducerCore::Step> ProducerCore::try_append(const ProducerRecord& record
     DLOG_UNREACHABLE();
 }
 
-/// Whether the record's partition is beyond those that are known, and there may be more by now.
+/// Whether the record's partition exceeds the cached partition count, which may be stale.
 bool ProducerCore::may_have_grown(const ProducerRecord& record) {
     if (record.partition < 0) return false;
     const auto count = accumulator_.partition_count(record.topic);
@@ -178,7 +181,7 @@ Error ProducerCore::no_room(Step step, const ProducerRecord& record, const Error
             kind, "the partitions of topic " + std::string(record.topic) + " are not known yet");
     }
     return error_of(kind, std::to_string(options_.buffer_bytes_max) +
-                              " bytes of earlier records wait for delivery (buffer_bytes_max)");
+                              " bytes of undelivered records fill the buffer (buffer_bytes_max)");
 }
 
 Result<void> ProducerCore::take(const ProducerRecord& record, DeliveryObserver* observer,
@@ -191,7 +194,7 @@ Result<void> ProducerCore::take(const ProducerRecord& record, DeliveryObserver* 
         if (step == Step::kTaken) return {};
         const Error* failure = nullptr;
         if (step == Step::kNoTopic) {
-            const Asked& asked = asked_.find(record.topic)->second;
+            const MetadataWait& asked = asked_.find(record.topic)->second;
             if (!asked_before) asked_before = asked.times;
             if (asked.times > *asked_before && asked.failure) return unexpected(*asked.failure);
             failure = asked.failure ? &*asked.failure : nullptr;
@@ -223,7 +226,7 @@ Result<void> ProducerCore::queue(const ProducerRecord& record, DeliveryObserver&
 
 Result<void> ProducerCore::flush(TimeSpan timeout) {
     if (core_->is_own_thread()) {
-        return unexpected(error_of(ErrorKind::kWouldBlock, "a flush on the client's own thread"));
+        return unexpected(error_of(ErrorKind::kWouldBlock, "cannot flush on the client's thread"));
     }
     std::unique_lock lock(mutex_);
     ++flushing_;
@@ -285,7 +288,7 @@ bool ProducerCore::has_ended() {
     return has_ended_;
 }
 
-// The client's thread.
+// These run on the client thread.
 
 port::Task<void> ProducerCore::listen(Ref<ProducerCore> self) {
     for (;;) {
@@ -315,7 +318,7 @@ std::vector<client::PendingBatchPtr> ProducerCore::collect(Instant& wake_at) {
     return batches;
 }
 
-/// Takes those in that have room now. Those behind one that has none wait with it.
+/// Appends waiting records in order, and stops at the first one that must still wait.
 void ProducerCore::retry_parked(std::vector<std::pair<DeliveryObserver*, Error>>& refused) {
     while (!parked_.empty()) {
         Parked& first = parked_.front();
@@ -324,7 +327,7 @@ void ProducerCore::retry_parked(std::vector<std::pair<DeliveryObserver*, Error>>
             refused.emplace_back(first.observer, step.error());
         } else if (*step != Step::kTaken) {
             if (*step == Step::kNoRoom) return;
-            const Asked& asked = asked_.find(first.record.topic)->second;
+            const MetadataWait& asked = asked_.find(first.record.topic)->second;
             if (!first.asked_before) first.asked_before = asked.times;
             if (asked.times == *first.asked_before || !asked.failure) return;
             refused.emplace_back(first.observer, *asked.failure);
@@ -377,7 +380,7 @@ port::Task<void> ProducerCore::learn(Ref<ProducerCore> self, std::string topic) 
     client::Cluster& cluster = self->core_->cluster();
     {
         const std::lock_guard lock(self->mutex_);
-        // Asked about although it is known: what is known is too old.
+        // A request for a known topic means that its cached metadata is stale.
         if (self->accumulator_.partition_count(topic)) cluster.forget_topic(topic);
     }
     const auto info =
@@ -387,7 +390,7 @@ port::Task<void> ProducerCore::learn(Ref<ProducerCore> self, std::string topic) 
         self->accumulator_.set_partition_count(
             topic, static_cast<std::int32_t>((*info)->partitions.size()));
     }
-    Asked& asked = self->asked_[topic];
+    MetadataWait& asked = self->asked_[topic];
     ++asked.times;
     asked.is_under_way = false;
     asked.learned_at = monotonic_now();
@@ -419,7 +422,7 @@ void ProducerCore::delivered(const client::Delivery& delivery) {
     }
     const std::lock_guard lock(mutex_);
     if (is_unheard && !first_failure_) first_failure_ = *error;
-    if (error && is_transactional() && !refusal_) refusal_ = *error;
+    if (error && is_transactional() && !rejection_) rejection_ = *error;
     const bool is_due =
         accumulator_.release(*delivery.origin, delivery.tags.size(), delivery.memory_bytes);
     if (waiting_threads_ > 0) changed_.notify_all();

@@ -26,7 +26,7 @@ namespace dlog::sdk {
 
 class ConsumerCore;
 
-/// A record crosses to the client's thread in its batch, and the bell is rung once for each batch.
+/// Records pass to the client thread in batches, with one wakeup per batch.
 class ProducerCore final : public Part, private client::DeliveryListener {
   public:
     /// `transactional_id` is empty for a producer without transactions.
@@ -40,7 +40,7 @@ class ProducerCore final : public Part, private client::DeliveryListener {
     Result<void> close(TimeSpan timeout);
     [[nodiscard]] std::uint64_t undelivered_records();
 
-    // Transactions.
+    // The next functions are for transactional producers only.
     /// Takes over the transactional id.
     Result<void> initialize();
     Result<void> begin();
@@ -55,39 +55,40 @@ class ProducerCore final : public Part, private client::DeliveryListener {
     void abandon() override;
 
   private:
-    /// A record that waits for room without blocking a thread.
+    /// A record that waits for buffer space or metadata without blocking a thread.
     struct Parked {
         ProducerRecord record;
         DeliveryObserver* observer = nullptr;
-        /// The value of `Asked::times` when the record's topic turned out to be unknown.
+        /// The topic's metadata response count (`MetadataWait::times`) when the topic was first
+        /// found missing.
         std::optional<std::uint64_t> asked_before;
     };
     /// The state of the metadata requests for one topic.
-    struct Asked {
-        std::uint64_t times = 0;  ///< The number of answers.
+    struct MetadataWait {
+        std::uint64_t times = 0;  ///< The number of metadata responses for the topic.
         bool is_under_way = false;
-        Instant learned_at;            ///< The time of the last answer.
-        std::optional<Error> failure;  ///< The error of the last answer.
+        Instant learned_at;            ///< When the last metadata response arrived.
+        std::optional<Error> failure;  ///< The error of the last metadata response.
     };
     enum class Step : std::uint8_t { kTaken, kNoRoom, kNoTopic };
 
     ProducerCore(Ref<Core> core, const ProducerOptions& options, std::string_view transactional_id);
 
-    // Transactions.
-    using Question =
+    // A transaction operation to run on the client thread.
+    using CoordinatorCall =
         std::function<port::Task<client::Result<void>>(client::Transactions*, Instant)>;
     using Failure = std::optional<Error>;
-    Result<void> ask(const Question& question, TimeSpan timeout);
+    Result<void> ask(const CoordinatorCall& question, TimeSpan timeout);
     static port::Task<client::Result<Failure>> answer_on(client::Transactions* transactions,
                                                          port::Task<client::Result<void>> question);
-    /// On the client's thread: an error, together with what the producer must do after it.
+    /// Converts an error, and adds the producer's recovery action. Runs on the client thread.
     [[nodiscard]] static Error transaction_error(const client::Error& error,
                                                  const client::Transactions& transactions);
     [[nodiscard]] bool deliver_all(TimeSpan timeout);
-    void refuse_records(std::optional<Error> why);
+    void reject_records(std::optional<Error> why);
     [[nodiscard]] bool is_transactional() const { return !transactional_id_.empty(); }
 
-    // Any thread, with the lock.
+    // Any thread may call these while it holds the lock.
     [[nodiscard]] Result<Step> try_append(const ProducerRecord& record, DeliveryObserver* observer);
     [[nodiscard]] Result<void> partition_by_choice(const ProducerRecord& record,
                                                    client::ProducerRecord& inner);
@@ -96,7 +97,7 @@ class ProducerCore final : public Part, private client::DeliveryListener {
     [[nodiscard]] bool may_have_grown(const ProducerRecord& record);
     void want(std::string_view topic);
 
-    // The client's thread.
+    // These run on the client thread.
     [[nodiscard]] bool is_closing();
     static port::Task<void> listen(Ref<ProducerCore> self);
     static port::Task<void> pump(Ref<ProducerCore> self);
@@ -110,22 +111,22 @@ class ProducerCore final : public Part, private client::DeliveryListener {
     const ProducerOptions options_;
     const std::string transactional_id_;
     Doorbell bell_;
-    std::mutex calls_;  ///< held through each call of a transaction, before `mutex_`
+    std::mutex calls_;  ///< Serializes transaction calls. Lock it before `mutex_`.
 
     std::mutex mutex_;
     std::condition_variable changed_;
     std::uint32_t waiting_threads_ = 0;
     client::Accumulator accumulator_;
     std::deque<Parked> parked_;
-    std::map<std::string, Asked, std::less<>> asked_;
-    std::set<std::string, std::less<>> wanted_;  ///< topics to ask about
+    std::map<std::string, MetadataWait, std::less<>> asked_;
+    std::set<std::string, std::less<>> wanted_;  ///< topics whose metadata is needed
     std::optional<Error> first_failure_;
-    std::optional<Error> refusal_;  ///< why no record is taken, outside an open transaction
+    std::optional<Error> rejection_;  ///< Why records are rejected outside an open transaction.
     std::uint32_t flushing_ = 0;
     bool is_closing_ = false;
     bool has_ended_ = false;
 
-    // The client's thread.
+    // Used only by the client thread.
     client::Producer sender_;
     port::Notifier news_;
     bool has_news_ = false;

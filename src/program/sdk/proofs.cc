@@ -17,14 +17,14 @@ namespace dlog {
 
 namespace {
 
-/// Where `notarize` writes.
+/// The topic that `notarize` writes to.
 constexpr std::string_view kNotary = "notary";
 
 Error no_proof(std::string_view reason) {
     return sdk::error_of(ErrorKind::kCorrupt, reason);
 }
 
-/// Another try does not make a record the one that was signed.
+/// Marks a verification failure as not retriable, because a retry cannot fix it.
 template <class T>
 Result<T> without_retry(Result<T> checked) {
     if (!checked && checked.error().kind == ErrorKind::kCorrupt) {
@@ -33,7 +33,7 @@ Result<T> without_retry(Result<T> checked) {
     return checked;
 }
 
-/// Trusts nobody if `key` is empty.
+/// Returns an empty trust set if `key` is empty.
 Result<proof::Trust> trust_in(std::string_view key) {
     if (key.empty()) return proof::Trust();
     auto trust = proof::parse_trust(key);
@@ -82,7 +82,7 @@ Result<Receipt> Client::prove(std::string_view topic, std::int32_t partition, st
 Result<Receipt> Client::write_with_proof(const ProducerRecord& record) {
     if (core_->is_own_thread()) {
         return std::unexpected(
-            sdk::error_of(ErrorKind::kWouldBlock, "a blocking call on the client's own thread"));
+            sdk::error_of(ErrorKind::kWouldBlock, "cannot block on the client's own thread"));
     }
     DLOG_TRY_ASSIGN(Producer writer, producer({.linger = TimeSpan{}, .may_create_topics = false}));
     sdk::Outcome outcome;
@@ -94,7 +94,7 @@ Result<Receipt> Client::write_with_proof(const ProducerRecord& record) {
 Result<Receipt> Client::notarize(Bytes hash) {
     if (hash.size() != sizeof(proof::Hash)) {
         return std::unexpected(
-            sdk::error_of(ErrorKind::kBadRequest, "notarize: a BLAKE3 hash has 32 bytes"));
+            sdk::error_of(ErrorKind::kBadRequest, "notarize: the hash must have 32 bytes"));
     }
     DLOG_TRY(core_->call<bool>([](client::Cluster& cluster, Instant deadline) {
         return client::make_notary(cluster, std::string(kNotary), deadline);
@@ -122,7 +122,7 @@ Result<VerifiedLog> Client::verify_log(std::string_view topic, std::int32_t part
     DLOG_TRY_ASSIGN(proof::Trust trust, trust_in(key));
     if (first < 0) {
         return std::unexpected(
-            sdk::error_of(ErrorKind::kBadRequest, "verify_log: the first offset is below 0"));
+            sdk::error_of(ErrorKind::kBadRequest, "verify_log: the first offset is negative"));
     }
     const sdk::LogPart part{.topic = std::string(topic),
                             .partition = partition,

@@ -1,3 +1,4 @@
+#include "base/parse_number.h"
 #include "dlog/sql.h"
 
 #include <charconv>
@@ -17,17 +18,17 @@ namespace sdk {
 
 namespace {
 
-/// The bytes of an answer that are taken over from the client's thread at a time.
+/// The number of result bytes passed from the client thread at a time.
 constexpr std::size_t kPageBytes = 256 << 10;
 
-/// A session that was idle may lead to a broker that is gone. If it is silent for so long, a new
-/// one is asked.
+/// The broker of a pooled session may be down. After this long without a response, the statement is
+/// retried in a new session.
 constexpr Duration kIdlePatience = seconds(2);
-constexpr std::size_t kIdleSessionsMost = 4;
+constexpr std::size_t kIdleSessionsMax = 4;
 
 constexpr std::int32_t kBytesType = 17;
 
-/// Rows one after another, as copies of their texts.
+/// A page of rows, with copies of their values in row-major order.
 struct Page {
     std::vector<std::optional<std::string>> values;
     bool is_last = false;
@@ -43,7 +44,7 @@ struct Begun {
     bool is_endless = false;
 };
 
-/// The page of an answer that `is_endless` ends with the rows that have arrived.
+/// For a continuous query (`is_endless`), returns as soon as the received rows are consumed.
 port::Task<client::Result<Page>> read_page(client::SqlSession* session,
                                            std::vector<QueryColumn>* columns,
                                            bool is_endless = false) {
@@ -100,7 +101,7 @@ port::Task<client::Result<Begun>> begin_again(IdleSession idle, Values values) {
     Begun begun;
     begun.session = std::move(idle.session);
     begun.columns = std::move(idle.columns);
-    DLOG_CO_TRY(co_await begun.session->ask_prepared("", std::move(values)));
+    DLOG_CO_TRY(co_await begun.session->execute_prepared("", std::move(values)));
     DLOG_CO_TRY_ASSIGN(begun.page, co_await read_page(begun.session.get(), &begun.columns));
     co_return begun;
 }
@@ -113,7 +114,7 @@ port::Task<client::Result<Begun>> begin_look_up(Core* core, std::string statemen
     if (!idle.empty()) {
         IdleSession last = std::move(idle.back());
         idle.pop_back();
-        last.session->set_patience(kIdlePatience);
+        last.session->set_read_timeout(kIdlePatience);
         auto asking = last.statement == statement
                           ? begin_again(std::move(last), values)
                           : begin_in(std::move(last.session), statement, values);
@@ -125,8 +126,8 @@ port::Task<client::Result<Begun>> begin_look_up(Core* core, std::string statemen
         DLOG_CO_TRY_ASSIGN(
             begun, co_await begin(&core->cluster(), statement, std::move(values), deadline));
     }
-    begun->session->set_patience({});
-    if (begun->page.is_last && !begun->page.failure && idle.size() < kIdleSessionsMost &&
+    begun->session->set_read_timeout({});
+    if (begun->page.is_last && !begun->page.failure && idle.size() < kIdleSessionsMax &&
         !core->is_closed())
         idle.push_back({std::move(begun->session), std::move(statement), begun->columns});
     co_return *std::move(begun);
@@ -148,10 +149,10 @@ Error sql_error(const client::SqlFailure& failure) {
 
 struct RowsCore {
     Ref<Core> core;
-    Session session;  ///< the client's thread's
+    Session session;  ///< used only on the client thread
     std::vector<QueryColumn> columns;
     Page page;
-    /// Behind the values of the present row.
+    /// The index after the last value of the current row.
     std::size_t next = 0;
     std::optional<Error> error;
     bool is_endless = false;
@@ -193,7 +194,7 @@ Result<QueryRows> rows_of(Core* owner, Result<Begun> begun) {
     core->columns = std::move(begun->columns);
     core->page = std::move(begun->page);
     core->is_endless = begun->is_endless;
-    // A statement that fails before its first row has failed.
+    // Report a failure before the first row as an error of the call itself.
     std::optional<client::SqlFailure> failure;
     if (core->page.values.empty()) failure = core->page.failure;
     QueryRows rows(core.release());
@@ -263,15 +264,11 @@ std::optional<std::string_view> QueryRows::text(std::size_t column) const {
 }
 
 std::int64_t QueryRows::integer(std::string_view text) {
-    std::int64_t value = 0;
-    std::from_chars(text.data(), text.data() + text.size(), value);
-    return value;
+    return parse_prefix<std::int64_t>(text);
 }
 
 double QueryRows::number(std::string_view text) {
-    double value = 0;
-    std::from_chars(text.data(), text.data() + text.size(), value);
-    return value;
+    return parse_prefix<double>(text);
 }
 
 Result<QueryRows> Client::query_sql(std::string_view statement,
@@ -288,7 +285,7 @@ Result<QueryRows> Client::stream_sql(std::string_view query) {
 
 Result<QueryBytes> Client::query_arrow(std::string_view statement,
                                        std::initializer_list<SqlValue> parameters) {
-    // A comment at the end must not hide what follows.
+    // The newline ends a trailing SQL comment, which would otherwise hide the rest.
     auto pieces = sdk::ask(
         core_, "COPY (" + std::string(statement) + "\n) TO STDOUT (FORMAT arrow)", parameters);
     if (!pieces) return std::unexpected(std::move(pieces).error());
@@ -303,7 +300,7 @@ Result<QueryRows> Client::query_cypher(std::string_view graph, std::string_view 
 }
 
 Result<QueryRows> Client::query_jsonpath(std::string_view topic, std::string_view path) {
-    // The path is a constant, so that a wrong one is told even if there are no records.
+    // The path is a literal, so that an invalid path is reported even for an empty topic.
     return query_sql(
         "SELECT _key AS key, _partition AS partition, _offset AS \"offset\", "
         "unnest(TRY(jsonpath(_value, " +

@@ -1,9 +1,10 @@
-/// Writes values into statements, and reads them from answers.
+/// Formats values as SQL literals, and parses values from results.
 #include <algorithm>
 #include <charconv>
 #include <cmath>
 
 #include "base/joined.h"
+#include "base/parse_number.h"
 #include "base/quotes.h"
 #include "dlog/query/column.h"
 #include "dlog/query/select.h"
@@ -14,12 +15,6 @@ namespace dlog {
 namespace sdk {
 
 namespace {
-
-template <class Number>
-bool read_number(std::string_view text, Number& value) {
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-    return error == std::errc() && end == text.data() + text.size();
-}
 
 constexpr bool is_control(char c) {
     return static_cast<unsigned char>(c) < ' ';
@@ -47,7 +42,8 @@ std::string literal(double value) {
 
 std::string literal(std::string_view value) {
     if (std::ranges::none_of(value, is_control)) return in_quotes(value, '\'');
-    // A statement ends at a zero byte, and the marks of `Select` are control characters too.
+    // Escape control characters: a zero byte ends a statement, and `Select` uses others as
+    // placeholders.
     std::vector<std::string> parts;
     while (!value.empty()) {
         const auto plain =
@@ -76,15 +72,15 @@ bool read_value(std::string_view text, bool& value) {
 }
 
 bool read_value(std::string_view text, std::int64_t& value) {
-    return read_number(text, value);
+    return parse_into(text, value);
 }
 
 bool read_value(std::string_view text, std::uint64_t& value) {
-    return read_number(text, value);
+    return parse_into(text, value);
 }
 
 bool read_value(std::string_view text, double& value) {
-    return read_number(text, value);
+    return parse_into(text, value);
 }
 
 bool read_value(std::string_view text, std::string& value) {
@@ -93,19 +89,19 @@ bool read_value(std::string_view text, std::string& value) {
 }
 
 bool read_value(std::string_view text, TimePoint& value) {
-    return read_number(text, value.ms);
+    return parse_into(text, value.ms);
 }
 
 bool read_value(std::string_view text, query::Decimal& value) {
     value.text = text;
     double number = 0;
-    return read_number(text, number);
+    return parse_into(text, number);
 }
 
 std::vector<std::optional<std::string>> list_items(std::string_view text) {
     std::vector<std::optional<std::string>> items;
     if (text.size() < 2 || text == "{}") return items;
-    for (std::size_t at = 1; at < text.size(); ++at) {  // behind `{`, and then behind each comma
+    for (std::size_t at = 1; at < text.size(); ++at) {  // after `{`, then after each comma
         std::string item;
         const bool is_quoted = text[at] == '"';
         if (is_quoted) {
@@ -132,10 +128,10 @@ bool RowReader::next() {
     return rows_.next();
 }
 
-void RowReader::refuse(std::string_view why) {
+void RowReader::reject(std::string_view why) {
     if (error_) return;
     error_ = error_of(ErrorKind::kBadRequest,
-                      "column " + std::to_string(column_) + " of the answer " + std::string(why));
+                      "column " + std::to_string(column_) + " of the result " + std::string(why));
 }
 
 }  // namespace sdk

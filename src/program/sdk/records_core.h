@@ -11,7 +11,7 @@
 
 namespace dlog::sdk {
 
-/// The records of one poll and everything that they view.
+/// The records of one poll, and all the memory that they point into.
 class RecordsCore final : public Shared {
   public:
     std::vector<Record> records;

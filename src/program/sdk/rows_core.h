@@ -13,8 +13,8 @@ class Core;
 
 [[nodiscard]] Result<QueryRows> ask(Core* owner, std::string statement,
                                     std::initializer_list<SqlValue> parameters);
-/// Like `ask`, for a short statement of the library's own that changes nothing, not even its
-/// session. Opening a session costs more than such a statement, so the next one uses it again.
+/// Like `ask`, for a short internal statement that changes neither data nor session state. Sessions
+/// are pooled, because opening one costs more than such a statement.
 [[nodiscard]] Result<QueryRows> look_up(Core* owner, std::string statement,
                                         std::initializer_list<SqlValue> parameters);
 

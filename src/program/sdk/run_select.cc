@@ -1,5 +1,4 @@
-/// Runs queries whose types the compiler has checked, after their structs were compared with the
-/// topics.
+/// Runs typed queries, after checking their structs against the topics' columns.
 #include <algorithm>
 #include <optional>
 #include <string>
@@ -20,10 +19,10 @@ namespace {
 
 struct TopicColumn {
     std::string name;
-    std::string type;  ///< as SQL writes it
+    std::string type;  ///< the SQL type name
 };
 
-/// The type as the struct's author writes it.
+/// Returns the field's C++ type name.
 std::string cpp_type(const Field& field) {
     const std::string bits = std::to_string(field.bytes * 8) + "_t";
     const std::string type = field.kind == FieldKind::kBool       ? "bool"
@@ -84,14 +83,14 @@ Result<std::vector<TopicColumn>> describe_columns(Client& client, const std::str
     return columns;
 }
 
-/// The columns of a topic that a struct asks for; if it has not all of them, an error that says so.
+/// Returns the topic's columns for the struct's fields, or an error that names a missing column.
 Result<std::vector<TopicColumn>> find_columns(Client& client, const Select::Topic& topic) {
     const std::string names =
         joined(topic.fields, ", ", [](const Field& field) { return in_quotes(field.name, '"'); });
     const std::string table = in_quotes(topic.name, '"');
     auto found = describe_columns(client, "SELECT " + names + " FROM " + table);
     if (found) return found;
-    // Some columns are hidden, so the list alone does not tell what is missing.
+    // DESCRIBE omits hidden columns, so a field that it does not list may still exist.
     const auto shown = describe_columns(client, table);
     if (!shown) return shown;
     const std::string list = joined(
@@ -103,10 +102,10 @@ Result<std::vector<TopicColumn>> find_columns(Client& client, const Select::Topi
             describe_columns(client, "SELECT " + in_quotes(field.name, '"') + " FROM " + table)) {
             continue;
         }
-        return std::unexpected(error_of(
-            ErrorKind::kBadRequest, "topic " + topic.name + " has no column " +
-                                        in_quotes(field.name, '"') + ", which the struct has as " +
-                                        cpp_type(field) + "; it has " + list));
+        return std::unexpected(
+            error_of(ErrorKind::kBadRequest,
+                     "topic " + topic.name + " has no column " + in_quotes(field.name, '"') +
+                         ", which the struct declares as " + cpp_type(field) + "; it has " + list));
     }
     return found;
 }
@@ -119,12 +118,12 @@ Result<void> check_struct(Client& client, const Select::Topic& topic) {
         return std::unexpected(error_of(ErrorKind::kBadRequest,
                                         "topic " + topic.name + ": column " +
                                             in_quotes(field.name, '"') + " is " + columns[i].type +
-                                            ", and the struct has it as " + cpp_type(field)));
+                                            ", but the struct declares it as " + cpp_type(field)));
     }
     return {};
 }
 
-/// Names a struct and its topic in the client's memory.
+/// Returns the key under which the client caches the check of a struct against its topic.
 std::string struct_key(const Select::Topic& topic) {
     std::string key = topic.name;
     for (const Field& field : topic.fields) {

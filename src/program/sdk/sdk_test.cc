@@ -1,6 +1,5 @@
 #include <doctest/doctest.h>
 
-#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <future>
@@ -66,8 +65,8 @@ void send_all(Producer& producer, const std::vector<std::string>& values) {
     }
 }
 
-/// Counts what it is told. Any thread may look.
-struct Told final : DeliveryObserver {
+/// Counts delivery reports. Thread-safe.
+struct Notice final : DeliveryObserver {
     void delivered(const Result<Delivery>& outcome) override {
         if (!outcome) last_kind = outcome.error().kind;
         ++(outcome ? written : failed);
@@ -146,7 +145,7 @@ TEST_CASE("what is sent is delivered in order and read back, headers and nulls t
     CHECK(consumer->position({"orders", 0}) == 5001);
 }
 
-/// Gives the word that it was made with, or fails without one.
+/// Returns the token that it was constructed with, or fails if it has none.
 struct OneToken final : TokenSource {
     explicit OneToken(const char* word) : text(word) {}
     Result<Text> token() override {
@@ -177,13 +176,13 @@ TEST_CASE("a client signs in by a password, and says why it cannot") {
     const auto refused = setup.connect(options);
     REQUIRE_FALSE(refused);
     CHECK(refused.error().kind == ErrorKind::kSignIn);
-    CHECK(refused.error().text.view().contains("refused the user name or the password"));
+    CHECK(refused.error().text.view().contains("rejected the user name or the password"));
 
     OneToken source("x.y.z");
     options.security = {.sasl_token_source = &source};
     const auto other = setup.connect(options);
     REQUIRE_FALSE(other);
-    CHECK(other.error().text.view().contains("takes no sign-in by OAUTHBEARER"));
+    CHECK(other.error().text.view().contains("does not support SASL mechanism OAUTHBEARER"));
     CHECK(source.asked == 1);
     OneToken none("");
     options.security.sasl_token_source = &none;
@@ -244,7 +243,7 @@ TEST_CASE("a refusal reaches the observer; of a record that has none the next fl
     Setup setup;
     auto client = setup.connect();
     auto producer = client->producer();
-    Told told;
+    Notice told;
     setup.break_next({.code = protocol::ErrorCode::kMessageTooLarge});
     REQUIRE(producer->send({.topic = "orders", .value = "a", .partition = 0}, told).has_value());
     CHECK(producer->flush(kSdkTestDeadline).has_value());
@@ -280,7 +279,7 @@ TEST_CASE("callbacks and futures tell where a record was written") {
     CHECK(refused.error().text.view().find("3 partitions") != std::string_view::npos);
 }
 
-/// A coroutine that nobody waits for.
+/// A detached coroutine.
 struct Started {
     struct promise_type {
         Started get_return_object() { return {}; }
@@ -312,7 +311,7 @@ TEST_CASE("a coroutine awaits each delivery") {
     CHECK(setup.values() == numbered(50));
 }
 
-Started deliver_one(Producer* producer, std::string value, Told* told) {
+Started deliver_one(Producer* producer, std::string value, Notice* told) {
     DeliveryObserver* const observer = told;
     observer->delivered(
         co_await producer->deliver({.topic = "orders", .value = value, .partition = 0}));
@@ -326,7 +325,7 @@ TEST_CASE(
     send_all(*producer, {"first"});
     REQUIRE(producer->flush(kSdkTestDeadline).has_value());
     setup.set_answers(false);
-    Told told;
+    Notice told;
     for (const std::string& value : numbered(20)) {
         deliver_one(&*producer, value + std::string(100, '.'), &told);
     }
@@ -336,8 +335,7 @@ TEST_CASE(
     CHECK(refused.error().is_retriable);
     CHECK(producer->undelivered_records() == 20);
     CHECK(told.written == 0);
-    // The requests that were swallowed are never answered; the connection must go for them to be
-    // sent again.
+    // The dropped requests never get a response, so they are retried only after a disconnect.
     CHECK(!producer->flush(10ms).has_value());
     client = setup.connect();
     CHECK(told.failed == 20);
@@ -403,7 +401,7 @@ TEST_CASE("a partitioner of one's own chooses, and may not choose what is not th
     REQUIRE(producer->send({.topic = "orders", .key = "k", .value = "one"}).has_value());
     const auto refused = producer->send({.topic = "orders", .key = "kkkk", .value = "four"});
     REQUIRE(!refused.has_value());
-    CHECK(refused.error().text.view() == "the partitioner chose 4 of 3 partitions");
+    CHECK(refused.error().text.view() == "the partitioner chose invalid partition 4 of 3");
     REQUIRE(producer->flush(kSdkTestDeadline).has_value());
     CHECK(setup.values(2) == std::vector<std::string>{"two"});
     CHECK(setup.values(1) == std::vector<std::string>{"one"});
@@ -438,6 +436,7 @@ TEST_CASE("an unknown topic, options that contradict each other and a silent add
     CHECK(contradictory.error().kind == ErrorKind::kBadRequest);
     CHECK(client->producer({.acks = Acks::kLeader, .is_idempotent = false}).has_value());
     CHECK(!client->producer({.in_flight_max = 6}).has_value());
+    CHECK(!client->transactional_producer("t", {.is_idempotent = false}).has_value());
     CHECK(!client->consumer({.fetch_bytes_max = 0}).has_value());
     const auto nobody = Client::connect("127.0.0.1:1");
     REQUIRE(!nobody.has_value());
@@ -544,8 +543,7 @@ TEST_CASE("a subscription needs a group, a topic and no partitions assigned by h
     CHECK(member->subscribe_pattern("").error().kind == ErrorKind::kBadRequest);
     const auto refused = member->subscribe_pattern("(orders");
     CHECK(refused.error().kind == ErrorKind::kBadRequest);
-    CHECK(refused.error().text.view() ==
-          "subscribe_pattern: it cannot be used: missing ): (orders");
+    CHECK(refused.error().text.view() == "subscribe_pattern: invalid pattern: missing ): (orders");
     REQUIRE(member->subscribe({"orders"}).has_value());
     CHECK(member->assign({"orders", 0}, From::beginning()).error().kind == ErrorKind::kBadRequest);
     CHECK(!client->consumer({.group = {.id = "g", .session_timeout = 0ms}}).has_value());

@@ -42,15 +42,14 @@ std::string name_of(SaslMechanism mechanism) {
     DLOG_UNREACHABLE();
 }
 
-client::SignInPtr sign_in_by(TokenSource* source) {
-    return std::make_shared<client::SignIn>(
-        client::SignIn{.mechanism = sasl::Mechanism::kOauthBearer,
-                       .secret = [source]() -> std::expected<std::string, std::string> {
-                           Result<Text> token = source->token();
-                           if (!token)
-                               return std::unexpected(std::string(token.error().text.view()));
-                           return std::string(token->view());
-                       }});
+client::AuthenticatorPtr sign_in_by(TokenSource* source) {
+    return std::make_shared<client::Authenticator>(client::Authenticator{
+        .mechanism = sasl::Mechanism::kOauthBearer,
+        .secret = [source]() -> std::expected<std::string, std::string> {
+            Result<Text> token = source->token();
+            if (!token) return std::unexpected(std::string(token.error().text.view()));
+            return std::string(token->view());
+        }});
 }
 
 }  // namespace
@@ -67,7 +66,7 @@ Result<client::Security> security_of(const SecurityOptions& options) {
     SecurityProtocol protocol = options.protocol;
     const bool has_source = options.sasl_token_source != nullptr;
     if (has_source) {
-        // The rest is as without a sign-in.
+        // The token source replaces the SASL settings, so parse only the TLS settings.
         if (protocol == SecurityProtocol::kSaslSsl) protocol = SecurityProtocol::kSsl;
         if (protocol == SecurityProtocol::kSaslPlaintext) protocol = SecurityProtocol::kPlaintext;
     } else {

@@ -5,6 +5,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include "base/ascii.h"
 #include "base/assert.h"
 #include "base/joined.h"
 #include "base/quotes.h"
@@ -14,12 +15,13 @@ namespace dlog::sdk {
 
 namespace {
 
-// Constants and names have none of these (`literal`, `quoted_name`).
-constexpr char kMarkBegin = '\x01';  ///< then a number
+// These control characters never occur in literals or names (see `literal`, `quoted_name`).
+constexpr char kMarkBegin = '\x01';  ///< followed by a number
 constexpr char kMarkEnd = '\x02';
-constexpr char kTimeSlot = '\x03';  ///< behind a topic that is read as it is now
+constexpr char kTimeSlot = '\x03';  ///< follows a topic that has no AT clause yet
 
-/// Expressions are copied where a later step uses them: longer ones become columns first.
+/// The maximum length of a column expression that later steps copy inline. A longer one first
+/// becomes a column of a subquery.
 constexpr std::size_t kCopiedMax = 200;
 
 std::string new_mark() {
@@ -29,7 +31,8 @@ std::string new_mark() {
 
 std::string quoted_name(std::string_view name) {
     std::string quoted = in_quotes(name, '"');
-    // No name has control characters, and the statement has its own.
+    // Replace control characters: no valid name has them, and the statement uses them as
+    // placeholders.
     std::ranges::replace_if(
         quoted, [](char c) { return static_cast<unsigned char>(c) < ' '; }, '?');
     return quoted;
@@ -42,7 +45,7 @@ std::string order_text(const std::vector<OrderKey>& keys) {
            });
 }
 
-/// Calls `rename` for each mark in the text, and puts what it returns in its place.
+/// Replaces each placeholder table alias in the string with the result of `rename`.
 template <class Rename>
 std::string renamed(std::string_view text, Rename rename) {
     std::string all;
@@ -186,7 +189,7 @@ void Select::append(Select other) {
 void Select::adopt(const Select& other) {
     topics_.insert(topics_.end(), other.topics_.begin(), other.topics_.end());
     marks_.insert(marks_.end(), other.marks_.begin(), other.marks_.end());
-    // If the rows are sorted, the keys of the other query sort them further.
+    // If this query is sorted, the other query's sort keys break its ties.
     if (!order_.empty()) order_.insert(order_.end(), other.order_.begin(), other.order_.end());
 }
 
@@ -261,10 +264,7 @@ std::string Select::text(const std::vector<Field>& output) const {
 }
 
 std::string function_name(std::string_view name) {
-    const bool is_name = !name.empty() && std::ranges::all_of(name, [](char c) {
-        return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-               c == '_';
-    });
+    const bool is_name = !name.empty() && std::ranges::all_of(name, is_name_character);
     return is_name ? std::string(name) : quoted_name(name);
 }
 

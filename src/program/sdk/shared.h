@@ -7,7 +7,7 @@
 
 namespace dlog::sdk {
 
-/// Counts its owners; the last one destroys it. Any thread may be an owner.
+/// A thread-safe, intrusive reference count. The last owner destroys the object.
 class Shared {
   public:
     Shared() = default;
@@ -25,7 +25,7 @@ class Shared {
     std::atomic<std::uint32_t> owners_ = 0;
 };
 
-/// Owns a share of a T.
+/// A counted reference to a T.
 template <class T>
 class Ref {
   public:
@@ -46,7 +46,7 @@ class Ref {
     T* operator->() const { return object_; }
     T& operator*() const { return *object_; }
 
-    /// Gives this share to a public class, which holds it as a bare pointer.
+    /// Transfers the reference to a public class, which holds it as a raw pointer.
     [[nodiscard]] T* leave() { return std::exchange(object_, nullptr); }
 
   private:

@@ -5,7 +5,6 @@
 
 #include "base/result.h"
 #include "port/entropy.h"
-#include "sdk/convert.h"
 
 namespace dlog::sdk {
 

@@ -10,8 +10,8 @@
 
 namespace dlog::sdk {
 
-/// Owned by the Client, which outlives every call. Any thread may call it; threads take turns. The
-/// first record makes its producer, under a name that no other client has.
+/// Owned by the Client, which outlives every call. Thread-safe; calls are serialized. The first
+/// write creates the producer, with a random transactional id.
 class SingleTransactions final : public Shared {
   public:
     explicit SingleTransactions(Core* core) : core_(core) {}

@@ -22,8 +22,8 @@ namespace {
 using telemetry::Table;
 
 constexpr Duration kWriteInterval = seconds(1);
-constexpr Duration kWriteMost = seconds(30);
-constexpr std::size_t kWaitingBytesMost = 2 << 20;
+constexpr Duration kWriteMax = seconds(30);
+constexpr std::size_t kWaitingBytesMax = 2 << 20;
 
 struct Waker final : client::DeliveryListener {
     explicit Waker(port::Notifier& notifier) : changed(notifier) {}
@@ -66,7 +66,7 @@ port::Task<client::Result<void>> SpanWriter::ensure_topic(client::Cluster* clust
                        co_await client::create_topics(*cluster, std::move(wanted), deadline));
     const client::Result<void>& made = outcomes.at(0).result;
     const bool is_there = made || made.error().code == protocol::ErrorCode::kTopicAlreadyExists;
-    // A user who may not make the topic is refused also if it is there.
+    // A user without the create privilege is denied even if the topic exists.
     if (is_there || co_await cluster->shape_of(name, deadline)) co_return client::Result<void>();
     client::Error error = made.error();
     error.detail += "; the client's spans need the topic " + name + " of a DLog cluster";
@@ -81,7 +81,7 @@ std::uint64_t SpanWriter::new_id() {
 std::optional<protocol::TraceContext> SpanWriter::begin() {
     const Instant now = clock_.now();
     if (now < next_) return std::nullopt;
-    // After a pause, the traces of one second may come at once.
+    // After an idle period, allow a burst of one second's traces.
     next_ = std::max(next_, now - seconds(1) + pace_) + pace_;
     return protocol::TraceContext{.trace_high = new_id(), .trace_low = new_id(), .span = new_id()};
 }
@@ -90,7 +90,7 @@ void SpanWriter::end(const client::SentRequest& request) {
     DLOG_ASSERT(request.gathered <= request.sent && request.sent <= request.ended);
     if (finishing_.is_raised()) return;
     if (!rows_) rows_.emplace(Table::kTraces);
-    if (rows_->offered_bytes() > kWaitingBytesMost) return;
+    if (rows_->offered_bytes() > kWaitingBytesMax) return;
     const std::string trace_id = telemetry::id_bytes(request.context.trace_high) +
                                  telemetry::id_bytes(request.context.trace_low);
     const std::string span_id = telemetry::id_bytes(request.context.span);
@@ -132,11 +132,11 @@ port::Task<void> SpanWriter::write_soon([[maybe_unused]] port::Gate::Hold hold) 
 
 port::Task<void> SpanWriter::write(std::vector<Buffer> batches) {
     Waker listener(changed_);
-    // It has no tracer. Readers keep one of two equal spans, so it needs no producer id either.
+    // This producer is not traced. Readers deduplicate spans, so it need not be idempotent.
     client::Producer producer(cluster_,
                               {.is_idempotent = false,
                                .compression = codec::Compression::kZstd,
-                               .delivery_timeout = kWriteMost,
+                               .delivery_timeout = kWriteMax,
                                .may_create_topics = false},
                               listener);
     producer.start();
@@ -151,9 +151,9 @@ port::Task<void> SpanWriter::write(std::vector<Buffer> batches) {
                                            .value = row.value});
         }
     }
-    // Not `flush`, which goes on until the records' time is over, also on a closed cluster.
+    // `flush` would wait for the delivery timeout, even on a closed cluster.
     while (producer.undelivered_records() > 0 && !is_given_up_) co_await changed_.wait();
-    // The producer has resumed this coroutine, and may not be called from there.
+    // The producer's callback resumed this coroutine, and must not reenter the producer.
     co_await port::yield(cluster_.ports().spawn);
     co_await producer.close();
     co_await port::yield(cluster_.ports().spawn);
@@ -164,7 +164,7 @@ port::Task<void> SpanWriter::finish(Instant deadline) {
     while (writing_.held() > 0 && clock_.now() < deadline) {
         (void)co_await writing_.left().wait_until(clock_, deadline);
     }
-    // The writer may have resumed this coroutine from within its end.
+    // The writer coroutine may have resumed this one while it was finishing.
     co_await port::yield(cluster_.ports().spawn);
     is_given_up_ = true;
     cluster_.close();

@@ -1,4 +1,4 @@
-/// Makes spans of some of a client's produce requests, and writes them to dlog_traces.
+/// Creates spans for a sample of a client's produce requests, and writes them to dlog_traces.
 #pragma once
 
 #include <cstddef>
@@ -20,21 +20,21 @@
 
 namespace dlog::sdk {
 
-/// Belongs to the client's thread. Spans that cannot be written are dropped: they never hold up
-/// the program's own records.
+/// Belongs to the client thread. Spans that cannot be written are dropped, so that they never delay
+/// the application's records.
 class SpanWriter final : public client::SendTracer {
   public:
     SpanWriter(const client::Cluster& cluster, std::string_view service,
                std::int64_t traces_per_second);
 
-    /// Makes dlog_traces, unless it is there.
+    /// Creates dlog_traces if it does not exist.
     [[nodiscard]] static port::Task<client::Result<void>> ensure_topic(client::Cluster* cluster,
                                                                        Instant deadline);
 
     [[nodiscard]] std::optional<protocol::TraceContext> begin() override;
     void end(const client::SentRequest& request) override;
 
-    /// Takes no more spans, and writes those that it has. Gives up at the deadline.
+    /// Stops accepting spans, and writes the buffered ones. Gives up at the deadline.
     [[nodiscard]] port::Task<void> finish(Instant deadline);
 
   private:
@@ -43,8 +43,8 @@ class SpanWriter final : public client::SendTracer {
     [[nodiscard]] port::Task<void> write(std::vector<Buffer> batches);
     [[nodiscard]] std::uint64_t new_id();
 
-    /// Its own, since a connection answers in order: behind a slow write of spans, the program's
-    /// records would wait too.
+    /// Separate connections: responses arrive in order, so on a shared one a slow write of spans
+    /// would delay the application's records.
     client::Cluster cluster_;
     port::Clock& clock_;
     const std::string service_;
@@ -52,10 +52,10 @@ class SpanWriter final : public client::SendTracer {
     const Duration pace_;
     /// No request is traced before this time.
     Instant next_;
-    std::optional<telemetry::Rows> rows_;  ///< not set if no span waits
+    std::optional<telemetry::Rows> rows_;  ///< not set if no spans are buffered
     port::StopSignal finishing_;
     bool is_given_up_ = false;
-    /// Spans were delivered or have failed, or the writer gives up.
+    /// Signalled when spans are delivered or fail, or when the writer gives up.
     port::Notifier changed_;
     port::Gate writing_;
 };

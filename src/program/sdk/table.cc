@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "base/result.h"
+#include "client/compaction_strategy.h"
 #include "client/key_reader.h"
 #include "client/object_values.h"
-#include "client/compaction_strategy.h"
 #include "record/expectation.h"
 #include "sdk/consumer_core.h"
 #include "sdk/convert.h"
@@ -82,7 +82,7 @@ struct TableCore {
                 core->call<client::KeyedValues>([&](client::Cluster& cluster, Instant deadline) {
                     return client::describe_for_write(cluster, topic, deadline);
                 });
-            // The write gets the broker's refusal too, with a better message.
+            // The broker will reject the write too, with a better message.
             if (!values && values.error().kind == ErrorKind::kBroker) return {};
             DLOG_TRY_ASSIGN(stored, values);
         }
@@ -95,7 +95,7 @@ struct TableCore {
                                std::optional<std::int64_t> version) {
         if (core->is_own_thread()) {
             return std::unexpected(
-                error_of(ErrorKind::kWouldBlock, "a blocking call on the client's own thread"));
+                error_of(ErrorKind::kWouldBlock, "cannot block on the client's own thread"));
         }
         const std::string expected = std::to_string(version.value_or(0));
         const Header header{.key = record::kExpectHeader, .value = expected};
@@ -119,7 +119,7 @@ struct TableCore {
     /// How the topic stores values, once that is known.
     std::optional<client::KeyedValues> stored;
     std::mutex reading;
-    /// The client's thread's.
+    /// Used only on the client thread.
     std::unique_ptr<client::KeyReader> reader;
 
   private:
@@ -148,7 +148,7 @@ Result<std::optional<Entry>> TableWatch::next(TimeSpan timeout) {
             const Record& record = records_->begin()[at_];
             if (record.key.text() != now_.key || record.offset <= now_.version) continue;
             ++at_;
-            // An erased entry has no version, and its record may be the next one's predecessor.
+            // A tombstone is reported with the version kAbsent, not with its offset.
             return Entry{.key = now_.key,
                          .value = std::string(record.value.text()),
                          .version = record.value.is_null() ? kAbsent : record.offset,
@@ -199,7 +199,7 @@ Result<TableWatch> Table::watch(std::string_view key) {
         return client::check_watch(cluster, core_->topic, deadline);
     }));
     DLOG_TRY_ASSIGN(const auto only, core_->partition_of(key));
-    // First the place from which changes are read, so that none is missed.
+    // Fix the start offset before reading the current value, so that no change is missed.
     DLOG_TRY(only ? consumer.assign({core_->topic, *only}, From::end())
                   : consumer.assign_topic(core_->topic, From::end()));
     DLOG_TRY_ASSIGN(Entry now, get(key));

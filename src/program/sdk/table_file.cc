@@ -17,15 +17,15 @@ namespace sdk {
 
 namespace {
 
-/// The keeper may be another process, which has no way to wake this one.
+/// The polling interval. The refresher may be another process, which cannot wake this one.
 constexpr std::chrono::milliseconds kLookAgain{10};
 
 std::unexpected<Error> table_file_error(const mapped::Error& error) {
     if (error.kind == mapped::ErrorKind::kCluster)
         return std::unexpected(public_error(error.cause));
-    const bool is_damaged = error.kind == mapped::ErrorKind::kDamaged;
+    const bool is_corrupt = error.kind == mapped::ErrorKind::kCorrupt;
     return std::unexpected(
-        error_of(is_damaged ? ErrorKind::kCorrupt : ErrorKind::kBadRequest, error.text));
+        error_of(is_corrupt ? ErrorKind::kCorrupt : ErrorKind::kBadRequest, error.text));
 }
 
 mapped::Result<mapped::MappedTable> open_table_of(std::string_view topic, const std::string& path) {
@@ -37,7 +37,7 @@ mapped::Result<mapped::MappedTable> open_table_of(std::string_view topic, const 
 
 }  // namespace
 
-Ref<Follower> Follower::start(Core& core, mapped::KeeperConfig config) {
+Ref<Follower> Follower::start(Core& core, mapped::RefresherConfig config) {
     Ref<Follower> follower(new Follower());
     const bool is_running = core.run_part(
         Ref<Part>(follower.get()), [follower, &core, config = std::move(config)](port::Ports&) {
@@ -47,9 +47,9 @@ Ref<Follower> Follower::start(Core& core, mapped::KeeperConfig config) {
     return follower;
 }
 
-port::Task<void> Follower::run(Ref<Follower> self, Core* core, mapped::KeeperConfig config) {
-    mapped::Keeper keeper(core->cluster(), std::move(config), *self);
-    // It fails only if `failed` says so.
+port::Task<void> Follower::run(Ref<Follower> self, Core* core, mapped::RefresherConfig config) {
+    mapped::Refresher keeper(core->cluster(), std::move(config), *self);
+    // `follow` returns an error only if `failed` tells it to stop, which it never does.
     static_cast<void>(co_await keeper.follow());
     self->has_ended_ = true;
 }
@@ -84,7 +84,7 @@ Result<std::unique_ptr<TableFileCore>> TableFileCore::follow(const Core& client,
             core->table = *std::move(table);
             return core;
         }
-        // A build takes as long as it takes, but a file that is there may be out of our reach.
+        // A build has no time limit, but an existing file may be unreadable for this process.
         Follower::State state = core->follower->state();
         if (state.failure) return std::unexpected(*std::move(state.failure));
         if (state.stands_by && monotonic_now() > deadline && files::identity_of(whole)) {
@@ -141,7 +141,7 @@ Result<void> TableFile::wait_until_current(TimeSpan timeout) {
         return std::unexpected(sdk::error_of(
             ErrorKind::kTimedOut, "the table file is still as of " +
                                       utc_text(Timestamp{now.as_of.ms}) +
-                                      ": it is behind, or no process follows its topic"));
+                                      ": it is lagging, or no process is refreshing it"));
     }
 }
 

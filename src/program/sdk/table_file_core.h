@@ -1,4 +1,4 @@
-/// The inside of dlog::TableFile, and the thread that keeps its file up to date.
+/// The implementation of dlog::TableFile, and the thread that keeps its file up to date.
 #pragma once
 
 #include <atomic>
@@ -8,34 +8,34 @@
 #include <string_view>
 
 #include "dlog/result.h"
-#include "mapped/refresher.h"
 #include "mapped/mapped_table.h"
+#include "mapped/refresher.h"
 #include "sdk/core.h"
 #include "sdk/shared.h"
 
 namespace dlog::sdk {
 
-/// Runs a keeper on a client of its own, so that writing files holds up no producer or consumer.
+/// Runs a refresher on a separate client, so that file writes delay no producer or consumer.
 class Follower final : public Part, private mapped::Listener {
   public:
     struct State {
         bool stands_by = false;
-        std::optional<Error> failure;  ///< of the last try
+        std::optional<Error> failure;  ///< the error of the last attempt
     };
 
-    [[nodiscard]] static Ref<Follower> start(Core& core, mapped::KeeperConfig config);
-    /// On any thread.
+    [[nodiscard]] static Ref<Follower> start(Core& core, mapped::RefresherConfig config);
+    /// Thread-safe.
     [[nodiscard]] State state();
 
   private:
-    static port::Task<void> run(Ref<Follower> self, Core* core, mapped::KeeperConfig config);
+    static port::Task<void> run(Ref<Follower> self, Core* core, mapped::RefresherConfig config);
     void set(State state);
 
     void follows() override { set({}); }
     void stands_by() override { set({.stands_by = true}); }
     bool failed(const mapped::Error& error) override;
 
-    // The keeper ends by itself when the cluster is closed.
+    // The refresher stops by itself when the cluster is closed.
     void end() override {}
     bool has_ended() override { return has_ended_; }
     void silence() override {}
@@ -54,7 +54,7 @@ struct TableFileCore {
     ~TableFileCore();
 
     std::optional<mapped::MappedTable> table;
-    // Both are null in a file that is only read.
+    // Both are null if this handle only reads the file.
     Ref<Core> own_client;
     Ref<Follower> follower;
 };

@@ -19,8 +19,8 @@ TEST_CASE("a reader beside the keeper's thread never sees a value torn, or go ba
     const auto value_of = [](int version) {
         return std::to_string(version) + std::string(8000, static_cast<char>('a' + version % 26));
     };
-    const reactor::TempFolder folder;
-    const std::string path = folder.file("orders.tbl");
+    const reactor::TempDirectory dir;
+    const std::string path = dir.file("orders.tbl");
     RunningBroker running(1);
     auto client = running.connect();
     REQUIRE(client);

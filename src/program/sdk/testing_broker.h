@@ -13,7 +13,7 @@
 
 namespace dlog {
 
-/// Runs on a loop of its own, and has the topic "orders".
+/// Runs on its own event loop, and has the topic "orders".
 struct RunningBroker {
     explicit RunningBroker(std::size_t partitions)
         : reactor({.core_count = 1}), broker(reactor.ports(CoreId(0))) {
@@ -31,7 +31,7 @@ struct RunningBroker {
         work();
         co_return;
     }
-    /// On the broker's own loop.
+    /// Runs `work` on the broker's event loop.
     void on_broker(const std::function<void()>& work) {
         reactor.run_and_wait(CoreId(0), [&](port::Ports&) { return run(work); });
     }

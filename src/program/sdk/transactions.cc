@@ -1,4 +1,4 @@
-/// The calls of a transaction: each waits until the client's thread has done it.
+/// The transaction calls of ProducerCore. Each blocks until the client thread has completed it.
 #include <chrono>
 #include <utility>
 
@@ -25,11 +25,12 @@ port::Task<Done> begin_on(client::Transactions* transactions, Instant) {
     co_return transactions->begin();
 }
 
-/// Fails the transaction. Without a generation the broker would accept the offsets from any member,
-/// even if another one has its partitions by now.
-port::Task<Done> refuse_stray_on(client::Transactions* transactions, Instant) {
-    client::Error error = client::broker_error(protocol::ErrorCode::kUnknownMemberId,
-                                               "the consumer is not in its group at the moment");
+/// Fails the transaction because the consumer is not a group member. Without a generation, the
+/// broker would accept its offsets even if another member now owns the partitions.
+port::Task<Done> reject_misplaced_on(client::Transactions* transactions, Instant) {
+    client::Error error =
+        client::broker_error(protocol::ErrorCode::kUnknownMemberId,
+                             "the consumer is currently not a member of its group");
     transactions->write_failed(error);
     co_return unexpected(std::move(error));
 }
@@ -66,8 +67,8 @@ port::Task<client::Result<ProducerCore::Failure>> ProducerCore::answer_on(
     co_return Failure(transaction_error(done.error(), *transactions));
 }
 
-/// Runs it on the client's thread.
-Result<void> ProducerCore::ask(const Question& question, TimeSpan timeout) {
+/// Runs `question` on the client thread, and blocks until it finishes.
+Result<void> ProducerCore::ask(const CoordinatorCall& question, TimeSpan timeout) {
     DLOG_TRY_ASSIGN(Failure failure, core_->call<Failure>([&](client::Cluster& cluster, Instant) {
         const Instant now = cluster.ports().clock.now();
         client::Transactions& transactions = sender_.transactions();
@@ -77,36 +78,37 @@ Result<void> ProducerCore::ask(const Question& question, TimeSpan timeout) {
     return {};
 }
 
-void ProducerCore::refuse_records(std::optional<Error> why) {
+void ProducerCore::reject_records(std::optional<Error> why) {
     const std::lock_guard lock(mutex_);
-    refusal_ = std::move(why);
+    rejection_ = std::move(why);
     first_failure_.reset();
 }
 
-/// False when records are still under way by then.
+/// Returns false if records are still undelivered after the timeout.
 bool ProducerCore::deliver_all(TimeSpan timeout) {
-    // Failures of records are those of the transaction, which tells them itself.
+    // A failed record fails the transaction, which reports the error itself.
     static_cast<void>(flush(timeout));
     return undelivered_records() == 0;
 }
 
 Result<void> ProducerCore::initialize() {
-    refuse_records(no_transaction());
+    reject_records(no_transaction());
     return ask(initialize_on, options_.block_max);
 }
 
 Result<void> ProducerCore::begin() {
     const std::lock_guard calls(calls_);
     DLOG_TRY(ask(begin_on, options_.block_max));
-    refuse_records(std::nullopt);
+    reject_records(std::nullopt);
     return {};
 }
 
 Result<void> ProducerCore::send_offsets(ConsumerCore& consumer) {
     const std::lock_guard calls(calls_);
     DLOG_TRY_ASSIGN(auto progress, consumer.progress());
-    if (progress.is_stray) return ask(refuse_stray_on, options_.block_max);
-    const Question question = [&progress](client::Transactions* transactions, Instant deadline) {
+    if (progress.is_misplaced) return ask(reject_misplaced_on, options_.block_max);
+    const CoordinatorCall question = [&progress](client::Transactions* transactions,
+                                                 Instant deadline) {
         return transactions->send_offsets(progress.group, progress.committer, progress.offsets,
                                           deadline);
     };
@@ -116,11 +118,11 @@ Result<void> ProducerCore::send_offsets(ConsumerCore& consumer) {
 Result<void> ProducerCore::commit() {
     const std::lock_guard calls(calls_);
     if (core_->is_own_thread()) {
-        return unexpected(error_of(ErrorKind::kWouldBlock, "a commit on the client's own thread"));
+        return unexpected(error_of(ErrorKind::kWouldBlock, "cannot commit on the client's thread"));
     }
     {
         const std::lock_guard lock(mutex_);
-        if (!refusal_) refusal_ = error_of(ErrorKind::kBadRequest, "the transaction is ending");
+        if (!rejection_) rejection_ = error_of(ErrorKind::kBadRequest, "the transaction is ending");
     }
     if (!deliver_all(options_.block_max)) {
         return unexpected(error_of(
@@ -128,12 +130,12 @@ Result<void> ProducerCore::commit() {
     }
     Result<void> committed = ask(commit_on, options_.block_max);
     if (committed) {
-        refuse_records(no_transaction());
+        reject_records(no_transaction());
         return committed;
     }
     committed.error().is_unknown = committed.error().is_retriable;
     const bool is_over = committed.error().needs_abort || committed.error().is_fatal;
-    if (is_over) refuse_records(committed.error());
+    if (is_over) reject_records(committed.error());
     return committed;
 }
 
@@ -142,14 +144,14 @@ Result<void> ProducerCore::abort(TimeSpan timeout) {
     DLOG_TRY(ask(give_up_on, timeout));
     {
         const std::lock_guard lock(mutex_);
-        if (!refusal_) refusal_ = error_of(ErrorKind::kBadRequest, "the transaction is ending");
+        if (!rejection_) rejection_ = error_of(ErrorKind::kBadRequest, "the transaction is ending");
     }
     if (!deliver_all(timeout)) {
         return unexpected(error_of(ErrorKind::kTimedOut,
-                                   "records of the transaction are under way still; abort again"));
+                                   "records of the transaction are still in flight; abort again"));
     }
     Result<void> aborted = ask(abort_on, timeout);
-    if (aborted) refuse_records(no_transaction());
+    if (aborted) reject_records(no_transaction());
     return aborted;
 }
 

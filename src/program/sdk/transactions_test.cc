@@ -21,7 +21,7 @@ struct TransactionSetup : RunningBroker {
         REQUIRE(client);
         return *std::move(client);
     }
-    /// The requests to the transactions' coordinator.
+    /// Returns the requests sent to the transaction coordinator.
     Asked asked() {
         Asked asked;
         on_broker([&] { asked = broker.transactions.asked; });

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/result.h"
-#include "http/response_parser.h"
+#include "http/url.h"
 #include "server/lists.h"
 
 namespace dlog::server {
@@ -18,7 +18,8 @@ ConfigResult<void> add_receivers(const Config& config, const std::string& key,
         auto receiver = alerts::parse_receiver(kind, url);
         if (!receiver) return unexpected(ConfigError{key + ": " + receiver.error()});
         if (settings.files.empty()) {
-            return unexpected(ConfigError{key + " needs rules, such as --alerts-rules builtin"});
+            return unexpected(
+                ConfigError{key + " requires alerting rules, such as --alerts-rules builtin"});
         }
         settings.receivers.push_back(*std::move(receiver));
     }
@@ -47,7 +48,7 @@ ConfigResult<alerts::Settings> make_alert_settings(const Config& config) {
     }
     std::string& url = settings.externals.url = config.text("alerts.external.url");
     while (url.ends_with('/')) url.pop_back();
-    // Alertmanager refuses alerts whose link is no URL.
+    // Alertmanager rejects alerts whose link is not a valid URL.
     if (const auto parsed = http::parse_url(url); !parsed && !url.empty()) {
         return unexpected(ConfigError{"alerts.external.url: " + parsed.error()});
     }

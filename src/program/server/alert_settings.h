@@ -6,7 +6,7 @@
 
 namespace dlog::server {
 
-/// It does not read the files of rules. No error repeats a URL, which may have a password.
+/// Does not read the rule files. Errors never include a URL, because it may contain a password.
 [[nodiscard]] ConfigResult<alerts::Settings> make_alert_settings(const Config& config);
 
 }  // namespace dlog::server

@@ -1,5 +1,5 @@
-/// Topics with mirror.source on whole nodes: what they take from `client::append_copy`, and what
-/// they refuse.
+/// Tests which `client::append_copy` requests a mirror topic accepts and rejects, on complete
+/// nodes.
 #include <doctest/doctest.h>
 
 #include <functional>
@@ -34,7 +34,7 @@ CopyAppend copy_of(Buffer batch, std::int64_t from, std::int64_t at) {
     return {.topic = "t", .source = "a", .from = Offset(from), .to = to, .batches = batch};
 }
 
-/// "start-end" of the copy afterwards, or the name of the error.
+/// Returns the mirror topic's resulting offsets as "start-end", or the name of the error.
 Task<std::string> append(client::Cluster& cluster, CopyAppend wanted) {
     // A request to a node that has crashed takes a whole timeout, so a second one needs more.
     const Instant deadline = cluster.default_deadline() + seconds(60);
@@ -90,7 +90,7 @@ TEST_CASE("a copy refuses producers and other sources, and other topics refuse c
 
         co_await set_source(cluster, "b");
         CHECK(co_await append(cluster, copy_of(batch_of({"y"}), 1, 1)) == "POLICY_VIOLATION");
-        // The producer has missed the answer, and must not learn that its record was refused.
+        // The producer missed the response, and its retry must not be rejected.
         const auto again = co_await produce(wire, "t", 0, batch_of({"x"}, numbered));
         CHECK(again.error_code == ErrorCode::kNone);
         numbered.base_sequence = 1;

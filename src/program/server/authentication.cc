@@ -2,8 +2,6 @@
 
 #include <algorithm>
 #include <string>
-#include <string_view>
-#include <utility>
 #include <vector>
 
 #include "base/result.h"
@@ -13,14 +11,14 @@
 
 namespace dlog::server {
 
-ConfigResult<SignInSetup> make_sign_in(const Config& config) {
-    SignInSetup setup;
+ConfigResult<AuthSetup> make_auth_setup(const Config& config) {
+    AuthSetup setup;
     for (const std::string& name : parts_of(config.text("sasl.enabled.mechanisms"))) {
         const auto mechanism = sasl::mechanism_of(name);
         if (!mechanism) {
             return unexpected(
                 ConfigError{"sasl.enabled.mechanisms has \"" + name +
-                            "\": there are PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 and OAUTHBEARER"});
+                            "\": expected PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER"});
         }
         setup.config.mechanisms.push_back(*mechanism);
     }
@@ -33,13 +31,13 @@ ConfigResult<SignInSetup> make_sign_in(const Config& config) {
     if (setup.config.directory != nullptr && !chosen.empty() &&
         std::ranges::find(chosen, sasl::Mechanism::kPlain) == chosen.end()) {
         return unexpected(
-            ConfigError{"ldap.url is set, and sasl.enabled.mechanisms lacks PLAIN: a directory "
-                        "checks only passwords that clients say"});
+            ConfigError{"ldap.url is set, but sasl.enabled.mechanisms lacks PLAIN, which LDAP "
+                        "authentication requires"});
     }
     setup.keys = {.url = config.text("sasl.oauthbearer.jwks.endpoint.url"),
                   .issuer = config.text("sasl.oauthbearer.expected.issuer")};
     if (!setup.keys.url.empty() || !setup.keys.issuer.empty()) {
-        setup.config.tokens = std::make_shared<node::TokenTrust>(sasl::TokenRules{
+        setup.config.tokens = std::make_shared<node::TokenIssuers>(sasl::TokenRules{
             .issuer = setup.keys.issuer,
             .audiences = parts_of(config.text("sasl.oauthbearer.expected.audience")),
             .scopes = parts_of(config.text("sasl.oauthbearer.required.scopes")),
@@ -49,11 +47,9 @@ ConfigResult<SignInSetup> make_sign_in(const Config& config) {
             .leeway = seconds(config.integer("sasl.oauthbearer.clock.skew.seconds"))});
     } else if (std::ranges::find(setup.config.mechanisms, sasl::Mechanism::kOauthBearer) !=
                setup.config.mechanisms.end()) {
-        return unexpected(
-            ConfigError{"sasl.enabled.mechanisms has OAUTHBEARER, "
-                        "and nothing says whose tokens are good: set "
-                        "sasl.oauthbearer.expected.issuer or "
-                        "sasl.oauthbearer.jwks.endpoint.url"});
+        return unexpected(ConfigError{
+            "sasl.enabled.mechanisms has OAUTHBEARER, but no token issuer is configured: set "
+            "sasl.oauthbearer.expected.issuer or sasl.oauthbearer.jwks.endpoint.url"});
     }
     return setup;
 }

@@ -1,19 +1,19 @@
-/// How clients sign in, from the configuration.
+/// Builds the client authentication settings from the configuration.
 #pragma once
 
 #include "node/auth_config.h"
 #include "server/config.h"
-#include "server/token_keys.h"
+#include "server/jwks.h"
 
 namespace dlog::server {
 
-struct SignInSetup {
-    node::SignInConfig config;
-    /// Where `config.tokens` has its keys from.
+struct AuthSetup {
+    node::AuthConfig config;
+    /// The source of the signing keys for `config.tokens`.
     KeyPlace keys;
 };
 
-/// From the keys that begin with `sasl.`, and connections.max.reauth.ms.
-[[nodiscard]] ConfigResult<SignInSetup> make_sign_in(const Config& config);
+/// Reads the `sasl.*` settings and `connections.max.reauth.ms`.
+[[nodiscard]] ConfigResult<AuthSetup> make_auth_setup(const Config& config);
 
 }  // namespace dlog::server

@@ -11,10 +11,10 @@
 namespace dlog::server {
 namespace {
 
-ConfigResult<SignInSetup> setup_of(const std::vector<NamedValue>& flags) {
+ConfigResult<AuthSetup> setup_of(const std::vector<NamedValue>& flags) {
     const auto config = load_config(flags, {});
     REQUIRE(config);
-    return make_sign_in(*config);
+    return make_auth_setup(*config);
 }
 
 TEST_CASE("a node offers what is safe unless it is told otherwise") {
@@ -47,7 +47,7 @@ TEST_CASE("a mechanism that cannot work is refused by name") {
     CHECK(setup_of({{"sasl-enabled-mechanisms", "GSSAPI"}}).error().message.contains("GSSAPI"));
     CHECK(setup_of({{"sasl-enabled-mechanisms", "OAUTHBEARER"}})
               .error()
-              .message.contains("nothing says whose tokens are good"));
+              .message.contains("no token issuer is configured"));
 }
 
 }  // namespace

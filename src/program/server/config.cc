@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/nearest.h"
+#include "base/parse_number.h"
 #include "base/result.h"
 #include "port/net.h"
 #include "server/config_keys.h"
@@ -17,12 +18,8 @@ namespace dlog::server {
 namespace {
 
 std::expected<std::int64_t, std::string> parse_integer(std::string_view text) {
-    std::int64_t number = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-    if (error != std::errc() || end != text.data() + text.size()) {
-        return unexpected<std::string>("is not a whole number");
-    }
-    return number;
+    if (const auto number = parse_as<std::int64_t>(text)) return *number;
+    return unexpected<std::string>("is not an integer");
 }
 
 std::expected<std::int64_t, std::string> parse_boolean(std::string_view text) {
@@ -67,7 +64,7 @@ std::expected<std::int64_t, std::string> parse_value(const ConfigKey& key, std::
         case KeyType::kPlace:
             if (text == "off" || parse_listener(text)) return 0;
             return unexpected<std::string>(
-                "is neither [SCHEME://]HOST:PORT, with tcp, tls, sasl or sasl+tls, nor off");
+                "must be off or [SCHEME://]HOST:PORT with tcp, tls, sasl or sasl+tls");
     }
     DLOG_UNREACHABLE();
 }
@@ -79,10 +76,10 @@ std::expected<std::int64_t, std::string> parse_value(const ConfigKey& key, std::
 std::expected<std::int64_t, std::string> check_value(const ConfigKey& key, std::string_view text) {
     DLOG_TRY_ASSIGN(const std::int64_t number, parse_value(key, text));
     if (is_number(key) && number < key.minimum) {
-        return unexpected("is below the least value " + std::to_string(key.minimum));
+        return unexpected("is below the minimum of " + std::to_string(key.minimum));
     }
     if (is_number(key) && number > key.maximum) {
-        return unexpected("is above the greatest value " + std::to_string(key.maximum));
+        return unexpected("is above the maximum of " + std::to_string(key.maximum));
     }
     return number;
 }
@@ -133,7 +130,7 @@ ConfigResult<std::string> read_whole_file(const std::string& path) {
         if (count == 0) break;
         text.append(chunk, count);
         if (text.size() > kFileBytesMax) {
-            return unexpected(ConfigError{path + " is larger than 1 MiB: not a configuration"});
+            return unexpected(ConfigError{path + " exceeds the 1 MiB limit for configuration"});
         }
     }
     if (std::ferror(file.get()) != 0) {
@@ -163,11 +160,12 @@ const ConfigKey* key_of_environment(std::string_view name) {
     return nullptr;
 }
 
-/// Not an error: an orchestrator sets DLOG_PORT and the like for a service that is named "dlog".
+/// Only a warning, because orchestrators set variables such as DLOG_PORT for a service named
+/// "dlog".
 void warn_of_unknown_variable(Config& config, const std::string& name) {
     std::vector<std::string> names;
     for (const ConfigKey& key : config_keys()) names.push_back(environment_name(key.name));
-    std::string message = "the environment variable " + name + " is no configuration key";
+    std::string message = "the environment variable " + name + " is not a configuration key";
     const std::string_view nearest = nearest_name(name, names);
     if (!nearest.empty()) message += "; did you mean " + std::string(nearest) + "?";
     config.warnings.push_back(std::move(message));
@@ -176,7 +174,7 @@ void warn_of_unknown_variable(Config& config, const std::string& name) {
 ConfigResult<void> apply_environment(Config& config, std::span<const NamedValue> environment) {
     for (const auto& [name, value] : environment) {
         if (!name.starts_with("DLOG_")) continue;
-        // The client commands' own.
+        // These variables belong to the client commands.
         if (name == "DLOG_BOOTSTRAP" || name == "DLOG_PROFILE" || name == "DLOG_PASSWORD") continue;
         const ConfigKey* key = key_of_environment(name);
         if (key == nullptr) {
@@ -296,8 +294,8 @@ ConfigSource Config::source(std::string_view key) const {
 
 namespace {
 
-/// In quotes when another key is its beginning: max.connections is a number in TOML, and cannot be
-/// the table that holds per.ip as well.
+/// Quotes a key if another key is its prefix. In TOML, max.connections cannot be both a number and
+/// the table that contains per.ip.
 std::string toml_key(std::string_view name) {
     for (const ConfigKey& other : config_keys()) {
         if (name.starts_with(std::string(other.name) + ".")) return quoted(std::string(name));
@@ -312,7 +310,7 @@ std::string Config::as_toml() const {
     for (std::size_t i = 0; i < values_.size(); ++i) {
         const ConfigKey& key = config_keys()[i];
         const Value& value = values_[i];
-        if (key.name == "config") continue;  // names the file, cannot stand in it
+        if (key.name == "config") continue;  // names the file, so it cannot be set in it
         const bool is_unset = value.text.empty() && value.source == ConfigSource::kDefault;
         std::string line = is_unset ? "# " : "";
         line += toml_key(key.name);
@@ -332,7 +330,7 @@ std::string Config::as_toml() const {
     return out;
 }
 
-/// A cluster keeps three copies unless it has fewer nodes, or the operator says otherwise.
+/// In a cluster, the replication factors default to three, or to the node count if that is smaller.
 ConfigResult<void> replicate_by_default(Config& config) {
     constexpr std::ptrdiff_t kReplicas = 3;
     const std::ptrdiff_t nodes = std::ranges::count(config.text("cluster.nodes"), '=');

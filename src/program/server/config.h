@@ -1,5 +1,5 @@
-/// A node's configuration: values of the keys of config_keys.h, each with where it came from. A
-/// flag wins over the environment, the environment over the file, the file over the default.
+/// A node's configuration: the value and the source of each key in config_keys.h. In order of
+/// precedence, the sources are flags, the environment, the file and the defaults.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,7 @@
 
 namespace dlog::server {
 
-/// Why a configuration was refused, in words for the person who wrote it.
+/// A user-facing message that explains why a configuration is invalid.
 struct ConfigError {
     std::string message;
 };
@@ -22,20 +22,20 @@ using ConfigResult = std::expected<T, ConfigError>;
 
 enum class ConfigSource : std::uint8_t {
     kDefault,
-    kCluster,  ///< The default of a node that is not alone.
+    kCluster,  ///< The default for a node in a cluster.
     kFile,
     kEnvironment,
     kFlag
 };
 
-/// The values of all keys. Asking for a key that is not in the table is a programmer's error.
+/// The values of all keys. Looking up a key that is not in the table fails an assertion.
 class Config {
   public:
-    /// All defaults.
+    /// Sets every key to its default.
     Config();
 
-    /// Checks `value` against the key's type and range and takes it. `origin` says where it stands
-    /// ("node.toml:3", "--cores", "DLOG_CORES") and begins the message when it is refused.
+    /// Validates `value` against the key's type and range, and stores it. `origin` identifies where
+    /// it was set ("node.toml:3", "--cores", "DLOG_CORES") and prefixes the error message.
     ConfigResult<void> set(std::string_view key, std::string_view value, ConfigSource source,
                            std::string origin);
 
@@ -46,10 +46,10 @@ class Config {
     [[nodiscard]] bool is_set(std::string_view key) const;
     [[nodiscard]] ConfigSource source(std::string_view key) const;
 
-    /// The configuration as a TOML file whose comments say where each value came from.
+    /// Formats the configuration as TOML, with comments that give the source of each value.
     [[nodiscard]] std::string as_toml() const;
 
-    /// Settings that were ignored and that the operator should hear of.
+    /// Warnings for the operator about settings that were ignored.
     std::vector<std::string> warnings;
 
   private:
@@ -67,14 +67,15 @@ class Config {
 using NamedValue = std::pair<std::string, std::string>;
 
 /// Builds the configuration from flags (names without the leading dashes), the environment ("NAME",
-/// "value") and, when `config` is set in either, that file.
+/// "value") and the file that `config` names in either of them.
 [[nodiscard]] ConfigResult<Config> load_config(std::span<const NamedValue> flags,
                                                std::span<const NamedValue> environment);
 
-/// Takes over every key of a TOML text. `file_name` is for messages.
+/// Applies every key in a TOML document. `file_name` is used in error messages.
 ConfigResult<void> apply_toml(Config& config, std::string_view text, std::string_view file_name);
 
-/// "64MiB" -> 67108864; also KB, kB, MB, GB, TB (powers of 1000), KiB to TiB, and a bare number.
+/// Parses a size: "64MiB" -> 67108864. Accepts KB, kB, MB, GB and TB (powers of 1000), KiB to TiB,
+/// and a bare number.
 [[nodiscard]] std::expected<std::int64_t, std::string> parse_bytes(std::string_view text);
 
 }  // namespace dlog::server

@@ -25,56 +25,57 @@ std::vector<ConfigKey> node_keys() {
          .type = KeyType::kInteger,
          .default_value = "1",
          .value_name = "N",
-         .documentation = "This node's number, which clients see as the broker id.",
+         .documentation = "The ID of this node. Kafka clients see it as the broker ID.",
          .maximum = kInt32Max},
         {.name = "data.dir",
          .type = KeyType::kText,
          .default_value = "./data",
          .value_name = "PATH",
-         .documentation = "The folder that holds the logs. Made when it does not exist."},
+         .documentation = "The data directory. It is created if it does not exist."},
         {.name = "http",
          .type = KeyType::kPlace,
          .default_value = "127.0.0.1:9644",
          .value_name = "[SCHEME://]HOST:PORT",
-         .documentation = "Where HTTP is served: /metrics, /healthz and /readyz to everybody, the "
-                          "console and the rest to users. Schemes are those of `listen`; `off` "
-                          "for nowhere."},
+         .documentation = "The HTTP listener, or `off`. /metrics, /healthz and /readyz are public; "
+                          "the console and other endpoints are subject to access control. Takes "
+                          "the same schemes as `listen`."},
         {.name = "http.allowed.hosts",
          .type = KeyType::kList,
          .default_value = "",
          .value_name = "HOST[:PORT],...",
          .documentation =
-             "Names of proxies before `http`, as browsers show them. Without them, only pages of "
-             "the node's own names and addresses may ask for what is for users."},
+             "Host names of reverse proxies in front of `http`, as browsers see them. By default, "
+             "protected endpoints accept only the node's own host names and origins."},
         {.name = "otlp",
          .type = KeyType::kBoolean,
          .default_value = "false",
          .value_name = "true|false",
-         .documentation = "Opens OpenTelemetry's two ports, `otlp.grpc` and `otlp.http`, for "
+         .documentation = "Enables the OpenTelemetry listeners `otlp.grpc` and `otlp.http` for "
                           "traces, metrics and logs."},
         {.name = "otlp.grpc",
          .type = KeyType::kPlace,
          .default_value = "127.0.0.1:4317",
          .value_name = "[SCHEME://]HOST:PORT",
-         .documentation = "Where OTLP is taken by gRPC. Setting it opens the port without `otlp`. "
-                          "Schemes and sign-in are those of `http`."},
+         .documentation = "The OTLP/gRPC listener. Setting it enables the listener even without "
+                          "`otlp`. Schemes and authentication work as for `http`."},
         {.name = "otlp.http",
          .type = KeyType::kPlace,
          .default_value = "127.0.0.1:4318",
          .value_name = "[SCHEME://]HOST:PORT",
-         .documentation = "Where OTLP is taken by HTTP, like `otlp.grpc`."},
+         .documentation = "The OTLP/HTTP listener. It works like `otlp.grpc`."},
         {.name = "telemetry.label.values.max",
          .type = KeyType::kInteger,
          .default_value = "10000",
          .value_name = "N",
-         .documentation = "The most values that one label of one metric may have within an hour. "
-                          "Samples with further values are dropped, and their sender is told.",
+         .documentation = "Maximum distinct values per label of a metric within an hour. Samples "
+                          "with further values are dropped, and the sender is notified.",
          .minimum = 1},
         {.name = "telemetry.series.max",
          .type = KeyType::kInteger,
          .default_value = "1000000",
          .value_name = "N",
-         .documentation = "The most series that this node takes samples of within an hour.",
+         .documentation =
+             "Maximum number of distinct time series that this node accepts within an hour.",
          .minimum = 1,
          .maximum = 1'000'000'000},
         {.name = "telemetry.traces.keep.percent",
@@ -82,46 +83,46 @@ std::vector<ConfigKey> node_keys() {
          .default_value = "100",
          .value_name = "PERCENT",
          .documentation = "Below 100, tail sampling keeps all traces with an error or a slow span, "
-                          "and this share of the others.",
+                          "and this percentage of the others.",
          .maximum = 100},
         {.name = "telemetry.traces.slow.ms",
          .type = KeyType::kInteger,
          .default_value = "1000",
          .value_name = "N",
-         .documentation = "For tail sampling, a span that takes so long is slow.",
+         .documentation = "The duration at which tail sampling treats a span as slow.",
          .maximum = INT32_MAX},
         {.name = "telemetry.traces.wait.ms",
          .type = KeyType::kInteger,
          .default_value = "30000",
          .value_name = "N",
-         .documentation = "How long tail sampling lets a span wait for the rest of its trace.",
+         .documentation =
+             "How long tail sampling buffers a span to wait for the rest of its trace.",
          .maximum = 3'600'000},
         {.name = "postgres",
          .type = KeyType::kText,
          .default_value = "127.0.0.1:5432",
          .value_name = "[SCHEME://]HOST:PORT",
-         .documentation =
-             "Where PostgreSQL's clients ask topics as tables; `off` for nowhere. They sign in if "
-             "every listener of `listen` asks for it, if other machines reach the address, or with "
-             "`sasl://` before it; `tls://` and `sasl+tls://` have them encrypt."},
+         .documentation = "The PostgreSQL listener, or `off`. Clients must authenticate if every "
+                          "`listen` listener requires it, if the address is not loopback, or with "
+                          "the `sasl://` scheme. `tls://` and `sasl+tls://` require TLS."},
         {.name = "cores",
          .type = KeyType::kInteger,
          .default_value = "0",
          .value_name = "N",
          .documentation =
-             "How many cores (loops) the node uses; 0 for all that the process may run on.",
+             "Number of cores (event-loop threads). 0 uses every CPU available to the process.",
          .maximum = 1024},
         {.name = "log.level",
          .type = KeyType::kChoice,
          .default_value = "info",
          .value_name = "LEVEL",
-         .documentation = "The least level of log lines that are written to standard error.",
+         .documentation = "The minimum level of log messages written to standard error.",
          .choices = "debug|info|warn|error"},
         {.name = "log.format",
          .type = KeyType::kChoice,
          .default_value = "text",
          .value_name = "FORMAT",
-         .documentation = "Log lines as text, or one JSON object a line.",
+         .documentation = "The log format: plain text, or one JSON object per line.",
          .choices = "text|json"},
     };
 }
@@ -133,71 +134,71 @@ std::vector<ConfigKey> listener_keys() {
          .default_value = "127.0.0.1:9092",
          .value_name = "[SCHEME://]HOST:PORT,...",
          .documentation =
-             "Where clients connect. 0.0.0.0:9092 listens on every address; `tls://` "
-             "before it encrypts, `sasl://` asks to sign in, `sasl+tls://` does both."},
+             "The listeners for Kafka clients. 0.0.0.0:9092 binds all interfaces. `tls://` enables "
+             "TLS, `sasl://` requires authentication, and `sasl+tls://` does both."},
         {.name = "advertise",
          .type = KeyType::kList,
          .default_value = "",
          .value_name = "[SCHEME://]HOST[:PORT],...",
-         .documentation = "The address that clients are told to come back to. Default: the one of "
-                          "`listen`; must be set when that is 0.0.0.0. A host alone is for all "
-                          "listeners."},
+         .documentation = "The addresses advertised to clients. Defaults to `listen`, and is "
+                          "required if that is 0.0.0.0. A bare host applies to all listeners."},
         {.name = "anonymous.access",
          .type = KeyType::kBoolean,
          .default_value = "false",
          .value_name = "true|false",
-         .documentation = "Lets clients of other machines come in without signing in, also to "
-                          "`postgres` and `http`. Otherwise a listener that would do so is "
-                          "refused."},
+         .documentation =
+             "Allows unauthenticated clients from other machines, including on `postgres` and "
+             "`http`. Without it, the node does not start with a listener that would admit them."},
         {.name = "listeners",
          .type = KeyType::kList,
          .default_value = "",
          .value_name = "NAME://HOST:PORT,...",
-         .documentation = "As in Kafka, instead of `listen`."},
+         .documentation = "Kafka's name for `listen`. Set only one of them."},
         {.name = "advertised.listeners",
          .type = KeyType::kList,
          .default_value = "",
          .value_name = "NAME://HOST:PORT,...",
-         .documentation = "As in Kafka, instead of `advertise`."},
+         .documentation = "Kafka's name for `advertise`. Set only one of them."},
         {.name = "listener.security.protocol.map",
          .type = KeyType::kList,
          .default_value = "",
          .value_name = "NAME:PROTOCOL,...",
-         .documentation =
-             "The protocols of listeners that have names of their own: PLAINTEXT, SSL, "
-             "SASL_PLAINTEXT or SASL_SSL."},
+         .documentation = "Maps custom listener names to security protocols: PLAINTEXT, SSL, "
+                          "SASL_PLAINTEXT or SASL_SSL."},
         {.name = "ssl.keystore.location",
          .type = KeyType::kText,
          .default_value = "",
          .value_name = "FILE",
-         .documentation = "The certificate that clients are shown, with those that lead to its "
-                          "authority, and its key, in PEM. Read again when it changes."},
+         .documentation = "PEM file with the server certificate chain and private key for client "
+                          "listeners. Reloaded when it changes."},
         {.name = "ssl.key.location",
          .type = KeyType::kText,
          .default_value = "",
          .value_name = "FILE",
-         .documentation = "The key, if it is in a file of its own."},
+         .documentation = "PEM file with the private key, if the keystore lacks it."},
         {.name = "ssl.truststore.location",
          .type = KeyType::kText,
          .default_value = "",
          .value_name = "FILE",
-         .documentation = "The certificates, in PEM, of who signs those of clients."},
+         .documentation = "PEM file with the CAs that sign client certificates."},
         {.name = "ssl.client.auth",
          .type = KeyType::kChoice,
          .default_value = "none",
          .value_name = "RULE",
-         .documentation = "Whether clients show a certificate, which names their principal.",
+         .documentation =
+             "Client certificate authentication (mTLS). The certificate sets the principal.",
          .choices = "none|requested|required"},
         {.name = "ssl.principal.mapping.rules",
          .type = KeyType::kText,
          .default_value = "DEFAULT",
          .value_name = "RULES",
-         .documentation = "Kafka's rules that make a principal's name of a certificate's subject."},
+         .documentation =
+             "Rules, in Kafka's syntax, that map a certificate subject to a principal."},
         {.name = "ssl.enabled.protocols",
          .type = KeyType::kChoice,
          .default_value = "TLSv1.2,TLSv1.3",
          .value_name = "VERSIONS",
-         .documentation = "The versions of TLS that clients may speak.",
+         .documentation = "The TLS versions that clients may use.",
          .choices = "TLSv1.2,TLSv1.3|TLSv1.3"},
     };
 }
@@ -208,267 +209,266 @@ std::vector<ConfigKey> cluster_keys() {
          .type = KeyType::kText,
          .default_value = "",
          .value_name = "ID=HOST:PORT,...",
-         .documentation = "The nodes of the cluster, this one included, with the addresses where "
-                          "they listen for each other, as in "
-                          "`1=10.0.0.1:9190,2=10.0.0.2:9190,3=10.0.0.3:9190`. Not set: the node is "
-                          "alone."},
+         .documentation = "All nodes of the cluster, including this one, with their inter-node "
+                          "addresses, as in `1=10.0.0.1:9190,2=10.0.0.2:9190,3=10.0.0.3:9190`. If "
+                          "unset, the node runs standalone."},
         {.name = "cluster.listen",
          .type = KeyType::kEndpoint,
          .default_value = "",
          .value_name = "HOST:PORT",
-         .documentation = "Where this node listens for the others. Default: its address in "
-                          "`cluster.nodes`."},
+         .documentation = "The listener for inter-node connections. Default: this node's address "
+                          "in `cluster.nodes`."},
         {.name = "cluster.secret.file",
          .type = KeyType::kText,
          .default_value = "",
          .value_name = "FILE",
-         .documentation = "The secret that all nodes of the cluster share, from `dlog cluster "
-                          "secret`. With it nodes encrypt what they say to each other (TLS 1.3), "
-                          "and speak only to those that know it. Of several lines the first is "
-                          "shown and all are believed. Read again when it changes."},
+         .documentation =
+             "File with the shared secret from `dlog cluster secret`, which authenticates nodes "
+             "and encrypts inter-node traffic (TLS 1.3). With several lines, the node presents the "
+             "first secret and accepts all of them. Reloaded when it changes."},
         {.name = "cluster.tls.certificate",
          .type = KeyType::kText,
          .default_value = "",
          .value_name = "FILE",
-         .documentation = "This node's certificate in PEM, for server and client. With it nodes "
-                          "encrypt what they say to each other (TLS 1.3), and speak only to those "
-                          "whose certificates `cluster.tls.authority` has signed for their names."},
+         .documentation = "This node's PEM certificate for inter-node mutual TLS (TLS 1.3), used "
+                          "as both server and client. Peers must present a certificate for their "
+                          "host name, signed by `cluster.tls.authority`."},
         {.name = "cluster.tls.key",
          .type = KeyType::kText,
          .default_value = "",
          .value_name = "FILE",
-         .documentation = "The key of `cluster.tls.certificate`, in PEM."},
+         .documentation = "PEM file with the private key of `cluster.tls.certificate`."},
         {.name = "cluster.tls.authority",
          .type = KeyType::kText,
          .default_value = "",
          .value_name = "FILE",
-         .documentation = "The certificates, in PEM, of who signs those of the nodes."},
+         .documentation = "PEM file with the CAs that sign node certificates."},
         {.name = "cluster.accept.plain",
          .type = KeyType::kBoolean,
          .default_value = "false",
          .value_name = "true|false",
-         .documentation = "Also speaks in the clear to nodes that have neither secret nor "
-                          "certificate: only while the nodes of a running cluster get theirs."},
+         .documentation =
+             "Also allows plaintext connections with nodes that have no secret or certificate. Use "
+             "it only while enabling encryption on a running cluster."},
         {.name = "rack",
          .type = KeyType::kText,
          .default_value = "",
          .value_name = "NAME",
-         .documentation = "What this node shares with others that fail with it: the replicas of a "
-                          "partition are spread over racks."},
+         .documentation = "The rack (failure domain) of this node. The replicas of a partition are "
+                          "spread across racks."},
         {.name = "failure.detection.ms",
          .type = KeyType::kInteger,
          .default_value = "300",
          .value_name = "MS",
-         .documentation = "A node that was silent for so long counts as lost, and other nodes take "
-                          "over what it led.",
+         .documentation = "A node that is silent for this long is considered down, and its "
+                          "partitions elect new leaders.",
          .minimum = 50,
          .maximum = 60'000},
         {.name = "election.ms",
          .type = KeyType::kInteger,
          .default_value = "200",
          .value_name = "MS",
-         .documentation = "Within which a new leader is to be elected.",
+         .documentation = "The target time for a leader election.",
          .minimum = 20,
          .maximum = 60'000},
         {.name = "activation.ms",
          .type = KeyType::kInteger,
          .default_value = "150",
          .value_name = "MS",
-         .documentation = "Within which a new leader is to serve. One that too few replicas answer "
-                          "gives its place up after seven times as long.",
+         .documentation = "The target time for a new leader to start serving. A leader without a "
+                          "quorum steps down after seven times this value.",
          .minimum = 20,
          .maximum = 60'000},
     };
 }
 
-/// How clients sign in, where a listener asks for it.
-std::vector<ConfigKey> sign_in_keys() {
+/// Client authentication settings, for listeners that require it.
+std::vector<ConfigKey> authentication_keys() {
     return {
         {.name = "sasl.enabled.mechanisms",
          .type = KeyType::kText,
          .default_value = "",
          .value_name = "LIST",
-         .documentation = "How clients may sign in: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, "
-                          "OAUTHBEARER, with commas. Default: SCRAM, and on connections that "
-                          "nobody can listen to also the others."},
+         .documentation =
+             "Comma-separated SASL mechanisms: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER. "
+             "Default: SCRAM, plus the others on TLS or local connections."},
         {.name = "connections.max.reauth.ms",
          .type = KeyType::kInteger,
          .default_value = "0",
          .value_name = "MS",
-         .documentation = "How long a sign-in is good for: clients sign in again on the same "
-                          "connection. 0: as long as the connection, or as the token."},
+         .documentation = "The session lifetime, after which a client must re-authenticate on the "
+                          "same connection. 0: until the connection closes or the token expires."},
         {.name = "sasl.oauthbearer.expected.issuer",
          .type = KeyType::kText,
          .default_value = "",
          .value_name = "URL",
-         .documentation = "Who issues the tokens that clients may sign in with "
-                          "(the claim `iss`)."
-                          " Its keys are found by OpenID Connect Discovery."},
+         .documentation = "The required issuer (`iss` claim) of OAuth tokens. Its signing keys are "
+                          "found through OpenID Connect Discovery."},
         {.name = "sasl.oauthbearer.jwks.endpoint.url",
          .type = KeyType::kText,
          .default_value = "",
          .value_name = "URL",
-         .documentation = "Where the keys of tokens are, when the issuer does not say: "
+         .documentation = "The JWKS URL of the token signing keys, used instead of discovery: "
                           "`https://...`, `http://...` or `file:/...`."},
         {.name = "sasl.oauthbearer.expected.audience",
          .type = KeyType::kText,
          .default_value = "",
          .value_name = "LIST",
-         .documentation = "Tokens have to be for one of these (the claim `aud`)."},
+         .documentation = "Accepted audiences. A token's `aud` claim must contain one."},
         {.name = "sasl.oauthbearer.required.scopes",
          .type = KeyType::kText,
          .default_value = "",
          .value_name = "LIST",
-         .documentation = "Tokens have to have all of these scopes."},
+         .documentation = "Scopes that every token must have."},
         {.name = "sasl.oauthbearer.sub.claim.name",
          .type = KeyType::kText,
          .default_value = "sub",
          .value_name = "CLAIM",
-         .documentation = "The claim that names the user."},
+         .documentation = "The token claim that holds the user name."},
         {.name = "sasl.oauthbearer.groups.claim.name",
          .type = KeyType::kText,
          .default_value = "",
          .value_name = "CLAIM",
-         .documentation = "The claim that lists the user's groups, as in "
-                          "`realm_access.roles`."},
+         .documentation =
+             "The token claim that lists the user's groups, such as `realm_access.roles`."},
         {.name = "sasl.oauthbearer.scope.claim.name",
          .type = KeyType::kText,
          .default_value = "scope",
          .value_name = "CLAIM",
-         .documentation = "The claim that lists the scopes."},
+         .documentation = "The token claim that lists the scopes."},
         {.name = "sasl.oauthbearer.clock.skew.seconds",
          .type = KeyType::kInteger,
          .default_value = "30",
          .value_name = "N",
-         .documentation = "How far the clocks of the issuer and of this node may differ.",
+         .documentation = "The allowed clock skew between the issuer and this node.",
          .maximum = 3600},
         {.name = "delegation.token.max.lifetime.ms",
          .type = KeyType::kInteger,
          .default_value = "604800000",
          .value_name = "MS",
-         .documentation = "How long a delegation token can be good, however often it is renewed.",
+         .documentation = "The maximum lifetime of a delegation token, including renewals.",
          .minimum = 1,
          .maximum = kTokenMsMax},
         {.name = "delegation.token.expiry.time.ms",
          .type = KeyType::kInteger,
          .default_value = "86400000",
          .value_name = "MS",
-         .documentation = "How long a delegation token is good until it is renewed.",
+         .documentation = "How long a delegation token is valid without renewal.",
          .minimum = 1,
          .maximum = kTokenMsMax},
     };
 }
 
-/// Witnesses outside of the cluster, and the log of checkpoints that other programs read.
+/// Settings for external witnesses and for the checkpoint log that other programs read.
 std::vector<ConfigKey> proof_keys() {
     return {
         {.name = "proofs.witnesses",
          .type = KeyType::kList,
          .default_value = "",
          .value_name = "KEY@URL,...",
-         .documentation = "Witnesses outside of the cluster (`dlog witness`), which sign the "
-                          "checkpoints of verified topics. All nodes need the same."},
+         .documentation = "External witnesses (`dlog witness`) that cosign the checkpoints of "
+                          "verified topics. Must be the same on all nodes."},
         {.name = "proofs.witnesses.required",
          .type = KeyType::kInteger,
          .default_value = "0",
          .value_name = "N",
-         .documentation = "So many of them have to sign: otherwise there is no checkpoint, and no "
-                          "receipt.",
+         .documentation = "How many of `proofs.witnesses` must cosign. With fewer signatures, no "
+                          "checkpoint or receipt is issued.",
          .maximum = 30},
         {.name = "proofs.checkpoints.interval.ms",
          .type = KeyType::kInteger,
          .default_value = "10000",
          .value_name = "MS",
-         .documentation = "How often the newest checkpoint of each log goes to the topic "
-                          "`__checkpoints`, which other programs can verify. 0: never.",
+         .documentation = "How often each log's latest checkpoint is written to the "
+                          "`__checkpoints` topic, which other programs can verify. 0 disables it.",
          .maximum = 86'400'000},
         {.name = "proofs.checkpoints.witnesses",
          .type = KeyType::kList,
          .default_value = "",
          .value_name = "KEY@URL,...",
-         .documentation = "Witnesses that sign the log `__checkpoints`: any that speak "
-                          "c2sp.org/tlog-witness."},
+         .documentation = "Witnesses that cosign the `__checkpoints` log. Any "
+                          "c2sp.org/tlog-witness server works."},
         {.name = "proofs.checkpoints.witnesses.required",
          .type = KeyType::kInteger,
          .default_value = "0",
          .value_name = "N",
-         .documentation = "So many of them have to sign before a checkpoint of that log is given "
-                          "out.",
+         .documentation = "How many witnesses must cosign a checkpoint of `__checkpoints` before "
+                          "it is published.",
          .maximum = 30},
     };
 }
 
-/// A directory of users.
+/// Settings for LDAP authentication.
 std::vector<ConfigKey> ldap_keys() {
     return {
         {.name = "ldap.url",
          .type = KeyType::kList,
          .default_value = "",
          .value_name = "ldaps://HOST[:PORT],...",
-         .documentation = "The directory that checks the passwords of users whom the cluster does "
-                          "not know; they sign in by PLAIN. Of several servers the first that "
-                          "answers counts."},
+         .documentation =
+             "LDAP servers that check the passwords of users not defined in the cluster. These "
+             "users authenticate with SASL PLAIN. Servers are tried in order."},
         {.name = "ldap.start.tls",
          .type = KeyType::kBoolean,
          .default_value = "false",
          .value_name = "true|false",
-         .documentation = "Connections to `ldap://` go over to TLS before anything is said."},
+         .documentation = "Upgrades `ldap://` connections to TLS with StartTLS."},
         {.name = "ldap.truststore.location",
          .type = KeyType::kText,
          .default_value = "",
          .value_name = "FILE",
-         .documentation = "The certificates, in PEM, of who signs the directory's. Default: those "
-                          "that this machine trusts."},
+         .documentation = "PEM file with the CAs that sign the LDAP server's certificate. Default: "
+                          "the system trust store."},
         {.name = "ldap.user.dn",
          .type = KeyType::kText,
          .default_value = "",
          .value_name = "NAME",
-         .documentation = "The distinguished name of users, as in "
-                          "`uid={user},ou=people,dc=example,dc=org`."},
+         .documentation =
+             "The template for user DNs, as in `uid={user},ou=people,dc=example,dc=org`."},
         {.name = "ldap.user.base",
          .type = KeyType::kText,
          .default_value = "",
          .value_name = "NAME",
-         .documentation = "Instead: below which name users are searched for."},
+         .documentation = "The base DN for user searches, instead of `ldap.user.dn`."},
         {.name = "ldap.user.filter",
          .type = KeyType::kText,
          .default_value = "(uid={user})",
          .value_name = "FILTER",
-         .documentation = "What finds a user there."},
+         .documentation = "The search filter that finds a user under `ldap.user.base`."},
         {.name = "ldap.bind.dn",
          .type = KeyType::kText,
          .default_value = "",
          .value_name = "NAME",
-         .documentation = "The account that searches. Default: none for users, and the user for "
-                          "the user's groups."},
+         .documentation = "The DN of the service account for searches. Default: user searches are "
+                          "anonymous, and group searches bind as the user."},
         {.name = "ldap.bind.password.file",
          .type = KeyType::kText,
          .default_value = "",
          .value_name = "FILE",
-         .documentation = "Its password, in a file that other users of the machine cannot read."},
+         .documentation = "File with the password of `ldap.bind.dn`. Other OS users must not be "
+                          "able to read it."},
         {.name = "ldap.group.base",
          .type = KeyType::kText,
          .default_value = "",
          .value_name = "NAME",
-         .documentation = "Below which name the user's groups are searched for, which may be "
-                          "members of roles. Default: groups are not asked for."},
+         .documentation = "The base DN for group searches. Groups can be members of roles. If "
+                          "unset, groups are not looked up."},
         {.name = "ldap.group.filter",
          .type = KeyType::kText,
          .default_value = "(member={dn})",
          .value_name = "FILTER",
-         .documentation = "What finds the groups: `{dn}` is the user's distinguished name, "
-                          "`{user}` the name that the user signs in with."},
+         .documentation = "The search filter that finds a user's groups. `{dn}` is the user's DN, "
+                          "and `{user}` is the login name."},
         {.name = "ldap.group.attribute",
          .type = KeyType::kText,
          .default_value = "cn",
          .value_name = "ATTRIBUTE",
-         .documentation = "What names a group."},
+         .documentation = "The attribute that holds a group's name."},
         {.name = "ldap.cache.ms",
          .type = KeyType::kInteger,
          .default_value = "60000",
          .value_name = "MS",
-         .documentation = "How long a password that the directory has found right is taken without "
-                          "asking again.",
+         .documentation = "How long a successful LDAP authentication is cached.",
          .maximum = 86'400'000},
     };
 }
@@ -479,29 +479,28 @@ std::vector<ConfigKey> observe_keys() {
          .type = KeyType::kBoolean,
          .default_value = "false",
          .value_name = "true|false",
-         .documentation = "The node writes its own metrics, log lines and spans to dlog_metrics, "
-                          "dlog_logs and dlog_traces."},
+         .documentation = "Writes the node's own metrics, logs and spans to the topics "
+                          "dlog_metrics, dlog_logs and dlog_traces."},
         {.name = "observe.interval.ms",
          .type = KeyType::kInteger,
          .default_value = "15000",
          .value_name = "MS",
-         .documentation = "The time between two samples of each of its metrics.",
+         .documentation = "The interval between samples of the node's own metrics.",
          .minimum = 1'000,
          .maximum = 240'000},
         {.name = "observe.traces",
          .type = KeyType::kInteger,
          .default_value = "2",
          .value_name = "N",
-         .documentation = "How many traces each core keeps in a second, of each kind: failed, slow "
-                          "and random requests. Clients may have ten times as many followed. 0 for "
-                          "no traces.",
+         .documentation = "Traces kept per core per second for each kind of request: failed, slow "
+                          "and random. Clients can request ten times as many. 0 disables tracing.",
          .maximum = 100},
         {.name = "observe.verification",
          .type = KeyType::kBoolean,
          .default_value = "false",
          .value_name = "true|false",
-         .documentation = "If those three topics are not there yet, it makes them with "
-                          "`verification=true`, so that their records can be proven."},
+         .documentation = "Creates the `observe` topics with `verification=true` if they do not "
+                          "exist, so that their records have inclusion proofs."},
     };
 }
 
@@ -511,28 +510,28 @@ std::vector<ConfigKey> alert_keys() {
          .type = KeyType::kList,
          .default_value = "",
          .value_name = "FILE,...",
-         .documentation = "Files of alerting and recording rules in Prometheus' format; `builtin` "
-                          "for DLog's rules about itself. They are loaded again when they change."},
+         .documentation = "Alerting and recording rule files in Prometheus format, or `builtin` "
+                          "for DLog's own rules. Reloaded when they change."},
         {.name = "alerts.alertmanager",
          .type = KeyType::kList,
          .default_value = "",
          .value_name = "URL,...",
-         .documentation = "Alertmanagers that get the alerts."},
+         .documentation = "Alertmanager URLs that alerts are sent to."},
         {.name = "alerts.webhook",
          .type = KeyType::kList,
          .default_value = "",
          .value_name = "URL,...",
-         .documentation = "Webhooks that get the alerts, in Alertmanager's format."},
+         .documentation = "Webhook URLs that receive alerts in Alertmanager's format."},
         {.name = "alerts.external.labels",
          .type = KeyType::kList,
          .default_value = "",
          .value_name = "NAME=VALUE,...",
-         .documentation = "Labels that are added to the alerts that are sent."},
+         .documentation = "Labels added to every outgoing alert."},
         {.name = "alerts.external.url",
          .type = KeyType::kText,
          .default_value = "",
          .value_name = "URL",
-         .documentation = "Where people reach the HTTP port, for the links in alerts."},
+         .documentation = "The external URL of the HTTP listener, for links in alerts."},
     };
 }
 
@@ -542,45 +541,41 @@ std::vector<ConfigKey> sql_keys() {
          .type = KeyType::kBytes,
          .default_value = "17179869184",
          .value_name = "BYTES",
-         .documentation =
-             "The most that the column files of one process of SQL take on disk; 0 for no files. "
-             "They also make room when the disk is nearly full.",
+         .documentation = "Maximum disk space for the column files of each SQL engine process. 0 "
+                          "disables them. Files are also evicted when the disk is nearly full.",
          .minimum = 0,
          .maximum = std::int64_t{1} << 60},
         {.name = "sql.columns.cpu.percent",
          .type = KeyType::kInteger,
          .default_value = "5",
          .value_name = "PERCENT",
-         .documentation = "The share of one core that a process of SQL uses to make column files. "
-                          "While a port of OTLP is open, the default is 50.",
+         .documentation = "The percentage of one CPU that a SQL engine process uses to build "
+                          "column files. The default is 50 if an OTLP listener is enabled.",
          .minimum = 1,
          .maximum = 100},
         {.name = "sql.memory.bytes",
          .type = KeyType::kBytes,
          .default_value = "1073741824",
          .value_name = "BYTES",
-         .documentation =
-             "The memory for SQL statements, which the processes of `sql.engines.max` divide; what "
-             "does not fit goes to the data folder while they run. The lists and texts that "
-             "functions make may take as much again.",
+         .documentation = "Memory for SQL statements, divided among the engine processes. Excess "
+                          "data spills to the data directory. Lists and strings built by functions "
+                          "may use the same amount again.",
          .minimum = 64 << 20,
          .maximum = std::int64_t{1} << 50},
         {.name = "sql.engines.max",
          .type = KeyType::kInteger,
          .default_value = "8",
          .value_name = "N",
-         .documentation =
-             "Processes that run SQL statements at a time. Users with the same rights share one. "
-             "One is kept for the node's owner and super users.",
+         .documentation = "Maximum number of SQL engine processes. Users with the same privileges "
+                          "share one. One is reserved for the node's owner and super users.",
          .minimum = 1,
          .maximum = 64},
         {.name = "sql.statements.max",
          .type = KeyType::kInteger,
          .default_value = "16",
          .value_name = "N",
-         .documentation =
-             "SQL statements that run at a time in one process; others wait. One user's are at "
-             "most half of those that other users leave.",
+         .documentation = "Maximum concurrent SQL statements per engine process; others wait. A "
+                          "user gets at most half of the slots that other users leave free.",
          .minimum = 1,
          .maximum = 1024},
     };
@@ -593,19 +588,19 @@ std::vector<ConfigKey> limit_keys() {
          .type = KeyType::kBytes,
          .default_value = "67108864",
          .value_name = "BYTES",
-         .documentation = "The newest batches that one core keeps in memory for readers.",
+         .documentation = "Size of each core's in-memory cache of the newest batches.",
          .minimum = 1 << 20},
         {.name = "open.files.max",
          .type = KeyType::kInteger,
          .default_value = "4096",
          .value_name = "N",
-         .documentation = "Segment files that one core keeps open.",
+         .documentation = "Maximum number of open segment files per core.",
          .minimum = 16,
          .maximum = 1 << 20},
     };
 }
 
-/// A key of the broker's table of Kafka settings.
+/// Converts a Kafka broker setting to a configuration key.
 ConfigKey broker_key(const node::BrokerSetting& setting) {
     using metadata::ConfigType;
     const metadata::ConfigDefinition& definition = setting.definition;
@@ -639,15 +634,15 @@ ConfigKey broker_key(const node::BrokerSetting& setting) {
 
 std::vector<ConfigKey> make_keys() {
     std::vector<ConfigKey> keys = node_keys();
-    for (auto& more : {listener_keys(), sign_in_keys(), ldap_keys(), cluster_keys(), proof_keys(),
-                       sql_keys(), observe_keys(), alert_keys(), limit_keys()}) {
+    for (auto& more : {listener_keys(), authentication_keys(), ldap_keys(), cluster_keys(),
+                       proof_keys(), sql_keys(), observe_keys(), alert_keys(), limit_keys()}) {
         keys.insert(keys.end(), more.begin(), more.end());
     }
     for (const node::BrokerSetting& setting : node::broker_settings()) {
         // Operators set these on a running node.
         const std::string_view name = setting.definition.name;
         if (name == node::kDrainingSetting || name == node::kFillingSetting) continue;
-        // Only one value is possible, or another key says it.
+        // Skip settings that have only one possible value or that another key controls.
         if (!setting.definition.refused.empty()) continue;
         keys.push_back(broker_key(setting));
     }
@@ -707,8 +702,7 @@ std::string code(std::string_view text) {
 
 std::string config_table_markdown() {
     std::string out =
-        "| key | flag | environment | default | what it does |\n"
-        "| --- | --- | --- | --- | --- |\n";
+        "| key | flag | environment | default | description |\n| --- | --- | --- | --- | --- |\n";
     for (const ConfigKey& key : config_keys()) {
         out += "| " + code(key.name) + " | " + code("--" + flag_name(key.name)) + " | " +
                code(environment_name(key.name)) + " | " + code(key.default_value) + " | " +

@@ -1,5 +1,5 @@
-/// The one table of everything that can be configured on a node. Flags, environment variables, the
-/// check of the TOML file, the help and the table of docs/operations.md are all made from it.
+/// The table of all node settings. Flags, environment variables, validation of the TOML file, the
+/// help text and the table in docs/operations.md are all generated from it.
 #pragma once
 
 #include <cstdint>
@@ -12,33 +12,33 @@ namespace dlog::server {
 enum class KeyType : std::uint8_t {
     kText,
     kInteger,
-    kBytes,  ///< An integer, or text such as "64MiB".
+    kBytes,  ///< An integer, or a size such as "64MiB".
     kBoolean,
     kChoice,    ///< One of `choices`, separated by '|'.
     kEndpoint,  ///< host:port
     kPlace,     ///< [scheme://]host:port, or `off`
-    kList,      ///< Text with commas; a repeated flag adds to it.
+    kList,      ///< Comma-separated values; a repeated flag appends to the list.
 };
 
-/// One key. Its name is Kafka's where Kafka has one. The flag is the name with '-' for '.', the
-/// environment variable is DLOG_ and the name in capitals with '_' for '.'.
+/// A configuration key. It has Kafka's name if Kafka has the same setting. The flag replaces '.'
+/// with '-'. The environment variable is DLOG_ plus the uppercase name, with '_' for '.'.
 struct ConfigKey {
     std::string_view name;
     KeyType type = KeyType::kText;
-    /// In the form a flag has it; empty means "not set".
+    /// Written as it would be in a flag. Empty means "not set".
     std::string_view default_value;
-    /// What help writes for the value, such as PATH, HOST:PORT or N.
+    /// The placeholder for the value in the help text, such as PATH, HOST:PORT or N.
     std::string_view value_name;
     std::string documentation;
     std::string_view choices = {};
     std::int64_t minimum = 0;
     std::int64_t maximum = INT64_MAX;
-    /// A broker setting of Kafka's, which DescribeConfigs shows when it is given.
+    /// True for a Kafka broker setting, which DescribeConfigs reports when it is set.
     bool is_kafka = false;
 };
 
-/// All keys, in the order in which help and the documentation list them: the node's own, then the
-/// broker's table of Kafka settings. Made at the first call.
+/// Returns all keys in the order of the help text and the documentation: DLog's own settings first,
+/// then the Kafka broker settings. The list is built on the first call.
 [[nodiscard]] std::span<const ConfigKey> config_keys();
 
 /// The index of the key in `config_keys()`, or -1.
@@ -49,7 +49,7 @@ struct ConfigKey {
 /// "log.retention.hours" -> "DLOG_LOG_RETENTION_HOURS".
 [[nodiscard]] std::string environment_name(std::string_view key);
 
-/// The table of docs/operations.md.
+/// Generates the configuration table of docs/operations.md.
 [[nodiscard]] std::string config_table_markdown();
 
 }  // namespace dlog::server

@@ -65,16 +65,16 @@ TEST_CASE("an unknown key of the file is refused with its line and the nearest k
 TEST_CASE("a value of the wrong type or out of range is refused with its place") {
     Config config;
     CHECK(apply_toml(config, "cores = \"many\"", "f").error().message ==
-          "f:1: the value \"many\" of cores is not a whole number");
+          "f:1: the value \"many\" of cores is not an integer");
     CHECK(apply_toml(config, "cores = 100000", "f").error().message ==
-          "f:1: the value \"100000\" of cores is above the greatest value 1024");
+          "f:1: the value \"100000\" of cores is above the maximum of 1024");
     CHECK(apply_toml(config, "cores = [1]", "f").error().message ==
-          "f:1: the value of cores must be a string, a whole number or a boolean");
+          "f:1: the value of cores must be a string, an integer or a boolean");
     CHECK(apply_toml(config, "log.level = \"loud\"", "f").error().message ==
           "f:1: the value \"loud\" of log.level is not one of debug|info|warn|error");
     CHECK(apply_toml(config, "http = \"here\"", "f").error().message ==
-          "f:1: the value \"here\" of http is neither "
-          "[SCHEME://]HOST:PORT, with tcp, tls, sasl or sasl+tls, nor off");
+          "f:1: the value \"here\" of http must be off or "
+          "[SCHEME://]HOST:PORT with tcp, tls, sasl or sasl+tls");
     CHECK(apply_toml(config, "cores = \n", "f").error().message.starts_with("f:1: "));
 }
 
@@ -148,7 +148,7 @@ TEST_CASE("a key that begins with another one stands in quotes") {
     const auto refused =
         apply_toml(config, "max.connections = 50\nmax.connections.per.ip = 5\n", "node.toml");
     REQUIRE(!refused.has_value());
-    CHECK(refused.error().message.find("stands in quotes") != std::string::npos);
+    CHECK(refused.error().message.find("quote a key") != std::string::npos);
 }
 
 TEST_CASE("sizes are read with their units") {

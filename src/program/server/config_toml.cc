@@ -1,4 +1,4 @@
-// Reading the TOML file. toml++ is included here and nowhere else.
+// Reads the TOML configuration file. Only this file includes toml++.
 #include <string>
 #include <string_view>
 #include <vector>
@@ -38,7 +38,7 @@ struct Reader {
         return {std::move(message)};
     }
 
-    /// Takes a list as text with commas.
+    /// Joins a TOML array of strings with commas. Returns false if an element is not a string.
     [[nodiscard]] static bool text_of_list(const toml::array& list, std::string& text) {
         for (const toml::node& node : list) {
             const auto* const part = node.as_string();
@@ -61,8 +61,8 @@ struct Reader {
         return true;
     }
 
-    // Nested tables spell the same dotted names: [log.retention] hours = 1 is log.retention.hours
-    // = 1. toml++ bounds the nesting of what it parses.
+    // Flattens nested tables to dotted names: `[log.retention] hours = 1` means
+    // `log.retention.hours = 1`. toml++ limits the nesting depth, and thus this recursion.
     [[nodiscard]] ConfigResult<void> read(const toml::table& table, const std::string& prefix) {
         for (const auto& [key, node] : table) {
             const std::string name = prefix + std::string(key.str());
@@ -78,7 +78,7 @@ struct Reader {
                 config_keys()[static_cast<std::size_t>(index)].type == KeyType::kList;
             if (list != nullptr && is_list ? !text_of_list(*list, text) : !text_of(node, text)) {
                 return unexpected(ConfigError{place(key.source()) + ": the value of " + name +
-                                              " must be a string, a whole number or a boolean"});
+                                              " must be a string, an integer or a boolean"});
             }
             DLOG_TRY(config.set(name, text, ConfigSource::kFile, place(key.source())));
         }
@@ -96,8 +96,8 @@ ConfigResult<void> apply_toml(Config& config, std::string_view text, std::string
         std::string message = reader.place(parsed.error().source()) + ": " + std::string(what);
         if (what.find("cannot redefine") != std::string_view::npos) {
             message +=
-                "; a key that begins with another one stands in quotes: "
-                "\"max.connections.per.ip\" = 100";
+                "; quote a key that has another key as its prefix: \"max.connections.per.ip\" = "
+                "100";
         }
         return unexpected(ConfigError{std::move(message)});
     }

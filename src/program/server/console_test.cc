@@ -1,4 +1,4 @@
-// The console of three nodes on the simulator: what takes hours, and what a broken network does.
+// Tests the console of three simulated nodes over hours of virtual time and with network faults.
 #include "console/console.h"
 
 #include <doctest/doctest.h>
@@ -27,7 +27,7 @@ std::vector<port::Ports> ports_of(sim::Host& host) {
     return {host.ports(CoreId(0)), host.ports(CoreId(1))};
 }
 
-/// A node and its HTTP port, which admits everybody.
+/// A node with an HTTP listener that allows anonymous clients.
 struct NodeWithConsole final : sim::Program {
     NodeWithConsole(sim::Host& host, node::NodeConfig config)
         : broker(ports_of(host), std::move(config)),
@@ -66,7 +66,7 @@ node::NodeConfig config_of(std::int32_t id) {
     return config;
 }
 
-/// What has come over a connection so far.
+/// The data received on a connection so far.
 struct Answer {
     std::string text;
     bool has_ended = false;
@@ -125,7 +125,7 @@ struct Site {
         CHECK(world.run_until([&] { return answer->has_ended; }, seconds(30)));
         return answer->text;
     }
-    /// Forgets what the stream has said before.
+    /// Discards the stream's earlier output.
     bool says_soon(Answer& stream, std::string_view text) {
         stream.text.clear();
         return world.run_until([&] { return stream.text.contains(text); }, seconds(30));
@@ -136,7 +136,7 @@ struct Site {
     std::vector<sim::Host*> hosts;
 };
 
-constexpr std::string_view kSilence = "cannot be heard";
+constexpr std::string_view kSilence = "is unreachable";
 
 TEST_CASE("console: each side of a broken network tells of the other, then and later") {
     Site site;
@@ -149,14 +149,14 @@ TEST_CASE("console: each side of a broken network tells of the other, then and l
         site.world.network().set_blocked(site.host(id).number(), site.host(3).number(), true);
         site.world.network().set_blocked(site.host(3).number(), site.host(id).number(), true);
     }
-    CHECK(site.says_soon(*many, "Node 3 at n3:9092 cannot be heard."));
-    CHECK(site.says_soon(*lonely, "Node 2 at n2:9092 cannot be heard."));
+    CHECK(site.says_soon(*many, "Node 3 at n3:9092 is unreachable."));
+    CHECK(site.says_soon(*lonely, "Node 2 at n2:9092 is unreachable."));
     site.world.run_for(seconds(30));
     site.world.heal();
     CHECK(site.says_soon(*many, R"("problems":[])"));
     CHECK(site.says_soon(*lonely, R"("problems":[])"));
 
-    // Nobody has looked at node 2.
+    // No client has opened the console of node 2.
     const std::string calm = site.get(2, "/v1/cluster?at=-45s");
     CHECK(calm.contains(R"("orders")"));
     CHECK_FALSE(calm.contains(kSilence));

@@ -30,7 +30,8 @@ void write_file(const std::string& text) {
     std::ofstream(kPath) << text;
 }
 
-/// Compares the part between `name`'s two markers with `wanted`, or writes it.
+/// Compares the text between the two markers of `name` with `wanted`. With DLOG_UPDATE_DOCS,
+/// rewrites it.
 void check_part(const std::string& name, const std::string& wanted) {
     std::string text = read_file(kPath);
     const std::size_t marker = text.find("<!-- " + name + ":begin");
@@ -47,7 +48,7 @@ void check_part(const std::string& name, const std::string& wanted) {
                   "run test_server with DLOG_UPDATE_DOCS=1 and commit the file");
 }
 
-/// A table of the metrics' names, types and help, from Prometheus' own text.
+/// Builds a table of metric names, types and help from the Prometheus text format.
 std::string metrics_table(const std::string& text) {
     std::string table = "| metric | type | what it counts |\n| --- | --- | --- |\n";
     std::stringstream lines(text);
@@ -75,7 +76,7 @@ TEST_CASE("docs/operations.md has the table of all configuration keys as they ar
 }
 
 TEST_CASE("docs/operations.md has the table of all metrics as they are") {
-    // This node is alone and has no metrics of SQL or of a cluster: those are added.
+    // This standalone node has no SQL or cluster metrics, so they are added separately.
     dlog::broker::testing::Cluster node;
     const dlog::supervisor::EngineService service(node.program().node->cores(), {}, {});
     dlog::node::MetricSums sql;

@@ -11,10 +11,10 @@
 #include <string_view>
 #include <system_error>
 
-#include "ipc/start_options.h"
 #include "columnar/build_request.h"
-#include "node/engine_directories.h"
 #include "ipc/shm/layout.h"
+#include "ipc/start_options.h"
+#include "node/engine_directories.h"
 #include "server/executable.h"
 #include "server/telemetry_settings.h"
 #include "supervisor/engine_host.h"
@@ -24,24 +24,24 @@ namespace dlog::server {
 namespace {
 
 constexpr std::string_view kProgram = "dlog-engine";
-/// For what DuckDB does not count.
+/// Headroom for memory that DuckDB does not track.
 constexpr std::size_t kUncountedBytes = std::size_t{320} << 20;
-/// A thread's stack counts in full, however little of it is used.
+/// A thread's whole stack counts toward the memory limit, even if little of it is used.
 constexpr std::size_t kStackBytes = std::size_t{8} << 20;
-constexpr std::size_t kMemoryLeast = std::size_t{64} << 20;
+constexpr std::size_t kMemoryMin = std::size_t{64} << 20;
 
 constexpr const char* kSpill = "/sql-spill";
 constexpr const char* kTables = "/sql-tables";
-constexpr std::chrono::hours kUnusedMost(7 * 24);
+constexpr std::chrono::hours kUnusedMax(7 * 24);
 
 std::string find_program() {
-    const std::string folder = program_folder();
-    const std::string installed = folder + "/../lib/dlog/" + std::string(kProgram);
-    return ::access(installed.c_str(), X_OK) == 0 ? installed
-                                                  : folder + "/" + std::string(kProgram);
+    const std::string dir = program_dir();
+    const std::string installed = dir + "/../lib/dlog/" + std::string(kProgram);
+    return ::access(installed.c_str(), X_OK) == 0 ? installed : dir + "/" + std::string(kProgram);
 }
 
-/// The usual default keeps up with only some thousand spans a second.
+/// Returns the CPU budget for building column files. The default is higher with OTLP enabled,
+/// because the normal budget handles only a few thousand spans per second.
 std::uint32_t columns_cpu_percent(const Config& config) {
     constexpr std::string_view kKey = "sql.columns.cpu.percent";
     constexpr std::uint32_t kForTelemetry = 50;
@@ -52,28 +52,28 @@ std::uint32_t columns_cpu_percent(const Config& config) {
 }  // namespace
 
 reactor::Command engine_command(const Config& config, std::size_t core_count,
-                                const std::string& rights, std::size_t sharer_count) {
+                                const std::string& privileges, std::size_t sharer_count) {
     const auto all_bytes = static_cast<std::size_t>(config.integer("sql.memory.bytes"));
-    const std::size_t memory_bytes = std::max(all_bytes / sharer_count, kMemoryLeast);
+    const std::size_t memory_bytes = std::max(all_bytes / sharer_count, kMemoryMin);
     const auto statements_max = static_cast<std::uint32_t>(config.integer("sql.statements.max"));
-    // A core has a thread that serves it, and one of DuckDB's. A few more copy tables and keep
-    // files up to date.
+    // Each core needs one service thread and one DuckDB thread. A few more threads copy tables and
+    // refresh files.
     const std::size_t thread_count =
-        statements_max + ipc::kWaitingStatementsMost + 2 * core_count + 5;
-    const std::string folder = node::engine_folder(config.text("data.dir"), rights);
-    const bool is_builder = rights == columnar::kBuilderName;
+        statements_max + ipc::kWaitingStatementsMax + 2 * core_count + 5;
+    const std::string dir = node::engine_dir(config.text("data.dir"), privileges);
+    const bool is_builder = privileges == columnar::kBuilderName;
     ipc::StartOptions options{
         .engine = {.memory_bytes = memory_bytes,
-                   .spill_folder = folder + kSpill,
-                   .tables_folder = folder + kTables,
+                   .spill_dir = dir + kSpill,
+                   .tables_dir = dir + kTables,
                    .threads = static_cast<std::uint32_t>(core_count),
-                   .columns_folder = is_builder ? iceberg_folder(config.text("data.dir"))
-                                                : folder + node::kColumnsFolder,
+                   .columns_dir =
+                       is_builder ? iceberg_dir(config.text("data.dir")) : dir + node::kColumnsDir,
                    .columns_bytes = config.integer("sql.columns.bytes"),
-                   .serves_always = rights.empty(),
-                   .uses_builder = rights.empty(),
+                   .serves_always = privileges.empty(),
+                   .uses_builder = privileges.empty(),
                    .is_builder = is_builder},
-        // DuckDB may take as much again for lists and texts.
+        // DuckDB may use the same amount again for lists and strings.
         .process_bytes = 2 * memory_bytes + kUncountedBytes + thread_count * kStackBytes,
         .columns_cpu_percent = columns_cpu_percent(config),
         .statements_max = statements_max,
@@ -82,7 +82,7 @@ reactor::Command engine_command(const Config& config, std::size_t core_count,
             .arguments = ipc::to_arguments(options),
             .inherited = {"LD_LIBRARY_PATH="},
             .stream_count = supervisor::kStreamsOfCore * core_count,
-            .lender_count = core_count,
+            .handoff_count = core_count,
             .memory_bytes = shm::kCoreBytes * core_count,
             .notes_bytes = shm::kCoreNotesBytes * core_count};
 }
@@ -98,24 +98,24 @@ bool is_engine_compiling() {
     return is_locked;
 }
 
-std::string iceberg_folder(const std::string& data_dir) {
-    return node::engine_folder(data_dir, "") + node::kColumnsFolder;
+std::string iceberg_dir(const std::string& data_dir) {
+    return node::engine_dir(data_dir, "") + node::kColumnsDir;
 }
 
-void clean_engine_folders(const std::string& data_dir, const std::optional<std::string>& rights) {
+void clean_engine_dirs(const std::string& data_dir, const std::optional<std::string>& privileges) {
     namespace fs = std::filesystem;
     std::error_code ignored;  // The next call tries again.
-    fs::remove_all(node::engine_folder(data_dir, rights.value_or("")) + kSpill, ignored);
-    if (!rights || *rights == columnar::kBuilderName) {
-        fs::remove_all(node::engine_folder(data_dir, columnar::kBuilderName), ignored);
+    fs::remove_all(node::engine_dir(data_dir, privileges.value_or("")) + kSpill, ignored);
+    if (!privileges || *privileges == columnar::kBuilderName) {
+        fs::remove_all(node::engine_dir(data_dir, columnar::kBuilderName), ignored);
     }
-    const auto oldest = fs::file_time_type::clock::now() - kUnusedMost;
-    for (fs::directory_iterator next(data_dir + node::kEnginesFolder, ignored);
+    const auto oldest = fs::file_time_type::clock::now() - kUnusedMax;
+    for (fs::directory_iterator next(data_dir + node::kEnginesDir, ignored);
          next != fs::directory_iterator(); next.increment(ignored)) {
-        // This folder is there while its engine runs. Its removal changes the time of the one
-        // above.
+        // The spill directory exists while its engine runs. Removing it updates the parent's
+        // modification time.
         const fs::path spill = next->path().string() + kSpill;
-        if (!rights) fs::remove_all(spill, ignored);
+        if (!privileges) fs::remove_all(spill, ignored);
         if (!fs::exists(spill, ignored) && next->last_write_time(ignored) < oldest) {
             fs::remove_all(next->path(), ignored);
         }

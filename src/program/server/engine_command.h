@@ -1,4 +1,4 @@
-/// How this program starts processes of the SQL engine, and where they keep their files.
+/// Builds the command line of SQL engine processes, and manages their directories.
 #pragma once
 
 #include <cstddef>
@@ -10,20 +10,22 @@
 
 namespace dlog::server {
 
-/// The arguments are those of `supervisor::EngineRunner::start`. The program dlog-engine lies beside the
-/// running program, or in ../lib/dlog once installed.
+/// Takes the arguments of `supervisor::EngineRunner::start`. The dlog-engine executable is next to
+/// the running program, or in ../lib/dlog once installed.
 [[nodiscard]] reactor::Command engine_command(const Config& config, std::size_t core_count,
-                                              const std::string& rights, std::size_t sharer_count);
+                                              const std::string& privileges,
+                                              std::size_t sharer_count);
 
 /// True if dlog-engine does not exist yet and the marker file dlog-engine.building is locked.
 /// `./run` locks the marker before it starts the node, and the lock ends with the build.
 [[nodiscard]] bool is_engine_compiling();
 
-/// The folder of column files of the engine for all rights, which publishes Iceberg's tables there.
-[[nodiscard]] std::string iceberg_folder(const std::string& data_dir);
+/// Returns the column file directory of the fully privileged engine, which also holds the published
+/// Iceberg tables.
+[[nodiscard]] std::string iceberg_dir(const std::string& data_dir);
 
-/// As `supervisor::EngineRunner::clean_up`: removes the rows that statements had on disk, and the tables
-/// for rights that nobody has used for a week.
-void clean_engine_folders(const std::string& data_dir, const std::optional<std::string>& rights);
+/// Implements `supervisor::EngineRunner::clean_up`. Removes spill files, and the engine directories
+/// of privilege sets that have not been used for a week.
+void clean_engine_dirs(const std::string& data_dir, const std::optional<std::string>& privileges);
 
 }  // namespace dlog::server

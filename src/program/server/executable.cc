@@ -14,10 +14,11 @@ namespace dlog::server {
 namespace {
 
 constexpr const char* kOwnFile = "/proc/self/exe";
-/// The name that tools/package/tarball.py gives the loader. The launchers lie beside it.
+/// The name that tools/package/tarball.py gives the loader. The launchers are in the same
+/// directory.
 constexpr std::string_view kLoader = "/dlog-loader";
 
-/// Where distributions keep the certificates that they trust. OpenSSL knows only Debian's folder.
+/// The CA bundles of common distributions. The bundled OpenSSL knows only Debian's directory.
 constexpr const char* kTrustedFiles[] = {
     "/etc/ssl/certs/ca-certificates.crt",                 // Debian, Ubuntu, Arch, Alpine
     "/etc/pki/tls/certs/ca-bundle.crt",                   // Red Hat, Amazon Linux
@@ -43,28 +44,28 @@ void find_trusted_certificates() {
     }
 }
 
-/// The SQL shell asks for the user's locale later. If the machine has none in glibc's format, this
-/// one stays, and the shell still reads UTF-8.
+/// The SQL shell sets the user's locale later. If the host has no glibc locale, the bundled one
+/// stays in effect, so the shell still reads UTF-8.
 void load_bundled_locale() {
     if (std::getenv("LOCPATH") != nullptr) return;
-    const int folder = ::open((program_folder() + "/locale").c_str(), O_PATH | O_CLOEXEC);
-    if (folder < 0) return;
-    // LOCPATH is a list, so the folder's own path would break at a colon.
-    ::setenv("LOCPATH", ("/proc/self/fd/" + std::to_string(folder)).c_str(), 1);
+    const int dir = ::open((program_dir() + "/locale").c_str(), O_PATH | O_CLOEXEC);
+    if (dir < 0) return;
+    // LOCPATH is colon-separated, so a directory path that contains a colon would not work.
+    ::setenv("LOCPATH", ("/proc/self/fd/" + std::to_string(dir)).c_str(), 1);
     std::setlocale(LC_CTYPE, "C.UTF-8");
     ::unsetenv("LOCPATH");  // A pager would inherit it.
-    ::close(folder);
+    ::close(dir);
 }
 
 }  // namespace
 
-std::string program_folder() {
+std::string program_dir() {
     const std::string file = running_file();
     return file.substr(0, file.rfind('/'));
 }
 
 std::string own_program() {
-    return is_bundled() ? program_folder() + "/dlog" : kOwnFile;
+    return is_bundled() ? program_dir() + "/dlog" : kOwnFile;
 }
 
 std::string own_program_path() {
@@ -73,9 +74,9 @@ std::string own_program_path() {
 
 void prepare_bundled_libraries() {
     if (!is_bundled()) return;
-    // The C library has these two built in. Other modules of nsswitch.conf belong to the machine's.
+    // These two NSS modules are built into glibc. Any other would be loaded from the host.
     ::__nss_configure_lookup("hosts", "files dns");
-    // The machine's file may load providers that were built for another OpenSSL.
+    // The host's OpenSSL configuration may load providers built for another OpenSSL version.
     ::setenv("OPENSSL_CONF", "/dev/null", 0);
     if (std::getenv("SSL_CERT_DIR") == nullptr) find_trusted_certificates();
     load_bundled_locale();

@@ -1,24 +1,25 @@
-/// Where this program lies, and what it does differently if it comes from the tarball.
+/// Locates the running executable, and adapts the process when it runs from the tarball.
 ///
-/// The tarball brings its own C library. There a launcher starts that library's loader, which loads
-/// the program (tools/package/launcher.c). So the kernel takes the loader for the program.
+/// The tarball bundles its own C library. A launcher (tools/package/launcher.c) starts that
+/// library's dynamic loader, which loads the program, so the kernel reports the loader as the
+/// executable.
 #pragma once
 
 #include <string>
 
 namespace dlog::server {
 
-/// The folder of the file that the kernel runs, without symbolic links. Empty if it is unknown.
-[[nodiscard]] std::string program_folder();
+/// Returns the directory of the running executable, with symbolic links resolved. Empty if unknown.
+[[nodiscard]] std::string program_dir();
 
-/// A path that starts this program once more.
+/// Returns a path that starts another instance of this program.
 [[nodiscard]] std::string own_program();
 
-/// Like `executable`, but also valid in other processes.
+/// Like `own_program`, but the path is also valid in other processes.
 [[nodiscard]] std::string own_program_path();
 
-/// Keeps the tarball's libraries from looking for the modules and files of the machine's own, which
-/// may be of any version. Does nothing outside of the tarball. Call it before any thread starts.
+/// Prevents the bundled libraries from loading the host's modules and files, whose versions may be
+/// incompatible. Does nothing outside the tarball. Call it before any thread starts.
 void prepare_bundled_libraries();
 
 }  // namespace dlog::server

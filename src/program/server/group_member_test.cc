@@ -1,9 +1,9 @@
-// The client's members of consumer groups against a whole node, which this room alone may join.
+// Tests the client's consumer group members against a complete node. Only this module may depend on
+// both.
 #include "client/consumer/group_member.h"
 
 #include <doctest/doctest.h>
 
-#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -25,7 +25,7 @@ using broker::testing::next_leader_of;
 using broker::testing::Wire;
 using port::Task;
 
-/// A member with a client of its own that polls all the time and notes what it is told.
+/// A member with its own client that polls continuously and records its callbacks.
 struct Reader final : GroupListener {
     Reader(port::Ports& ports, GroupMemberConfig config, const std::string& node = "node")
         : ports_(ports),
@@ -78,7 +78,7 @@ Task<void> close_reader(Reader* reader, bool* is_closed) {
     *is_closed = true;
 }
 
-/// A node, a topic "orders" of six partitions, and members that come and go.
+/// A node, a topic "orders" with six partitions, and members that join and leave.
 struct Setup {
     explicit Setup(GroupProtocol with, std::int32_t partitions = 6)
         : protocol(with), node(1, quick_groups()) {
@@ -131,7 +131,8 @@ struct Setup {
     }
     Result<void> leave(Reader& reader) { return wait(go(reader)); }
 
-    /// The readers share all partitions, each with as many as the sizes say, in any order.
+    /// Checks that the readers divide all partitions into assignments of the given sizes, in any
+    /// order.
     bool share(const std::vector<Reader*>& among, std::multiset<std::size_t> sizes,
                Duration limit = seconds(100)) {
         return node.world.run_until(
@@ -307,7 +308,7 @@ TEST_CASE("a topic that appears after it was subscribed comes to the members") {
     }
 }
 
-/// Names of the topics of which it holds something.
+/// Returns the topics of which the reader is assigned a partition.
 std::set<std::string> topics_of(const Reader& reader) {
     std::set<std::string> names;
     for (const auto& [topic, numbers] : reader.held) {
@@ -342,7 +343,7 @@ TEST_CASE("members with different patterns and names share a group, each what it
         CHECK(setup.holds(by_pattern, "payments", 3));
         CHECK(setup.holds(by_name, "orders", 2));
         CHECK(topics_of(by_pattern) == std::set<std::string>{"payments"});
-        // A name in the pattern's place, and back.
+        // Replace the pattern with a topic name, then switch back.
         by_pattern.member.subscribe({"orders"});
         CHECK(setup.share({&by_name, &by_pattern}, {1, 1}));
         CHECK(setup.holds(by_pattern, "payments", 0));
@@ -366,7 +367,7 @@ TEST_CASE(
     CHECK(one.losses == 0);
 }
 
-/// How many partitions of "orders" each of the two holds.
+/// Returns how many partitions of "orders" are assigned to each of the two readers.
 std::pair<std::size_t, std::size_t> orders_of(const Reader& one, const Reader& two) {
     const auto count = [](const Reader& reader) {
         const auto found = reader.held.find("orders");

@@ -1,4 +1,4 @@
-// The HTTP port of a whole node on the simulator: who is let in to what.
+// Tests access control on the HTTP listener of a complete node on the simulator.
 #include <doctest/doctest.h>
 
 #include <memory>
@@ -27,7 +27,7 @@ const sasl::testing::Issuer& issuer() {
 node::NodeConfig asking_config() {
     node::NodeConfig config;
     config.sign_in = {.mechanisms = {sasl::Mechanism::kOauthBearer, sasl::Mechanism::kPlain},
-                      .tokens = std::make_shared<node::TokenTrust>(sasl::TokenRules{})};
+                      .tokens = std::make_shared<node::TokenIssuers>(sasl::TokenRules{})};
     config.sign_in.tokens->replace(*sasl::KeySet::parse(issuer().key_set()));
     return config;
 }
@@ -36,8 +36,7 @@ Task<http::Response> tell(std::string text) {
     co_return http::Response{.body = std::move(text)};
 }
 
-/// A node with an HTTP port that has an open page, and one that tells the caller's name and what it
-/// has sent.
+/// A node with one public HTTP endpoint, and one that echoes the caller's name and request body.
 struct Port {
     explicit Port(node::NodeConfig config = asking_config(), bool admits_anonymous = false)
         : cluster(1, std::move(config)), gateway(core(), routes(), [this] { return is_serving; }) {
@@ -85,7 +84,7 @@ struct Port {
             answer += as_text(ByteView(chunk, *count));
         }
     }
-    /// The bytes that come until the connection ends.
+    /// Returns the bytes received until the connection closes.
     std::string ask(std::string request) {
         std::string answer;
         port::Ports& ports = cluster.client.ports();
@@ -128,7 +127,7 @@ TEST_CASE("HTTP: whoever does not sign in is asked to, and reaches what is open"
     CHECK(port.ask(port.post(wrong)).ends_with("The user name or the password is wrong.\n"));
     const std::string forged = port.ask(port.post(bearer("ann") + "x"));
     CHECK(forged.starts_with("HTTP/1.1 401 "));
-    CHECK(forged.contains("The token was refused"));
+    CHECK(forged.contains("The token was rejected"));
     CHECK(port.ask(port.post("Digest x")).starts_with("HTTP/1.1 401 "));
     CHECK(port.ask(std::string(kOpen)).ends_with("\r\n\r\nopen"));
 }
@@ -174,7 +173,7 @@ TEST_CASE("HTTP: a path that is not there, and a method that it does not have") 
     Port port;
     const std::string unknown = port.ask("GET /x HTTP/1.1\r\nConnection: close\r\n\r\n");
     CHECK(unknown.starts_with("HTTP/1.1 404 "));
-    CHECK(unknown.ends_with("There is no such path. There are /open, /name.\n"));
+    CHECK(unknown.ends_with("There is no such path. Available paths: /open, /name.\n"));
     const std::string method = port.ask("GET /name HTTP/1.1\r\nConnection: close\r\n\r\n");
     CHECK(method.contains("\r\nAllow: POST\r\n"));
 }

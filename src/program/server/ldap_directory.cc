@@ -2,7 +2,6 @@
 
 #include <expected>
 #include <optional>
-#include <string_view>
 #include <utility>
 
 #include "base/assert.h"
@@ -24,14 +23,14 @@ namespace {
 using port::NetError;
 using port::NetResult;
 using port::Task;
-using DirectoryResult = node::UserDirectory::Answer;
+using DirectoryResult = node::UserDirectory::Verdict;
 
-/// The limit for one server; a client waits no longer than 10 s for its sign-in.
+/// The timeout per server. A client waits at most 10 s for authentication.
 constexpr Duration kLdapTimeout = seconds(4);
 constexpr std::size_t kKnownMax = 10'000;
 constexpr std::size_t kReadBytes = 4 << 10;
 
-/// A connection to a directory, message by message.
+/// Sends and receives LDAP messages on a connection.
 class Conversation {
   public:
     explicit Conversation(port::Connection& connection) : connection_(connection) {}
@@ -42,25 +41,25 @@ class Conversation {
         co_return co_await connection_.write(std::move(parts));
     }
 
-    /// The error is a reason for the log.
+    /// The error is a message for the log.
     Task<std::expected<ldap::Response, std::string>> receive() {
         while (true) {
             const ldap::Extent extent = ldap::extent_of(unread_);
             const std::size_t size = extent.header_bytes + extent.content_bytes;
             if (extent.kind == ldap::Extent::Kind::kMalformed || size > ldap::kMessageBytesMax) {
-                co_return unexpected<std::string>("what answers there does not speak LDAP");
+                co_return unexpected<std::string>("the server's response is not LDAP");
             }
             if (extent.kind == ldap::Extent::Kind::kKnown && unread_.size() >= size) {
                 const std::string message = unread_.substr(0, size);
                 unread_.erase(0, size);
                 auto response = ldap::parse_response(message);
-                if (!response) co_return unexpected("its answer is wrong: " + response.error());
+                if (!response) co_return unexpected("invalid response: " + response.error());
                 co_return response;
             }
             std::uint8_t bytes[kReadBytes];
             const auto count = co_await connection_.read(bytes);
             if (!count) co_return unexpected(std::string(port::net_error_name(count.error())));
-            if (*count == 0) co_return unexpected<std::string>("it ended the connection");
+            if (*count == 0) co_return unexpected<std::string>("the server closed the connection");
             unread_.append(reinterpret_cast<const char*>(bytes), *count);
         }
     }
@@ -70,8 +69,8 @@ class Conversation {
     std::string unread_;
 };
 
-/// Connections that begin in the clear and go over to TLS (RFC 4511 §4.14): the TLS of a SecureNet
-/// above this one begins where a connection of this one is handed out.
+/// Opens plaintext connections and negotiates StartTLS (RFC 4511 §4.14). A SecureNet layered on top
+/// performs the TLS handshake on each connection that `connect` returns.
 class StartTlsNet final : public port::Net {
   public:
     explicit StartTlsNet(port::Net& inner) : inner_(inner) {}
@@ -105,9 +104,10 @@ port::Ports with_net(const port::Ports& ports, port::Net& net) {
             .log = ports.log};
 }
 
-/// A question that may be given up: then it ends by itself later.
-struct Question {
-    Question(const port::Ports& core, const LdapConfig& how) : ports(core), config(how) {}
+/// The shared state of one LDAP query. If the caller times out, the query finishes in the
+/// background.
+struct LdapLookup {
+    LdapLookup(const port::Ports& core, const LdapConfig& how) : ports(core), config(how) {}
 
     const port::Ports ports;
     const LdapConfig config;
@@ -120,8 +120,9 @@ struct Question {
         if (config.encryption == LdapConfig::Encryption::kNone) return ports.net;
         if (!secure) {
             const bool starts = config.encryption == LdapConfig::Encryption::kStartTls;
-            secure.emplace(starts ? with_net(ports, start_tls) : ports, config.credentials,
-                           tls::SecureOptions{.complaint = "a directory is not believed"});
+            secure.emplace(
+                starts ? with_net(ports, start_tls) : ports, config.credentials,
+                tls::SecureOptions{.complaint = "TLS handshake with an LDAP server failed"});
         }
         return *secure;
     }
@@ -140,7 +141,7 @@ DirectoryResult answer_of(ldap::Outcome outcome) {
             .reason = std::move(outcome.reason)};
 }
 
-Task<DirectoryResult> query_directory(std::shared_ptr<Question> question, port::Endpoint server,
+Task<DirectoryResult> query_directory(std::shared_ptr<LdapLookup> question, port::Endpoint server,
                                       std::string name, std::string password) {
     auto connection = co_await question->net().connect(std::move(server));
     if (!connection) {
@@ -148,8 +149,8 @@ Task<DirectoryResult> query_directory(std::shared_ptr<Question> question, port::
     }
     const port::CloseAfter limit(question->ports.clock, **connection, kLdapTimeout);
     Conversation conversation(**connection);
-    ldap::Dialogue dialogue(question->config.plan, std::move(name), std::move(password));
-    ldap::Dialogue::Step step = dialogue.begin();
+    ldap::Exchange dialogue(question->config.plan, std::move(name), std::move(password));
+    ldap::Exchange::Step step = dialogue.begin();
     while (!step.outcome) {
         if (!step.message.empty()) {
             const auto sent = co_await conversation.send(std::move(step.message));
@@ -162,7 +163,7 @@ Task<DirectoryResult> query_directory(std::shared_ptr<Question> question, port::
     co_return answer_of(*std::move(step.outcome));
 }
 
-Task<void> run_directory_query(std::shared_ptr<Question> question, port::Endpoint server,
+Task<void> run_directory_query(std::shared_ptr<LdapLookup> question, port::Endpoint server,
                                std::string name, std::string password) {
     question->answer =
         co_await query_directory(question, std::move(server), std::move(name), std::move(password));
@@ -180,10 +181,10 @@ Task<DirectoryResult> LdapDirectory::check(const port::Ports* ports, std::string
     const std::string key(as_text(hash));
     DirectoryResult answer;
     if (recall(key, clock.now(), answer)) co_return answer;
-    if (!begin_question()) co_return unavailable("too many sign-ins wait for the directory");
+    if (!begin_query()) co_return unavailable("too many pending LDAP authentications");
     for (const port::Endpoint& server : config_.servers) {
         const Instant deadline = clock.now() + kLdapTimeout;
-        auto question = std::make_shared<Question>(*ports, config_);
+        auto question = std::make_shared<LdapLookup>(*ports, config_);
         ports->spawn.spawn(run_directory_query(question, server, name, password));
         while (!question->answer) {
             if (!co_await question->done.wait_until(clock, deadline)) break;
@@ -192,10 +193,10 @@ Task<DirectoryResult> LdapDirectory::check(const port::Ports* ports, std::string
                      ? *std::move(question->answer)
                      : unavailable(std::string(port::net_error_name(NetError::kTimedOut)));
         if (answer.kind != DirectoryResult::Kind::kUnavailable) break;
-        ports->log.warn("a directory cannot say whether a password is right",
+        ports->log.warn("an LDAP server is unavailable for authentication",
                         {{"server", server.text()}, {"reason", answer.reason}});
     }
-    end_question();
+    end_query();
     if (answer.kind == DirectoryResult::Kind::kGood) remember(key, clock.now(), answer);
     co_return answer;
 }
@@ -218,14 +219,14 @@ void LdapDirectory::remember(const std::string& key, Instant now, const Director
     known_[key] = {.until = now + config_.remembered, .groups = answer.groups};
 }
 
-bool LdapDirectory::begin_question() {
+bool LdapDirectory::begin_query() {
     const std::lock_guard lock(mutex_);
-    if (questions_ >= kQuestionsMax) return false;
+    if (questions_ >= kQueriesMax) return false;
     ++questions_;
     return true;
 }
 
-void LdapDirectory::end_question() {
+void LdapDirectory::end_query() {
     const std::lock_guard lock(mutex_);
     DLOG_ASSERT(questions_ > 0);
     --questions_;

@@ -1,10 +1,9 @@
-/// A directory that is asked by LDAP whether a password is a user's.
+/// Verifies user passwords against an LDAP directory.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <memory>
 #include <mutex>
 #include <string>
 #include <vector>
@@ -19,38 +18,39 @@ namespace dlog::server {
 
 struct LdapConfig {
     enum class Encryption : std::uint8_t { kNone, kFromStart, kStartTls };
-    /// Asked in this order: the next one if one cannot be reached.
+    /// Tried in order until one is reachable.
     std::vector<port::Endpoint> servers;
     Encryption encryption = Encryption::kNone;
-    /// The authorities that may sign the servers' certificates; null without encryption.
+    /// The CAs trusted to sign the servers' certificates. Null without TLS.
     tls::CredentialsPtr credentials;
     ldap::Plan plan;
-    /// How long a good answer is remembered.
+    /// How long a successful authentication is cached.
     Duration remembered = seconds(60);
 };
 
-/// Each question has a connection of its own, and at most kQuestionsMax are under way.
+/// Each password check opens its own connection. The number of concurrent checks is limited.
 class LdapDirectory final : public node::UserDirectory {
   public:
-    static constexpr std::size_t kQuestionsMax = 64;
+    static constexpr std::size_t kQueriesMax = 64;
 
-    /// `secret` are random bytes: what is remembered is found by a keyed hash of name and password.
+    /// `secret` must be random bytes. The cache key is an HMAC of the user name and password under
+    /// it.
     LdapDirectory(LdapConfig config, std::string secret)
         : config_(std::move(config)), secret_(std::move(secret)) {}
 
-    [[nodiscard]] port::Task<Answer> check(const port::Ports* ports, std::string name,
-                                           std::string password) override;
+    [[nodiscard]] port::Task<Verdict> check(const port::Ports* ports, std::string name,
+                                            std::string password) override;
 
   private:
     struct Known {
         Instant until;
         std::vector<std::string> groups;
     };
-    [[nodiscard]] bool recall(const std::string& key, Instant now, Answer& answer) const;
-    void remember(const std::string& key, Instant now, const Answer& answer);
-    /// False when too many are under way.
-    [[nodiscard]] bool begin_question();
-    void end_question();
+    [[nodiscard]] bool recall(const std::string& key, Instant now, Verdict& answer) const;
+    void remember(const std::string& key, Instant now, const Verdict& answer);
+    /// Returns false if too many checks are in progress.
+    [[nodiscard]] bool begin_query();
+    void end_query();
 
     const LdapConfig config_;
     const std::string secret_;

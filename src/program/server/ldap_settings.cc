@@ -4,7 +4,6 @@
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "base/result.h"
 #include "client/security.h"
@@ -28,12 +27,12 @@ std::unexpected<ConfigError> ldap_config_error(std::string message) {
     return unexpected(ConfigError{std::move(message)});
 }
 
-/// Adds one of the URLs; all of a list are encrypted alike.
+/// Adds one server URL. All servers must use the same kind of encryption.
 ConfigResult<void> add_server(LdapConfig& ldap, std::string_view url, bool starts_tls) {
     const bool is_secure = url.starts_with(kSecure);
     if (!is_secure && !url.starts_with(kPlain)) {
         return ldap_config_error("ldap.url has \"" + std::string(url) +
-                                 "\": it begins with ldap:// or ldaps://");
+                                 "\": it must begin with ldap:// or ldaps://");
     }
     std::string place(url.substr(is_secure ? kSecure.size() : kPlain.size()));
     if (place.ends_with('/')) place.pop_back();
@@ -42,10 +41,10 @@ ConfigResult<void> add_server(LdapConfig& ldap, std::string_view url, bool start
                                                : Encryption::kNone;
     if (is_secure && starts_tls) {
         return ldap_config_error(
-            "ldap.start.tls is for ldap://, and ldaps:// is encrypted from the start");
+            "ldap.start.tls applies only to ldap://; ldaps:// already uses TLS");
     }
     if (!ldap.servers.empty() && encryption != ldap.encryption) {
-        return ldap_config_error("ldap.url has both ldap:// and ldaps://");
+        return ldap_config_error("ldap.url cannot mix ldap:// and ldaps://");
     }
     ldap.encryption = encryption;
     port::Endpoint& server = ldap.servers.emplace_back();
@@ -53,13 +52,13 @@ ConfigResult<void> add_server(LdapConfig& ldap, std::string_view url, bool start
         server = {.host = std::move(place), .port = is_secure ? kSecurePort : kPlainPort};
     }
     if (server.host.empty() || server.host.contains('/')) {
-        return ldap_config_error("ldap.url is HOST or HOST:PORT behind ldap:// or ldaps://");
+        return ldap_config_error("ldap.url needs HOST or HOST:PORT after ldap:// or ldaps://");
     }
-    // Passwords would go through the network in the clear.
+    // Passwords would cross the network in plaintext.
     if (encryption == Encryption::kNone && !is_loopback(server.host)) {
-        return ldap_config_error("ldap.url has " + server.text() +
-                                 ", where passwords would go unencrypted: use ldaps://, or set "
-                                 "ldap.start.tls");
+        return ldap_config_error(
+            "ldap.url has " + server.text() +
+            ", which would receive passwords unencrypted: use ldaps://, or set ldap.start.tls");
     }
     return {};
 }
@@ -74,13 +73,12 @@ ConfigResult<ldap::Plan> make_plan(const Config& config) {
                     .group_attribute = config.text("ldap.group.attribute")};
     if (plan.user_name.empty() == plan.user_base.empty()) {
         return ldap_config_error(
-            "ldap.url needs to know where users are: set either ldap.user.dn, as in "
-            "uid={user},ou=people,dc=example,dc=org, or ldap.user.base");
+            "ldap.url requires either ldap.user.dn, as in uid={user},ou=people,dc=example,dc=org, "
+            "or ldap.user.base");
     }
     const std::string& file = config.text("ldap.bind.password.file");
     if (plan.service_name.empty() != file.empty()) {
-        return ldap_config_error(
-            "ldap.bind.dn and ldap.bind.password.file are set together, or neither is");
+        return ldap_config_error("ldap.bind.dn and ldap.bind.password.file must be set together");
     }
     if (!file.empty()) {
         auto password = client::secret_in_file(file, /*is_private=*/true)();

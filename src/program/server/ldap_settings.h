@@ -1,4 +1,4 @@
-/// The directory that knows users, from the settings that begin with `ldap.`.
+/// Builds the LDAP user directory from the `ldap.*` settings.
 #pragma once
 
 #include <memory>
@@ -8,7 +8,7 @@
 
 namespace dlog::server {
 
-/// Null without `ldap.url`.
+/// Returns null if `ldap.url` is not set.
 [[nodiscard]] ConfigResult<std::shared_ptr<node::UserDirectory>> make_directory(
     const Config& config);
 

@@ -23,7 +23,7 @@ tls::ClientCertificate rule_of(const std::string& text) {
     return text == "requested" ? tls::ClientCertificate::kRequested : tls::ClientCertificate::kNone;
 }
 
-/// The names that clients call the node by.
+/// Returns the host names that clients may use for this node.
 std::vector<std::string> own_names(std::span<const node::Listener> listeners) {
     std::vector<std::string> names;
     for (const node::Listener& listener : listeners) {
@@ -37,27 +37,27 @@ std::vector<std::string> own_names(std::span<const node::Listener> listeners) {
 
 }  // namespace
 
-bool asks_who(const Config& config, const node::Listener& listener) {
+bool requires_authentication(const Config& config, const node::Listener& listener) {
     const bool wants_certificate =
         is_encrypted(listener.protocol) && config.text("ssl.client.auth") == "required";
-    // The permissions of the owner's socket say who may connect.
-    return listener.is_for_owner || asks_to_sign_in(listener.protocol) || wants_certificate;
+    // File permissions control access to the owner's socket.
+    return listener.is_for_owner || requires_sasl(listener.protocol) || wants_certificate;
 }
 
-bool may_admit_anonymous(const Config& config, const node::Listener& door,
+bool may_admit_anonymous(const Config& config, const node::Listener& acceptor,
                          std::span<const node::Listener> listeners) {
     if (config.boolean("anonymous.access")) return true;
     const auto admits_anonymous = [&](const node::Listener& other) {
-        return !asks_who(config, other);
+        return !requires_authentication(config, other);
     };
-    return is_loopback(door.listen.host) && std::ranges::any_of(listeners, admits_anonymous);
+    return is_loopback(acceptor.listen.host) && std::ranges::any_of(listeners, admits_anonymous);
 }
 
 ConfigResult<tls::CredentialsPtr> make_listener_credentials(
     const Config& config, std::span<const node::Listener> listeners) {
     const auto encrypted = std::ranges::find_if(
         listeners, [](const node::Listener& listener) { return is_encrypted(listener.protocol); });
-    // PostgreSQL's clients may encrypt wherever there is a certificate.
+    // PostgreSQL clients may request TLS whenever a certificate is configured.
     if (encrypted == listeners.end() && !config.is_set("ssl.keystore.location")) return nullptr;
     tls::ServerFiles files{.certificate = config.text("ssl.keystore.location"),
                            .key = config.text("ssl.key.location"),
@@ -73,7 +73,7 @@ ConfigResult<tls::CredentialsPtr> make_listener_credentials(
     if (files.client != tls::ClientCertificate::kNone && files.authority.empty()) {
         return unexpected(ConfigError{
             "ssl.client.auth is " + config.text("ssl.client.auth") +
-            ": set ssl.truststore.location to the PEM certificates of who signs those of clients"});
+            ": set ssl.truststore.location to a PEM file with the CAs of client certificates"});
     }
     std::vector<std::string> paths{files.certificate, files.key};
     if (!files.authority.empty()) paths.push_back(files.authority);
@@ -83,16 +83,18 @@ ConfigResult<tls::CredentialsPtr> make_listener_credentials(
     return *std::move(credentials);
 }
 
-ConfigResult<void> check_openness(const Config& config, std::span<const node::Listener> listeners) {
+ConfigResult<void> check_anonymous_access(const Config& config,
+                                          std::span<const node::Listener> listeners) {
     if (config.boolean("anonymous.access")) return {};
     for (const node::Listener& listener : listeners) {
-        if (asks_who(config, listener) || is_loopback(listener.listen.host)) continue;
+        if (requires_authentication(config, listener) || is_loopback(listener.listen.host))
+            continue;
         const std::string address = listener.listen.text();
         return unexpected(
             ConfigError{"listen has " + address +
-                        ", where anyone in the network could read and write everything\n"
-                        "  let clients sign in: `dlog user add NAME`, then --listen sasl+tls://" +
-                        address + "\n  or let everyone in: --anonymous-access"});
+                        ", where anyone on the network could read and write all data\n  require "
+                        "authentication: `dlog user add NAME`, then --listen sasl+tls://" +
+                        address + "\n  or allow anonymous clients: --anonymous-access"});
     }
     return {};
 }
@@ -110,8 +112,8 @@ ConfigResult<std::optional<web::Gateway::Config>> make_http_config(
     }
     std::vector<std::string> names = own_names(listeners);
     names.push_back(listener->listen.host);
-    const bool admits_anonymous =
-        !asks_who(config, *listener) && may_admit_anonymous(config, *listener, listeners);
+    const bool admits_anonymous = !requires_authentication(config, *listener) &&
+                                  may_admit_anonymous(config, *listener, listeners);
     return web::Gateway::Config{.listener = *std::move(listener),
                                 .admits_anonymous = admits_anonymous,
                                 .site = web::Site(std::move(names), std::move(origins))};

@@ -1,5 +1,5 @@
-/// The demands of listeners on clients, and their certificates. Only this file decides who gets in
-/// at which door (docs/security.md, "Who gets in").
+/// The authentication requirements and certificates of client listeners. Only this file decides
+/// which listeners allow anonymous access (see docs/security.md).
 #pragma once
 
 #include <optional>
@@ -13,26 +13,26 @@
 
 namespace dlog::server {
 
-/// From the keys that begin with `ssl.`; null without a certificate where no listener encrypts. The
-/// error names the key, or the file that cannot be used.
+/// Loads the `ssl.*` settings. Returns null if no certificate is set and no listener uses TLS. The
+/// error names the setting or the file that cannot be used.
 [[nodiscard]] ConfigResult<tls::CredentialsPtr> make_listener_credentials(
     const Config& config, std::span<const node::Listener> listeners);
 
-/// Returns true if clients of the listener have to say who they are, by a sign-in or a certificate.
-[[nodiscard]] bool asks_who(const Config& config, const node::Listener& listener);
+/// Returns true if the listener's clients must authenticate, with SASL or a client certificate.
+[[nodiscard]] bool requires_authentication(const Config& config, const node::Listener& listener);
 
-/// Returns true if clients may get in at `door`, which is PostgreSQL's or HTTP's, without saying
-/// who they are: where Kafka's clients may do so too, at one of `listeners`.
-[[nodiscard]] bool may_admit_anonymous(const Config& config, const node::Listener& door,
+/// Returns true if `acceptor`, a PostgreSQL or HTTP listener, may admit anonymous clients: either
+/// `anonymous.access` is set, or it is on loopback and one of the Kafka `listeners` admits them.
+[[nodiscard]] bool may_admit_anonymous(const Config& config, const node::Listener& acceptor,
                                        std::span<const node::Listener> listeners);
 
-/// Refuses a listener for Kafka's clients where anyone in the network could do everything, unless
-/// the operator has said that this is meant.
-[[nodiscard]] ConfigResult<void> check_openness(const Config& config,
-                                                std::span<const node::Listener> listeners);
+/// Rejects a Kafka listener that allows unauthenticated access from the network, unless
+/// `anonymous.access` is set.
+[[nodiscard]] ConfigResult<void> check_anonymous_access(const Config& config,
+                                                        std::span<const node::Listener> listeners);
 
-/// Where and how HTTP is served, by the setting `key`; nothing if that is `off`. `listeners` are
-/// those for Kafka's clients.
+/// Builds an HTTP listener's configuration from the setting `key`. Returns nothing if that is
+/// `off`. `listeners` are the Kafka listeners.
 [[nodiscard]] ConfigResult<std::optional<web::Gateway::Config>> make_http_config(
     const Config& config, std::span<const node::Listener> listeners, std::string_view key = "http");
 

@@ -16,7 +16,7 @@ namespace {
 
 using protocol::SecurityProtocol;
 
-/// Before an address; the empty one is for none.
+/// Address schemes and their protocols. The empty string matches an address without a scheme.
 constexpr std::pair<std::string_view, SecurityProtocol> kSchemes[] = {
     {"", SecurityProtocol::kPlaintext},
     {"tcp", SecurityProtocol::kPlaintext},
@@ -39,7 +39,7 @@ std::optional<SecurityProtocol> protocol_named(std::string_view name) {
     return static_cast<SecurityProtocol>(found - protocol::kSecurityProtocolNames.begin());
 }
 
-/// Kafka's default has each protocol as the name of a listener.
+/// As in Kafka, each protocol name is also a listener name by default.
 ConfigResult<ProtocolMap> parse_map(std::string_view text) {
     ProtocolMap map;
     for (const std::string_view name : protocol::kSecurityProtocolNames) {
@@ -64,7 +64,7 @@ struct Place {
     port::Endpoint endpoint;
 };
 
-/// Without a port if `is_port_optional`: then it is 0.
+/// If `is_port_optional`, a missing port is parsed as 0.
 ConfigResult<Place> parse_listener_address(std::string_view key, std::string_view text,
                                            bool is_port_optional) {
     const std::size_t mark = text.find("://");
@@ -79,7 +79,7 @@ ConfigResult<Place> parse_listener_address(std::string_view key, std::string_vie
                                   "\", which is not HOST:PORT or SCHEME://HOST:PORT"});
 }
 
-/// A listener with a short scheme bears the protocol's name, a second one has a number behind it.
+/// A listener with a short scheme is named after its protocol. Duplicates get a numeric suffix.
 ConfigResult<node::Listener> make_listener(const Place& place, const ProtocolMap& map,
                                            const std::vector<node::Listener>& others) {
     node::Listener listener{
@@ -97,20 +97,20 @@ ConfigResult<node::Listener> make_listener(const Place& place, const ProtocolMap
     }
     const auto known = map.find(place.scheme);
     if (known == map.end()) {
-        return unexpected(
-            ConfigError{"the listener " + listener.name +
-                        " has no protocol: it is none of tcp, tls, sasl and "
-                        "sasl+tls, so listener.security.protocol.map has to name its protocol"});
+        return unexpected(ConfigError{"the listener " + listener.name +
+                                      " has no protocol: use tcp, tls, sasl or sasl+tls, or add it "
+                                      "to listener.security.protocol.map"});
     }
     if (is_taken(listener.name)) {
         return unexpected(ConfigError{"two listeners are named " + listener.name +
-                                      ": each needs a name of its own"});
+                                      ": listener names must be unique"});
     }
     listener.protocol = known->second;
     return listener;
 }
 
-/// The listener that `place` of advertise is for; null when it is for all that have none yet.
+/// Finds the listener that an `advertise` entry applies to. Returns null if the entry applies to
+/// all listeners that have no advertised address yet.
 ConfigResult<node::Listener*> listener_for(const Place& place,
                                            std::vector<node::Listener>& listeners) {
     if (place.scheme.empty()) return nullptr;
@@ -121,7 +121,7 @@ ConfigResult<node::Listener*> listener_for(const Place& place,
         if (is_meant && listener.advertised.host.empty()) return &listener;
     }
     return unexpected(ConfigError{"advertise names " + std::string(place.scheme) +
-                                  "://, and no such listener is left that has no address yet"});
+                                  "://, but no listener of that name lacks an advertised address"});
 }
 
 ConfigResult<void> advertise_to_all(const port::Endpoint& endpoint,
@@ -133,7 +133,7 @@ ConfigResult<void> advertise_to_all(const port::Endpoint& endpoint,
     if (meant.size() > 1 && endpoint.port != 0) {
         return unexpected(ConfigError{
             "advertise is " + endpoint.text() + " for " + std::to_string(meant.size()) +
-            " listeners: leave out the port, which is then that of each, or say which one, as in " +
+            " listeners: omit the port to use each listener's own, or select one listener, as in " +
             "tls://" + endpoint.text()});
     }
     for (node::Listener* const listener : meant) {
@@ -148,10 +148,10 @@ ConfigResult<void> set_advertised(std::string_view advertise,
     std::optional<port::Endpoint> for_others;
     for (const std::string_view part : parts_of(advertise)) {
         DLOG_TRY_ASSIGN(const Place place, parse_listener_address("advertise", part, true));
-        if (is_every_address(place.endpoint.host)) {
-            return unexpected(ConfigError{"advertise is " + std::string(part) +
-                                          ": clients cannot connect to that; name a host or "
-                                          "address"});
+        if (is_wildcard_address(place.endpoint.host)) {
+            return unexpected(
+                ConfigError{"advertise is " + std::string(part) +
+                            ": clients cannot connect to a wildcard; specify a host"});
         }
         DLOG_TRY_ASSIGN(node::Listener* const listener, listener_for(place, listeners));
         if (listener == nullptr) {
@@ -164,11 +164,11 @@ ConfigResult<void> set_advertised(std::string_view advertise,
     if (for_others) DLOG_TRY(advertise_to_all(*for_others, listeners));
     for (node::Listener& listener : listeners) {
         if (!listener.advertised.host.empty()) continue;
-        if (is_every_address(listener.listen.host)) {
-            return unexpected(ConfigError{
-                "listen is " + listener.listen.text() +
-                ", which no client can connect to by that name: set advertise to the address that "
-                "clients reach this machine by, such as --advertise 192.0.2.10:9092"});
+        if (is_wildcard_address(listener.listen.host)) {
+            return unexpected(
+                ConfigError{"listen is " + listener.listen.text() +
+                            ", a wildcard that clients cannot connect to: set advertise to an "
+                            "address of this machine, such as --advertise 192.0.2.10:9092"});
         }
         listener.advertised = listener.listen;
     }
@@ -201,7 +201,7 @@ ConfigResult<std::vector<node::Listener>> parse_listeners(std::string_view liste
         }
         listeners.push_back(std::move(listener));
     }
-    if (listeners.empty()) return unexpected(ConfigError{"listen is empty: name an address"});
+    if (listeners.empty()) return unexpected(ConfigError{"listen is empty: set an address"});
     DLOG_TRY(set_advertised(advertise, listeners));
     return listeners;
 }
@@ -214,14 +214,15 @@ ConfigResult<std::optional<node::Listener>> make_postgres_listener(
     const auto protocol = protocol_of_scheme(place.scheme);
     if (!protocol) {
         return unexpected(ConfigError{"postgres has \"" + text +
-                                      "\": its scheme is none of tcp, tls, sasl and sasl+tls"});
+                                      "\": the scheme must be tcp, tls, sasl or sasl+tls"});
     }
     node::Listener listener{.name = "POSTGRES",
                             .protocol = *protocol,
                             .listen = place.endpoint,
                             .advertised = place.endpoint};
-    // Clients are unknown when they connect: they sign in, unless Kafka's clients need not.
-    if (!asks_who(config, listener) && !may_admit_anonymous(config, listener, listeners)) {
+    // Require SASL unless the listener already authenticates or may admit anonymous clients.
+    if (!requires_authentication(config, listener) &&
+        !may_admit_anonymous(config, listener, listeners)) {
         listener.protocol =
             is_encrypted(*protocol) ? SecurityProtocol::kSaslSsl : SecurityProtocol::kSaslPlaintext;
     }

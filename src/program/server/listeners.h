@@ -1,4 +1,4 @@
-/// From text to the places where a node listens for clients.
+/// Parses the client listener settings.
 #pragma once
 
 #include <optional>
@@ -10,17 +10,17 @@
 
 namespace dlog::server {
 
-/// An address, with or without one of the schemes tcp, tls, sasl and sasl+tls before it. The
-/// listener has the scheme's protocol and no name.
+/// Parses an address with an optional scheme: tcp, tls, sasl or sasl+tls. The returned listener has
+/// the scheme's protocol and no name.
 [[nodiscard]] std::optional<node::Listener> parse_listener(std::string_view text);
 
-/// From `listen`, `advertise` and `listener.security.protocol.map`. Both are lists with commas of
-/// [SCHEME://]HOST:PORT, where the scheme is tcp, tls, sasl or sasl+tls, or the name of a listener
-/// as in Kafka.
+/// Parses `listen`, `advertise` and `listener.security.protocol.map`. The first two are
+/// comma-separated lists of [SCHEME://]HOST:PORT, where the scheme is tcp, tls, sasl, sasl+tls or a
+/// Kafka listener name.
 [[nodiscard]] ConfigResult<std::vector<node::Listener>> parse_listeners(
     std::string_view listen, std::string_view advertise, std::string_view protocol_map);
 
-/// From `postgres`; nothing for "off". `listeners` are those for Kafka's clients.
+/// Parses the `postgres` setting. Returns nothing for "off". `listeners` are the Kafka listeners.
 [[nodiscard]] ConfigResult<std::optional<node::Listener>> make_postgres_listener(
     const Config& config, const std::vector<node::Listener>& listeners);
 

@@ -42,10 +42,10 @@ TEST_CASE("an address to come back to is for one listener, or a host for all") {
     CHECK(read("0.0.0.0:9092,tls://0.0.0.0:9093", "a.org,tls://b.org:1") ==
           "PLAINTEXT PLAINTEXT 0.0.0.0:9092 a.org:9092; SSL SSL 0.0.0.0:9093 b.org:1");
     CHECK(read("0.0.0.0:9092,tls://0.0.0.0:9093", "a.org:9092").contains("for 2 listeners"));
-    CHECK(read("0.0.0.0:9092,tls://0.0.0.0:9093", "tls://a.org").contains("no client can connect"));
-    CHECK(read("0.0.0.0:9092").contains("no client can connect"));
+    CHECK(read("0.0.0.0:9092,tls://0.0.0.0:9093", "tls://a.org").contains("set advertise"));
+    CHECK(read("0.0.0.0:9092").contains("set advertise"));
     CHECK(read("a:1", "0.0.0.0:9092").contains("clients cannot connect"));
-    CHECK(read("a:1", "tls://b:9092").contains("no such listener"));
+    CHECK(read("a:1", "tls://b:9092").contains("no listener of that name"));
 }
 
 TEST_CASE("listeners that are none are refused by what was written") {

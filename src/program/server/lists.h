@@ -1,4 +1,4 @@
-/// Lists in the configuration.
+/// Parses comma-separated settings.
 #pragma once
 
 #include <string>
@@ -10,7 +10,7 @@
 
 namespace dlog::server {
 
-/// The parts between the commas of `text`, without the blanks around them and without empty ones.
+/// Splits `text` at commas, trims whitespace and drops empty items.
 [[nodiscard]] inline std::vector<std::string> parts_of(std::string_view text) {
     std::vector<std::string> parts;
     for (const std::string_view part : split_at(text, ',')) {

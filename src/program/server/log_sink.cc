@@ -5,7 +5,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#include <cerrno>
 #include <chrono>
 #include <condition_variable>
 #include <mutex>
@@ -15,7 +14,9 @@
 #include "base/assert.h"
 #include "base/text.h"
 #include "base/time_text.h"
-#include "server/repeated_lines.h"
+#include "files/write_all.h"
+#include "reactor/clock.h"
+#include "server/log_rate_limit.h"
 
 namespace dlog::server {
 
@@ -35,8 +36,8 @@ std::string_view level_text(LogLevel level) {
     DLOG_UNREACHABLE();
 }
 
-/// Appends a field's value as it stands in a text line. A value that needs escapes or could seem to
-/// end early is quoted, so that a client's bytes cannot forge a field or a line.
+/// Appends a field value in the text format. Values that need escaping or contain a delimiter are
+/// quoted, so that client input cannot forge a field or a line.
 void append_text_value(std::string& out, std::string_view value) {
     std::string escaped;
     append_json_text(escaped, value);
@@ -49,13 +50,6 @@ std::int64_t unix_ms_now() {
     timespec now{};
     clock_gettime(CLOCK_REALTIME, &now);
     return static_cast<std::int64_t>(now.tv_sec) * 1000 + now.tv_nsec / 1'000'000;
-}
-
-/// On the clock that condition variables wait by.
-Instant steady_now() {
-    timespec now{};
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return {static_cast<std::int64_t>(now.tv_sec) * 1'000'000'000 + now.tv_nsec};
 }
 
 }  // namespace
@@ -98,8 +92,8 @@ std::string format_log_line(LogFormat format, std::int64_t unix_ms, LogLevel lev
     return line;
 }
 
-/// The state that the sink and its writer thread share. The thread keeps it alive: when a reader
-/// never reads, the sink's destructor gives up waiting and leaves the thread behind.
+/// State shared by the sink and its writer thread. The thread keeps it alive, because the sink's
+/// destructor abandons the thread if the reader is stuck.
 struct FileLogSink::Shared {
     Shared(int fd_to_use, LogFormat format_to_use, std::shared_ptr<LogSink> copy_to_use)
         : fd(fd_to_use), format(format_to_use), copy(std::move(copy_to_use)) {}
@@ -109,7 +103,7 @@ struct FileLogSink::Shared {
         while (true) {
             await_work(lock);
             for (const auto& [level, message, lines] :
-                 repeated.end_spans(is_stopping ? kNever : steady_now())) {
+                 repeated.end_spans(is_stopping ? kNever : reactor::monotonic_now())) {
                 const LogField count("repeated", lines);
                 append(level, message, {&count, 1});
             }
@@ -118,7 +112,7 @@ struct FileLogSink::Shared {
             pending.clear();
             is_writing = true;
             lock.unlock();
-            write_out(batch);
+            (void)files::write_all(fd, as_bytes(batch));  // A failure here cannot be logged.
             lock.lock();
             is_writing = false;
             drained.notify_all();
@@ -127,7 +121,7 @@ struct FileLogSink::Shared {
         drained.notify_all();
     }
 
-    /// Waits until there is something to write, repeated lines are over, or the sink stops.
+    /// Waits until there is output, a rate-limit window ends, or the sink stops.
     void await_work(std::unique_lock<std::mutex>& lock) {
         const auto has_work = [this] { return !pending.empty() || is_stopping; };
         const Instant end = repeated.next_end();
@@ -136,7 +130,7 @@ struct FileLogSink::Shared {
         filled.wait_until(lock, until, has_work);
     }
 
-    /// Under the lock.
+    /// The caller must hold the lock.
     void append(LogLevel level, std::string_view message, std::span<const LogField> fields) {
         if (copy != nullptr) copy->write(level, message, fields);
         const std::int64_t now = unix_ms_now();
@@ -149,18 +143,9 @@ struct FileLogSink::Shared {
             const LogField lost("lines", std::exchange(dropped, 0));
             pending +=
                 format_log_line(format, now, LogLevel::kWarn,
-                                "log lines were dropped: their reader is too slow", {&lost, 1});
+                                "log lines were dropped: the log reader is too slow", {&lost, 1});
         }
         pending += line;
-    }
-
-    void write_out(std::string_view bytes) const {
-        while (!bytes.empty()) {
-            const ssize_t count = ::write(fd, bytes.data(), bytes.size());
-            if (count < 0 && errno == EINTR) continue;
-            if (count <= 0) return;  // nobody reads it any more
-            bytes.remove_prefix(static_cast<std::size_t>(count));
-        }
     }
 
     const int fd;
@@ -180,7 +165,7 @@ struct FileLogSink::Shared {
 FileLogSink::FileLogSink(int fd, LogFormat format, LogLevel least_level,
                          std::shared_ptr<LogSink> copy)
     : least_level_(least_level), shared_(std::make_shared<Shared>(fd, format, std::move(copy))) {
-    // The thread inherits this mask: signals are for the loops.
+    // The thread inherits this mask, so that only the event loops receive signals.
     sigset_t all;
     sigset_t before;
     ::sigfillset(&all);
@@ -208,7 +193,7 @@ void FileLogSink::flush() {
 void FileLogSink::write(LogLevel level, std::string_view message,
                         std::span<const LogField> fields) {
     const std::lock_guard lock(shared_->mutex);
-    if (!shared_->repeated.admit(steady_now(), level, message)) return;
+    if (!shared_->repeated.admit(reactor::monotonic_now(), level, message)) return;
     shared_->append(level, message, fields);
     shared_->filled.notify_one();
 }

@@ -1,4 +1,4 @@
-/// Where a node's log lines go: one line each to a file descriptor, as text or as JSON.
+/// Writes a node's log messages to a file descriptor, one per line, as text or JSON.
 #pragma once
 
 #include <cstdint>
@@ -12,25 +12,25 @@ namespace dlog::server {
 
 enum class LogFormat : std::uint8_t { kText, kJson };
 
-/// One formatted line with its newline. `unix_ms` is the wall clock's time.
-/// Text: `2026-11-22T20:00:00.000Z INFO  message key=value`. JSON:
+/// Formats one log line, including the newline. `unix_ms` is wall-clock time. Text:
+/// `2026-11-22T20:00:00.000Z INFO  message key=value`. JSON:
 /// {"time":…,"level":…,"message":…,"key":value}.
 [[nodiscard]] std::string format_log_line(LogFormat format, std::int64_t unix_ms, LogLevel level,
                                           std::string_view message,
                                           std::span<const LogField> fields);
 
-/// Writes lines to `fd` from a thread of its own, so that a core's loop never waits for a slow
-/// reader. Lines are handed over in a buffer of at most kBufferBytesMax; what does not fit is
-/// dropped and counted, and the next line that fits is preceded by one that says how many. Lines
-/// that repeat a message are counted too (repeated_lines.h). Any core may call `write`.
+/// Writes lines to `fd` from a dedicated thread, so that a slow reader never blocks an event loop.
+/// At most kBufferBytesMax are buffered. Lines that do not fit are dropped, and their count is
+/// logged before the next line that fits. Repeated messages are rate-limited (log_rate_limit.h).
+/// Any core may call `write`.
 class FileLogSink final : public LogSink {
   public:
     static constexpr std::size_t kBufferBytesMax = 1 << 20;
 
-    /// `copy` may be null. It gets each line too, and the counts of repeated lines in their place.
+    /// `copy`, if not null, also receives each line, after the rate limit on repeated messages.
     FileLogSink(int fd, LogFormat format, LogLevel least_level,
                 std::shared_ptr<LogSink> copy = nullptr);
-    /// Writes what is buffered, waiting at most one second for a reader that is slow.
+    /// Flushes the buffer, waiting at most one second for a slow reader.
     ~FileLogSink() override;
 
     void write(LogLevel level, std::string_view message, std::span<const LogField> fields) override;

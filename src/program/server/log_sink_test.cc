@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "server/repeated_lines.h"
+#include "server/log_rate_limit.h"
 
 #include "base/testing_deadline.h"
 
@@ -101,7 +101,7 @@ TEST_CASE("a count is told when its span is over, and the next span begins anew"
     CHECK(counts[0].level == LogLevel::kWarn);
     CHECK(counts[0].lines == 1);
     CHECK(warn(end));
-    CHECK(repeated.end_spans(kNever).empty());  // nothing was left out
+    CHECK(repeated.end_spans(kNever).empty());  // nothing was suppressed
     CHECK(repeated.next_end() == kNever);
 }
 
@@ -120,10 +120,10 @@ TEST_CASE("a reader that does not read costs lines, not the writer's time") {
     std::string text;
     {
         FileLogSink sink(ends[1], LogFormat::kText, LogLevel::kInfo);
-        // Three times the buffer, each line with a message of its own; must not block.
+        // Write three times the buffer size, with distinct messages. This must not block.
         for (int i = 0; i < 3000; ++i) sink.info(large + std::to_string(i));
         ::fcntl(ends[0], F_SETFL, O_NONBLOCK);
-        // Lines are dropped until the writer thread has made room.
+        // Lines are dropped until the writer thread has drained the buffer.
         for (int i = 0; i < kTestDeadlineMs / 5 && !text.contains("the last"); ++i) {
             sink.info("the last " + std::to_string(i));
             ::usleep(5000);

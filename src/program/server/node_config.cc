@@ -1,13 +1,13 @@
 #include "server/node_config.h"
 
 #include <algorithm>
-#include <charconv>
 #include <filesystem>
 #include <map>
 #include <string_view>
 
 #include "access/certificate_names.h"
 #include "base/assert.h"
+#include "base/parse_number.h"
 #include "base/result.h"
 #include "node/broker_config.h"
 #include "server/addresses.h"
@@ -20,7 +20,7 @@ namespace dlog::server {
 
 namespace {
 
-/// A setting in the form that Kafka writes it: numbers without units, booleans as words.
+/// Formats a setting as Kafka does: numbers without units, and booleans as true or false.
 std::string kafka_text(const ConfigKey& key, const Config& config) {
     switch (key.type) {
         case KeyType::kInteger:
@@ -33,16 +33,16 @@ std::string kafka_text(const ConfigKey& key, const Config& config) {
     }
 }
 
-/// The value of `own`, or of `kafka`, which means the same.
+/// Returns the value of `own` or of its Kafka synonym `kafka`. Setting both is an error.
 ConfigResult<std::string> one_of(const Config& config, std::string_view own,
                                  std::string_view kafka) {
     if (!config.is_set(kafka)) return config.text(own);
     if (config.source(own) == ConfigSource::kDefault) return config.text(kafka);
     return unexpected(ConfigError{std::string(own) + " and " + std::string(kafka) +
-                                  " are both set, and mean the same"});
+                                  " are synonyms: set only one"});
 }
 
-/// For whoever owns the data folder, on this machine.
+/// Returns the Unix socket listener for the OS user that owns the data directory.
 node::Listener owners_listener(const std::string& data_dir) {
     const std::filesystem::path path = std::filesystem::absolute(data_dir) / "dlog.sock";
     const port::Endpoint endpoint{.host = "unix:" + path.lexically_normal().string()};
@@ -55,7 +55,7 @@ ConfigResult<void> set_listeners(const Config& config, node::NodeConfig& node) {
                     one_of(config, "advertise", "advertised.listeners"));
     DLOG_TRY_ASSIGN(node.listeners, parse_listeners(listen, advertise,
                                                     config.text("listener.security.protocol.map")));
-    DLOG_TRY(check_openness(config, node.listeners));
+    DLOG_TRY(check_anonymous_access(config, node.listeners));
     node.listeners.push_back(owners_listener(node.data_dir));
     node.certificate_name_rules = config.text("ssl.principal.mapping.rules");
     const auto names = access::CertificateNames::parse(node.certificate_name_rules);
@@ -65,7 +65,7 @@ ConfigResult<void> set_listeners(const Config& config, node::NodeConfig& node) {
 
 ConfigError bad_nodes(std::string_view part) {
     return ConfigError{"cluster.nodes has \"" + std::string(part) +
-                       "\", which is not ID=HOST:PORT; it is a list such as "
+                       "\", which is not ID=HOST:PORT; expected a list such as "
                        "1=10.0.0.1:9190,2=10.0.0.2:9190,3=10.0.0.3:9190"};
 }
 
@@ -78,15 +78,15 @@ ConfigResult<std::map<NodeId, port::Endpoint>> parse_nodes(std::string_view text
         const std::size_t equals = part.find('=');
         if (equals == std::string_view::npos) return unexpected(bad_nodes(part));
         std::int32_t id = -1;
-        const auto [stop, error] = std::from_chars(part.data(), part.data() + equals, id);
+
         port::Endpoint endpoint;
-        const bool is_node = error == std::errc() && stop == part.data() + equals && id >= 0 &&
+        const bool is_node = parse_into(part.substr(0, equals), id) && id >= 0 &&
                              port::parse_endpoint(part.substr(equals + 1), endpoint) &&
-                             endpoint.port != 0 && !is_every_address(endpoint.host);
+                             endpoint.port != 0 && !is_wildcard_address(endpoint.host);
         if (!is_node) return unexpected(bad_nodes(part));
         if (!nodes.emplace(NodeId(id), std::move(endpoint)).second) {
             return unexpected(ConfigError{"cluster.nodes names node " + std::to_string(id) +
-                                          " twice: every node has a number of its own"});
+                                          " twice: node IDs must be unique"});
         }
     }
     return nodes;
@@ -103,15 +103,13 @@ ConfigResult<void> set_cluster(const Config& config, node::NodeConfig& node) {
     }
     DLOG_TRY_ASSIGN(node.cluster_nodes, parse_nodes(config.text("cluster.nodes")));
     if (!node.cluster_nodes.contains(node.node_id)) {
-        return unexpected(ConfigError{"cluster.nodes is " + config.text("cluster.nodes") +
-                                      " without this node, " + std::to_string(node.node_id.value) +
-                                      ": add it, or choose another with --node-id"});
+        return unexpected(ConfigError{
+            "cluster.nodes is " + config.text("cluster.nodes") + " and does not list this node, " +
+            std::to_string(node.node_id.value) + ": add it, or choose another with --node-id"});
     }
-    if (config.is_set("cluster.listen")) {
-        const bool is_endpoint =
-            port::parse_endpoint(config.text("cluster.listen"), node.cluster_listen);
-        DLOG_ASSERT(is_endpoint);  // the table has checked it
-    }
+    if (config.is_set("cluster.listen") &&
+        !port::parse_endpoint(config.text("cluster.listen"), node.cluster_listen))
+        return unexpected(ConfigError{"cluster.listen must be HOST:PORT if cluster.nodes is set"});
     return {};
 }
 
@@ -121,7 +119,7 @@ ConfigResult<node::NodeConfig> make_node_config(const Config& config) {
     node::NodeConfig node;
     node.node_id = NodeId{static_cast<std::int32_t>(config.integer("node.id"))};
     node.data_dir = config.text("data.dir");
-    if (node.data_dir.empty()) return unexpected(ConfigError{"data.dir is empty: name a folder"});
+    if (node.data_dir.empty()) return unexpected(ConfigError{"data.dir is empty: specify a path"});
     DLOG_TRY(set_listeners(config, node));
     node.tail_bytes = static_cast<std::size_t>(config.integer("tail.bytes"));
     node.open_files_max = static_cast<std::size_t>(config.integer("open.files.max"));
@@ -140,7 +138,7 @@ ConfigResult<node::NodeConfig> make_node_config(const Config& config) {
 bool fit_into_descriptors(node::NodeConfig& node, std::uint64_t descriptors,
                           std::uint32_t core_count) {
     DLOG_ASSERT(core_count > 0);
-    // Loops, listeners, the log and files that are open for a moment.
+    // Descriptors reserved for event loops, listeners, the log and short-lived files.
     constexpr std::uint64_t kOwn = 64;
     constexpr std::uint64_t kFilesMin = 16;
     const std::uint64_t files = std::uint64_t{node.open_files_max} * core_count;

@@ -1,4 +1,4 @@
-/// From the configuration to what a broker takes.
+/// Converts the configuration to the broker's NodeConfig.
 #pragma once
 
 #include "node/node_config.h"
@@ -6,12 +6,12 @@
 
 namespace dlog::server {
 
-/// The error names the key that is wrong, or the two that do not go together.
+/// The error names the invalid key, or the two keys that conflict.
 [[nodiscard]] ConfigResult<node::NodeConfig> make_node_config(const Config& config);
 
-/// Lowers `connections_max` and `open_files_max` to what `descriptors` allow: connections have
-/// three quarters of them at most, and segment files the rest, so that no number of clients keeps a
-/// partition from its files. False when nothing had to be lowered.
+/// Lowers `connections_max` and `open_files_max` to fit the file descriptor limit. Connections get
+/// at most three quarters and segment files the rest, so that clients cannot starve partitions of
+/// descriptors. Returns false if nothing had to be lowered.
 bool fit_into_descriptors(node::NodeConfig& node, std::uint64_t descriptors,
                           std::uint32_t core_count);
 

@@ -29,15 +29,20 @@ TEST_CASE("a listener where anyone could do everything is refused unless that is
     CHECK(node_config_error({wide, host, {"anonymous-access", "true"}}).empty());
     CHECK(node_config_error({{"listen", "127.0.0.1:9092,[::1]:9092,localhost:9093"}}).empty());
     CHECK(node_config_error({{"listen", "sasl://0.0.0.0:9092"}, host}).empty());
-    // A certificate that is asked for names who comes.
+    // A required client certificate counts as authentication.
     const NamedValue tls{"listen", "tls://0.0.0.0:9092"};
     CHECK(node_config_error({tls, host}).contains("--anonymous-access"));
     CHECK(node_config_error({tls, host, {"ssl-client-auth", "required"}})
               .contains("ssl.keystore.location"));
 }
 
-/// The demands on PostgreSQL's clients, and whether those of HTTP may be anonymous.
-std::string doors_of(std::vector<NamedValue> flags) {
+TEST_CASE("a node of a cluster cannot turn its cluster listener off") {
+    CHECK(node_config_error({{"cluster-nodes", "1=127.0.0.1:9190"}, {"cluster-listen", "off"}})
+              .contains("HOST:PORT"));
+}
+
+/// Returns the protocol required of PostgreSQL clients, and whether HTTP clients may be anonymous.
+std::string acceptors_of(std::vector<NamedValue> flags) {
     const auto config = load_config(flags, {});
     REQUIRE(config);
     const auto node = make_node_config(*config);
@@ -51,18 +56,19 @@ std::string doors_of(std::vector<NamedValue> flags) {
 
 TEST_CASE("PostgreSQL's and HTTP's doors let in strangers only where Kafka's do") {
     const NamedValue asks{"listen", "sasl://127.0.0.1:9092"};
-    CHECK(doors_of({}) == "PLAINTEXT, open");
-    CHECK(doors_of({{"listen", "127.0.0.1:9092,sasl://127.0.0.1:9093"}}) == "PLAINTEXT, open");
-    CHECK(doors_of({asks}) == "SASL_PLAINTEXT, closed");
-    CHECK(doors_of({asks, {"postgres", "tcp://127.0.0.1:1"}, {"http", "tcp://127.0.0.1:2"}}) ==
+    CHECK(acceptors_of({}) == "PLAINTEXT, open");
+    CHECK(acceptors_of({{"listen", "127.0.0.1:9092,sasl://127.0.0.1:9093"}}) == "PLAINTEXT, open");
+    CHECK(acceptors_of({asks}) == "SASL_PLAINTEXT, closed");
+    CHECK(acceptors_of({asks, {"postgres", "tcp://127.0.0.1:1"}, {"http", "tcp://127.0.0.1:2"}}) ==
           "SASL_PLAINTEXT, closed");
-    CHECK(doors_of({asks, {"postgres", "tls://127.0.0.1:1"}, {"http", "tls://127.0.0.1:2"}}) ==
+    CHECK(acceptors_of({asks, {"postgres", "tls://127.0.0.1:1"}, {"http", "tls://127.0.0.1:2"}}) ==
           "SASL_SSL, closed");
-    CHECK(doors_of({asks, {"anonymous-access", "true"}}) == "PLAINTEXT, open");
-    CHECK(doors_of({{"postgres", "sasl://127.0.0.1:1"}, {"http", "sasl://127.0.0.1:2"}}) ==
+    CHECK(acceptors_of({asks, {"anonymous-access", "true"}}) == "PLAINTEXT, open");
+    CHECK(acceptors_of({{"postgres", "sasl://127.0.0.1:1"}, {"http", "sasl://127.0.0.1:2"}}) ==
           "SASL_PLAINTEXT, closed");
-    // Other machines reach these.
-    CHECK(doors_of({{"postgres", "0.0.0.0:1"}, {"http", "0.0.0.0:2"}}) == "SASL_PLAINTEXT, closed");
+    // These addresses are reachable from other machines.
+    CHECK(acceptors_of({{"postgres", "0.0.0.0:1"}, {"http", "0.0.0.0:2"}}) ==
+          "SASL_PLAINTEXT, closed");
 }
 
 TEST_CASE("web pages may ask that the node's own names and its proxies have shown") {
@@ -78,7 +84,7 @@ TEST_CASE("web pages may ask that the node's own names and its proxies have show
     const auto lets_in = [&](const char* host, const char* origin) {
         http::RequestHead head;
         head.headers = {{"host", host}, {"origin", origin}};
-        return !(*http)->site.refuse(head);
+        return !(*http)->site.reject(head);
     };
     CHECK(lets_in("db1.example.org:9644", "http://db1.example.org:9644"));
     CHECK(lets_in("127.0.0.1:9644", "https://db:8443"));
@@ -117,7 +123,7 @@ TEST_CASE("the owner of the data folder has a listener of their own") {
     CHECK(node->listeners[0].advertised.text() == "a.org:2");
     CHECK(node->listeners[1].is_for_owner);
     CHECK(node->listeners[1].listen.text() == "unix:/var/x/dlog.sock");
-    CHECK(node_config_error({{"listen", "a:1"}, {"listeners", "A://:1"}}).contains("both set"));
+    CHECK(node_config_error({{"listen", "a:1"}, {"listeners", "A://:1"}}).contains("synonyms"));
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// Whole nodes on the simulator that observe themselves.
+// Tests self-monitoring of complete nodes on the simulator.
 #include "observe/observer.h"
 
 #include <doctest/doctest.h>
@@ -38,7 +38,7 @@ using telemetry::Table;
 
 constexpr std::size_t kKept = 2;
 
-/// An observer of a running node, whose rows come here.
+/// An observer of a running node that collects its rows in memory.
 struct Observed {
     Observed(sim::World& in, sim::Host& on)
         : world(in),
@@ -46,7 +46,7 @@ struct Observed {
           node(*static_cast<NodeProgram*>(on.program())->node),
           observer(*node.cores()[0],
                    {.metrics_interval = seconds(15),
-                    .traces_most = kKept,
+                    .traces_max = kKept,
                     .log = std::make_shared<observe::LogTap>([] { return 0; }),
                     .wall_clock = [&on] { return on.ports().clock.now().ns + seconds(1).ns; }},
                    {.metrics = [this] { return node.metrics_text(); },
@@ -133,7 +133,7 @@ TEST_CASE("a produce is followed from the client's span to the other replicas") 
     CHECK(spans.contains("sync"));
     CHECK_MESSAGE(!spans.contains("replication"), "acks=1 waits for no other replica");
 
-    // The leader's disk is as quick as ever, and the trace shows that it is not to blame.
+    // The leader's disk stays fast, and the trace must show that it is not the cause.
     for (std::int32_t other = 1; other <= 3; ++other) {
         if (other != leader) nodes.world.crash(nodes.host(other));
     }
@@ -146,7 +146,7 @@ TEST_CASE("a produce is followed from the client's span to the other replicas") 
     CHECK(ms_of(spans.at("replication")) > 2 * ms_of(spans.at("sync")));
 }
 
-/// Every request wants to be followed, but for one that fails.
+/// Every request asks to be traced, except one that fails.
 Task<void> flood(Wire& wire) {
     constexpr std::int32_t kCount = 300;
     co_await create_topic(wire, "t", 1);
@@ -165,7 +165,7 @@ TEST_CASE("a flood of requests leaves few traces, and the one that has failed is
     Cluster cluster(1, {}, 1);
     Observed observed(cluster.world, cluster.host);
     cluster.run(flood);
-    REQUIRE(observed.rows[Table::kTraces].empty());  // All came within one second.
+    REQUIRE(observed.rows[Table::kTraces].empty());  // All arrived within one second.
     cluster.world.run_for(seconds(2));
     CHECK(observed.count_sampled("followed") == kKept * kafka::Tracer::kFollowedTimes);
     CHECK(observed.count_sampled("slowest") <= kKept);

@@ -42,7 +42,7 @@ ConfigResult<tls::CredentialsPtr> with_secret(const std::string& path) {
     return *std::move(credentials);
 }
 
-/// An address of the cluster that other machines can reach; empty when there is none.
+/// Returns a cluster address that is not loopback, or an empty string if there is none.
 std::string open_address(const Config& config) {
     std::string_view rest = config.text("cluster.nodes");
     std::vector<std::string> addresses{config.text("cluster.listen")};
@@ -67,9 +67,9 @@ ConfigResult<PeerSecurity> make_peer_security(const Config& config) {
     const bool has_certificates =
         std::ranges::any_of(kTlsKeys, [&](std::string_view key) { return config.is_set(key); });
     if (has_secret && has_certificates) {
-        return unexpected(ConfigError{
-            "cluster.secret.file and cluster.tls.* are both set: nodes know each other by a "
-            "secret or by certificates"});
+        return unexpected(
+            ConfigError{"cluster.secret.file and cluster.tls.* are both set: use either a shared "
+                        "secret or certificates"});
     }
     if (has_secret) {
         DLOG_TRY_ASSIGN(security.credentials, with_secret(config.text("cluster.secret.file")));
@@ -79,7 +79,7 @@ ConfigResult<PeerSecurity> make_peer_security(const Config& config) {
                !address.empty() && !security.accepts_plain) {
         return unexpected(ConfigError{
             "cluster.nodes has " + address +
-            ", where anyone in the network could join the cluster: give every node the same "
+            ", where anyone on the network could join the cluster: give every node the same "
             "secret\n  dlog cluster secret > FILE, then --cluster-secret-file FILE"});
     }
     return security;

@@ -1,4 +1,4 @@
-/// How the nodes of a cluster know each other.
+/// Authentication and encryption of connections between cluster nodes.
 #pragma once
 
 #include "server/config.h"
@@ -7,14 +7,14 @@
 namespace dlog::server {
 
 struct PeerSecurity {
-    /// Null where nodes speak to each other in the clear.
+    /// Null if inter-node connections are plaintext.
     tls::CredentialsPtr credentials;
     /// Nodes without credentials may connect too.
     bool accepts_plain = false;
 };
 
-/// The error names what is missing, or the file that cannot be used. Refused for a cluster that
-/// anyone could join over the network.
+/// The error names the missing setting or the unusable file. Rejects a configuration that would let
+/// anyone on the network join the cluster.
 [[nodiscard]] ConfigResult<PeerSecurity> make_peer_security(const Config& config);
 
 }  // namespace dlog::server

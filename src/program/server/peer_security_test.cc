@@ -24,6 +24,7 @@ TEST_CASE("a cluster that others can reach needs a secret or certificates") {
     CHECK(peer_security_error({near}).empty());
     CHECK(peer_security_error({far}).find("--cluster-secret-file") != std::string::npos);
     CHECK(!peer_security_error({near, {"cluster-listen", "0.0.0.0:9190"}}).empty());
+    CHECK(!peer_security_error({near, {"cluster-listen", "127.example.com:9190"}}).empty());
     CHECK(peer_security_error({far, {"cluster-accept-plain", "true"}}).empty());
 }
 

@@ -24,14 +24,14 @@ std::uint64_t resident_bytes() {
 }
 
 std::uint64_t open_files() {
-    DIR* folder = ::opendir("/proc/self/fd");
-    if (folder == nullptr) return 0;
+    DIR* dir = ::opendir("/proc/self/fd");
+    if (dir == nullptr) return 0;
     std::uint64_t count = 0;
-    while (const dirent* entry = ::readdir(folder)) {
+    while (const dirent* entry = ::readdir(dir)) {
         if (entry->d_name[0] != '.') ++count;
     }
-    ::closedir(folder);
-    return count > 0 ? count - 1 : 0;  // without the listing itself
+    ::closedir(dir);
+    return count > 0 ? count - 1 : 0;  // excludes the descriptor of `dir`
 }
 
 void append(std::string& out, std::string_view name, std::string_view type, std::string_view help,

@@ -1,4 +1,4 @@
-/// Metrics of the process as a whole, by the names that Prometheus' client libraries use.
+/// Process-wide metrics, under the names that the Prometheus client libraries use.
 #pragma once
 
 #include <string>
@@ -10,7 +10,7 @@ namespace dlog::server {
 /// Resident memory, CPU seconds and open files, in Prometheus' text format.
 [[nodiscard]] std::string process_metrics_text();
 
-/// User and system time together.
+/// Returns the sum of user and system CPU time.
 [[nodiscard]] Duration process_cpu_time();
 
 }  // namespace dlog::server

@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "base/result.h"
-#include "http/response_parser.h"
+#include "http/client.h"
+#include "http/url.h"
 #include "proof/keys.h"
-#include "server/http_get.h"
 #include "tls/client_identity.h"
 #include "tls/secure_net.h"
 
@@ -17,41 +17,26 @@ namespace dlog::server {
 
 namespace {
 
-/// The ports of one question that goes over TLS.
-struct SecuredPorts {
-    SecuredPorts(const port::Ports& plain, tls::CredentialsPtr credentials)
-        : net(plain, std::move(credentials),
-              tls::SecureOptions{.complaint = "a witness is not believed"}),
-          ports{.clock = plain.clock,
-                .disk = plain.disk,
-                .net = net,
-                .spawn = plain.spawn,
-                .entropy = plain.entropy,
-                .log = plain.log} {}
-
-    tls::SecureNet net;
-    const port::Ports ports;
-};
-
 class Poster final : public node::HttpPoster {
   public:
-    /// Null if nobody is asked by https.
+    /// `credentials` is null if no witness uses HTTPS.
     explicit Poster(tls::CredentialsPtr credentials) : credentials_(std::move(credentials)) {}
 
-    port::Task<std::expected<Answer, std::string>> post(const port::Ports* ports, std::string url,
-                                                        std::string body,
-                                                        Duration timeout) override {
+    port::Task<std::expected<PostResponse, std::string>> post(const port::Ports* ports,
+                                                              std::string url, std::string body,
+                                                              Duration timeout) override {
         DLOG_CO_TRY_ASSIGN(http::Url place, http::parse_url(url));
-        HttpQuestion question{.method = "POST",
-                              .endpoint = std::move(place.endpoint),
-                              .path = std::move(place.path),
-                              .body = std::move(body)};
-        std::shared_ptr<SecuredPorts> secured;
-        if (place.is_secure) secured = std::make_shared<SecuredPorts>(*ports, credentials_);
-        DLOG_CO_TRY_ASSIGN(HttpAnswer answer,
-                           co_await http_ask(secured == nullptr ? ports : &secured->ports,
-                                             std::move(question), timeout, secured));
-        co_return Answer{.status = answer.status, .body = std::move(answer.body)};
+        http::Call call = http::single_call("POST", place, timeout);
+        call.headers.emplace_back("Content-Type", "text/plain; charset=utf-8");
+        call.body = Buffer::copy_of(as_bytes(body));
+        std::shared_ptr<port::Net> net;
+        if (place.is_secure) {
+            net = std::make_shared<tls::SecureNet>(
+                *ports, credentials_,
+                tls::SecureOptions{.complaint = "witness TLS handshake failed"});
+        }
+        DLOG_CO_TRY_ASSIGN(http::Reply reply, co_await http::fetch(*ports, net, std::move(call)));
+        co_return PostResponse{.status = reply.status, .body = std::move(reply.body)};
     }
 
   private:
@@ -62,55 +47,55 @@ std::unexpected<ConfigError> invalid_setting(std::string_view setting, std::stri
     return unexpected(ConfigError{std::string(setting) + ": " + std::move(reason)});
 }
 
-ConfigResult<node::OutsideWitnesses::Place> parse_witness_address(std::string_view setting,
-                                                                  std::string_view part) {
+ConfigResult<node::ExternalWitnesses::Place> parse_witness_address(std::string_view setting,
+                                                                   std::string_view part) {
     const std::size_t at = part.find("@http");
     if (at == std::string_view::npos) {
         return invalid_setting(setting,
-                               "a witness is KEY@URL, as in "
+                               "expected KEY@URL, as in "
                                "example.com/w1+1a2b3c4d+BAbc...=@https://example.com/w1, not \"" +
                                    std::string(part) + '"');
     }
     const auto key = proof::VerifierKey::parse(part.substr(0, at));
     if (!key) return invalid_setting(setting, key.error().reason);
     if (key->kind() != proof::KeyKind::kWitness) {
-        return invalid_setting(setting, key->text() + " is the key of a log, not of a witness");
+        return invalid_setting(setting, key->text() + " is a log key, not a witness key");
     }
     std::string url(part.substr(at + 1));
     while (url.ends_with('/')) url.pop_back();
     if (const auto place = http::parse_url(url); !place)
         return invalid_setting(setting, place.error());
-    return node::OutsideWitnesses::Place{.key = key->text(), .url = std::move(url)};
+    return node::ExternalWitnesses::Place{.key = key->text(), .url = std::move(url)};
 }
 
-ConfigResult<node::OutsideWitnesses> parse_witnesses(const Config& config,
-                                                     const std::string& setting) {
-    node::OutsideWitnesses witnesses;
+ConfigResult<node::ExternalWitnesses> parse_witnesses(const Config& config,
+                                                      const std::string& setting) {
+    node::ExternalWitnesses witnesses;
     std::string_view list = config.text(setting);
     while (!list.empty()) {
         const std::size_t end = std::min(list.find(','), list.size());
-        DLOG_TRY_ASSIGN(node::OutsideWitnesses::Place place,
+        DLOG_TRY_ASSIGN(node::ExternalWitnesses::Place place,
                         parse_witness_address(setting, list.substr(0, end)));
         list.remove_prefix(std::min(end + 1, list.size()));
         const auto is_same = [&](const auto& other) {
             return other.key == place.key || other.url == place.url;
         };
         if (std::ranges::any_of(witnesses.places, is_same)) {
-            return invalid_setting(setting, place.key + " or its URL is there twice");
+            return invalid_setting(setting, place.key + " or its URL is listed twice");
         }
         witnesses.places.push_back(std::move(place));
     }
     const std::string required = setting + ".required";
     witnesses.required = static_cast<std::size_t>(config.integer(required));
     if (witnesses.required > witnesses.places.size()) {
-        return invalid_setting(required, "it is " + std::to_string(witnesses.required) + ", and " +
-                                             setting + " names " +
+        return invalid_setting(required, "it is " + std::to_string(witnesses.required) + ", but " +
+                                             setting + " lists only " +
                                              std::to_string(witnesses.places.size()));
     }
     return witnesses;
 }
 
-bool is_secure(const node::OutsideWitnesses& witnesses) {
+bool is_secure(const node::ExternalWitnesses& witnesses) {
     return std::ranges::any_of(witnesses.places,
                                [](const auto& place) { return place.url.starts_with("https:"); });
 }

@@ -1,4 +1,4 @@
-/// Reads the settings that begin with `proofs.`: they name the witnesses outside of the cluster.
+/// Reads the `proofs.*` settings, which configure external witnesses.
 #pragma once
 
 #include "node/proof_config.h"

@@ -14,11 +14,11 @@ using telemetry::Table;
 
 port::Task<client::Result<void>> write_own(otlp::Store* store, bool is_verified, Table table,
                                            std::vector<Buffer> batches) {
-    // All three are made at once, before a sender makes one of them without proofs.
+    // Create all three topics now, before an OTLP client creates one without verification.
     for (const Table signal : {Table::kTraces, Table::kLogs, Table::kMetrics}) {
         if (!is_verified || co_await store->make_topic(signal, true)) continue;
         co_return unexpected(client::broker_error(protocol::ErrorCode::kLeaderNotAvailable,
-                                                  "its topics cannot be made with verification"));
+                                                  "cannot create the verified telemetry topics"));
     }
     co_return co_await store->write(otlp::Store::node_caller(), table, std::move(batches));
 }
@@ -39,7 +39,7 @@ std::unique_ptr<observe::Observer> make_observer(const Config& config,
         home,
         observe::Observer::Config{
             .metrics_interval = milliseconds(config.integer("observe.interval.ms")),
-            .traces_most = static_cast<std::size_t>(config.integer("observe.traces")),
+            .traces_max = static_cast<std::size_t>(config.integer("observe.traces")),
             .log = std::move(log),
             .wall_clock = reactor::unix_ns_now},
         observe::Observer::Host{

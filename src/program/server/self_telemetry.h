@@ -1,4 +1,4 @@
-/// From the settings `observe...` to a node's observer.
+/// Builds the node's observer from the `observe.*` settings.
 #pragma once
 
 #include <functional>
@@ -13,10 +13,10 @@
 
 namespace dlog::server {
 
-/// Returns null without `observe`.
+/// Returns null unless `observe` is enabled.
 [[nodiscard]] std::shared_ptr<observe::LogTap> make_log_tap(const Config& config);
 
-/// Returns null if `log` is. `home` and `store` outlive the observer.
+/// Returns null if `log` is null. `home` and `store` must outlive the observer.
 [[nodiscard]] std::unique_ptr<observe::Observer> make_observer(
     const Config& config, std::shared_ptr<observe::LogTap> log, node::Core& home,
     otlp::Store& store, std::function<port::Task<std::string>()> metrics);

@@ -9,7 +9,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <atomic>
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
@@ -30,24 +29,24 @@
 #include "kafka/internal_fetch.h"
 #include "observe/topic_metrics.h"
 #include "otlp/service.h"
-#include "port/disk.h"
 #include "port/spawn.h"
 #include "port/stop_signal.h"
 #include "port/sync.h"
+#include "reactor/clock.h"
 #include "reactor/reactor.h"
 #include "server/alert_settings.h"
+#include "server/authentication.h"
 #include "server/engine_command.h"
+#include "server/executable.h"
 #include "server/listener_security.h"
 #include "server/listeners.h"
 #include "server/log_sink.h"
 #include "server/node_config.h"
-#include "server/executable.h"
-#include "server/self_telemetry.h"
 #include "server/peer_security.h"
 #include "server/process_metrics.h"
-#include "server/service_manager.h"
-#include "server/authentication.h"
+#include "server/self_telemetry.h"
 #include "server/start_summary.h"
+#include "server/systemd_notify.h"
 #include "server/telemetry_settings.h"
 #include "supervisor/engine_service.h"
 #include "tls/credentials.h"
@@ -64,8 +63,9 @@ constexpr std::string_view kLockFile = "/lock";
 /// Below this a node that serves many partitions or clients runs out of descriptors.
 constexpr std::uint64_t kFewDescriptors = 16'384;
 
-/// Segments and connections each take a file descriptor; the usual soft limit of 1024 is for
-/// programs that use select(2). The hard limit is the operator's word. Returns it.
+/// Raises the soft limit on file descriptors to the operator's hard limit, and returns the new
+/// limit. Each segment and connection needs a descriptor; the usual soft limit of 1024 exists for
+/// select(2).
 std::uint64_t raise_file_limit() {
     rlimit limit{};
     const int status = ::getrlimit(RLIMIT_NOFILE, &limit);
@@ -74,7 +74,7 @@ std::uint64_t raise_file_limit() {
     return ::setrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_max : before;
 }
 
-/// Says what the process's limit of descriptors leaves for connections and files.
+/// Fits the connection and file limits into the descriptor limit, and logs any reduction.
 void fit_into_file_limit(node::NodeConfig& node, const Config& config, std::uint32_t core_count,
                          LogSink& log) {
     const std::uint64_t descriptors = raise_file_limit();
@@ -88,11 +88,11 @@ void fit_into_file_limit(node::NodeConfig& node, const Config& config, std::uint
         {"segment_files_of_a_core", node.open_files_max}};
     if (is_short) {
         log.warn(
-            "too few open files for the settings: raise the hard limit (ulimit -Hn, or "
-            "LimitNOFILE of systemd)",
+            "the open file limit is too low: raise the hard limit (ulimit -Hn, or LimitNOFILE in "
+            "systemd)",
             fields);
     } else {
-        log.info("the limit of open files bounds connections and segment files", fields);
+        log.info("the open file limit caps connections and segment files", fields);
     }
 }
 
@@ -103,13 +103,7 @@ LogLevel level_of(std::string_view name) {
     return LogLevel::kError;
 }
 
-Instant monotonic_now() {
-    timespec now{};
-    ::clock_gettime(CLOCK_MONOTONIC, &now);
-    return {static_cast<std::int64_t>(now.tv_sec) * 1'000'000'000 + now.tv_nsec};
-}
-
-/// One for each core; none where nothing is encrypted.
+/// Returns one TLS network per core, or none if `credentials` is null.
 std::vector<std::unique_ptr<tls::SecureNet>> make_secure_nets(
     const std::vector<port::Ports>& cores, const tls::CredentialsPtr& credentials,
     tls::SecureOptions options) {
@@ -130,18 +124,18 @@ std::vector<port::Net*> pointers_to(const std::vector<std::unique_ptr<tls::Secur
 /// The certificates and keys for connections of all kinds.
 struct Security {
     PeerSecurity peers;
-    tls::CredentialsPtr clients;  ///< null where no listener encrypts
+    tls::CredentialsPtr clients;  ///< null if no listener uses TLS
     KeyPlace token_keys;
-    /// For PostgreSQL's clients, and for HTTP's, if there are such.
+    /// The PostgreSQL and HTTP listeners, if enabled.
     std::optional<node::Listener> postgres;
     std::optional<web::Gateway::Config> http;
     std::vector<otlp::Port> otlp;
-    /// With the passwords of receivers, and the authorities that they are checked by.
+    /// Includes the alert receivers' passwords and the CAs that verify their certificates.
     alerts::Settings alerts;
 };
 
-/// The addresses of all listeners but the owner's, with commas. Listeners that ask more of clients
-/// than a connection have their name before them.
+/// Joins the addresses of all listeners except the owner's socket with commas. Listeners that use
+/// TLS or SASL are prefixed with their name.
 std::string addresses_text(const std::vector<node::Listener>& listeners,
                            port::Endpoint node::Listener::* endpoint) {
     std::string text;
@@ -154,7 +148,7 @@ std::string addresses_text(const std::vector<node::Listener>& listeners,
     return text;
 }
 
-supervisor::InnerAccess inner_access(broker::Broker& node) {
+supervisor::InternalAccess inner_access(broker::Broker& node) {
     return {.connect =
                 [&node](CoreId core, access::Caller caller) {
                     return node.inner_net(core, std::move(caller));
@@ -162,7 +156,7 @@ supervisor::InnerAccess inner_access(broker::Broker& node) {
             .own_address = node.inner_address(),
             .ask =
                 [&node](CoreId core, NodeId other, Buffer question, Instant deadline) {
-                    return node.ask_sql(core, other, std::move(question), deadline);
+                    return node.call_sql(core, other, std::move(question), deadline);
                 },
             .append = std::bind_front(&broker::Broker::append, &node),
             .charge =
@@ -170,24 +164,25 @@ supervisor::InnerAccess inner_access(broker::Broker& node) {
                     return kafka::charge_inner_fetch(*node.cores().at(core.value), caller,
                                                      supervisor::kClientId, bytes);
                 },
-            .note_refusal =
+            .note_rejection =
                 [&node](CoreId core, const access::Caller& caller, std::string_view action) {
-                    kafka::note_inner_refusal(*node.cores().at(core.value), caller, supervisor::kClientId,
-                                              action);
+                    kafka::note_inner_rejection(*node.cores().at(core.value), caller,
+                                                supervisor::kClientId, action);
                 }};
 }
 
-/// Runs on core 0 beside the node, and answers the HTTP port.
+/// Owns the broker and the services around it, and serves HTTP. Runs on core 0.
 class Server {
   public:
     Server(std::vector<port::Ports> cores, node::NodeConfig config, Security security,
-           supervisor::EngineRunner sql, const Config& settings, std::shared_ptr<observe::LogTap> log_tap)
+           supervisor::EngineRunner sql, const Config& settings,
+           std::shared_ptr<observe::LogTap> log_tap)
         : cores_(std::move(cores)),
           security_(std::move(security)),
           peer_nets_(make_secure_nets(cores_, security_.peers.credentials,
                                       {.also_plain = security_.peers.accepts_plain})),
           client_nets_(make_secure_nets(cores_, security_.clients,
-                                        {.complaint = "a client's connection is refused"})),
+                                        {.complaint = "TLS handshake with a client failed"})),
           tokens_(config.sign_in.tokens),
           node_(cores_, std::move(config),
                 {.peers = pointers_to(peer_nets_), .encrypting = pointers_to(client_nets_)}),
@@ -200,13 +195,13 @@ class Server {
                                   telemetry_.store(), [this] { return all_metrics_text(); })),
           http_(*node_.cores()[0], routes(), [this] { return node_.is_ready(); }) {}
 
-    /// The reason in words when it cannot start.
+    /// The error is a message for the operator.
     port::Task<std::expected<void, std::string>> start() {
-        keep_fresh(security_.peers.credentials, "connections between nodes");
-        keep_fresh(security_.clients, "listeners for clients");
+        keep_reloading(security_.peers.credentials, "connections between nodes");
+        keep_reloading(security_.clients, "client listeners");
         if (tokens_ != nullptr) {
-            cores_[0].spawn.spawn(keep_token_keys(renewals_.enter(), cores_.data(), &stopping_,
-                                                  tokens_, security_.token_keys));
+            cores_[0].spawn.spawn(refresh_token_keys(renewals_.enter(), cores_.data(), &stopping_,
+                                                     tokens_, security_.token_keys));
         }
         DLOG_CO_TRY(co_await alerts_.load());
         DLOG_CO_TRY(co_await start_http());
@@ -222,7 +217,7 @@ class Server {
         co_return std::expected<void, std::string>();
     }
 
-    void give_up_start() { node_.give_up_start(); }
+    void cancel_start() { node_.cancel_start(); }
 
     port::Task<void> stop() {
         stopping_.raise();
@@ -238,7 +233,7 @@ class Server {
     }
 
     [[nodiscard]] const std::vector<node::Listener>& listeners() const { return node_.listeners(); }
-    /// Where HTTP is served, with the real port.
+    /// Returns the HTTP listener's address with its bound port, or "off".
     [[nodiscard]] std::string http() const {
         return security_.http ? security_.http->listener.listen.text() : "off";
     }
@@ -256,7 +251,7 @@ class Server {
     std::vector<web::Route> routes() {
         node::Core& home = *node_.cores()[0];
         std::vector<web::Route> all =
-            web::routes(home, sql_, iceberg_folder(home.config.data_dir),
+            web::routes(home, sql_, iceberg_dir(home.config.data_dir),
                         {.is_ready = [this] { return node_.is_ready(); },
                          .metrics = [this] { return metrics_text(); },
                          .topic_metrics = std::bind_front(&Server::topic_metrics_text, this)});
@@ -269,7 +264,7 @@ class Server {
     port::Task<std::string> metrics_text() {
         std::string text = process_metrics_text();
         if (node_.is_ready()) text += co_await observe::disk_metrics_text(node_.cores()[0]);
-        // The node may have begun to stop meanwhile.
+        // Check again: shutdown may have begun during the await.
         if (node_.is_ready())
             text = co_await node_.metrics_text() + telemetry_.metrics_text() + text;
         co_return text;
@@ -285,10 +280,10 @@ class Server {
         co_return co_await metrics_text() + named;
     }
 
-    void keep_fresh(const tls::CredentialsPtr& credentials, std::string what) {
+    void keep_reloading(const tls::CredentialsPtr& credentials, std::string what) {
         if (credentials == nullptr) return;
-        cores_[0].spawn.spawn(tls::keep_fresh(renewals_.enter(), cores_.data(), &stopping_,
-                                              credentials, std::move(what)));
+        cores_[0].spawn.spawn(tls::keep_reloading(renewals_.enter(), cores_.data(), &stopping_,
+                                                  credentials, std::move(what)));
     }
 
     port::Task<std::expected<void, std::string>> start_http() {
@@ -310,7 +305,7 @@ class Server {
     port::Gate renewals_;
     std::vector<std::unique_ptr<tls::SecureNet>> peer_nets_;
     std::vector<std::unique_ptr<tls::SecureNet>> client_nets_;
-    const std::shared_ptr<node::TokenTrust> tokens_;
+    const std::shared_ptr<node::TokenIssuers> tokens_;
     broker::Broker node_;
     supervisor::EngineService sql_;
     otlp::Service telemetry_;
@@ -320,7 +315,7 @@ class Server {
     web::Gateway http_;
 };
 
-/// The parts of a running node, from the outside in.
+/// The components of a running node, outermost first.
 struct Running {
     Running(const Config& config, LogSink& log_sink)
         : log(log_sink),
@@ -329,18 +324,18 @@ struct Running {
                    .handles_signals = true}) {}
 
     LogSink& log;
-    std::shared_ptr<observe::LogTap> log_tap;  ///< has copies of the lines; may be null
+    std::shared_ptr<observe::LogTap> log_tap;  ///< receives copies of log lines; may be null
     reactor::Reactor reactor;
-    std::unique_ptr<Server> server;  // made and destroyed on core 0
+    std::unique_ptr<Server> server;  // created and destroyed on core 0
     std::string summary;             ///< Empty unless the start has succeeded.
     bool is_started = false;
-    bool is_to_stop = false;  ///< by a signal, which may come during the start
+    bool is_to_stop = false;  ///< set by a signal, possibly during startup
     bool is_to_restart = false;
 };
 
 void handle_signals(Running& running) {
     running.reactor.on_signal([&running, count = 0](int signal) mutable {
-        // When a terminal goes, SIGHUP may come from the shell and from the system.
+        // When a terminal closes, both the shell and the kernel may send SIGHUP.
         if (signal != SIGHUP && ++count > 1) {
             ::signal(signal, SIG_DFL);
             ::raise(signal);
@@ -349,21 +344,22 @@ void handle_signals(Running& running) {
         running.log.info("stopping", {{"signal", std::string("SIG") + ::sigabbrev_np(signal)}});
         notify_service_manager("STOPPING=1\nSTATUS=stopping");
         running.is_to_stop = true;
-        if (running.server != nullptr) running.server->give_up_start();
+        if (running.server != nullptr) running.server->cancel_start();
         running.reactor.request_stop();
     });
 }
 
-/// Both arguments outlive what it returns.
+/// Both arguments must outlive the returned runner.
 supervisor::EngineRunner engine_runner(reactor::Reactor& reactor, const Config& config) {
-    const auto start = [&reactor, &config](const std::string& rights, std::size_t sharer_count) {
+    const auto start = [&reactor, &config](const std::string& privileges,
+                                           std::size_t sharer_count) {
         return reactor.start_process(
-            engine_command(config, reactor.core_count(), rights, sharer_count));
+            engine_command(config, reactor.core_count(), privileges, sharer_count));
     };
     return {.start = start,
-            .clean_up = std::bind_front(clean_engine_folders, config.text("data.dir")),
+            .clean_up = std::bind_front(clean_engine_dirs, config.text("data.dir")),
             .is_compiling = is_engine_compiling,
-            .engines_most = static_cast<std::size_t>(config.integer("sql.engines.max")),
+            .engines_max = static_cast<std::size_t>(config.integer("sql.engines.max")),
             .has_columns = config.integer("sql.columns.bytes") > 0};
 }
 
@@ -378,14 +374,14 @@ port::Task<void> start_on_core(Running* running, node::NodeConfig node_config, c
     const NodeId node_id = node_config.node_id;
     node_config.restart = [running] {
         running->is_to_restart = true;
-        running->server->give_up_start();
+        running->server->cancel_start();
         running->reactor.request_stop();
     };
     running->server =
         std::make_unique<Server>(std::move(cores), std::move(node_config), std::move(security),
                                  std::move(sql), *config, running->log_tap);
-    if (running->is_to_stop) running->server->give_up_start();
-    // A node of a cluster may wait for the others for ever. The machine's start must not wait too.
+    if (running->is_to_stop) running->server->cancel_start();
+    // A cluster node may wait indefinitely for its peers, which must not block system boot.
     if (config->is_set("cluster.nodes")) {
         notify_service_manager("READY=1\nSTATUS=joining the cluster");
     }
@@ -414,7 +410,7 @@ port::Task<void> start_on_core(Running* running, node::NodeConfig node_config, c
                        {"data", data_dir},
                        {"cores", running->reactor.core_count()},
                        {"pid", ::getpid()},
-                       {"start_ms", (monotonic_now() - began).ms()}});
+                       {"start_ms", (reactor::monotonic_now() - began).ms()}});
 }
 
 port::Task<void> stop_on_core(Running* running) {
@@ -428,7 +424,7 @@ ConfigResult<Security> make_security(const Config& config, std::vector<node::Lis
     DLOG_TRY_ASSIGN(security.http, make_http_config(config, listeners));
     DLOG_TRY_ASSIGN(security.otlp, make_otlp_ports(config, listeners));
     DLOG_TRY_ASSIGN(security.alerts, make_alert_settings(config));
-    // Listeners that encrypt need a certificate too.
+    // The OTLP, PostgreSQL and HTTP listeners also need a certificate if they use TLS.
     for (const otlp::Port& port : security.otlp) {
         if (port.config) listeners.push_back(port.config->listener);
     }
@@ -439,9 +435,9 @@ ConfigResult<Security> make_security(const Config& config, std::vector<node::Lis
     return security;
 }
 
-/// Returns nothing if the node is to start again.
+/// Runs the node until it stops. Returns nullopt if it must be restarted.
 std::optional<ServeOutcome> serve_once(const Config& config) {
-    const Instant began = monotonic_now();
+    const Instant began = reactor::monotonic_now();
     auto node_config = make_node_config(config);
     if (!node_config) {
         std::fprintf(stderr, "dlog: %s\n", node_config.error().message.c_str());
@@ -452,7 +448,7 @@ std::optional<ServeOutcome> serve_once(const Config& config) {
         std::fprintf(stderr, "dlog: %s\n", security.error().message.c_str());
         return ServeOutcome::kBadConfig;
     }
-    auto sign_in = make_sign_in(config);
+    auto sign_in = make_auth_setup(config);
     if (!sign_in) {
         std::fprintf(stderr, "dlog: %s\n", sign_in.error().message.c_str());
         return ServeOutcome::kBadConfig;
@@ -463,8 +459,8 @@ std::optional<ServeOutcome> serve_once(const Config& config) {
     const std::string owner = pid_of_running_node(node_config->data_dir);
     if (!owner.empty()) {
         std::fprintf(stderr,
-                     "dlog: a node (process %s) is using %s already\n"
-                     "  stop it first, or choose another folder with --data-dir\n",
+                     "dlog: a node (process %s) is using %s already\n  stop it first, or choose "
+                     "another directory with --data-dir\n",
                      owner.c_str(), node_config->data_dir.c_str());
         return ServeOutcome::kFailed;
     }
@@ -482,7 +478,7 @@ std::optional<ServeOutcome> serve_once(const Config& config) {
         return start_on_core(&running, *std::move(node_config), &config, *std::move(security),
                              began);
     });
-    // Collectors of JSON logs often merge standard output into them.
+    // Skip the summary for JSON logs, because collectors often merge standard output into them.
     if (format == LogFormat::kText) {
         log.flush();
         std::fputs(running.summary.c_str(), stdout);
@@ -505,8 +501,8 @@ ServeOutcome serve(const Config& config) {
     }
 }
 
-std::string pid_of_running_node(const std::string& folder) {
-    const std::string path = folder + std::string(kLockFile);
+std::string pid_of_running_node(const std::string& dir) {
+    const std::string path = dir + std::string(kLockFile);
     const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
     if (fd < 0) return {};
     std::string pid;

@@ -1,4 +1,4 @@
-/// Runs a node in this process: broker, reactor, log lines and HTTP port put together.
+/// Runs a node in this process by combining the broker, reactor, log sink and HTTP listener.
 #pragma once
 
 #include <cstdint>
@@ -9,17 +9,17 @@
 namespace dlog::server {
 
 enum class ServeOutcome : std::uint8_t {
-    kStopped,    ///< It ran, and was stopped in order.
-    kBadConfig,  ///< nothing was done
-    kFailed,     ///< It could not start; the log says why.
+    kStopped,    ///< The node ran and shut down cleanly.
+    kBadConfig,  ///< The configuration is invalid; nothing was started.
+    kFailed,     ///< The node failed to start; the log has the reason.
 };
 
-/// Returns after SIGTERM, SIGINT or SIGHUP and a clean stop. A second SIGTERM or SIGINT ends the
-/// process at once, as if it had not been caught.
+/// Returns after SIGTERM, SIGINT or SIGHUP and a clean shutdown. A second SIGTERM or SIGINT
+/// terminates the process immediately with the signal's default action.
 [[nodiscard]] ServeOutcome serve(const Config& config);
 
-/// The process id of the node that uses the data folder `folder`; empty when none does, "?" when it
-/// does not say.
-[[nodiscard]] std::string pid_of_running_node(const std::string& folder);
+/// Returns the process ID of the node that holds the lock on the data directory `dir`. Returns an
+/// empty string if it is unlocked, and "?" if the lock file has no ID.
+[[nodiscard]] std::string pid_of_running_node(const std::string& dir);
 
 }  // namespace dlog::server

@@ -6,10 +6,10 @@
 #include <variant>
 #include <vector>
 
-#include "ipc/messages/copies.h"
 #include "client/ranges.h"
 #include "columnar/copy_request.h"
 #include "columnar/file_name.h"
+#include "ipc/messages/copies.h"
 #include "metadata/topic_name.h"
 #include "node/engine_directories.h"
 #include "protocol/messages/alter_client_quotas.h"
@@ -26,15 +26,15 @@ using broker::testing::Wire;
 using Names = std::vector<std::string>;
 using Settings = std::vector<std::pair<std::string, std::string>>;
 
-const std::string kFolder = "data/sql-columns";
-const std::string kOtherFolder = "data/sql-engines/1234/sql-columns";
+const std::string kDir = "data/sql-columns";
+const std::string kOtherDir = "data/sql-engines/1234/sql-columns";
 
-/// Its test plays the engine.
+/// Does nothing: the test acts as the engine.
 Task<void> stay_quiet(Engine* /*engine*/) {
     co_return;
 }
 
-/// As the server runs it. Without an open node, "ann" has no rights at all.
+/// A node configured as in the server. Unless the node is open, "ann" has no privileges.
 struct ColumnNode : Node {
     explicit ColumnNode(Script first = stay_quiet, EngineRunner runner = {}, bool is_open = true)
         : Node(first, std::move(runner), config_of(is_open)) {
@@ -60,14 +60,14 @@ struct ColumnNode : Node {
         });
         return response;
     }
-    /// Makes a topic with four records, and returns its id.
+    /// Creates a topic with four records, and returns its id.
     std::string create(const std::string& name, const Settings& settings = {}) {
         cluster.run([&](Wire& wire) -> Task<void> {
             co_await broker::testing::create_topic(wire, name, 1, settings);
             (void)co_await broker::testing::produce(
                 wire, name, 0, broker::testing::batch_of({"a", "b", "c", "d"}));
         });
-        const node::View& view = *cluster.program().node->cores()[0]->view;
+        const node::MetadataSnapshot& view = *cluster.program().node->cores()[0]->view;
         return node::id_text(view.find(std::string_view(name))->topic->id);
     }
     void set(const std::string& name, const std::string& value) {
@@ -77,35 +77,34 @@ struct ColumnNode : Node {
         CHECK(call(1, request).responses.at(0).error_code == protocol::ErrorCode::kNone);
     }
 
-    static Task<void> write(port::Disk* disk, std::string folder, Names names) {
-        REQUIRE(co_await disk->make_directories(folder));
+    static Task<void> write(port::Disk* disk, std::string dir, Names names) {
+        REQUIRE(co_await disk->make_directories(dir));
         for (const std::string& name : names) {
             const Buffer bytes = Buffer::copy_of(as_bytes("12345"));
-            REQUIRE(co_await port::write_file(*disk, folder + "/" + name, bytes));
+            REQUIRE(co_await port::write_file(*disk, dir + "/" + name, bytes));
         }
     }
-    /// As if an engine had made the files, and ended.
-    void leave(const std::string& folder, Names names) {
+    /// Creates files as if an engine had written them and exited.
+    void leave(const std::string& dir, Names names) {
         REQUIRE(ask() == "hello");
-        run(write(&ports().disk, folder, std::move(names)));
+        run(write(&ports().disk, dir, std::move(names)));
         engine->die();
         wait(1);
     }
-    static Task<void> list(port::Disk* disk, std::string folder, Names* names) {
-        *names = (co_await disk->list(folder)).value_or(Names());
+    static Task<void> list(port::Disk* disk, std::string dir, Names* names) {
+        *names = (co_await disk->list(dir)).value_or(Names());
     }
-    Names files(const std::string& folder = kFolder) {
+    Names files(const std::string& dir = kDir) {
         Names names;
-        run(list(&ports().disk, folder, &names));
+        run(list(&ports().disk, dir, &names));
         return names;
     }
 
-    static Task<void> ask_log(Engine* engine, ipc::ToNode question,
-                              std::optional<FromNode>* told) {
+    static Task<void> ask_log(Engine* engine, ipc::ToNode question, std::optional<FromNode>* told) {
         *told = co_await engine->call(std::move(question));
     }
-    /// The latest engine asks for a session, or for none.
-    FromNode ask_log(ipc::ToNode question, std::int64_t session = ipc::kKeeperSession) {
+    /// Sends a request from the latest engine, on behalf of a session or of none.
+    FromNode ask_log(ipc::ToNode question, std::int64_t session = ipc::kMaintenanceSession) {
         std::optional<FromNode> told;
         engine->session = session;
         run(ask_log(engine.get(), std::move(question), &told));
@@ -113,12 +112,12 @@ struct ColumnNode : Node {
     }
 };
 
-std::string file_of(const std::string& topic_id, columnar::Stretch offsets) {
+std::string file_of(const std::string& topic_id, columnar::OffsetSpan offsets) {
     return columnar::FileName{.topic_id = topic_id, .offsets = offsets}.text();
 }
 
-ipc::ReadOn read_of(const std::string& topic, const std::string& id, std::int64_t cursor) {
-    ipc::ReadOn question;
+ipc::ReadNext read_of(const std::string& topic, const std::string& id, std::int64_t cursor) {
+    ipc::ReadNext question;
     question.cursor = cursor;
     question.topic = topic;
     question.topic_id = id;
@@ -176,15 +175,15 @@ TEST_CASE("an engine for column files that ends is started again, less and less 
 }
 
 TEST_CASE("an engine for column files makes room for a user with other rights, and comes back") {
-    ColumnNode node(greet, {.engines_most = 1}, false);
+    ColumnNode node(greet, {.engines_max = 1}, false);
     const std::string id = node.create("t", {{"columns", "always"}});
     node.wait(1);
     CHECK(node.ask() == "hello");
-    CHECK_FALSE(node.rights.empty());
+    CHECK_FALSE(node.privileges.empty());
     CHECK(is<ipc::Failed>(node.ask_log(read_of("t", id, 1))));
     node.wait(400);
     CHECK(node.starts == 3);
-    CHECK(node.rights.empty());
+    CHECK(node.privileges.empty());
 }
 
 TEST_CASE("an engine for column files reads before any session, but not the audit") {
@@ -210,7 +209,7 @@ TEST_CASE("the files of an engine that does not run go with their records") {
     ColumnNode node(greet);
     const std::string id = node.create("t");
     const Names names{file_of(id, {0, 2}), file_of(id, {2, 4}), id + ".metadata.json"};
-    for (const std::string& folder : {kFolder, kOtherFolder}) node.leave(folder, names);
+    for (const std::string& dir : {kDir, kOtherDir}) node.leave(dir, names);
     node.wait(100);
     CHECK(node.files() == names);
     Names left;
@@ -238,7 +237,7 @@ TEST_CASE("the files of an engine that does not run go with their records") {
     }
     node.wait(6);
     CHECK(node.files() == left);
-    CHECK(node.files(kOtherFolder) == left);
+    CHECK(node.files(kOtherDir) == left);
 }
 
 TEST_CASE("an engine that runs keeps its files, and learns that it has missed a compaction") {
@@ -246,7 +245,7 @@ TEST_CASE("an engine that runs keeps its files, and learns that it has missed a 
     const std::string id = node.create("t");
     CHECK(node.ask() == "hello");
     const Names names{file_of(id, {0, 4}), "unknown~"};
-    node.run(ColumnNode::write(&node.ports().disk, kFolder, names));
+    node.run(ColumnNode::write(&node.ports().disk, kDir, names));
     node.set("cleanup.policy", "compact");
     node.wait(1);
     CHECK(node.files() == names);
@@ -263,14 +262,14 @@ TEST_CASE("a node tells a topic's column files without an engine") {
     ColumnNode node(greet);
     const std::string id = node.create("t");
     const std::string other = node.create("other");
-    node.leave(kFolder, {file_of(id, {0, 2}), id + ".metadata.json", file_of(other, {0, 4})});
-    node.leave(kOtherFolder, {file_of(id, {1, 3})});
+    node.leave(kDir, {file_of(id, {0, 2}), id + ".metadata.json", file_of(other, {0, 4})});
+    node.leave(kOtherDir, {file_of(id, {1, 3})});
     const int starts = node.starts;
     protocol::ListRangesRequest request;
     request.topics.push_back({.name = "t", .partitions = {{}}});
     CHECK(node.call(2, request).topics.at(0).partitions.at(0).column_files == 0);
     request.wants_columns = true;
-    const client::RangeAnswer answer = node.call(2, request).topics.at(0).partitions.at(0);
+    const client::RangeResponse answer = node.call(2, request).topics.at(0).partitions.at(0);
     CHECK(answer.column_files == 2);
     CHECK(answer.column_bytes == 10);
     CHECK(answer.column_offsets == 3);
@@ -316,20 +315,20 @@ TEST_CASE("bytes of column files wait for the user's quota, if there is one") {
     node.run(session->close());
 }
 
-/// Has any file that it is asked for.
+/// An engine that claims to have every requested file.
 Task<void> offer_copies(Engine* engine) {
-    while (co_await engine->await<ipc::AskCopies>()) {
-        ipc::TablePositionAnswer answer;
+    while (co_await engine->await<ipc::CopiesRequest>()) {
+        ipc::TablePositionReply answer;
         answer.position = 4;
         protocol::Writer writer;
-        REQUIRE(protocol::write_record(writer, std::variant<ipc::TablePositionAnswer>(answer)));
+        REQUIRE(protocol::write_record(writer, std::variant<ipc::TablePositionReply>(answer)));
         const Buffer body = writer.take();
         co_await engine->send(ipc::Copies(), std::string(as_text(body.view())));
     }
 }
 
 TEST_CASE("an engine for other rights gets column files from the one for all, if it may read") {
-    ColumnNode node(offer_copies, {.engines_most = 2}, false);
+    ColumnNode node(offer_copies, {.engines_max = 2}, false);
     const std::string id = node.create("t", {{"columns", "always"}});
     node.wait(1);
     ipc::FindCopy question;
@@ -337,7 +336,7 @@ TEST_CASE("an engine for other rights gets column files from the one for all, if
     question.topic_id = id;
     question.version = columnar::CopyRequest().text();
     question.least = 1;
-    // It does not ask itself.
+    // The node does not send the request to itself.
     CHECK_FALSE(std::get<ipc::Truth>(node.ask_log(question).message).is_true);
 
     node.script = greet;
@@ -356,7 +355,7 @@ TEST_CASE("an engine for other rights gets column files from the one for all, if
     CHECK(node.ask() == "hello");
     CHECK(std::get<ipc::Truth>(node.ask_log(question).message).is_true);
 
-    // It cannot use the column builder, which may read every topic.
+    // This engine cannot use the column builder, which may read every topic.
     ++question.copy;
     question.version = columnar::BuildRequest{"t", {.topic_id = id, .offsets = {0, 4}}}.text();
     node.script = offer_copies;
@@ -364,7 +363,7 @@ TEST_CASE("an engine for other rights gets column files from the one for all, if
 }
 
 TEST_CASE("the column builder starts for a job of the engine for all rights, and ends when idle") {
-    ColumnNode node(offer_copies, {.engines_most = 2}, false);
+    ColumnNode node(offer_copies, {.engines_max = 2}, false);
     ipc::FindCopy job;
     job.topic = "t";
     job.topic_id = node.create("t", {{"columns", "always"}});
@@ -373,7 +372,7 @@ TEST_CASE("the column builder starts for a job of the engine for all rights, and
     CHECK(node.starts == 1);
     const auto requester = node.engine;
     CHECK(std::get<ipc::Truth>(node.ask_log(job).message).is_true);
-    CHECK(node.rights == columnar::kBuilderName);
+    CHECK(node.privileges == columnar::kBuilderName);
     CHECK(is<ipc::Batches>(node.ask_log(read_of("t", job.topic_id, 1))));
     node.wait(400);
     CHECK(node.engine->is_dead);

@@ -1,5 +1,5 @@
-// The process of the SQL engine as the node sees it, on the simulator: engines that die, hang, lie
-// and ask for what is not theirs.
+// Tests the node's supervision of SQL engine processes on the simulator: engines that crash, hang,
+// send invalid data or request data without privileges.
 #include <doctest/doctest.h>
 
 #include <memory>
@@ -19,7 +19,7 @@ TEST_CASE("whoever an engine dies under is told so, and the next one finds anoth
     node.script = greet;
     CHECK(node.ask() == "hello");
     CHECK(node.ask() == "hello");
-    // The second was to greet the first client.
+    // The second engine was started for the first client.
     CHECK(node.starts == 3);
 }
 
@@ -63,7 +63,7 @@ TEST_CASE("an engine that sends nonsense is ended") {
     SUBCASE("a change in the name of no session") {
         Node node([](Engine* engine) -> Task<void> {
             (void)co_await engine->await<ipc::Advance>();
-            engine->session = ipc::kKeeperSession;
+            engine->session = ipc::kMaintenanceSession;
             co_await engine->ask(ipc::DropTopic());
         });
         CHECK(has(node.ask(), "57P02"));
@@ -92,7 +92,7 @@ TEST_CASE("an engine that sends nonsense is ended") {
             slow.name = "t";
             for (int i = 0; i < 3000; ++i) co_await engine->ask(slow);
         });
-        CHECK(has(node.ask(), "the SQL engine has ended"));
+        CHECK(has(node.ask(), "the SQL engine exited"));
     }
 }
 
@@ -145,7 +145,7 @@ ipc::WriteRecords write_to(const Engine* engine, bool is_commit) {
     return message;
 }
 
-/// Answers with the number of records that a reader of "t" sees.
+/// Responds with the number of records that a reader of "t" sees.
 Task<void> count_records(Engine* engine) {
     (void)co_await engine->await<ipc::Advance>();
     const auto told = co_await engine->call(co_await engine->find_topic());
@@ -155,13 +155,13 @@ Task<void> count_records(Engine* engine) {
     co_await engine->answer(std::to_string(range.record_count), wire::Next::kEnd);
 }
 
-/// Waits for a statement, and makes the topic "t".
+/// Waits for a statement, and creates the topic "t".
 Task<void> begin_with_topic(Engine* engine, std::string partitions = "1") {
     (void)co_await engine->await<ipc::Advance>();
     ipc::CreateTopic topic;
     topic.name = "t";
     topic.settings.push_back({"partitions", std::move(partitions)});
-    topic.settings.push_back({"retention.ms", "-1"});  // The records are of 1970.
+    topic.settings.push_back({"retention.ms", "-1"});  // The timestamps are from 1970.
     (void)co_await engine->call(topic);
     (void)co_await engine->find_topic();
 }
@@ -172,7 +172,7 @@ TEST_CASE("an engine that dies takes back what it has not committed") {
         (void)co_await engine->call(write_to(engine, false));
         engine->die();
     });
-    // The topic stays.
+    // The topic still exists.
     CHECK(has(node.ask(), "08007"));
     node.script = count_records;
     CHECK(node.ask() == "0");
@@ -226,7 +226,7 @@ TEST_CASE("a commit that a call leaves undecided is sent again, and written once
     node.run(session->close());
 }
 
-/// Each statement commits a record to both partitions of "t", and answers "done" or the SQLSTATE.
+/// Each statement commits a record to both partitions of "t", and returns "done" or the SQLSTATE.
 Task<void> commit_to_both(Engine* engine) {
     co_await begin_with_topic(engine, "2");
     ipc::WriteRecords message = write_to(engine, true);
@@ -242,7 +242,7 @@ Task<void> commit_to_both(Engine* engine) {
 
 TEST_CASE("a commit over partitions that is called failed never takes effect") {
     int unknown = 0;
-    // The disk stops ever later in the commit, for longer than any request waits.
+    // Stall the disk at ever later points of the commit, for longer than any request timeout.
     for (Duration delay{0};; delay = delay + microseconds(250)) {
         CAPTURE(delay.ns);
         Node node(commit_to_both);
@@ -317,7 +317,7 @@ TEST_CASE("the page has a partition's end before its writer is answered") {
     const std::unique_ptr<Session> session = node.open();
     node.run(node.advance(session.get()));
     REQUIRE(node.answer == "written");
-    const node::View& view = *node.cluster.program().node->cores()[0]->view;
+    const node::MetadataSnapshot& view = *node.cluster.program().node->cores()[0]->view;
     const TopicId topic = view.find(std::string_view("t"))->topic->id;
     const auto range = node.engine->page().read(topic, 0, node.ports().clock.now());
     REQUIRE(range.has_value());

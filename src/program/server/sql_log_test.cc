@@ -1,4 +1,4 @@
-// The log as SQL reads and writes it, against a whole node on real threads.
+// Tests how SQL reads and writes the log, against a complete node on real threads.
 #include <doctest/doctest.h>
 
 #include <sys/socket.h>
@@ -26,7 +26,7 @@ namespace {
 struct RunningNode {
     RunningNode() : reactor({.core_count = 2}) {
         char name[] = "/tmp/dlog-sql-test-XXXXXX";
-        folder = ::mkdtemp(name);
+        dir = ::mkdtemp(name);
         reactor.run_and_wait(CoreId(0), [this](port::Ports&) { return start(this); });
         REQUIRE(failure == "");
         access = {.connect =
@@ -39,13 +39,13 @@ struct RunningNode {
     ~RunningNode() {
         reactor.run_and_wait(CoreId(0), [this](port::Ports&) { return stop(this); });
         reactor.stop();
-        std::filesystem::remove_all(folder);
+        std::filesystem::remove_all(dir);
     }
     static port::Task<void> start(RunningNode* self) {
         std::vector<port::Ports> cores = {self->reactor.ports(CoreId(0)),
                                           self->reactor.ports(CoreId(1))};
         node::NodeConfig config;
-        config.data_dir = self->folder;
+        config.data_dir = self->dir;
         config.listeners = {{.listen = {"127.0.0.1", 0}, .advertised = {"127.0.0.1", 0}}};
         config.access.is_open_without_rules = true;
         config.transactions_topic_partitions = 2;
@@ -58,19 +58,19 @@ struct RunningNode {
         self->node.reset();
     }
 
-    std::string folder;
+    std::string dir;
     reactor::Reactor reactor;
     std::unique_ptr<broker::Broker> node;
     std::string failure;
-    InnerAccess access;
+    InternalAccess access;
     TransactionNames names{NodeId(1)};
 };
 
-/// The log as the engine has it, at the other end of a stream to a core of the node.
+/// The engine's remote interface to the log, connected to one core of the node by a stream.
 class FarLog {
   public:
     explicit FarLog(RunningNode& node, std::uint32_t core = 0) : node_(node), core_(core) {
-        const std::string path = node.folder + "/" + std::to_string(core) + ".sock";
+        const std::string path = node.dir + "/" + std::to_string(core) + ".sock";
         run([&](port::Ports& ports) { return listen(this, &ports, "unix:" + path); });
         sockaddr_un address{.sun_family = AF_UNIX, .sun_path = {}};
         REQUIRE(path.copy(address.sun_path, sizeof(address.sun_path) - 1) == path.size());
@@ -111,7 +111,7 @@ class FarLog {
         self->near_.emplace(ports->spawn, *std::move(connection));
         self->calls_.emplace(
             *self->node_.node->cores()[self->core_], self->node_.access,
-            Rights(*self->node_.node->cores()[self->core_], {.principal = {.name = "ann"}}),
+            Privileges(*self->node_.node->cores()[self->core_], {.principal = {.name = "ann"}}),
             self->node_.names, *self->near_, self->memory_, 1);
         ports->spawn.spawn(answer(self));
     }
@@ -134,14 +134,14 @@ class FarLog {
 
     RunningNode& node_;
     const std::uint32_t core_;
-    // The core's.
+    // The core's side.
     port::ListenerPtr listener_;
     std::optional<EngineLink> near_;
     std::optional<LogCalls> calls_;
     port::Gate work_;
     std::vector<std::uint8_t> shared_ = std::vector<std::uint8_t>(shm::kCoreBytes);
     RecordMemory memory_{shared_};
-    // The engine's.
+    // The engine's side.
     std::optional<remote::NodeLink> far_;
     std::optional<remote::RemoteLog> log_;
 };
@@ -171,7 +171,7 @@ std::vector<contract::Field> some_fields() {
 }
 
 contract::TopicPtr make_topic(contract::Log& log, const std::string& name,
-                            const std::string& partitions) {
+                              const std::string& partitions) {
     const auto made = log.create(
         {.name = name, .fields = some_fields(), .settings = {{"partitions", partitions}}});
     REQUIRE_MESSAGE(made.has_value(), made.error().message);
@@ -189,14 +189,14 @@ TEST_CASE("what SQL writes is read back, from one batch and from a transaction")
     CHECK(topic->fields == some_fields());
     CHECK(values_in(*log, topic).empty());
 
-    // Without keys, one batch.
+    // Rows without keys are written as one batch.
     {
         const auto writer = log->write();
         REQUIRE(writer->add({{.topic = topic, .value = "a"}, {.topic = topic, .value = "b"}}));
         REQUIRE(writer->commit());
     }
     CHECK(values_in(*log, topic) == std::vector<std::string>{"a", "b"});
-    // Over several partitions, a transaction.
+    // Rows for several partitions are written in a transaction.
     {
         const auto writer = log->write();
         for (std::int32_t p = 0; p < 3; ++p) {
@@ -266,7 +266,7 @@ TEST_CASE("a refused commit writes nothing, and the session's next one gets thro
         if (!done) return done.error().sqlstate;
         return writer->appended().empty() ? "sent" : "appended";
     };
-    // The partition has to read its keys first.
+    // The partition must load its keys first.
     CHECK(change("a", contract::kNoRecord) == "sent");
     CHECK(change("b", 0) == "appended");
     CHECK(change("stale", 0) == "40001");

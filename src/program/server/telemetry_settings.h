@@ -1,4 +1,4 @@
-/// The settings of telemetry that comes in.
+/// Reads the settings for OTLP ingestion.
 #pragma once
 
 #include <span>
@@ -11,13 +11,13 @@
 
 namespace dlog::server {
 
-/// From the keys that begin with `telemetry.`.
+/// Reads the `telemetry.*` settings.
 [[nodiscard]] otlp::Config make_otlp_config(const Config& config);
 
-/// Whether one of OTLP's ports is open.
+/// Returns true if at least one OTLP listener is enabled.
 [[nodiscard]] bool opens_otlp(const Config& config);
 
-/// The ports for gRPC and for HTTP, in this order. `listeners` are those for Kafka's clients.
+/// Returns the gRPC and HTTP listeners, in that order. `listeners` are the Kafka listeners.
 [[nodiscard]] ConfigResult<std::vector<otlp::Port>> make_otlp_ports(
     const Config& config, std::span<const node::Listener> listeners);
 

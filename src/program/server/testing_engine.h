@@ -1,4 +1,4 @@
-/// For this room's tests: a node on the simulator whose SQL engines follow scripts.
+/// Test fixture: a node on the simulator with scripted SQL engines.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -15,8 +15,8 @@
 #include "broker/testing_node.h"
 #include "ipc/frame.h"
 #include "ipc/log_messages.h"
-#include "kafka/internal_fetch.h"
 #include "ipc/shm/layout.h"
+#include "kafka/internal_fetch.h"
 #include "port/pipe.h"
 #include "port/process.h"
 #include "sim/run_task.h"
@@ -38,8 +38,7 @@ inline Task<std::optional<FromNode>> read_frame(port::Connection* stream) {
     (void)co_await port::read_exactly(*stream, message.mutable_view());
     Buffer payload = Buffer::allocate(head->payload_bytes);
     if (!payload.empty()) (void)co_await port::read_exactly(*stream, payload.mutable_view());
-    co_return ipc::parse_frame<ipc::ToEngine>(*head, std::move(message),
-                                                      std::move(payload));
+    co_return ipc::parse_frame<ipc::ToEngine>(*head, std::move(message), std::move(payload));
 }
 
 inline Task<void> write_bytes(port::Connection* stream, Buffer bytes) {
@@ -59,14 +58,14 @@ class HeapMemory final : public port::SharedMemory {
     const std::unique_ptr<std::uint8_t, decltype(&std::free)> bytes_;
 };
 
-/// The engine's ends of its streams, and the memory that it shares.
+/// The engine's ends of its streams, and its shared memory.
 class Engine {
   public:
     Engine(port::ConnectionPtr sessions, port::ConnectionPtr questions)
         : sessions_(std::move(sessions)), questions_(std::move(questions)) {}
 
-    /// Reads until such a message comes for a session, which is then the engine's. False once the
-    /// node has closed the stream, or the engine was killed.
+    /// Reads until a `Message` arrives, and makes its session the engine's current one. Returns
+    /// false once the node has closed the stream or the engine was killed.
     template <class Message>
     Task<bool> await() {
         while (auto frame = co_await read_frame(sessions_.get())) {
@@ -91,7 +90,7 @@ class Engine {
     Task<void> send_bytes(std::string bytes) {
         co_await write_bytes(sessions_.get(), Buffer::copy_of(as_bytes(bytes)));
     }
-    /// Does not wait for the answer.
+    /// Sends a request without waiting for the response.
     Task<void> ask(ipc::ToNode question) {
         const auto frame =
             ipc::encode_frame({.session = session, .call = ++last_call_}, question, 0);
@@ -104,7 +103,7 @@ class Engine {
         questions_->close();
     }
 
-    /// Asks, and waits for the answer.
+    /// Sends a request and waits for the response.
     Task<std::optional<FromNode>> call(ipc::ToNode question) {
         co_await ask(std::move(question));
         co_return co_await told();
@@ -114,7 +113,7 @@ class Engine {
     }
     [[nodiscard]] const shm::Page& page() const { return shm::page_in(memory->bytes(), 0); }
 
-    /// Asks for the id of the topic "t", and returns the question for its ranges.
+    /// Looks up the id of the topic "t", and returns a request for its ranges.
     Task<ipc::FindRanges> find_topic() {
         ipc::FindTopic question;
         question.name = "t";
@@ -140,8 +139,8 @@ class Engine {
 };
 using Script = Task<void> (*)(Engine* engine);
 
-/// Passes nothing on: the script plays the engine's side of the connection.
-class ScriptedLender final : public port::Lender {
+/// A socket handoff that transfers nothing: the script acts as the engine's side of the connection.
+class ScriptedLender final : public port::SocketHandoff {
   public:
     bool lend(port::Connection& /*connection*/) override { return true; }
 };
@@ -156,12 +155,13 @@ class ScriptedProcess final : public port::Process {
     const std::shared_ptr<Engine> engine_;
 };
 
-/// A node whose engine follows `script`, anew in each process. Without one it dies as it starts.
+/// A node whose engine runs `script` from the start in each process. Without a script, the engine
+/// exits at startup.
 struct Node {
     explicit Node(Script first, EngineRunner runner = {}, node::NodeConfig config = open_config())
         : script(first), cluster(1, std::move(config), 1) {
         runner.start = [this](const std::string& wanted, std::size_t) {
-            rights = wanted;
+            privileges = wanted;
             return start();
         };
         service.emplace(cluster.program().node->cores(), access(), std::move(runner));
@@ -177,7 +177,7 @@ struct Node {
         config.access.is_open_without_rules = true;
         return config;
     }
-    InnerAccess access() {
+    InternalAccess access() {
         broker::Broker& node = *cluster.program().node;
         return {.connect =
                     [&node](CoreId core, access::Caller caller) {
@@ -211,7 +211,7 @@ struct Node {
         if (script == nullptr) co_return engine->die();
         co_await engine->send(ipc::Started());
         co_await script(engine.get());
-        // A process that has nothing to do any more waits for its end.
+        // An idle process waits until it is terminated.
         while (co_await engine->await<ipc::CloseSession>()) {
         }
         engine->die();
@@ -220,7 +220,7 @@ struct Node {
         REQUIRE(sim::run_task(cluster.world, ports(), std::move(task), most));
     }
 
-    /// Null if no session opens; then `answer` is the error.
+    /// Returns null if no session opens; the error is then in `answer`.
     std::unique_ptr<Session> open() {
         std::unique_ptr<Session> session;
         run(connect(this, &session));
@@ -236,10 +236,10 @@ struct Node {
         }
     }
     Task<void> advance(Session* session) {
-        const wire::Answer said = co_await session->advance({});
+        const wire::Response said = co_await session->advance({});
         answer = as_text(said.bytes.view());
     }
-    /// Connects a client. Returns its first answer, or the connection's error.
+    /// Connects a client. Returns the first response, or the connection error.
     std::string ask() {
         const std::unique_ptr<Session> session = open();
         if (session == nullptr) return answer;
@@ -248,7 +248,7 @@ struct Node {
         return answer;
     }
 
-    /// Like `ask`, with a connection that is lent.
+    /// Like `ask`, but with a socket handoff.
     std::string ask_lending() {
         const std::unique_ptr<Session> session = open();
         run(lend(session.get()), seconds(120));
@@ -265,7 +265,7 @@ struct Node {
 
     Script script;
     std::shared_ptr<Engine> engine;  ///< the latest
-    std::string rights;              ///< of the latest engine
+    std::string privileges;          ///< of the latest engine
     std::string answer;
     int starts = 0;
     broker::testing::Cluster cluster;

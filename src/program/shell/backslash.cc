@@ -12,7 +12,7 @@ namespace {
 
 using Kind = BackslashCommand::Kind;
 
-constexpr std::string_view kBlanks = " \t\r\n;";
+constexpr std::string_view kWhitespace = " \t\r\n;";
 
 std::string list_topics() {
     return "SELECT table_name AS topic FROM information_schema.tables WHERE table_schema NOT IN "
@@ -43,13 +43,13 @@ bool is_period(std::string_view text) {
 }  // namespace
 
 std::optional<BackslashCommand> parse_backslash(std::string_view line) {
-    line = trim(line, kBlanks);
+    line = trim(line, kWhitespace);
     if (line == "quit" || line == "exit") return BackslashCommand{Kind::kQuit, ""};
     if (line == "help") return BackslashCommand{Kind::kHelp, ""};
     if (!line.starts_with('\\')) return std::nullopt;
-    const std::size_t end = std::min(line.find_first_of(kBlanks), line.size());
+    const std::size_t end = std::min(line.find_first_of(kWhitespace), line.size());
     const std::string_view name = line.substr(1, end - 1);
-    std::string rest(trim(line.substr(end), kBlanks));
+    std::string rest(trim(line.substr(end), kWhitespace));
     if (name == "q") return BackslashCommand{Kind::kQuit, ""};
     if (name == "?" || name == "h") return BackslashCommand{Kind::kHelp, ""};
     if (name == "dt" || (name == "d" && rest.empty())) {
@@ -66,22 +66,22 @@ std::optional<BackslashCommand> parse_backslash(std::string_view line) {
     }
     return BackslashCommand{Kind::kUnknown, "\\" + std::string(name) +
                                                 (rest.empty() ? "" : " " + rest) +
-                                                " is not known: \\? shows what there is"};
+                                                " is not a valid command: try \\? for help"};
 }
 
 std::string_view backslash_help() {
-    return R"(Statements end with a semicolon and may take several lines. Topics are tables.
+    return R"(Statements end with a semicolon and may span several lines. Topics are tables.
 
-  \d            the topics
-  \d TOPIC      a topic's columns
-  \x            one line for each value, or tables again
+  \d            list topics
+  \d TOPIC      describe a topic's columns
+  \x            toggle expanded output (one line per value)
   \format NAME  table, expanded, csv or json
-  \timing       show how long statements take
+  \timing       toggle statement timing
   \watch [N]    run the last statement every N seconds (2) until Ctrl-C
   \?            this help
-  \q            leave, as Ctrl-D does
+  \q            quit (or Ctrl-D)
 
-Tab completes names. Ctrl-C ends a statement that runs, or clears what is typed.
+Tab completes names. Ctrl-C cancels the running statement, or clears the input.
 )";
 }
 

@@ -1,4 +1,4 @@
-/// The shell's own commands, which begin with a backslash as in psql.
+/// The SQL shell's meta-commands, which start with a backslash as in psql.
 #pragma once
 
 #include <optional>
@@ -11,12 +11,12 @@ struct BackslashCommand {
     enum class Kind : unsigned char {
         kAsk,     ///< runs `text`
         kWatch,   ///< runs the last statement again every `text` seconds
-        kTiming,  ///< `text` is on, off or empty: the other way round
+        kTiming,  ///< `text` is "on", "off", or empty to toggle
         kExpanded,
-        kFormat,  ///< `text` is its name
+        kFormat,  ///< `text` is the format name
         kHelp,
         kQuit,
-        kUnknown,  ///< `text` says what is wrong
+        kUnknown,  ///< `text` is the error message
     };
     Kind kind = Kind::kUnknown;
     std::string text;

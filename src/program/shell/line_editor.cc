@@ -9,6 +9,7 @@
 #include <filesystem>
 #include <utility>
 
+#include "base/ascii.h"
 #include "base/assert.h"
 
 namespace dlog::shell {
@@ -18,8 +19,7 @@ namespace {
 constexpr int kHistoryLines = 1000;
 
 bool is_in_name(char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' ||
-           (static_cast<unsigned char>(c) & 0x80U) != 0;
+    return is_name_character(c) || (static_cast<unsigned char>(c) & 0x80U) != 0;
 }
 
 std::size_t common_length(const std::vector<std::string>& words) {
@@ -58,7 +58,7 @@ struct LineEditor::Impl {
         const std::string_view word(begin, static_cast<std::size_t>(line->cursor - begin));
         const std::vector<std::string> found = of(editor).complete(word);
         if (found.empty()) return CC_ERROR;
-        // The name as it is written, whatever was typed in capitals.
+        // Replace the typed prefix too, so that the name gets its actual case.
         const std::string more = found.front().substr(0, common_length(found));
         const bool adds = more.size() > word.size();
         if (adds) {
@@ -96,8 +96,8 @@ LineEditor::LineEditor(std::string history_file, Complete complete)
     ::el_set(self.editor, EL_HIST, ::history, self.history);
     ::el_set(self.editor, EL_ADDFN, "dlog-complete", "completes a name", &Impl::complete_word);
     ::el_set(self.editor, EL_BIND, "^I", "dlog-complete", nullptr);
-    // Ctrl-C is a key here: as a signal it would end what others of this process do.
-    ::el_set(self.editor, EL_ADDFN, "dlog-interrupt", "forgets the line", &Impl::interrupt);
+    // Handle Ctrl-C as a key, because SIGINT would interrupt the rest of the process.
+    ::el_set(self.editor, EL_ADDFN, "dlog-interrupt", "discards the line", &Impl::interrupt);
     ::el_set(self.editor, EL_BIND, "^C", "dlog-interrupt", nullptr);
     ::el_set(self.editor, EL_BIND, "^R", "em-inc-search-prev", nullptr);
     ::el_set(self.editor, EL_SETTY, "-d", "-isig", nullptr);
@@ -126,7 +126,7 @@ std::optional<LineEditor::Line> LineEditor::read(std::string prompt) {
 }
 
 void LineEditor::remember(const std::string& statement) {
-    // A statement of several lines comes back as one that can be edited.
+    // Store a multi-line statement as one line, so that it can be edited when recalled.
     std::string line = statement;
     std::ranges::replace(line, '\n', ' ');
     HistEvent event{};

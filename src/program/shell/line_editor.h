@@ -1,4 +1,4 @@
-/// Lines from the keyboard, with editing, history and completion (libedit).
+/// Reads lines from the terminal with editing, history and completion (libedit).
 #pragma once
 
 #include <functional>
@@ -10,13 +10,14 @@
 
 namespace dlog::shell {
 
-/// Belongs to the thread that calls `read`, which waits for a person.
+/// Owned by the thread that calls `read`, which blocks on user input.
 class LineEditor {
   public:
-    /// Names that begin with the word at the cursor.
+    /// Returns the names that start with the word at the cursor.
     using Complete = std::function<std::vector<std::string>(std::string_view word)>;
 
-    /// `history_file` is read now, and written as lines are added; empty: nowhere.
+    /// Loads `history_file`, and saves it whenever a line is added. An empty path disables
+    /// persistence.
     LineEditor(std::string history_file, Complete complete);
     LineEditor(const LineEditor&) = delete;
     LineEditor& operator=(const LineEditor&) = delete;
@@ -24,11 +25,11 @@ class LineEditor {
 
     struct Line {
         std::string text;
-        bool is_interrupted = false;  ///< by Ctrl-C: what was typed is to be forgotten
+        bool is_interrupted = false;  ///< Ctrl-C was pressed: discard the pending input
     };
-    /// Without its end; nothing at the end of input.
+    /// Returns the next line without its newline, or nullopt at the end of input.
     [[nodiscard]] std::optional<Line> read(std::string prompt);
-    /// Adds what Up brings back.
+    /// Adds a statement to the history.
     void remember(const std::string& statement);
 
   private:

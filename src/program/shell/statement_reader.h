@@ -1,4 +1,4 @@
-/// Finds out when what is typed line by line is a whole statement.
+/// Assembles input lines into complete SQL statements.
 #pragma once
 
 #include <cstddef>
@@ -8,26 +8,26 @@
 
 namespace dlog::shell {
 
-/// A statement ends with a semicolon outside of SQL's quotes and comments. An open quote or comment
-/// is read again with each line, which is quick enough for text that a person types.
+/// A statement ends with a semicolon outside quotes and comments. An unterminated quote or comment
+/// is rescanned for each new line, which is fast enough for interactive input.
 class StatementReader {
   public:
     void add_line(std::string_view line);
-    /// The next whole statement, with its semicolon.
+    /// Returns the next complete statement, including its semicolon.
     [[nodiscard]] std::optional<std::string> next();
-    /// The beginning of the next statement, without blanks around it.
+    /// Returns the pending incomplete statement, without surrounding whitespace.
     [[nodiscard]] std::string_view rest() const;
     void clear();
 
-    /// The sign that a prompt shows within a statement: a quote that is open, '*' in a comment, '-'
-    /// otherwise. To be asked once `next` has returned nothing.
+    /// Returns the continuation prompt character: the open quote, '*' in a comment, or '-'
+    /// otherwise. Call it after `next` has returned nullopt.
     [[nodiscard]] char state() const;
 
   private:
     std::string text_;
-    /// The position behind the last whole word, string or sign.
+    /// The position after the last complete token.
     std::size_t read_ = 0;
-    char open_ = 0;  ///< As `SqlLexer::open`.
+    char open_ = 0;  ///< The open quote or comment; see `SqlLexer::open`.
 };
 
 }  // namespace dlog::shell

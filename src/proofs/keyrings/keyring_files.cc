@@ -1,13 +1,13 @@
 #include "keyrings/keyring_files.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstring>
 #include <optional>
 #include <string_view>
 
 #include "base/assert.h"
 #include "base/hex.h"
+#include "base/parse_number.h"
 #include "base/result.h"
 #include "port/disk_failure.h"
 
@@ -21,23 +21,16 @@ using sealing::Keyring;
 namespace {
 
 constexpr std::string_view kExtension = ".keyring";
-/// A file has this ending while it is written, and while it is wiped. A start wipes what is left.
+/// A file has this extension while it is being written or wiped. Startup wipes any leftovers.
 constexpr std::string_view kNewExtension = ".keyring.tmp";
 constexpr std::size_t kIdDigits = 32;
-/// No keyring is larger: `KeyringStore` refuses to forget more.
-constexpr std::uint64_t kFileBytesMost = std::uint64_t{200} << 20;
+/// No keyring is larger, because `KeyringStore` rejects erasures that would grow it too much.
+constexpr std::uint64_t kFileBytesMax = std::uint64_t{200} << 20;
 
 struct FileName {
     TopicId topic;
     std::uint64_t number = 0;
 };
-
-template <class Number>
-bool read_whole(std::string_view text, int base, Number& number) {
-    const char* const end = text.data() + text.size();
-    const auto [stop, error] = std::from_chars(text.data(), end, number, base);
-    return error == std::errc() && stop == end;
-}
 
 std::optional<FileName> parse_name(std::string_view name) {
     if (name.size() <= kIdDigits + 1 + kExtension.size() || !name.ends_with(kExtension)) {
@@ -46,9 +39,9 @@ std::optional<FileName> parse_name(std::string_view name) {
     name.remove_suffix(kExtension.size());
     FileName file;
     const bool is_ours = name[kIdDigits] == '-' &&
-                         read_whole(name.substr(0, 16), 16, file.topic.high) &&
-                         read_whole(name.substr(16, 16), 16, file.topic.low) &&
-                         read_whole(name.substr(kIdDigits + 1), 10, file.number);
+                         parse_into(name.substr(0, 16), file.topic.high, 16) &&
+                         parse_into(name.substr(16, 16), file.topic.low, 16) &&
+                         parse_into(name.substr(kIdDigits + 1), file.number);
     return is_ours ? std::optional(file) : std::nullopt;
 }
 
@@ -59,25 +52,25 @@ std::string topic_id_text(TopicId topic) {
 }  // namespace
 
 std::string KeyringFiles::path_of(TopicId topic, std::uint64_t number) const {
-    return folder_ + "/" + topic_id_text(topic) + "-" + std::to_string(number) +
+    return dir_ + "/" + topic_id_text(topic) + "-" + std::to_string(number) +
            std::string(kExtension);
 }
 
 std::string KeyringFiles::new_path_of(TopicId topic) const {
-    return folder_ + "/" + topic_id_text(topic) + std::string(kNewExtension);
+    return dir_ + "/" + topic_id_text(topic) + std::string(kNewExtension);
 }
 
 Task<DiskResult<KeyringFiles::Numbers>> KeyringFiles::list() {
     Numbers numbers;
-    const auto names = co_await disk_.list(folder_);
+    const auto names = co_await disk_.list(dir_);
     if (!names && names.error() == DiskError::kNotFound) co_return numbers;
     if (!names) co_return unexpected(names.error());
-    // If the process died after a rename, the new name may not be on stable storage yet. It has to
-    // be before the old file is wiped.
-    DLOG_CO_TRY(co_await sync_folder());
+    // If the process crashed after a rename, the new name may not be durable yet. It must be before
+    // the old file is wiped.
+    DLOG_CO_TRY(co_await sync_dir());
     for (const std::string& name : *names) {
         if (name.ends_with(kNewExtension)) {
-            DLOG_CO_TRY(co_await wipe(folder_ + "/" + name));
+            DLOG_CO_TRY(co_await wipe(dir_ + "/" + name));
         } else if (const auto file = parse_name(name)) {
             numbers[file->topic].push_back(file->number);
         }
@@ -87,12 +80,12 @@ Task<DiskResult<KeyringFiles::Numbers>> KeyringFiles::list() {
 }
 
 Task<std::expected<Keyring, std::string>> KeyringFiles::read(std::string path) {
-    const auto bytes = co_await port::read_file(disk_, path, kFileBytesMost);
+    const auto bytes = co_await port::read_file(disk_, path, kFileBytesMax);
     if (!bytes) {
         co_return unexpected(port::disk_failure("cannot read", path, bytes.error()));
     }
     auto keyring = Keyring::decode(bytes->view());
-    if (!keyring) co_return unexpected(path + " is damaged: " + keyring.error());
+    if (!keyring) co_return unexpected(path + " is corrupt: " + keyring.error());
     co_return *std::move(keyring);
 }
 
@@ -100,7 +93,7 @@ Task<std::expected<KeyringFiles::Saved, std::string>> KeyringFiles::open() {
     DLOG_ASSERT(numbers_.empty(), numbers_.size());
     auto found = co_await list();
     if (!found) {
-        co_return unexpected(port::disk_failure("cannot read", folder_, found.error()));
+        co_return unexpected(port::disk_failure("cannot read", dir_, found.error()));
     }
     numbers_ = *std::move(found);
     Saved saved;
@@ -109,7 +102,7 @@ Task<std::expected<KeyringFiles::Saved, std::string>> KeyringFiles::open() {
         if (!keyring) co_return unexpected(keyring.error());
         if (const auto wiped = co_await wipe_before(topic, numbers.back()); !wiped) {
             co_return unexpected(
-                port::disk_failure("cannot remove an old keyring from", folder_, wiped.error()));
+                port::disk_failure("cannot remove an old keyring from", dir_, wiped.error()));
         }
         saved.emplace(topic, *std::move(keyring));
     }
@@ -121,8 +114,8 @@ Task<DiskResult<void>> KeyringFiles::replace(TopicId topic, Buffer keyring) {
     const std::uint64_t number = old.empty() ? 1 : old.back() + 1;
     const std::string path = path_of(topic, number);
     const std::string new_path = new_path_of(topic);
-    DLOG_CO_TRY(co_await disk_.make_directories(folder_));
-    // An earlier attempt may have failed and left its bytes there.
+    DLOG_CO_TRY(co_await disk_.make_directories(dir_));
+    // A failed earlier attempt may have left key material in the temporary file.
     DLOG_CO_TRY(co_await wipe(new_path));
     std::vector<port::FilePtr> files(1);
     DLOG_CO_TRY_ASSIGN(files[0], co_await disk_.open(new_path, port::OpenMode::kCreateSecret));
@@ -131,16 +124,16 @@ Task<DiskResult<void>> KeyringFiles::replace(TopicId topic, Buffer keyring) {
     DLOG_CO_TRY(co_await disk_.write(files[0], 0, std::move(parts)));
     DLOG_CO_TRY(co_await disk_.sync(std::move(files), {}));
     DLOG_CO_TRY(co_await disk_.rename(new_path, path));
-    // With one call at a time for each topic, no other file has got this number meanwhile.
+    // Calls for one topic are serialized, so no other file can have taken this number.
     std::vector<std::uint64_t>& numbers = numbers_[topic];
     DLOG_ASSERT(numbers.empty() || numbers.back() < number, number);
     numbers.push_back(number);
-    std::vector<std::string> folders;
-    folders.push_back(folder_);
-    folders.push_back(port::parent_path(folder_));
-    DLOG_CO_TRY(co_await disk_.sync({}, std::move(folders)));
+    std::vector<std::string> dirs;
+    dirs.push_back(dir_);
+    dirs.push_back(port::parent_path(dir_));
+    DLOG_CO_TRY(co_await disk_.sync({}, std::move(dirs)));
     DLOG_CO_TRY(co_await wipe_before(topic, number));
-    co_return co_await sync_folder();
+    co_return co_await sync_dir();
 }
 
 Task<DiskResult<void>> KeyringFiles::remove(TopicId topic) {
@@ -150,13 +143,14 @@ Task<DiskResult<void>> KeyringFiles::remove(TopicId topic) {
     if (found == numbers_.end() || found->second.empty()) co_return {};
     const std::uint64_t newest = found->second.back();
     DLOG_CO_TRY(co_await wipe_before(topic, newest));
-    DLOG_CO_TRY(co_await sync_folder());
-    // After a crash, the next start would take a half wiped keyring for a damaged one.
+    DLOG_CO_TRY(co_await sync_dir());
+    // Rename first, or after a crash the next startup would report the half-wiped keyring as
+    // corrupt.
     DLOG_CO_TRY(co_await disk_.rename(path_of(topic, newest), wiped_path));
     numbers_.erase(topic);
-    DLOG_CO_TRY(co_await sync_folder());
+    DLOG_CO_TRY(co_await sync_dir());
     DLOG_CO_TRY(co_await wipe(wiped_path));
-    co_return co_await sync_folder();
+    co_return co_await sync_dir();
 }
 
 Task<DiskResult<void>> KeyringFiles::wipe_before(TopicId topic, std::uint64_t number) {
@@ -169,10 +163,10 @@ Task<DiskResult<void>> KeyringFiles::wipe_before(TopicId topic, std::uint64_t nu
     co_return {};
 }
 
-Task<DiskResult<void>> KeyringFiles::sync_folder() {
-    std::vector<std::string> folders;
-    folders.push_back(folder_);
-    co_return co_await disk_.sync({}, std::move(folders));
+Task<DiskResult<void>> KeyringFiles::sync_dir() {
+    std::vector<std::string> dirs;
+    dirs.push_back(dir_);
+    co_return co_await disk_.sync({}, std::move(dirs));
 }
 
 Task<DiskResult<void>> KeyringFiles::wipe(std::string path) {

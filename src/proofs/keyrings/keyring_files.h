@@ -1,5 +1,6 @@
-/// The files of a node's keyrings: `<topic id>-<number>.keyring` in a folder of their own. The
-/// number grows each time that the keyring changes.
+/// Stores a node's keyrings (the encryption keys of one topic each) as
+/// `<topic id>-<number>.keyring` in a dedicated directory. The number increases with each change of
+/// the keyring.
 #pragma once
 
 #include <cstdint>
@@ -17,20 +18,20 @@
 
 namespace dlog::keyrings {
 
-/// The caller makes one call at a time for each topic.
+/// The caller must not make concurrent calls for the same topic.
 class KeyringFiles {
   public:
-    KeyringFiles(port::Disk& disk, std::string folder) : disk_(disk), folder_(std::move(folder)) {}
+    KeyringFiles(port::Disk& disk, std::string dir) : disk_(disk), dir_(std::move(dir)) {}
 
     using Saved = std::map<TopicId, sealing::Keyring>;
-    /// Reads them all, and removes what a crash has left of older ones. The error names the file
-    /// that cannot be read.
+    /// Reads all keyrings, and wipes older versions left behind by a crash. The error names the
+    /// unreadable file.
     [[nodiscard]] port::Task<std::expected<Saved, std::string>> open();
 
-    /// When it returns, the new keyring is on stable storage, and nothing of the old one is in its
-    /// file any more. After an error the old one is there, or both are.
+    /// On success, the new keyring is on stable storage and the old file has been overwritten.
+    /// After an error, the old keyring exists, or both do.
     [[nodiscard]] port::Task<port::DiskResult<void>> replace(TopicId topic, Buffer keyring);
-    /// Wipes and removes the topic's files. The next start goes on with it after a crash.
+    /// Wipes and removes the topic's files. After a crash, the next startup completes the removal.
     [[nodiscard]] port::Task<port::DiskResult<void>> remove(TopicId topic);
 
   private:
@@ -40,17 +41,17 @@ class KeyringFiles {
     [[nodiscard]] std::string new_path_of(TopicId topic) const;
     [[nodiscard]] port::Task<port::DiskResult<Numbers>> list();
     [[nodiscard]] port::Task<std::expected<sealing::Keyring, std::string>> read(std::string path);
-    /// Wipes the topic's files with lower numbers. Their names are gone for good once the folder is
-    /// synced.
+    /// Wipes the topic's files with lower numbers. Their removal is durable only after the
+    /// directory is synced.
     [[nodiscard]] port::Task<port::DiskResult<void>> wipe_before(TopicId topic,
                                                                  std::uint64_t number);
-    /// Writes over a file, and removes it. No error if it is not there.
+    /// Overwrites a file with zeros and removes it. A missing file is not an error.
     [[nodiscard]] port::Task<port::DiskResult<void>> wipe(std::string path);
-    [[nodiscard]] port::Task<port::DiskResult<void>> sync_folder();
+    [[nodiscard]] port::Task<port::DiskResult<void>> sync_dir();
 
     port::Disk& disk_;
-    const std::string folder_;
-    /// The numbers of the files that are there, ascending.
+    const std::string dir_;
+    /// The numbers of each topic's existing files, ascending.
     Numbers numbers_;
 };
 

@@ -16,9 +16,9 @@ namespace {
 using port::Task;
 using sealing::Keyring;
 
-constexpr char kFolder[] = "data/keyrings";
+constexpr char kDir[] = "data/keyrings";
 constexpr TopicId kTopic{17, 4};
-/// In the file of a keyring that has forgotten nothing, and in no later one.
+/// These bytes appear in a keyring's file only until its first key is destroyed.
 constexpr std::string_view kRoot = "the tree's root!";
 
 Keyring new_keyring() {
@@ -29,10 +29,10 @@ Keyring new_keyring() {
     return keyring;
 }
 
-/// Outlives the world, as what its coroutines write to must.
+/// Must outlive the simulated world, whose coroutines write to it.
 struct Notes {
-    int forgotten = 0;  ///< as the keyring that was last replaced says
-    int found = -1;     ///< after the start
+    int forgotten = 0;  ///< According to the last replaced keyring.
+    int found = -1;     ///< After the restart.
     std::string failure;
 };
 
@@ -42,18 +42,18 @@ int forgotten_by(const Keyring& keyring) {
     return count;
 }
 
-/// As a node finds its data folder.
-Task<void> make_folder(port::Disk* disk) {
+/// Creates the data directory, as a node would find it.
+Task<void> make_dir(port::Disk* disk) {
     CHECK((co_await disk->make_directories("data")).has_value());
     std::vector<std::string> above;
     above.push_back(port::parent_path("data"));
     CHECK((co_await disk->sync({}, std::move(above))).has_value());
 }
 
-/// Forgets one key after the other until its host dies.
+/// Destroys one key after another until its host crashes.
 Task<void> live(sim::Host* host, Notes* notes) {
-    co_await make_folder(&host->ports().disk);
-    KeyringFiles files(host->ports().disk, kFolder);
+    co_await make_dir(&host->ports().disk);
+    KeyringFiles files(host->ports().disk, kDir);
     auto opened = co_await files.open();
     if (!opened) notes->failure = opened.error();
     if (!opened) co_return;
@@ -73,10 +73,10 @@ bool has_root(sim::Host& host) {
     return false;
 }
 
-/// Makes a keyring and removes it again until its host dies.
+/// Creates and removes a keyring repeatedly until its host crashes.
 Task<void> come_and_go(sim::Host* host, Notes* notes) {
-    co_await make_folder(&host->ports().disk);
-    KeyringFiles files(host->ports().disk, kFolder);
+    co_await make_dir(&host->ports().disk);
+    KeyringFiles files(host->ports().disk, kDir);
     const auto opened = co_await files.open();
     if (!opened) notes->failure = opened.error();
     if (!opened) co_return;
@@ -95,7 +95,7 @@ struct Program final : sim::Program {
     }
 };
 
-/// Cuts the power at a random moment. Returns when the next life has read the files.
+/// Cuts the power at a random moment. Returns once the restarted host has read the files.
 void live_again(sim::World& world, sim::Host& host, Notes& notes) {
     world.run_for(Duration{static_cast<std::int64_t>(world.random().below(30'000'000))});
     world.crash(host);
@@ -119,7 +119,7 @@ TEST_CASE("whenever the power fails, what was forgotten is, and nothing else is 
         });
         for (int life = 0; life < 8; ++life) {
             live_again(world, host, notes);
-            // The process may have died between forgetting one more key and noting it.
+            // The process may have crashed between destroying one more key and recording that.
             CHECK(notes.found >= notes.forgotten);
             CHECK(notes.found <= notes.forgotten + 1);
             if (notes.found > 0) CHECK_FALSE(has_root(host));

@@ -34,45 +34,45 @@ using sealing::Keyring;
 
 namespace {
 
-/// A keyring travels between nodes as one call.
-constexpr std::size_t kKeyringBytesMost = std::size_t{100} << 20;
-/// A forgotten key adds no more bytes than this to a keyring. The first one adds the most.
+/// A keyring must fit into one RPC.
+constexpr std::size_t kKeyringBytesMax = std::size_t{100} << 20;
+/// The most bytes that one destroyed key adds to a keyring. The first one adds the most.
 constexpr std::size_t kForgottenKeyBytes = 1'200;
-/// A keyring's file holds 1,000 trees. Each node may still begin one of its own.
-constexpr std::size_t kImportedTreesMost = 500;
-/// A node that takes longer to answer counts as one that does not.
+/// A keyring file holds at most 1,000 key trees. Leave space for each node to create its own.
+constexpr std::size_t kImportedTreesMax = 500;
+/// The RPC timeout, after which a node counts as unresponsive.
 constexpr Duration kPatience = seconds(5);
 constexpr Duration kTryAgain = milliseconds(50);
-/// How often a node looks for others that have come back.
+/// How often a node checks for peers that have reconnected.
 constexpr Duration kLookAround = seconds(1);
-/// After so long another node's trust in its keys has ended, though its clock may run slower by one
-/// part in twenty.
-constexpr Duration kEndOfTrust{kTrustInKeys.ns + kTrustInKeys.ns / 20};
-/// Keyrings that change while they are compared are compared again so often.
-constexpr int kComparisonsMost = 5;
-/// The keys that a core retires or destroys at a time, which takes less than a millisecond.
+/// After this long, another node's key lease has expired, even if its clock runs 5% slow.
+constexpr Duration kEndOfTrust{kKeyLease.ns + kKeyLease.ns / 20};
+/// The maximum number of attempts to compare keyrings that keep changing.
+constexpr int kComparisonsMax = 5;
+/// The number of keys that a core retires or destroys between yields, which takes under a
+/// millisecond.
 constexpr std::size_t kKeysInTurn = 32;
 
 constexpr std::string_view kTooFewNodes =
-    "Nothing is forgotten: more than half of the cluster's nodes have to answer.";
+    "Nothing is forgotten: a majority of the cluster's nodes must be reachable.";
 
-ForgetReply refusal(ErrorCode code, std::string_view text) {
+ForgetReply rejection(ErrorCode code, std::string_view text) {
     return {.code = code, .message = std::string(text), .pending = {}};
 }
 
 CopiedKeyring too_few_nodes() {
     return {.code = ErrorCode::kNotEnoughReplicas,
-            .message = "More than half of the cluster's nodes have to answer."};
+            .message = "A majority of the cluster's nodes must be reachable."};
 }
 
 std::string_view text_of_failure(ErrorCode code) {
     if (code == ErrorCode::kNotEnoughReplicas) return kTooFewNodes;
     if (code == ErrorCode::kRequestTimedOut) {
-        return "Nothing is forgotten: a node does not answer, and it takes some seconds more until "
-               "it cannot use the keys any longer.";
+        return "Nothing is forgotten: a node is not responding, and its lease on the keys expires "
+               "only in a few seconds.";
     }
     DLOG_ASSERT(code == ErrorCode::kKafkaStorageError, code);
-    return "The node cannot write its keyrings: its log says why.";
+    return "The node cannot write its keyrings: see its log for the cause.";
 }
 
 std::string version_text(const proof::Hash& digest, std::uint64_t rereads) {
@@ -80,8 +80,8 @@ std::string version_text(const proof::Hash& digest, std::uint64_t rereads) {
     return std::to_string(number) + "-" + std::to_string(rereads);
 }
 
-/// Calls `work` with a few of the keys at a time. In between, all else on this core goes on:
-/// other nodes take one for lost that is silent for a third of a second.
+/// Calls `work` on small chunks of keys and yields in between, because peers consider a node failed
+/// after a third of a second of silence.
 template <class Key, class Work>
 Task<void> in_turns(port::Spawn* spawn, std::span<const Key> keys, Work work) {
     while (!keys.empty()) {
@@ -92,10 +92,10 @@ Task<void> in_turns(port::Spawn* spawn, std::span<const Key> keys, Work work) {
     }
 }
 
-using ToldPlaces = std::vector<KeyringChanges::KeyPlace>;
+using ReportedKeys = std::vector<KeyringChanges::KeyPlace>;
 
-ToldPlaces told_places(const std::vector<KeyPlace>& keys) {
-    ToldPlaces places;
+ReportedKeys told_places(const std::vector<KeyPlace>& keys) {
+    ReportedKeys places;
     places.reserve(keys.size());
     for (const KeyPlace& key : keys) {
         places.push_back({.tree = static_cast<std::int64_t>(key.tree),
@@ -104,8 +104,8 @@ ToldPlaces told_places(const std::vector<KeyPlace>& keys) {
     return places;
 }
 
-/// Returns nothing if the keyring lacks the tree of one of them.
-std::optional<std::vector<KeyPlace>> places_in(const Keyring& keyring, const ToldPlaces& places) {
+/// Returns nothing if the keyring lacks the key tree of one of the keys.
+std::optional<std::vector<KeyPlace>> places_in(const Keyring& keyring, const ReportedKeys& places) {
     const std::vector<std::uint64_t> trees = keyring.tree_ids();
     std::vector<KeyPlace> keys;
     keys.reserve(places.size());
@@ -122,14 +122,15 @@ std::vector<std::int64_t> told_trees(const Keyring& keyring) {
     return {trees.begin(), trees.end()};
 }
 
-/// A keyring at one moment, and what other nodes are told of it.
+/// An immutable copy of a keyring, with the summary that is sent to other nodes.
 struct Snapshot {
     Keyring keyring;
     proof::Hash digest{};
-    /// A KeyringChanges. It has 17 bytes for each key that is gone, the keyring some 900.
+    /// An encoded KeyringChanges. It takes 17 bytes per retired or destroyed key, versus about 900
+    /// in the keyring.
     Buffer changes;
 
-    /// It takes a while with many destroyed keys.
+    /// Slow if many keys are destroyed.
     void summarize() {
         digest = keyring.digest();
         KeyringChanges told;
@@ -151,16 +152,17 @@ struct KeyringStore::Entry {
     Keyring keyring;
     /// The keyring as it was last saved.
     Snapshot on_disk;
-    /// The retired keys by which this node does not encrypt any more. Most nodes know that each of
-    /// them is retired: whoever forgets later finds every key that was ever in use.
+    /// The keys marked for destruction with which this node no longer encrypts. A majority knows of
+    /// each, so a later erasure finds every key that was ever in use.
     std::vector<KeyPlace> out_of_use;
-    /// Counts the changes of `keyring`, and which of them is on stable storage.
+    /// `changes` counts the changes to `keyring`, and `saved` those that are on stable storage.
     std::uint64_t changes = 0;
     std::uint64_t saved = 0;
-    /// Counts how often all that was read from the topic before went out of date.
+    /// Incremented whenever data read from the topic earlier must be invalidated.
     std::uint64_t rereads = 0;
     bool is_saving = false;
-    /// Rounds in which the nodes were asked, and the last one in which they agreed.
+    /// The number of attempts started to synchronize with a majority, and the last attempt that
+    /// succeeded.
     std::uint64_t rounds_begun = 0;
     std::uint64_t rounds_agreed = 0;
     bool is_agreeing = false;
@@ -177,13 +179,14 @@ Task<std::expected<void, std::string>> KeyringStore::open() {
     DLOG_ASSERT(core_.id() == node::kControllerCore, core_.id());
     auto saved = co_await files_.open();
     if (!saved) {
-        co_return std::unexpected(
-            saved.error() +
-            "\n  put a copy of it back; in a cluster, remove it: the others have it too");
+        co_return std::unexpected(saved.error() +
+                                  "\n  restore the file from a copy; in a cluster, remove it, "
+                                  "since the other nodes have it too");
     }
     for (auto& [topic, keyring] : *saved) {
         if (core_.view->find(topic) == nullptr) {
-            // It was deleted while this node was away. If this fails, the next start tries again.
+            // The topic was deleted while this node was down. If the removal fails, the next
+            // startup retries.
             (void)co_await files_.remove(topic);
             continue;
         }
@@ -198,7 +201,7 @@ Task<std::expected<void, std::string>> KeyringStore::open() {
 }
 
 Task<void> KeyringStore::fetch_missing() {
-    const node::ViewPtr view = core_.view;
+    const node::MetadataPtr view = core_.view;
     const Instant deadline = core_.ports.clock.now() + kPatience;
     for (const NodeId node : other_nodes()) {
         for (const auto& [id, topic] : view->topics()) {
@@ -237,13 +240,14 @@ bool KeyringStore::is_live(NodeId node) const {
     return core_.shared.cluster->at(core_.id()).links().peers().of(node).is_supported;
 }
 
-// Agreeing.
+// The functions below synchronize a keyring with a majority of nodes.
 
 Task<bool> KeyringStore::agree(TopicId topic, Instant deadline) {
     const EntryPtr entry = entry_of(topic);
     if (entry == nullptr) co_return false;
     port::Clock& clock = core_.ports.clock;
-    // A round that is under way may have asked some node too early.
+    // A synchronization already in progress may have contacted some node before this call, so wait
+    // for a new one.
     const std::uint64_t wanted = entry->rounds_begun + 1;
     while (entry->rounds_agreed < wanted) {
         if (entry->is_gone || core_.stopping.is_raised() || clock.now() >= deadline) {
@@ -267,7 +271,7 @@ Task<bool> KeyringStore::agree(TopicId topic, Instant deadline) {
 
 Task<bool> KeyringStore::compare_all(EntryPtr entry, Instant deadline) {
     const std::vector<NodeId> others = other_nodes();
-    for (int i = 0; i < kComparisonsMost; ++i) {
+    for (int i = 0; i < kComparisonsMax; ++i) {
         const std::uint64_t changes = entry->changes;
         std::size_t same = 1;
         for (const NodeId node : others) {
@@ -275,7 +279,8 @@ Task<bool> KeyringStore::compare_all(EntryPtr entry, Instant deadline) {
         }
         if (2 * same <= others.size() + 1) co_return false;
         if (!co_await save(entry)) co_return false;
-        // Nodes that were asked before it changed lack something.
+        // The keyring changed during the synchronization, so the nodes contacted earlier are out of
+        // date.
         if (entry->changes != changes) continue;
         if (entry->keyring.is_empty()) {
             if (!co_await begin(entry, deadline)) co_return false;
@@ -304,8 +309,8 @@ void KeyringStore::add_tree(Entry& entry) {
     ++entry.changes;
 }
 
-Task<std::vector<std::uint8_t>> KeyringStore::trees_beside(EntryPtr entry,
-                                                           std::vector<std::uint64_t> known) {
+Task<std::vector<std::uint8_t>> KeyringStore::missing_trees(EntryPtr entry,
+                                                            std::vector<std::uint64_t> known) {
     std::vector<std::uint8_t> bytes;
     const Keyring others = entry->keyring.without(known);
     if (others.is_empty()) co_return bytes;
@@ -335,14 +340,14 @@ Task<bool> KeyringStore::take_over(EntryPtr entry, ByteView keyring, ByteView ch
 
 Task<bool> KeyringStore::compare(EntryPtr entry, NodeId node, CompareOptions options,
                                  Instant deadline) {
-    // Empty until the other node has told them.
+    // Unset until the other node has listed its key trees.
     std::optional<std::vector<std::uint64_t>> their_trees;
-    for (int i = 0; i < kComparisonsMost; ++i) {
+    for (int i = 0; i < kComparisonsMax; ++i) {
         if (!co_await save(entry)) co_return false;
         const proof::Hash digest = entry->on_disk.digest;
         const Buffer changes = entry->on_disk.changes;
         std::vector<std::uint8_t> trees;
-        if (their_trees) trees = co_await trees_beside(entry, *their_trees);
+        if (their_trees) trees = co_await missing_trees(entry, *their_trees);
         KeyringCall call;
         call.topic_id = entry->topic;
         call.digest = ByteView(digest);
@@ -356,7 +361,7 @@ Task<bool> KeyringStore::compare(EntryPtr entry, NodeId node, CompareOptions opt
                                                              replicas::encode_body(std::move(call)),
                                                              std::min(deadline, patience));
         if (!answer) co_return false;
-        const auto told = replicas::decode_body<KeyringAnswer>(answer->view());
+        const auto told = replicas::decode_body<KeyringReply>(answer->view());
         if (!told || !co_await take_over(entry, told->keyring, told->changes)) co_return false;
         if (!co_await save(entry)) co_return false;
         if (std::ranges::equal(told->digest, entry->on_disk.digest)) co_return true;
@@ -377,54 +382,55 @@ Task<std::optional<Buffer>> KeyringStore::answer(Buffer question) {
     const Buffer changes = entry->on_disk.changes;
     const bool is_same = std::ranges::equal(call->digest, digest);
     if (call->is_last) {
-        // The caller has agreed with most nodes on this very keyring.
+        // The calling node has confirmed exactly this keyring with a majority, so retired keys can
+        // go out of use.
         if (is_same) (void)end_use(*entry);
         ++entry->rereads;
         co_await install_again(entry);
     }
     std::vector<std::uint8_t> trees;
-    KeyringAnswer answer;
+    KeyringReply answer;
     answer.digest = ByteView(digest);
     answer.trees = told_trees(entry->keyring);
     if (!is_same) {
-        trees = co_await trees_beside(entry, {call->trees.begin(), call->trees.end()});
+        trees = co_await missing_trees(entry, {call->trees.begin(), call->trees.end()});
         answer.keyring = ByteView(trees);
         answer.changes = changes.view();
     }
     co_return replicas::encode_body(std::move(answer));
 }
 
-// Forgetting.
+// The functions below erase values by destroying their encryption keys.
 
 Task<ForgetReply> KeyringStore::forget(TopicId topic, std::vector<std::string> keys,
                                        Instant deadline) {
     const EntryPtr entry = entry_of(topic);
     if (const std::string fault = fault_of_version(); !fault.empty()) {
-        co_return refusal(ErrorCode::kUnsupportedVersion, fault);
+        co_return rejection(ErrorCode::kUnsupportedVersion, fault);
     }
     if (entry == nullptr || !co_await agree(topic, deadline)) {
-        co_return refusal(ErrorCode::kNotEnoughReplicas, kTooFewNodes);
+        co_return rejection(ErrorCode::kNotEnoughReplicas, kTooFewNodes);
     }
-    if (entry->keyring.size_bytes() + keys.size() * kForgottenKeyBytes > kKeyringBytesMost) {
-        co_return refusal(
+    if (entry->keyring.size_bytes() + keys.size() * kForgottenKeyBytes > kKeyringBytesMax) {
+        co_return rejection(
             ErrorCode::kPolicyViolation,
-            "Nothing is forgotten: the topic has forgotten as many keys as a topic can.");
+            "Nothing is forgotten: the topic has reached its limit of forgotten keys.");
     }
     const std::vector<KeyPlace> retired = co_await retire(entry, keys);
     const ErrorCode code = co_await end_use_of_retired(entry, deadline);
-    if (code != ErrorCode::kNone) co_return refusal(code, text_of_failure(code));
+    if (code != ErrorCode::kNone) co_return rejection(code, text_of_failure(code));
 
     co_await destroy(entry, retired);
     if (!co_await save(entry)) {
-        co_return refusal(ErrorCode::kKafkaStorageError,
-                          text_of_failure(ErrorCode::kKafkaStorageError));
+        co_return rejection(ErrorCode::kKafkaStorageError,
+                            text_of_failure(ErrorCode::kKafkaStorageError));
     }
-    Answers answers = co_await spread_destruction(entry, deadline);
-    if (!answers.are_most()) {
-        // The others may go on without this node, and then still have the keys.
-        co_return refusal(ErrorCode::kNotEnoughReplicas,
-                          "The values are forgotten on fewer than half of the cluster's nodes: "
-                          "forget them again once the others answer.");
+    PeerResponses answers = co_await spread_destruction(entry, deadline);
+    if (!answers.is_majority()) {
+        // The other nodes could form a majority without this one, and would still have the keys.
+        co_return rejection(ErrorCode::kNotEnoughReplicas,
+                            "The values are not yet forgotten on a majority of the cluster's "
+                            "nodes: retry once the others respond.");
     }
     ForgetReply reply;
     reply.pending = std::move(answers.silent);
@@ -451,15 +457,15 @@ Task<void> KeyringStore::destroy(EntryPtr entry, std::span<const KeyPlace> keys)
 }
 
 std::string KeyringStore::fault_of_version() const {
-    // Nodes of an older version take a keyring with retired keys for a damaged one.
+    // Older versions treat a keyring with retired keys as corrupt.
     if (other_nodes().empty()) return {};
-    return metadata::fault_of_level(core_.view->state(), metadata::kRetiredKeysLevel,
-                                    "Nothing is forgotten: that");
+    return metadata::feature_level_error(core_.view->state(), metadata::kRetiredKeysLevel,
+                                         "Nothing is forgotten: that");
 }
 
-Task<KeyringStore::Answers> KeyringStore::compare_each(EntryPtr entry, CompareOptions options,
-                                                       Instant deadline) {
-    Answers answers;
+Task<KeyringStore::PeerResponses> KeyringStore::compare_each(EntryPtr entry, CompareOptions options,
+                                                             Instant deadline) {
+    PeerResponses answers;
     for (const NodeId node : other_nodes()) {
         ++answers.asked;
         if (!co_await compare(entry, node, options, deadline)) answers.silent.push_back(node);
@@ -470,9 +476,10 @@ Task<KeyringStore::Answers> KeyringStore::compare_each(EntryPtr entry, CompareOp
 Task<ErrorCode> KeyringStore::end_use_of_retired(EntryPtr entry, Instant deadline) {
     if (!co_await save(entry)) co_return ErrorCode::kKafkaStorageError;
     if (!co_await agree(entry->topic, deadline)) co_return ErrorCode::kNotEnoughReplicas;
-    const Answers answers = co_await compare_each(entry, {.is_last = true}, deadline);
+    const PeerResponses answers = co_await compare_each(entry, {.is_last = true}, deadline);
     if (answers.silent.empty()) co_return ErrorCode::kNone;
-    // A node that is cut off, and not dead, may lead a partition and encrypt until it has to ask.
+    // A node cut off by a network partition may still act as leader, and encrypt with the old keys
+    // until its lease expires.
     port::Clock& clock = core_.ports.clock;
     const Instant end = clock.now() + kEndOfTrust;
     if (end >= deadline) co_return ErrorCode::kRequestTimedOut;
@@ -480,10 +487,12 @@ Task<ErrorCode> KeyringStore::end_use_of_retired(EntryPtr entry, Instant deadlin
     co_return has_waited ? ErrorCode::kNone : ErrorCode::kNotEnoughReplicas;
 }
 
-Task<KeyringStore::Answers> KeyringStore::spread_destruction(EntryPtr entry, Instant deadline) {
-    Answers answers = co_await compare_each(entry, {}, deadline);
+Task<KeyringStore::PeerResponses> KeyringStore::spread_destruction(EntryPtr entry,
+                                                                   Instant deadline) {
+    PeerResponses answers = co_await compare_each(entry, {}, deadline);
     for (const NodeId node : answers.silent) up_to_date_.erase(node);
-    // SQL may have read the old values from one node when another had forgotten them.
+    // Invalidate earlier reads: SQL may have read the old values from one node after another had
+    // erased them.
     ++entry->rereads;
     co_await install_again(entry);
     for (const NodeId node : other_nodes()) {
@@ -506,8 +515,9 @@ Task<void> KeyringStore::remove(KeyringStore* self, EntryPtr entry) {
     while (entry->is_saving) co_await entry->progress.wait();
     const auto removed = co_await self->files_.remove(entry->topic);
     if (removed) co_return;
-    self->core_.ports.log.error("the keys of a deleted topic are not removed before the next start",
-                                {{"error", port::disk_error_name(removed.error())}});
+    self->core_.ports.log.error(
+        "cannot remove the keys of a deleted topic; will retry at the next start",
+        {{"error", port::disk_error_name(removed.error())}});
 }
 
 Task<void> KeyringStore::follow(KeyringStore* self) {
@@ -532,7 +542,7 @@ Task<void> KeyringStore::follow(KeyringStore* self) {
     }
 }
 
-// Copying.
+// The functions below export and import keyrings, for backups and mirrors.
 
 Task<CopiedKeyring> KeyringStore::export_keyring(TopicId topic, std::string known_version,
                                                  Instant deadline) {
@@ -545,9 +555,9 @@ Task<CopiedKeyring> KeyringStore::export_keyring(TopicId topic, std::string know
     co_return copied;
 }
 
-/// A topic that was restored under another name has the trees of its original, which may have
-/// forgotten keys since the backup.
-Task<bool> KeyringStore::forget_as_others(Keyring* keyring, TopicId topic, Instant deadline) {
+/// A topic restored under another name shares encryption keys with the original topic, which may
+/// have destroyed some since the backup.
+Task<bool> KeyringStore::inherit_erasures(Keyring* keyring, TopicId topic, Instant deadline) {
     const std::vector<std::uint64_t> trees = keyring->tree_ids();
     std::vector<EntryPtr> relatives;
     for (const auto& [id, other] : entries_) {
@@ -571,17 +581,17 @@ Task<CopiedKeyring> KeyringStore::import_keyring(TopicId topic, ByteView bytes, 
     co_await core_.ports.spawn.offload([&] { other = Keyring::decode(bytes); });
     if (!other) {
         co_return CopiedKeyring{ErrorCode::kInvalidRequest,
-                                "The keyring is damaged: " + other.error() + "."};
+                                "The keyring is corrupt: " + other.error() + "."};
     }
-    if (!co_await forget_as_others(&*other, topic, deadline)) co_return too_few_nodes();
-    // Merging many keys takes a while, so it is tried out first on another thread.
+    if (!co_await inherit_erasures(&*other, topic, deadline)) co_return too_few_nodes();
+    // Merging many keys is slow, so do a trial merge on the thread pool first.
     Keyring merged = entry->keyring;
     Snapshot incoming{.keyring = *std::move(other), .changes = {}};
     co_await core_.ports.spawn.offload([&] {
         merged.merge(incoming.keyring);
         incoming.summarize();
     });
-    if (merged.size_bytes() > kKeyringBytesMost || merged.tree_ids().size() > kImportedTreesMost) {
+    if (merged.size_bytes() > kKeyringBytesMax || merged.tree_ids().size() > kImportedTreesMax) {
         co_return CopiedKeyring{ErrorCode::kInvalidRequest, "The keyring would be too large."};
     }
     if (entry->keyring.merge(incoming.keyring.without(entry->keyring.tree_ids()))) ++entry->changes;
@@ -593,11 +603,11 @@ Task<CopiedKeyring> KeyringStore::import_keyring(TopicId topic, ByteView bytes, 
                                 std::string(text_of_failure(ErrorCode::kKafkaStorageError))};
     }
     if (!co_await agree(topic, deadline)) co_return too_few_nodes();
-    const Answers answers = co_await spread_destruction(entry, deadline);
-    co_return answers.are_most() ? CopiedKeyring{} : too_few_nodes();
+    const PeerResponses answers = co_await spread_destruction(entry, deadline);
+    co_return answers.is_majority() ? CopiedKeyring{} : too_few_nodes();
 }
 
-// Keeping.
+// The functions below save keyrings to disk and publish them to the cores.
 
 Task<bool> KeyringStore::save(EntryPtr entry) {
     while (entry->saved < entry->changes) {
@@ -617,7 +627,7 @@ Task<bool> KeyringStore::save(EntryPtr entry) {
 
 Task<bool> KeyringStore::write(EntryPtr entry) {
     const std::uint64_t changes = entry->changes;
-    // `save` lets one write at a time, and none without a change.
+    // `save` allows one write at a time, and only if there are unsaved changes.
     DLOG_ASSERT(entry->is_saving && entry->saved < changes, entry->saved, changes);
     Snapshot snapshot;
     snapshot.keyring = entry->keyring;
@@ -628,7 +638,7 @@ Task<bool> KeyringStore::write(EntryPtr entry) {
     });
     const auto written = co_await files_.replace(entry->topic, std::move(bytes));
     if (!written) {
-        core_.ports.log.error("the keys of a topic cannot be written",
+        core_.ports.log.error("cannot write the keyring of a topic",
                               {{"folder", core_.config.data_dir + "/keyrings"},
                                {"error", port::disk_error_name(written.error())}});
         co_return false;
@@ -655,7 +665,7 @@ Task<void> KeyringStore::install_again(EntryPtr entry) {
 }
 
 Task<void> KeyringStore::install(EntryPtr entry) {
-    // Two calls at once could leave the cores with different keyrings.
+    // Concurrent calls could leave the cores with different keyrings.
     DLOG_ASSERT(entry->is_saving || !is_open_);
     const Keyring& keyring = entry->on_disk.keyring;
     if (keyring.is_empty()) co_return;

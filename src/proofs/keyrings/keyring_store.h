@@ -1,4 +1,5 @@
-/// All keyrings of a node: where they change, and are agreed on with the other nodes.
+/// Holds all keyrings of a node, applies changes to them, and synchronizes them with the other
+/// nodes.
 #pragma once
 
 #include <cstddef>
@@ -28,19 +29,20 @@ struct Core;
 
 namespace dlog::keyrings {
 
-/// A topic's keyring as the store gives it to the cores.
+/// An immutable keyring that the store publishes to the cores.
 struct SharedKeyring {
     std::shared_ptr<const sealing::Keyring> keyring;
-    std::string version;  ///< see Keyrings::version_of
+    std::string version;  ///< See `Keyrings::version_of`.
 };
 
-/// For so long a node goes by the keys that it last agreed on with most nodes. Then it asks again.
-inline constexpr Duration kTrustInKeys = seconds(5);
+/// The lease on a keyring: a node uses its keys for this long after it last synchronized them with
+/// a majority.
+inline constexpr Duration kKeyLease = seconds(5);
 
 struct ForgetReply {
     protocol::ErrorCode code = protocol::ErrorCode::kNone;
     std::string message;
-    /// The nodes that did not answer. They forget the keys before they serve the topic again.
+    /// The nodes that did not respond. They destroy the keys before they serve the topic again.
     std::vector<NodeId> pending;
 };
 
@@ -52,7 +54,7 @@ struct CopiedKeyring {
     std::vector<std::uint8_t> bytes = {};
 };
 
-/// Belongs to the controller's core.
+/// Owned by the core (event-loop thread) that runs the controller.
 class KeyringStore {
   public:
     explicit KeyringStore(node::Core& core);
@@ -60,113 +62,121 @@ class KeyringStore {
     KeyringStore& operator=(const KeyringStore&) = delete;
     ~KeyringStore();
 
-    /// Reads the files; the node knows its topics by now. The error is for the operator.
+    /// Loads the keyring files. The node's topic metadata must already be available. The error is
+    /// for the operator.
     [[nodiscard]] port::Task<std::expected<void, std::string>> open();
 
-    /// Returns true once more than half of the nodes have the same keyring as this one, and all
-    /// cores work with it. Makes one if nobody has any.
+    /// Returns true once a majority of nodes has the same keyring as this one, and all local cores
+    /// use it. Creates a keyring if no node has one.
     [[nodiscard]] port::Task<bool> agree(TopicId topic, Instant deadline);
-    /// Destroys the keys by which the values of these record keys were encrypted up to now. They
-    /// are retired on most nodes first: wherever a node dies meanwhile, no value that was written
-    /// later is lost. After an error the values may be there or not; to forget again ends it.
+    /// Erases the values of these record keys by destroying their encryption keys. A majority of
+    /// nodes first marks those keys as retired (not to be used for new values), so no later value
+    /// is lost if a node crashes meanwhile. After an error the values may or may not be erased; a
+    /// retry completes the erasure.
     [[nodiscard]] port::Task<ForgetReply> forget(TopicId topic, std::vector<std::string> keys,
                                                  Instant deadline);
-    /// Returns the keyring that most nodes agree on; without its bytes if it has `known_version`.
+    /// Returns the keyring that a majority agrees on. The bytes are omitted if its version is
+    /// `known_version`.
     [[nodiscard]] port::Task<CopiedKeyring> export_keyring(TopicId topic, std::string known_version,
                                                            Instant deadline);
-    /// Merges a keyring from outside into that of a copy, which no node encrypts for. Returns when
-    /// most nodes have the result. `bytes` outlive the call.
+    /// Merges an external keyring into that of a mirror or restored topic, for which no node
+    /// encrypts. Returns once a majority has the result. `bytes` must outlive the call.
     [[nodiscard]] port::Task<CopiedKeyring> import_keyring(TopicId topic, ByteView bytes,
                                                            Instant deadline);
-    /// Another node's KeyringCall. Returns nothing to refuse.
+    /// Handles another node's KeyringCall RPC. Returns nothing to reject it.
     [[nodiscard]] port::Task<std::optional<Buffer>> answer(Buffer question);
-    /// The topic is gone, and its keys with it.
+    /// Wipes the keyring of a deleted topic.
     void drop(TopicId topic);
 
   private:
     struct Entry;
     using EntryPtr = std::shared_ptr<Entry>;
-    /// How a node is asked to take part.
+    /// Flags for the KeyringCall RPCs that compare this node's keyring with another's.
     struct CompareOptions {
         bool wants_tree = false;
         bool is_last = false;
     };
 
-    /// The answers of all other nodes.
-    struct Answers {
+    /// The outcome of contacting all other nodes.
+    struct PeerResponses {
         std::size_t asked = 0;
         std::vector<NodeId> silent;
-        /// This node and those that have answered are more than half of all.
-        [[nodiscard]] bool are_most() const {
+        /// Returns true if this node and the responding nodes form a majority.
+        [[nodiscard]] bool is_majority() const {
             DLOG_ASSERT(silent.size() <= asked, silent.size(), asked);
             return 2 * (asked + 1 - silent.size()) > asked + 1;
         }
     };
 
-    /// Null if the node knows no such topic with encrypted values.
+    /// Returns null unless the node knows the topic and its values are encrypted.
     [[nodiscard]] EntryPtr entry_of(TopicId topic);
     [[nodiscard]] std::vector<NodeId> other_nodes() const;
     [[nodiscard]] bool is_live(NodeId node) const;
-    /// Does one round of `agree`.
+    /// Makes one attempt to synchronize the keyring with a majority of nodes, for `agree`.
     [[nodiscard]] port::Task<bool> compare_all(EntryPtr entry, Instant deadline);
-    /// Brings this node's keyring and that of `node` to the same state. Returns false if that node
-    /// did not answer.
+    /// Synchronizes this node's keyring with that of `node`. Returns false if that node did not
+    /// respond.
     [[nodiscard]] port::Task<bool> compare(EntryPtr entry, NodeId node, CompareOptions options,
                                            Instant deadline);
-    /// Has the node with the lowest number that lives begin a keyring.
+    /// Creates the topic's first key tree, from which encryption keys are derived, on the live node
+    /// with the lowest id.
     [[nodiscard]] port::Task<bool> begin(EntryPtr entry, Instant deadline);
     void add_tree(Entry& entry);
-    /// The trees that a node with the trees `known` lacks, as a keyring; empty if it lacks none.
-    [[nodiscard]] port::Task<std::vector<std::uint8_t>> trees_beside(
+    /// Encodes the key trees that are not in `known` as a keyring. Returns no bytes if there are
+    /// none.
+    [[nodiscard]] port::Task<std::vector<std::uint8_t>> missing_trees(
         EntryPtr entry, std::vector<std::uint64_t> known);
-    /// Takes over what another node has told. Returns false if the bytes are not what they should
-    /// be.
+    /// Merges the key trees and changes that another node sent. Returns false if they are invalid.
     [[nodiscard]] port::Task<bool> take_over(EntryPtr entry, ByteView keyring, ByteView changes);
-    /// Returns true when the keyring as it is now is on stable storage and all cores have it.
+    /// Returns true once the current keyring is on stable storage and installed on all cores.
     [[nodiscard]] port::Task<bool> save(EntryPtr entry);
     [[nodiscard]] port::Task<bool> write(EntryPtr entry);
     [[nodiscard]] port::Task<void> install(EntryPtr entry);
-    /// Says what is to be done before keys can be forgotten; empty if they can.
+    /// Returns an error message if the cluster's feature level is too low to erase keys, else an
+    /// empty string.
     [[nodiscard]] std::string fault_of_version() const;
-    /// Compares with every other node.
-    [[nodiscard]] port::Task<Answers> compare_each(EntryPtr entry, CompareOptions options,
-                                                   Instant deadline);
-    /// Returns kNone once no node encrypts by a key that is retired here.
+    /// Runs `compare` with every other node.
+    [[nodiscard]] port::Task<PeerResponses> compare_each(EntryPtr entry, CompareOptions options,
+                                                         Instant deadline);
+    /// Returns kNone once no node still encrypts with a key that this node has marked for
+    /// destruction.
     [[nodiscard]] port::Task<protocol::ErrorCode> end_use_of_retired(EntryPtr entry,
                                                                      Instant deadline);
-    /// Retires the keys in use of these record keys; see sealing::Keyring::retire.
+    /// Retires the active encryption keys of these record keys. See `sealing::Keyring::retire`.
     [[nodiscard]] port::Task<std::vector<sealing::KeyPlace>> retire(
         EntryPtr entry, std::span<const std::string> record_keys);
     [[nodiscard]] port::Task<void> destroy(EntryPtr entry, std::span<const sealing::KeyPlace> keys);
-    /// Has every other node forget what is destroyed here.
-    [[nodiscard]] port::Task<Answers> spread_destruction(EntryPtr entry, Instant deadline);
-    /// Most nodes know what is retired here: from now on these keys encrypt nothing on this node.
-    /// Returns false if that is so already; else the cores are still to be told.
+    /// Propagates the locally destroyed keys to every other node.
+    [[nodiscard]] port::Task<PeerResponses> spread_destruction(EntryPtr entry, Instant deadline);
+    /// Stops encrypting with the retired keys. Call it only once a majority knows that they are
+    /// retired. Returns true if anything changed, in which case the caller must reinstall the
+    /// keyring on the cores.
     [[nodiscard]] static bool end_use(Entry& entry);
-    /// Like `install`, while the keyring is written.
+    /// Like `install`, but waits for any write in progress and excludes new ones.
     [[nodiscard]] port::Task<void> install_again(EntryPtr entry);
-    /// Destroys in `keyring` what other topics here have destroyed of the same trees. Returns false
-    /// if most nodes did not answer.
-    [[nodiscard]] port::Task<bool> forget_as_others(sealing::Keyring* keyring, TopicId topic,
+    /// Applies to `keyring` the key destructions of other local topics that share its keys. Returns
+    /// false if no majority responded.
+    [[nodiscard]] port::Task<bool> inherit_erasures(sealing::Keyring* keyring, TopicId topic,
                                                     Instant deadline);
-    /// Runs before the node serves: two new nodes of three are a majority, and must not agree on a
-    /// keyring without the keys of the third. `follow` repeats what fails here.
+    /// Fetches missing keyrings before the node starts serving. Otherwise two new nodes out of
+    /// three would form a majority, and could agree on a keyring that lacks the third node's keys.
+    /// `follow` retries failures.
     [[nodiscard]] port::Task<void> fetch_missing();
     void start_following();
-    /// Compares keyrings with every node that is new or was away.
+    /// Synchronizes keyrings with every node that joins or reconnects.
     static port::Task<void> follow(KeyringStore* self);
     static port::Task<void> remove(KeyringStore* self, EntryPtr entry);
 
     node::Core& core_;
     KeyringFiles files_;
     std::map<TopicId, EntryPtr> entries_;
-    /// The other nodes that know what was forgotten here.
+    /// The other nodes that are known to have all local key destructions.
     std::set<NodeId> up_to_date_;
     bool is_open_ = false;
     bool is_following_ = false;
 };
 
-/// Answers another node's KeyringCall, on whichever core it came in.
+/// Handles another node's KeyringCall RPC, on whichever core received it.
 [[nodiscard]] port::Task<std::optional<Buffer>> answer_keyring_call(node::Core& core,
                                                                     Buffer question);
 

@@ -12,7 +12,7 @@ namespace dlog::keyrings {
 
 namespace {
 
-constexpr Duration kRenewTrustBefore{kTrustInKeys.ns / 2};
+constexpr Duration kRenewTrustBefore{kKeyLease.ns / 2};
 
 }  // namespace
 
@@ -36,7 +36,7 @@ sealing::Sealer* Keyrings::find(const partition::Partition& partition) {
     const auto topic = topics_.find(partition.key().topic_id);
     if (topic == topics_.end() || !has_agreed(topic->second, partition)) return nullptr;
     const Instant now = core_.ports.clock.now();
-    // This is early enough that no request has to wait while the topic is in use.
+    // Renew early, so that no request has to wait while the topic is in use.
     if (now + kRenewTrustBefore >= topic->second.trusted_until) {
         renew_trust(topic->first, topic->second);
     }
@@ -56,7 +56,7 @@ port::Task<bool> Keyrings::agree(TopicId topic, Instant deadline) {
         [=](node::Core& home) { return home.part<Keyrings>().store().agree(topic, deadline); });
     const auto known = topics_.find(topic);
     if (!is_agreed || known == topics_.end() || !known->second.sealer) co_return false;
-    known->second.trusted_until = std::max(known->second.trusted_until, asked_at + kTrustInKeys);
+    known->second.trusted_until = std::max(known->second.trusted_until, asked_at + kKeyLease);
     co_return true;
 }
 
@@ -64,7 +64,7 @@ port::Task<bool> Keyrings::prepare(partition::PartitionPtr partition, Instant de
     const TopicId id = partition->key().topic_id;
     const auto known = topics_.find(id);
     if (known != topics_.end() && has_agreed(known->second, *partition)) {
-        // All callers that wait for the same answer go on in the order in which they came.
+        // Callers that wait for the same renewal resume in arrival order.
         const std::shared_ptr<Renewal> renewal = renew_trust(id, known->second);
         while (!renewal->is_over) {
             const bool is_in_time = co_await renewal->over.wait_until(core_.ports.clock, deadline);
@@ -88,7 +88,7 @@ std::shared_ptr<Keyrings::Renewal> Keyrings::renew_trust(TopicId id, Topic& topi
 
 port::Task<void> Keyrings::run(Keyrings* self, TopicId topic, std::shared_ptr<Renewal> renewal) {
     const port::Gate::Hold hold = self->core_.work.enter();
-    (void)co_await self->agree(topic, self->core_.ports.clock.now() + kTrustInKeys);
+    (void)co_await self->agree(topic, self->core_.ports.clock.now() + kKeyLease);
     renewal->is_over = true;
     renewal->over.notify_all();
 }

@@ -1,4 +1,5 @@
-/// The keys by which one core encrypts and decrypts values of topics with `encryption=per-key`.
+/// The keys with which one core encrypts and decrypts the values of topics with
+/// `encryption=per-key`.
 #pragma once
 
 #include <expected>
@@ -15,7 +16,6 @@
 #include "partition/partition.h"
 #include "port/sync.h"
 #include "port/task.h"
-#include "sealing/keyring.h"
 #include "sealing/sealer.h"
 
 namespace dlog::node {
@@ -32,27 +32,27 @@ class Keyrings final : public node::Part {
     void view_changed(const std::vector<coordination::DeletedTopic>& deleted_topics) override;
     [[nodiscard]] std::vector<node::Call> calls() override;
 
-    /// Valid until the caller next waits. Null while this node may lack what was forgotten: before
-    /// the partition got its present leader, or since the nodes last agreed, if that is
-    /// `kTrustInKeys` ago. `prepare` finds that out.
+    /// The result is valid until the caller next suspends. Returns null if the keyring may be
+    /// stale: the nodes have not agreed on it under the partition's current leader, or not within
+    /// `kKeyLease`. Call `prepare` in that case.
     [[nodiscard]] sealing::Sealer* find(const partition::Partition& partition);
-    /// Returns true when `find` has an answer, false if most nodes did not agree in time.
+    /// Returns true once `find` succeeds, or false if no majority agreed in time.
     [[nodiscard]] port::Task<bool> prepare(partition::PartitionPtr partition, Instant deadline);
-    /// A record names a key that the node's keyring lacks: `find` returns null until `prepare` has
-    /// asked the other nodes again.
+    /// Call when a record references a key that the local keyring lacks. `find` then returns null
+    /// until `prepare` has synchronized with the other nodes.
     void distrust(const partition::Partition& partition);
 
-    /// Changes when a key of the topic is forgotten: what was read under another may not be shown
-    /// any more.
+    /// Changes whenever a key of the topic is destroyed. Data read under another version must no
+    /// longer be served.
     [[nodiscard]] std::string version_of(TopicId topic) const;
 
-    /// Only the store of the controller's core is in use.
+    /// Each core has a store, but only the one on the controller's core is used.
     [[nodiscard]] KeyringStore& store() { return store_; }
-    /// The store hands over a keyring once it is on stable storage.
+    /// Called by the store once a keyring is on stable storage.
     void install(TopicId topic, SharedKeyring keyring);
 
   private:
-    /// The nodes are being asked whether the keys are still good.
+    /// A key lease renewal in progress.
     struct Renewal {
         bool is_over = false;
         port::Notifier over;
@@ -60,18 +60,19 @@ class Keyrings final : public node::Part {
     struct Topic {
         std::string version;
         std::optional<sealing::Sealer> sealer;
-        /// Before this time no other node destroys a key that this one may still encrypt with.
+        /// The lease expiry. Until then, no other node destroys a key that this one may still
+        /// encrypt with.
         Instant trusted_until;
         std::shared_ptr<Renewal> renewal;
         /// The leader epoch in which the nodes last agreed on the keys, by partition.
         std::map<PartitionId, LeaderEpoch> agreed;
     };
 
-    /// Whether the nodes have agreed on the keys since the partition has its present leader.
+    /// Returns true if the nodes have agreed on the keys in the partition's current leader epoch.
     [[nodiscard]] static bool has_agreed(const Topic& topic, const partition::Partition& partition);
-    /// Has most nodes agree on the topic's keys, which can then be trusted for a while.
+    /// Synchronizes the topic's keys with a majority of nodes, and extends the lease.
     [[nodiscard]] port::Task<bool> agree(TopicId topic, Instant deadline);
-    /// Begins to ask, unless that is under way.
+    /// Starts a lease renewal, unless one is in progress.
     std::shared_ptr<Renewal> renew_trust(TopicId id, Topic& topic);
     static port::Task<void> run(Keyrings* self, TopicId topic, std::shared_ptr<Renewal> renewal);
 

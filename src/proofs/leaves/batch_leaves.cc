@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <span>
-#include <utility>
 
 #include "leaves/record_fields.h"
 #include "proof/tiles.h"
@@ -11,17 +10,17 @@ namespace dlog::leaves {
 
 namespace {
 
-std::unexpected<std::string> damaged(record::Error error) {
+std::unexpected<std::string> corrupt(record::Error error) {
     return std::unexpected(std::string(record::error_text(error)));
 }
 
 struct Walked {
-    Offset next;     ///< Behind the last record that was taken.
-    Offset gap_end;  ///< As in BatchLeaves.
+    Offset next;     ///< The offset after the last visited record.
+    Offset gap_end;  ///< See `BatchLeaves::gap_end`.
 };
 
-/// Calls `take(record, is_control)` for each record of whole batches from `first` on, up to the
-/// first that is missing.
+/// Calls `take(record, is_control)` for each record of complete batches, from offset `first` up to
+/// the first missing offset.
 template <class Take>
 std::expected<Walked, std::string> walk(ByteView batches, Offset first,
                                         record::ReaderScratch& scratch, Take take) {
@@ -29,14 +28,14 @@ std::expected<Walked, std::string> walk(ByteView batches, Offset first,
     Walked walked{.next = first, .gap_end = kNoOffset};
     while (walked.gap_end == kNoOffset) {
         const auto batch = splitter.next();
-        if (!batch || !*batch) break;  // The last one may be cut short.
+        if (!batch || !*batch) break;  // The last batch may be truncated.
         auto reader = record::BatchReader::open((*batch)->bytes, scratch);
-        if (!reader) return damaged(reader.error());
+        if (!reader) return corrupt(reader.error());
         const Offset end = reader->header().next_offset();
         record::Record record;
         while (walked.next < end) {
             const auto has_record = reader->next(record);
-            if (!has_record) return damaged(has_record.error());
+            if (!has_record) return corrupt(has_record.error());
             const Offset reached = *has_record ? record.offset : end;
             if (reached < walked.next) continue;
             if (reached > walked.next) {
@@ -60,7 +59,7 @@ ByteView entry_of(const record::Record& record) {
 std::expected<BatchLeaves, std::string> hash_batches(ByteView batches, Offset first,
                                                      proof::LeafHasher& hasher,
                                                      record::ReaderScratch& scratch) {
-    (void)hasher.finish();  // An error may have left something.
+    (void)hasher.finish();  // Discard any state left by an earlier error.
     const auto walked =
         walk(batches, first, scratch, [&](const record::Record& record, bool is_control) {
             const auto headers = header_fields(record.headers);
@@ -74,14 +73,14 @@ std::expected<BatchLeaves, std::string> hash_batches(ByteView batches, Offset fi
 std::expected<std::vector<RecordLeaf>, std::string> hash_batch(ByteView batch,
                                                                proof::LeafHasher& hasher,
                                                                record::ReaderScratch& scratch) {
-    (void)hasher.finish();  // An error may have left something.
+    (void)hasher.finish();  // Discard any state left by an earlier error.
     auto reader = record::BatchReader::open(batch, scratch);
-    if (!reader) return damaged(reader.error());
+    if (!reader) return corrupt(reader.error());
     std::vector<RecordLeaf> found;
     record::Record record;
     while (true) {
         const auto has_record = reader->next(record);
-        if (!has_record) return damaged(has_record.error());
+        if (!has_record) return corrupt(has_record.error());
         if (!*has_record) break;
         const auto headers = header_fields(record.headers);
         hasher.add(fields_of(record, reader->header().is_control(), headers));

@@ -1,4 +1,4 @@
-/// From record batches to the leaves of their records.
+/// Computes the Merkle leaves of the records in record batches.
 #pragma once
 
 #include <cstdint>
@@ -16,23 +16,23 @@ namespace dlog::leaves {
 
 struct BatchLeaves {
     std::vector<proof::Hash> leaves;
-    /// Behind the leaves, records are missing up to here; kNoOffset if none is. Retention,
-    /// compaction and deletion remove records, and their leaves stay.
+    /// If deleted records follow the hashed ones, the offset at which they end; otherwise
+    /// kNoOffset. Deleted records keep their leaves in the Merkle tree.
     Offset gap_end = kNoOffset;
 };
 
-/// Hashes the records of whole batches from the one at `first` on, up to the first that is missing.
-/// The error says what is wrong with a batch.
+/// Hashes the records of complete batches, from offset `first` up to the first missing offset. The
+/// error describes an invalid batch.
 [[nodiscard]] std::expected<BatchLeaves, std::string> hash_batches(ByteView batches, Offset first,
                                                                    proof::LeafHasher& hasher,
                                                                    record::ReaderScratch& scratch);
 
-/// Like `hash_batches`, but for the log of checkpoints. Its leaves are entries over SHA-256 (RFC
-/// 6962). An entry is the record's value, cut off at the most bytes that an entry may have.
+/// Like `hash_batches`, but for the checkpoint log, whose leaves are SHA-256 hashes of entries (RFC
+/// 6962). An entry is the record's value, truncated to the maximum entry size.
 [[nodiscard]] std::expected<BatchLeaves, std::string> hash_entries(ByteView batches, Offset first,
                                                                    record::ReaderScratch& scratch);
 
-/// Calls the one of these two that has the hash function `hashing`.
+/// Calls `hash_batches` or `hash_entries`, depending on `hashing`.
 [[nodiscard]] std::expected<BatchLeaves, std::string> hash_records(proof::Hashing hashing,
                                                                    ByteView batches, Offset first,
                                                                    proof::LeafHasher& hasher,
@@ -42,7 +42,7 @@ struct RecordLeaf {
     Offset offset;
     proof::Hash leaf{};
 };
-/// Hashes all records of one whole batch, whichever are missing between them.
+/// Hashes all records of one complete batch, regardless of offset gaps between them.
 [[nodiscard]] std::expected<std::vector<RecordLeaf>, std::string> hash_batch(
     ByteView batch, proof::LeafHasher& hasher, record::ReaderScratch& scratch);
 
@@ -50,8 +50,8 @@ struct OffsetRange {
     Offset first;
     Offset end;
 };
-/// Appends entries of the log of checkpoints to a bundle (`proof/tiles.h`). Returns the offset
-/// behind the last one.
+/// Appends entries of the checkpoint log to `bundle`, in the format served over HTTP
+/// (`proof/tiles.h`). Returns the offset after the last one.
 [[nodiscard]] std::expected<Offset, std::string> append_entries(ByteView batches, OffsetRange range,
                                                                 record::ReaderScratch& scratch,
                                                                 std::vector<std::uint8_t>& bundle);

@@ -16,18 +16,19 @@ constexpr std::size_t kHashBytes = sizeof(proof::Hash);
 }  // namespace
 
 std::expected<DeletedLeaves, std::string> DeletedLeaves::parse(Buffer bytes) {
-    if (bytes.size() > kBytesMost) return std::unexpected("they have more than 4 MiB");
+    if (bytes.size() > kBytesMax) return std::unexpected("the encoded hashes exceed 4 MiB");
     DeletedLeaves parsed;
     for (std::size_t at = 0; at < bytes.size();) {
-        if (bytes.size() - at < kRunHeadBytes) return std::unexpected("a run is cut off");
+        if (bytes.size() - at < kRunHeadBytes)
+            return std::unexpected("a range of hashes is truncated");
         const Offset first(load_big_endian<std::int64_t>(bytes.data() + at));
         const std::int64_t count = load_big_endian<std::uint32_t>(bytes.data() + at + 8);
         at += kRunHeadBytes;
         if (std::cmp_greater(count, (bytes.size() - at) / kHashBytes)) {
-            return std::unexpected("a run is cut off");
+            return std::unexpected("a range of hashes is truncated");
         }
         if (count == 0 || first < parsed.end() || first.value > INT64_MAX - count) {
-            return std::unexpected("a run is empty or out of order");
+            return std::unexpected("a range of hashes is empty or out of order");
         }
         parsed.runs_.push_back({.first = first, .end = first + count, .position = at});
         at += static_cast<std::size_t>(count) * kHashBytes;
@@ -79,7 +80,7 @@ std::expected<BatchLeaves, std::string> hash_with_deleted(ByteView batches, Offs
     };
     for (record::BatchSplitter splitter(batches);;) {
         const auto batch = splitter.next();
-        if (!batch || !*batch) return found;  // The last one may be cut short.
+        if (!batch || !*batch) return found;  // The last batch may be truncated.
         const Offset end = (*batch)->header.next_offset();
         if (end <= next) continue;
         DLOG_TRY_ASSIGN(const auto records, hash_batch((*batch)->bytes, hasher, scratch));

@@ -1,4 +1,4 @@
-/// A record of a batch as its leaf sees it.
+/// Converts a record to the fields that its Merkle leaf covers.
 #pragma once
 
 #include <span>
@@ -18,7 +18,7 @@ namespace dlog::leaves {
     return fields;
 }
 
-/// `headers` are the record's.
+/// `headers` must be the result of `header_fields` for this record.
 [[nodiscard]] inline proof::RecordFields fields_of(const record::Record& record, bool is_control,
                                                    std::span<const proof::HeaderFields> headers) {
     return {.is_control = is_control,

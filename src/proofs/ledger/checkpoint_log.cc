@@ -15,7 +15,7 @@
 #include "port/spawn.h"
 #include "proof/tiles.h"
 #include "record/builder.h"
-#include "replicas/owner.h"
+#include "replicas/partition_owner.h"
 
 namespace dlog::ledger {
 
@@ -23,7 +23,7 @@ using port::Task;
 
 namespace {
 
-/// How long one attempt to write may take. A stop of the node waits for it too.
+/// The timeout of one write attempt. It can also delay node shutdown by this long.
 constexpr Duration kWriteTimeout = seconds(2);
 constexpr std::size_t kEntriesOfBatch = 100;
 
@@ -51,8 +51,8 @@ void CheckpointLog::forget(TopicId topic) {
     }
 }
 
-/// Returns true if the log's topic is gone, and nothing waits to be written. The cluster's metadata
-/// is no topic.
+/// Returns true if the log's topic is deleted and no checkpoint is queued. Always false for the
+/// metadata log, which has no topic.
 bool CheckpointLog::is_over(const Logs::value_type& log) const {
     const TopicId topic = log.first.first;
     return log.second.waiting == nullptr && topic != replicas::kMetadataGroup.topic &&
@@ -84,7 +84,7 @@ Task<void> CheckpointLog::run(CheckpointLog* self) {
         const bool is_written = co_await self->write(heads);
         for (std::size_t i = 0; i < due.size(); ++i) {
             Log& log = due[i]->second;
-            // `forget` keeps logs that have something waiting, so the iterator is still valid.
+            // `forget` keeps logs with a queued checkpoint, so the iterator is still valid.
             DLOG_ASSERT(log.waiting != nullptr);
             log.next = clock.now() + core.config.proofs.checkpoints_interval;
             if (!is_written) continue;
@@ -99,18 +99,18 @@ Task<void> CheckpointLog::run(CheckpointLog* self) {
 Task<bool> CheckpointLog::write(std::vector<SignedHeadPtr> heads) {
     record::BatchBuilder checkpoints(record::BatchSpec{});
     for (const SignedHeadPtr& head : heads) {
-        // Only one with hundreds of signatures could be longer.
+        // Only a checkpoint with hundreds of signatures could exceed the entry size limit.
         if (head->checkpoint.size() > proof::kEntryBytesMax) continue;
         checkpoints.append(core_.ports.clock.wall_now(), std::nullopt, as_bytes(head->checkpoint));
     }
     if (checkpoints.record_count() == 0) co_return true;
     metadata::NewTopic topic =
-        control::own_topic(core_.config, metadata::kCheckpointsTopicName,
-                           {{"retention.ms", "-1"}, {"retention.bytes", "-1"}});
-    const auto written = co_await control::write_own_topic(
+        control::internal_topic_spec(core_.config, metadata::kCheckpointsTopicName,
+                                     {{"retention.ms", "-1"}, {"retention.bytes", "-1"}});
+    const auto written = co_await control::append_internal_topic(
         &core_, std::move(topic), std::move(checkpoints), core_.ports.clock.now() + kWriteTimeout);
     if (!written) {
-        core_.ports.log.warn("checkpoints are not written to their log yet; tried again",
+        core_.ports.log.warn("cannot write to the checkpoint log; will retry",
                              {{"reason", written.error()}});
     }
     co_return written.has_value();
@@ -131,7 +131,7 @@ Task<Result<std::vector<std::uint8_t>>> read_entries(node::Core& core, LedgerPtr
         if (!bytes) co_return unexpected(std::string(partition::error_name(bytes.error())));
         DLOG_CO_TRY_ASSIGN(const Offset reached, leaves::append_entries(bytes->view(), {next, end},
                                                                         core.scratch, bundle));
-        if (reached == next) co_return unexpected(std::string("its records were deleted"));
+        if (reached == next) co_return unexpected(std::string("the tile's records were deleted"));
         next = reached;
     }
     co_return bundle;

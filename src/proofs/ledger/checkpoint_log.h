@@ -1,10 +1,10 @@
-/// The log of checkpoints, for programs that know no BLAKE3: the topic `__checkpoints`, whose tree
-/// is over SHA-256 (RFC 6962). Its entries are what the cluster has signed for its other logs.
+/// The checkpoint log is the topic `__checkpoints`, whose entries are the checkpoints signed for
+/// the cluster's other logs. Its Merkle tree uses SHA-256 (RFC 6962), for tools that do not support
+/// BLAKE3.
 #pragma once
 
 #include <cstddef>
 #include <map>
-#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -16,20 +16,20 @@
 
 namespace dlog::ledger {
 
-/// One core's part: writes the newest checkpoint of each of its logs, now and then.
+/// Periodically writes the newest checkpoint of each log on one core to the checkpoint log.
 class CheckpointLog {
   public:
     explicit CheckpointLog(node::Core& core) : core_(core) {}
     CheckpointLog(const CheckpointLog&) = delete;
     CheckpointLog& operator=(const CheckpointLog&) = delete;
 
-    /// Takes a log's new checkpoint. The newest is written within `proofs.checkpoints.interval.ms`,
-    /// and no more than one of each log in that time. A checkpoint with the same tree and key as
-    /// the last is not written.
+    /// Queues a log's new checkpoint. The newest one is written within
+    /// `proofs.checkpoints.interval.ms`, at most one per log in that interval. A checkpoint with
+    /// the same tree and key as the last is skipped.
     void note(const Ledger& ledger, SignedHeadPtr head);
-    /// Forgets the logs of a deleted topic. Checkpoints of them that wait are still written.
+    /// Stops tracking the logs of a deleted topic. Their queued checkpoints are still written.
     void forget(TopicId topic);
-    /// How many logs it remembers.
+    /// Returns the number of tracked logs.
     [[nodiscard]] std::size_t log_count() const { return logs_.size(); }
 
   private:
@@ -45,12 +45,14 @@ class CheckpointLog {
     [[nodiscard]] port::Task<bool> write(std::vector<SignedHeadPtr> heads);
 
     node::Core& core_;
-    /// `run` holds on to those that have something waiting, so these are never erased by others.
+    /// `run` holds iterators to the logs that have a queued checkpoint, so no other function may
+    /// erase those.
     Logs logs_;
     bool is_running_ = false;
 };
 
-/// The entries of a lowest tile, as they are served (`proof/tiles.h`).
+/// Returns the checkpoint log entries that a tile (a block of up to 256 leaves) covers, in the
+/// format of `proof/tiles.h`.
 [[nodiscard]] port::Task<Result<std::vector<std::uint8_t>>> read_entries(node::Core& core,
                                                                          LedgerPtr ledger,
                                                                          proof::TileId tile);

@@ -10,8 +10,8 @@
 #include "base/hex.h"
 #include "base/result.h"
 #include "ledger/countersign.h"
-#include "ledger/ledgers.h"
 #include "ledger/external_witnesses.h"
+#include "ledger/ledgers.h"
 #include "ledger/signed_file.h"
 #include "metadata/copy_origin.h"
 #include "node/core.h"
@@ -25,21 +25,21 @@ using port::Task;
 
 namespace {
 
-/// The time for which a checkpoint serves all who ask for no more leaves than it has.
+/// How long a checkpoint is reused for requests whose records it already covers.
 constexpr Duration kServesFor = milliseconds(100);
-/// A cluster that has just lost a node has no quorum for a moment.
+/// A cluster that has just lost a node may briefly have no quorum.
 constexpr Duration kQuorumTimeout = seconds(5);
 constexpr Duration kQuorumRetryPause = milliseconds(100);
 
 Result<proof::Note> sign_alone(const node::Core& core, const Ledger& ledger,
                                const proof::TreeHead& head, const proof::SignerKey& signer) {
-    if (ledger.has_parted()) return unexpected(ledger.fault());
+    if (ledger.has_diverged()) return unexpected(ledger.fault());
     const partition::Partition& log = *ledger.log();
     const Timestamp now = core.ports.clock.wall_now();
     proof::Checkpoint checkpoint{
         .origin = signer.verifier().name(), .tree = head, .hashing = ledger.hashing(), .time = now};
-    // A checkpoint for other programs has only what they need. That includes the time: it tells
-    // what a key signed before it was replaced.
+    // A SHA-256 checkpoint is for external tools, so it omits DLog's extra fields. It keeps the
+    // time, which shows whether a key signed it before being rotated.
     if (ledger.hashing() == proof::Hashing::kBlake3) {
         checkpoint.epoch = log.leader_epoch();
         if (log.log_start_offset() > Offset{0}) {
@@ -51,15 +51,15 @@ Result<proof::Note> sign_alone(const node::Core& core, const Ledger& ledger,
     return note;
 }
 
-/// Has replicas sign the checkpoint, and then witnesses outside of the cluster. In this order the
-/// witnesses see only what a quorum has signed.
+/// Collects signatures from the replicas first, and then from external witnesses (independent
+/// cosigning services), so that these see only what a quorum has signed.
 Task<std::expected<Countersignatures, CountersignFailure>> have_signed(node::Core* core,
                                                                        LedgerPtr ledger,
                                                                        std::string checkpoint,
                                                                        proof::TreeHead head) {
     auto given = co_await countersign(*core, ledger, checkpoint);
     if (!given) co_return given;
-    auto outside = co_await ask_witnesses(*core, ledger, std::move(checkpoint), head);
+    auto outside = co_await collect_cosignatures(*core, ledger, std::move(checkpoint), head);
     if (!outside) co_return outside;
     std::ranges::move(outside->signatures, std::back_inserter(given->signatures));
     co_return given;
@@ -70,7 +70,8 @@ Task<Result<SignedHeadPtr>> sign_head(node::Core& core, LedgerPtr ledger) {
     const Instant deadline = clock.now() + kQuorumTimeout;
     while (true) {
         const std::string origin = origin_of(core, ledger->log()->key());
-        // Replicas refuse another key than the newest, which this node may hear of later.
+        // Replicas accept only the newest key, which this node may learn of late, so look it up on
+        // each attempt.
         DLOG_CO_TRY_ASSIGN(const proof::SignerKey signer, signer_for(core, origin));
         DLOG_CO_TRY_ASSIGN(const KeyChainPtr chain, core.part<Ledgers>().keys().get(origin));
         const proof::TreeHead head = ledger->head();
@@ -90,8 +91,9 @@ Task<Result<SignedHeadPtr>> sign_head(node::Core& core, LedgerPtr ledger) {
                 ledger->keep_signed(signed_file_text(made.keys, made.checkpoint, *chain));
             co_return std::make_shared<const SignedHead>(std::move(made));
         }
-        // A replica that is ahead signs once this one is as far, and so does a witness. A replica
-        // that claims more than there is does not delay the others.
+        // A replica or witness that has signed a larger tree rejects a smaller one, so wait until
+        // this node has caught up. A reported size beyond the high watermark is ignored, so that
+        // one replica cannot delay the others.
         const std::uint64_t ahead = others.error().signed_size;
         const bool is_behind =
             ahead > head.size && std::cmp_less_equal(ahead, ledger->log()->high_watermark().value);
@@ -118,7 +120,7 @@ Task<void> run_round(node::Core* core, LedgerPtr ledger,
         heads.newest = *round->result;
         if (!round->is_for_file) core->part<Ledgers>().checkpoints().note(*ledger, heads.newest);
     }
-    // A ledger signs one head at a time. Other callers wait for this round.
+    // Only one signing of a tree runs at a time, and other callers wait for its result.
     DLOG_ASSERT(heads.round == round);
     heads.round.reset();
     round->is_done = true;
@@ -133,7 +135,7 @@ std::string origin_of(std::string_view cluster_id, const partition::PartitionKey
 }
 
 std::string origin_of(const node::Core& core, const partition::PartitionKey& partition) {
-    const std::string& own = core.shared.folder.meta.cluster_id;
+    const std::string& own = core.shared.dir.meta.cluster_id;
     const node::TopicView* const topic = core.view->find(partition.topic_id);
     const auto first = topic == nullptr || topic->is_internal
                            ? std::nullopt
@@ -179,7 +181,7 @@ Task<Result<SignedHeadPtr>> make_checkpoint(node::Core& core, LedgerPtr ledger, 
             const Offset last(static_cast<std::int64_t>(size) - 1);
             DLOG_CO_TRY(co_await ledger->reach(last, deadline));
         }
-        if (ledger->has_parted()) co_return unexpected(ledger->fault());
+        if (ledger->has_diverged()) co_return unexpected(ledger->fault());
         DLOG_CO_TRY_ASSIGN(const KeyChainPtr chain,
                            core.part<Ledgers>().keys().get(origin_of(core, ledger->log()->key())));
         if (heads.newest != nullptr && heads.newest->head.size >= size &&
@@ -194,9 +196,10 @@ Task<Result<SignedHeadPtr>> make_checkpoint(node::Core& core, LedgerPtr ledger, 
         }
         while (!round->is_done) {
             if (co_await round->done.wait_until(clock, deadline)) continue;
-            co_return unexpected(std::string("the other replicas have not countersigned in time"));
+            co_return unexpected(
+                std::string("the other replicas did not sign the checkpoint in time"));
         }
-        // A checkpoint that was under way already may have been signed before the last leaves came.
+        // A signing that was already in progress may not cover the latest records.
         if (!round->result || (*round->result)->head.size >= size) co_return round->result;
     }
 }
@@ -205,7 +208,8 @@ Task<Result<proof::Growth>> prove_growth(LedgerPtr ledger, SignedHeadPtr newer,
                                          std::uint64_t size) {
     const proof::TreeHead& head = newer->head;
     if (size > head.size) {
-        co_return unexpected("the tree has " + std::to_string(head.size) + " leaves so far");
+        co_return unexpected("the Merkle tree has only " + std::to_string(head.size) +
+                             " leaves so far");
     }
     proof::Growth growth{.old_size = size, .proof = {}, .checkpoint = newer->checkpoint};
     if (size > 0 && size < head.size) {

@@ -1,4 +1,5 @@
-/// A node's statements about its trees: signed checkpoints, countersigned by the other replicas.
+/// Creates checkpoints: signed statements of a Merkle tree's size and root, which the other
+/// replicas sign too.
 #pragma once
 
 #include <cstdint>
@@ -7,35 +8,38 @@
 
 #include "base/time.h"
 #include "ledger/ledger.h"
-#include "ledger/log_keys.h"
 #include "ledger/signed_head.h"
+#include "ledger/signing_keys.h"
 #include "port/task.h"
-#include "proof/growth.h"
+#include "proof/consistency_proof.h"
 
 namespace dlog::ledger {
 
-/// The name of a partition's log in checkpoints: "<cluster id>/<topic>/<partition>/<the first 8 hex
-/// digits of the topic's id>", since a later topic of the same name is another log.
+/// Returns the name of a partition's log in checkpoints: "<cluster id>/<topic>/<partition>/<the
+/// first 8 hex digits of the topic's id>". The id is included because a recreated topic is a
+/// different log.
 [[nodiscard]] std::string origin_of(std::string_view cluster_id,
                                     const partition::PartitionKey& partition);
 
-/// The name under which this node signs for the partition. A copy has the name of its original
-/// (`mirror.origin`) if this cluster has the key of the original's cluster.
+/// Returns the name under which this node signs for the partition. A mirror or restored topic uses
+/// the name of its original (`mirror.origin`) if this cluster has the original cluster's key.
 [[nodiscard]] std::string origin_of(const node::Core& core,
                                     const partition::PartitionKey& partition);
 
-/// A recent checkpoint of a tree that has `size` leaves at least; waits until they are committed.
-/// Where other nodes have replicas, a quorum has signed it too.
+/// Returns a recent checkpoint of a tree with at least `size` leaves, waiting until they are
+/// committed. If other nodes have replicas, a quorum has countersigned it.
 [[nodiscard]] port::Task<Result<SignedHeadPtr>> make_checkpoint(node::Core& core, LedgerPtr ledger,
                                                                 std::uint64_t size,
                                                                 Instant deadline);
-/// The proof that the tree has only grown since it had `size` leaves, up to a newer checkpoint.
+/// Returns the consistency proof from the tree of `size` leaves to a newer checkpoint.
 [[nodiscard]] port::Task<Result<proof::Growth>> prove_growth(LedgerPtr ledger, SignedHeadPtr newer,
                                                              std::uint64_t size);
-/// Begins to sign the tree as it is now, for `signed.tree` only.
+/// Starts signing the current Merkle tree. The signature goes only to the file `signed.tree`, not
+/// to the checkpoint log.
 void sign_for_file(node::Core& core, const LedgerPtr& ledger);
 
-/// For a node that is alone and about to stop: signs what the tree has, to lie beside it.
+/// Signs the final tree when a single node shuts down, so that the signature is stored with the
+/// tree's files.
 void sign_last(const node::Core& core, Ledger& ledger);
 
 }  // namespace dlog::ledger

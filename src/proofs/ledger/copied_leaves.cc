@@ -1,9 +1,9 @@
-/// The ledger of a copy. Its source had deleted some records before they were copied, so their
-/// leaves come from the client that writes the copy, or from a replica that got them so.
+/// Completes the Merkle tree of a mirror or restored topic. The leaves of records that the source
+/// deleted before they were copied come from the copying client, or from a replica that already has
+/// them.
 #include <algorithm>
 #include <utility>
 
-#include "base/assert.h"
 #include "base/result.h"
 #include "ledger/ledger.h"
 #include "ledger/replica_trees.h"
@@ -36,18 +36,17 @@ void Ledger::offer(leaves::DeletedLeaves leaves) {
     log_->progress().notify_all();
 }
 
-/// A compacted log has many small gaps. So this takes the leaves behind the gap from another
-/// replica too, and keeps them for the next gaps. The records between the gaps are still hashed
-/// here.
+/// A compacted log has many small gaps, so this also fetches the leaves after the gap from another
+/// replica, and keeps them for the next gaps. The records between gaps are still hashed locally.
 Task<Result<std::vector<proof::Hash>>> Ledger::find_copied(Offset end) {
     gap_at_ = next_offset();
     grown_.notify_all();
     const std::uint64_t size = tree_.size();
     const auto committed = static_cast<std::uint64_t>(log_->high_watermark().value);
     const proof::LeafRange range{size, std::min(committed, size + kLeavesPerCall)};
-    for (const NodeId node : other_holders(core_, *log_)) {
+    for (const NodeId node : peer_replicas(core_, *log_)) {
         if (std::cmp_less_equal(range.end, end.value) || offered_.has(gap_at_)) break;
-        const auto piece = co_await ask_for_tree(core_, node, log_->key(), range);
+        const auto piece = co_await fetch_tree(core_, node, log_->key(), range);
         if (!piece || offered_.has(gap_at_)) continue;
         proof::Frontier grown = tree_;
         grown.append(piece->leaves);
@@ -65,20 +64,21 @@ Task<Result<std::vector<proof::Hash>>> Ledger::find_copied(Offset end) {
 Task<Result<void>> Ledger::reach_or_await(Offset end, Instant deadline) {
     const auto self = shared_from_this();
     while (are_files_wrong_ || (next_offset() < end && !awaits_leaves())) {
-        if (is_over()) co_return unexpected(has_parted_ ? fault_ : "the partition is closed");
+        if (is_over()) co_return unexpected(has_diverged_ ? fault_ : "the partition is closed");
         if (co_await grown_.wait_until(core_.ports.clock, deadline)) continue;
         co_return unexpected(fault_.empty() ? "its records are not hashed yet" : fault_);
     }
     co_return {};
 }
 
-Task<Result<void>> Ledger::keep_on_most(proof::TreeHead head, Instant deadline) {
+Task<Result<void>> Ledger::keep_on_majority(proof::TreeHead head, Instant deadline) {
     const auto self = shared_from_this();
     DLOG_CO_TRY(co_await keep(head.size));
     port::Clock& clock = core_.ports.clock;
     while (!(co_await compare_trees(core_, log_, head)).is_confirmed) {
         if (is_over() || clock.now() + kCopyComparePause >= deadline) {
-            co_return unexpected(std::string("most replicas do not have its leaves yet"));
+            co_return unexpected(
+                std::string("its record hashes are not yet on a majority of replicas"));
         }
         co_await port::sleep_for(clock, kCopyComparePause);
     }

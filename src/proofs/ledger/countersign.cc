@@ -20,7 +20,7 @@
 #include "proof/checkpoint.h"
 #include "replicas/call_body.h"
 #include "replicas/call_kinds.h"
-#include "replicas/owner.h"
+#include "replicas/partition_owner.h"
 
 namespace dlog::ledger {
 
@@ -30,13 +30,14 @@ namespace {
 
 /// How long a checkpoint waits for the slowest replica that it needs.
 constexpr Duration kCountersignTimeout = seconds(1);
-/// A replica hears a little later than its leader what is committed.
-constexpr Duration kLagMost = milliseconds(500);
+/// How long a follower waits for its tree to catch up, since it learns of commits later than the
+/// leader.
+constexpr Duration kLagMax = milliseconds(500);
 
-/// How many replicas have to sign.
+/// The number of replicas that must sign.
 struct Quorum {
     std::size_t wanted = 0;
-    std::size_t least = 0;  ///< when time is up
+    std::size_t least = 0;  ///< The smaller number of signatures that suffices after the timeout.
 };
 
 Quorum quorum_of(const node::Core& core, const partition::PartitionKey& partition) {
@@ -50,62 +51,64 @@ Quorum quorum_of(const node::Core& core, const partition::PartitionKey& partitio
             .least = quorum == 0 ? majority : std::min(majority, quorum)};
 }
 
-/// Signs the checkpoint if this node's tree continues to it. On the partition's core.
-Task<CountersignAnswer> sign_here(node::Core& core, LedgerPtr ledger, std::string checkpoint) {
+/// Signs the checkpoint if this node's tree has the same root at that size. Runs on the partition's
+/// core.
+Task<CountersignReply> sign_here(node::Core& core, LedgerPtr ledger, std::string checkpoint) {
     SignedHeads& heads = ledger->signed_heads();
-    const auto refusal = [&heads] {
-        return CountersignAnswer{.signed_size =
-                                     static_cast<std::int64_t>(heads.countersigned_size)};
+    const auto rejection = [&heads] {
+        return CountersignReply{.signed_size = static_cast<std::int64_t>(heads.countersigned_size)};
     };
     const std::string origin = origin_of(core, ledger->log()->key());
     const auto log_key = signer_for(core, origin);
-    if (!log_key) co_return refusal();
+    if (!log_key) co_return rejection();
     const auto opened = proof::open_checkpoint(
         checkpoint,
         {.logs = {log_key->verifier()}, .witnesses = {}, .now = core.ports.clock.wall_now()});
     if (!opened) {
         core.ports.log.warn(
-            "a checkpoint is not countersigned",
+            "an invalid checkpoint was not countersigned",
             {{"log", log_key->verifier().name()}, {"reason", opened.error().reason}});
-        co_return refusal();
+        co_return rejection();
     }
-    if (opened->checkpoint.tree.size < heads.countersigned_size) co_return refusal();
+    if (opened->checkpoint.tree.size < heads.countersigned_size) co_return rejection();
     const proof::TreeHead head = opened->checkpoint.tree;
     const Offset last(static_cast<std::int64_t>(head.size) - 1);
-    if (!co_await ledger->reach(last, core.ports.clock.now() + kLagMost)) co_return refusal();
+    if (!co_await ledger->reach(last, core.ports.clock.now() + kLagMax)) co_return rejection();
     const auto own = co_await ledger->head_at(head.size);
-    if (!own) co_return refusal();
+    if (!own) co_return rejection();
     if (own->root != head.root) {
-        core.ports.log.error("a checkpoint is not countersigned: the records here are others",
+        core.ports.log.error("cannot countersign a checkpoint: the local records differ",
                              {{"log", opened->checkpoint.origin}, {"records", head.size}});
-        co_return refusal();
+        co_return rejection();
     }
-    // A signed tree must not be forgotten: a start goes on from it.
-    if (!co_await ledger->keep(head.size)) co_return refusal();
+    // Persist the tree before signing, so that a restart cannot lose what was signed.
+    if (!co_await ledger->keep(head.size)) co_return rejection();
     const auto key = co_await core.part<Ledgers>().witness().get();
     if (!key) {
-        core.ports.log.error("this node cannot countersign", {{"reason", key.error()}});
-        co_return refusal();
+        core.ports.log.error("cannot countersign checkpoints: this node's key is unavailable",
+                             {{"reason", key.error()}});
+        co_return rejection();
     }
-    // Another call may have signed a larger one meanwhile.
-    if (ledger->has_parted() || head.size < heads.countersigned_size) co_return refusal();
+    // A concurrent call may have signed a larger tree in the meantime.
+    if (ledger->has_diverged() || head.size < heads.countersigned_size) co_return rejection();
     heads.countersigned_size = head.size;
     proof::Note note{.text = opened->checkpoint.text(), .signatures = {}};
     note.sign(**key, core.ports.clock.wall_now());
-    // Beside the tree the log's own signature is needed too.
+    // The stored checkpoint also needs the log's own signature.
     const auto chain = core.part<Ledgers>().keys().get(origin);
     if (auto kept = proof::parse_note(checkpoint); kept && chain && head.size > 0) {
         kept->signatures.push_back(note.signatures.front());
         ledger->keep_signed(signed_file_text(std::array{log_key->verifier(), (*key)->verifier()},
                                              kept->to_text(), **chain));
     }
-    co_return CountersignAnswer{.signed_size = static_cast<std::int64_t>(head.size),
-                                .key = (*key)->verifier().text(),
-                                .checkpoint = note.to_text()};
+    co_return CountersignReply{.signed_size = static_cast<std::int64_t>(head.size),
+                               .key = (*key)->verifier().text(),
+                               .checkpoint = note.to_text()};
 }
 
-/// Returns nothing if it is not the signature of that node under that checkpoint.
-std::optional<Countersignature> take(const CountersignAnswer& answer, std::string_view text,
+/// Returns nothing unless the response holds the named node's valid signature of the checkpoint
+/// `text`.
+std::optional<Countersignature> take(const CountersignReply& answer, std::string_view text,
                                      std::string_view name) {
     auto key = proof::VerifierKey::parse(answer.key);
     if (!key || key->kind() != proof::KeyKind::kWitness || key->name() != name) return std::nullopt;
@@ -117,16 +120,17 @@ std::optional<Countersignature> take(const CountersignAnswer& answer, std::strin
                             .signature = std::move(note->signatures.front())};
 }
 
-/// The answers to one checkpoint. The calls share it: the last may answer when nobody waits.
+/// Collects the responses for one checkpoint. The RPCs share ownership, because the last may
+/// complete after the caller has returned.
 struct CountersignRound {
     std::string checkpoint;
-    std::string text;  ///< what is signed of it
+    std::string text;  ///< The signed part of `checkpoint`.
     Countersignatures given;
     std::uint64_t signed_size = 0;
     std::size_t asked = 0;
     port::Notifier answered;
 
-    void note(const std::optional<CountersignAnswer>& answer, const std::string& name) {
+    void note(const std::optional<CountersignReply>& answer, const std::string& name) {
         DLOG_ASSERT(asked > 0, name);
         --asked;
         if (answer) {
@@ -147,8 +151,8 @@ Task<void> request_countersignature(node::Core* core, NodeId node, LedgerPtr led
     const auto bytes = co_await core->cluster_side->ask(
         node, replicas::kCountersignCall, replicas::encode_body(std::move(call)),
         core->ports.clock.now() + kCountersignTimeout);
-    std::optional<CountersignAnswer> answer;
-    if (bytes) answer = replicas::decode_body<CountersignAnswer>(bytes->view());
+    std::optional<CountersignReply> answer;
+    if (bytes) answer = replicas::decode_body<CountersignReply>(bytes->view());
     if (answer && answer->signed_size < 0) answer.reset();
     round->note(answer, witness_name(*core, node));
 }
@@ -156,7 +160,7 @@ Task<void> request_countersignature(node::Core* core, NodeId node, LedgerPtr led
 Task<std::optional<Buffer>> answer_there(node::Core& core, TopicId topic, PartitionId partition,
                                          std::string checkpoint) {
     const LedgerPtr ledger = core.part<Ledgers>().find(topic, partition);
-    if (ledger == nullptr || ledger->has_parted()) co_return std::nullopt;
+    if (ledger == nullptr || ledger->has_diverged()) co_return std::nullopt;
     co_return replicas::encode_body(co_await sign_here(core, ledger, std::move(checkpoint)));
 }
 
@@ -165,11 +169,11 @@ Task<std::optional<Buffer>> answer_there(node::Core& core, TopicId topic, Partit
 Task<std::expected<Countersignatures, CountersignFailure>> countersign(node::Core& core,
                                                                        LedgerPtr ledger,
                                                                        std::string checkpoint) {
-    const std::vector<NodeId> others = other_holders(core, *ledger->log());
+    const std::vector<NodeId> others = peer_replicas(core, *ledger->log());
     if (others.empty()) co_return Countersignatures{};
     const Quorum quorum = quorum_of(core, ledger->log()->key());
     const auto round = std::make_shared<CountersignRound>();
-    // The signatures of a note stand behind a blank line.
+    // In a signed note, a blank line separates the text from the signatures.
     DLOG_ASSERT(checkpoint.contains("\n\n"), checkpoint);
     round->text = checkpoint.substr(0, checkpoint.rfind("\n\n") + 1);
     round->checkpoint = std::move(checkpoint);
@@ -184,10 +188,10 @@ Task<std::expected<Countersignatures, CountersignFailure>> countersign(node::Cor
     }
     const std::size_t count = round->given.signatures.size();
     if (count >= quorum.least) co_return round->given;
-    co_return std::unexpected(
-        CountersignFailure{.reason = "only " + std::to_string(count) + " of " +
-                                     std::to_string(others.size() + 1) + " replicas countersign it",
-                           .signed_size = round->signed_size});
+    co_return std::unexpected(CountersignFailure{
+        .reason = "only " + std::to_string(count) + " of " + std::to_string(others.size() + 1) +
+                  " replicas countersigned it",
+        .signed_size = round->signed_size});
 }
 
 Task<std::optional<Buffer>> answer_countersign_call(node::Core& core, Buffer question) {

@@ -1,5 +1,5 @@
-/// Replicas sign each other's checkpoints (c2sp.org/tlog-cosignature). So what a quorum has stored
-/// and signed no single node can deny.
+/// Replicas countersign each other's checkpoints (c2sp.org/tlog-cosignature), so that no single
+/// node can deny what a quorum has stored and signed.
 #pragma once
 
 #include <cstdint>
@@ -21,25 +21,27 @@ struct Countersignature {
     proof::NoteSignature signature;
 };
 
-/// Empty if no other node has a replica.
+/// The other replicas' signatures on a checkpoint. Empty if no other node has a replica.
 struct Countersignatures {
     std::vector<Countersignature> signatures;
 };
 
 struct CountersignFailure {
     std::string reason;
-    /// A replica has signed a tree of so many leaves, and signs no smaller one any more.
+    /// The largest tree size that a replica reported having signed. It will not sign a smaller
+    /// tree.
     std::uint64_t signed_size = 0;
-    /// Asking again soon does not help.
+    /// True if an immediate retry would not help.
     bool is_final = false;
 };
 
-/// Has `checkpoint` signed by as many replicas as store a write. A minority that does not answer in
-/// time is done without.
+/// Collects signatures on `checkpoint` from a write quorum of replicas. It does not wait for a
+/// minority that fails to respond in time.
 [[nodiscard]] port::Task<std::expected<Countersignatures, CountersignFailure>> countersign(
     node::Core& core, LedgerPtr ledger, std::string checkpoint);
 
-/// The other side: signs if the tree here has that root too. Returns nothing if there is none.
+/// Handles the countersign RPC: signs if the local tree has the same root. Returns nothing if this
+/// node has no such tree.
 [[nodiscard]] port::Task<std::optional<Buffer>> answer_countersign_call(node::Core& core,
                                                                         Buffer question);
 

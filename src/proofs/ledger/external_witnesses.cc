@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <memory>
-#include <optional>
 #include <utility>
 
 #include "base/assert.h"
@@ -14,25 +13,26 @@
 #include "ledger/ledgers.h"
 #include "node/core.h"
 #include "port/clock.h"
-#include "proof/growth.h"
+#include "proof/consistency_proof.h"
 #include "proof/lines.h"
 #include "proof/note.h"
 
 namespace dlog::ledger {
 
-using node::OutsideWitnesses;
+using node::ExternalWitnesses;
 using port::Task;
 
 namespace {
 
-/// How long a checkpoint waits for the witnesses that it needs, and then for the others.
+/// How long a checkpoint waits for the required witnesses, and then for the optional ones.
 constexpr Duration kWitnessTimeout = seconds(3);
 constexpr Duration kPatienceForMore = milliseconds(200);
-/// A witness tells where to go on from, takes the newest key, and may have signed for another node
-/// meanwhile.
-constexpr int kAttemptsMost = 5;
+/// Several attempts may be needed: the witness may reply with the tree size that it last signed,
+/// may need the newest key, or may have signed for another node meanwhile.
+constexpr int kAttemptsMax = 5;
 
-/// The answers to one checkpoint. The calls share it: the last may answer when nobody waits.
+/// Collects the responses for one checkpoint. The requests share ownership, because the last may
+/// complete after the caller has returned.
 struct WitnessRound {
     std::string checkpoint;
     proof::TreeHead head;
@@ -43,14 +43,14 @@ struct WitnessRound {
     port::Notifier answered;
 };
 
-/// Why a witness has not signed, in words that follow its name. Empty if it has.
+/// The reason why a witness did not sign, phrased to follow its name. Empty if it signed.
 using Reason = std::string;
 
 std::string first_line(std::string_view text) {
     return printable(text.substr(0, std::min<std::size_t>(text.find('\n'), 200)));
 }
 
-/// The body of a question to `add-checkpoint`.
+/// Builds the body of an `add-checkpoint` request.
 Task<Result<std::string>> add_checkpoint_body(LedgerPtr ledger, const WitnessRound* round,
                                               std::uint64_t size) {
     proof::Growth growth{.old_size = size, .proof = {}, .checkpoint = round->checkpoint};
@@ -64,7 +64,7 @@ Reason take_signature(WitnessRound& round, const proof::VerifierKey& key, std::s
     const auto note = proof::parse_note(round.checkpoint + std::string(lines));
     const auto signers = note ? proof::verify(*note, std::array{key})
                               : proof::Result<std::vector<proof::NoteSigner>>();
-    if (!note || !signers || signers->empty()) return "has answered without a signature of its key";
+    if (!note || !signers || signers->empty()) return "responded without a valid signature";
     const auto own = std::ranges::find_if(note->signatures, [&](const auto& signature) {
         return signature.name == key.name() && signature.key_id == key.id();
     });
@@ -73,8 +73,9 @@ Reason take_signature(WitnessRound& round, const proof::VerifierKey& key, std::s
     return {};
 }
 
-/// DLog's witnesses go over to a new key of the log if the one before vouches for it.
-Task<bool> tell_keys(node::Core* core, LedgerPtr ledger, const OutsideWitnesses::Place* place) {
+/// Sends the witness the log's key rotation history. DLog's witnesses accept a new log key if the
+/// previous key has signed it.
+Task<bool> tell_keys(node::Core* core, LedgerPtr ledger, const ExternalWitnesses::Place* place) {
     const auto chain = core->part<Ledgers>().keys().get(origin_of(*core, ledger->log()->key()));
     if (!chain || (*chain)->rotations().empty()) co_return false;
     const auto answer = co_await core->config.proofs.poster->post(
@@ -83,21 +84,22 @@ Task<bool> tell_keys(node::Core* core, LedgerPtr ledger, const OutsideWitnesses:
 }
 
 Task<Reason> ask_until_signed(node::Core* core, LedgerPtr ledger, WitnessRound* round,
-                              const OutsideWitnesses::Place* place) {
+                              const ExternalWitnesses::Place* place) {
     const auto key = proof::VerifierKey::parse(place->key);
     DLOG_ASSERT(key.has_value(), place->key);
     std::uint64_t& known_size = ledger->signed_heads().witnessed[place->url];
     bool has_told_keys = false;
-    for (int attempt = 0; attempt < kAttemptsMost && !core->stopping.is_raised(); ++attempt) {
+    for (int attempt = 0; attempt < kAttemptsMax && !core->stopping.is_raised(); ++attempt) {
         const std::uint64_t size = known_size;
         if (size > round->head.size) {
             round->signed_size = std::max(round->signed_size, size);
-            // The next checkpoint asks it anew: one wrong answer must not silence it for good.
+            // Assume next time that the witness has signed nothing, so that one wrong response does
+            // not disable it permanently.
             known_size = 0;
             co_return "has signed " + std::to_string(size) + " records already";
         }
         const auto question = co_await add_checkpoint_body(ledger, round, size);
-        if (!question) co_return "cannot be asked: " + question.error();
+        if (!question) co_return "cannot be queried: " + question.error();
         const auto answer = co_await core->config.proofs.poster->post(
             &core->ports, place->url + "/add-checkpoint", *question, kWitnessTimeout);
         if (!answer) co_return answer.error();
@@ -116,16 +118,17 @@ Task<Reason> ask_until_signed(node::Core* core, LedgerPtr ledger, WitnessRound* 
             continue;
         }
         if (answer->status == 409 || answer->status == 422) {
-            core->ports.log.error("a witness has signed another history of this log",
+            core->ports.log.error("a witness has signed a different history of this log",
                                   {{"witness", key->name()}, {"log", ledger->log()->key().topic}});
         }
-        co_return "answered " + std::to_string(answer->status) + ": " + first_line(answer->body);
+        co_return "returned status " + std::to_string(answer->status) + ": " +
+            first_line(answer->body);
     }
-    co_return "was asked several times and has not signed";
+    co_return "did not sign after several attempts";
 }
 
 Task<void> call_witness(node::Core* core, LedgerPtr ledger, std::shared_ptr<WitnessRound> round,
-                        const OutsideWitnesses::Place* place) {
+                        const ExternalWitnesses::Place* place) {
     const port::Gate::Hold hold = core->work.enter();
     const Reason reason = co_await ask_until_signed(core, ledger, round.get(), place);
     --round->asked;
@@ -135,14 +138,12 @@ Task<void> call_witness(node::Core* core, LedgerPtr ledger, std::shared_ptr<Witn
 
 }  // namespace
 
-Task<std::expected<Countersignatures, CountersignFailure>> ask_witnesses(node::Core& core,
-                                                                         LedgerPtr ledger,
-                                                                         std::string checkpoint,
-                                                                         proof::TreeHead head) {
+Task<std::expected<Countersignatures, CountersignFailure>> collect_cosignatures(
+    node::Core& core, LedgerPtr ledger, std::string checkpoint, proof::TreeHead head) {
     const node::ProofConfig& config = core.config.proofs;
-    const OutsideWitnesses& witnesses = ledger->hashing() == proof::Hashing::kSha256
-                                            ? config.checkpoints_witnesses
-                                            : config.witnesses;
+    const ExternalWitnesses& witnesses = ledger->hashing() == proof::Hashing::kSha256
+                                             ? config.checkpoints_witnesses
+                                             : config.witnesses;
     if (witnesses.places.empty()) co_return Countersignatures{};
     const auto round = std::make_shared<WitnessRound>();
     round->checkpoint = std::move(checkpoint);
@@ -150,7 +151,7 @@ Task<std::expected<Countersignatures, CountersignFailure>> ask_witnesses(node::C
     round->asked = witnesses.places.size();
     port::Clock& clock = core.ports.clock;
     const Instant deadline = clock.now() + kWitnessTimeout;
-    for (const OutsideWitnesses::Place& place : witnesses.places) {
+    for (const ExternalWitnesses::Place& place : witnesses.places) {
         core.ports.spawn.spawn(call_witness(&core, ledger, round, &place));
     }
     const auto count = [&] { return round->given.signatures.size(); };
@@ -162,13 +163,13 @@ Task<std::expected<Countersignatures, CountersignFailure>> ask_witnesses(node::C
         if (!co_await round->answered.wait_until(clock, end)) break;
     }
     if (count() >= witnesses.required) co_return round->given;
-    if (round->asked > 0) round->reasons += "; others do not answer";
-    co_return std::unexpected(CountersignFailure{
-        .reason =
-            "only " + std::to_string(count()) + " of the " + std::to_string(witnesses.required) +
-            " witnesses outside of the cluster that are required have signed it" + round->reasons,
-        .signed_size = round->signed_size,
-        .is_final = true});
+    if (round->asked > 0) round->reasons += "; others did not respond";
+    co_return std::unexpected(
+        CountersignFailure{.reason = "only " + std::to_string(count()) + " of the " +
+                                     std::to_string(witnesses.required) +
+                                     " required external witnesses signed it" + round->reasons,
+                           .signed_size = round->signed_size,
+                           .is_final = true});
 }
 
 }  // namespace dlog::ledger

@@ -1,5 +1,5 @@
-/// Witnesses outside of the cluster sign its checkpoints (c2sp.org/tlog-witness). Not even the
-/// whole cluster can deny what they have signed.
+/// External witnesses are independent services that cosign the cluster's checkpoints
+/// (c2sp.org/tlog-witness). Not even the whole cluster can deny what they have signed.
 #pragma once
 
 #include <cstdint>
@@ -12,9 +12,9 @@
 
 namespace dlog::ledger {
 
-/// Has the log's witnesses sign `checkpoint`, whose tree is `head`. Fails if fewer do than are
-/// required; others that take long are done without.
-[[nodiscard]] port::Task<std::expected<Countersignatures, CountersignFailure>> ask_witnesses(
+/// Collects the witnesses' signatures on `checkpoint`, whose tree is `head`. Fails if fewer than
+/// the required number sign. It does not wait long for the rest.
+[[nodiscard]] port::Task<std::expected<Countersignatures, CountersignFailure>> collect_cosignatures(
     node::Core& core, LedgerPtr ledger, std::string checkpoint, proof::TreeHead head);
 
 }  // namespace dlog::ledger

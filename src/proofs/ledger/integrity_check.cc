@@ -1,5 +1,5 @@
-/// A ledger's look at its own records: are they those that were hashed, and those that the other
-/// replicas have?
+/// Integrity checks of a partition: its records must match their stored hashes, and its Merkle tree
+/// must match those of the other replicas.
 #include <algorithm>
 #include <utility>
 
@@ -18,19 +18,19 @@ using port::Task;
 
 namespace {
 
-/// The first pause after other nodes did not answer, and the longest.
+/// The initial and the maximum backoff when other nodes do not respond.
 constexpr Duration kCompareAgain = seconds(1);
-constexpr Duration kCompareAgainMost = seconds(60);
+constexpr Duration kCompareAgainMax = seconds(60);
 constexpr Duration kReviewSoon = seconds(1);
-/// The pause after records could not be read.
+/// The retry delay after a read error.
 constexpr Duration kReviewAgain = seconds(60);
-/// How often a tree that grows is signed though nobody asks.
+/// How often a growing tree is signed even if no client requests a checkpoint.
 constexpr Duration kSignInterval = seconds(60);
 constexpr Duration kSaveSignedInterval = seconds(5);
 
 }  // namespace
 
-void Ledger::look_soon() {
+void Ledger::compare_soon() {
     compare_at_ = core_.ports.clock.now();
     looked_.notify_all();
 }
@@ -42,7 +42,7 @@ void Ledger::keep_signed(std::string text) {
 
 Task<void> Ledger::watch(std::shared_ptr<Ledger> self, port::Gate::Hold /*hold*/) {
     port::Clock& clock = self->core_.ports.clock;
-    // While the tree is made anew there is nothing to compare.
+    // Nothing can be compared while the tree is being rebuilt.
     const auto is_whole = [&self] { return !self->wanted_ && !self->are_files_wrong_; };
     while (!self->is_over()) {
         const Instant now = clock.now();
@@ -65,35 +65,36 @@ Task<void> Ledger::watch(std::shared_ptr<Ledger> self, port::Gate::Hold /*hold*/
     if (!self->signed_text_.empty()) co_await self->save_signed();
 }
 
-/// All replicas have one tree. Where another's differs somebody has changed records here, or there.
-/// The majority is right, whoever leads.
+/// All replicas must have the same tree, so a difference means that records were tampered with on
+/// one of them. The majority wins, regardless of which replica leads.
 Task<void> Ledger::compare() {
     compare_at_ = kNever;
     const proof::TreeHead head = tree_.head();
     const Comparison found = co_await compare_trees(core_, log_, head);
     if (is_over()) co_return;
     if (found.different != std::exchange(different_, found.different) && !different_.empty()) {
-        core_.ports.log.error("replicas have different records: somebody has changed some",
+        core_.ports.log.error("replicas have different records: some were tampered with",
                               {{"place", place()}, {"other_nodes", different_}});
     }
     if (found.is_outvoted) {
         co_return part("its first " + std::to_string(head.size) +
-                       " records are not those of most replicas, on nodes " + different_);
+                       " records differ from the majority of replicas, on nodes " + different_);
     }
-    if (found.is_confirmed && changed_at_ && !other_holders(core_, *log_).empty()) {
+    if (found.is_confirmed && changed_at_ && !peer_replicas(core_, *log_).empty()) {
         co_return part("its record at offset " + std::to_string(changed_at_->value) +
-                       " or one behind it is not the one that all replicas had");
+                       " or a later one differs from what all replicas had");
     }
     const bool is_open = !found.is_confirmed && !found.is_complete;
     compare_pause_ =
-        is_open ? std::clamp(compare_pause_ * 2, kCompareAgain, kCompareAgainMost) : Duration{};
+        is_open ? std::clamp(compare_pause_ * 2, kCompareAgain, kCompareAgainMax) : Duration{};
     if (!is_open) co_return;
     compare_at_ = std::min(compare_at_, core_.ports.clock.now() + compare_pause_);
 }
 
-/// From now on nothing is proven by the records here, and no client is served from them.
+/// Marks this replica as diverged. From now on its records are used neither for proofs nor for
+/// serving clients.
 void Ledger::part(std::string why) {
-    has_parted_ = true;
+    has_diverged_ = true;
     note_fault(why);
     log_->progress().notify_all();
     if (core_.cluster_side == nullptr) return;
@@ -103,19 +104,19 @@ void Ledger::part(std::string why) {
         core_.cluster_side->keeper().renew(key.topic_id, key.partition.value, std::move(why)));
 }
 
-/// The record at `offset`, or one behind it, is another than it was.
+/// Records that the record at `offset`, or a later one, no longer matches its hash.
 void Ledger::note_changed(Offset offset) {
     if (changed_at_) return;
     changed_at_ = offset;
     review_at_ = kNever;
-    core_.ports.log.error("a record is not the one that was hashed: somebody has changed it here",
+    core_.ports.log.error("a record no longer matches its hash: it was tampered with on this node",
                           {{"place", place()}, {"from_offset", offset}});
-    // The others say whether they have it.
-    look_soon();
+    // Check whether the other replicas have the original record.
+    compare_soon();
 }
 
-/// Hashes some of the records again. A change of a record with its checksum shows in no other way
-/// while the hashes beside it are as they were.
+/// Rehashes a chunk of records. This is the only way to detect a record that was altered together
+/// with its checksum, while the stored hashes were not.
 Task<void> Ledger::review() {
     port::Clock& clock = core_.ports.clock;
     reviewed_to_ = std::max(reviewed_to_, log_->log_start_offset());
@@ -127,7 +128,7 @@ Task<void> Ledger::review() {
     }
     const Offset from = reviewed_to_;
     if (from >= log_->high_watermark()) {
-        // After a start a replica learns from its leader what is committed.
+        // After a restart, a replica first has to learn the high watermark from its leader.
         review_at_ = clock.now() + kReviewSoon;
         co_return;
     }
@@ -148,7 +149,7 @@ Task<void> Ledger::review() {
         if (rest.empty() || reviewed_to_ != step_end) co_return;
         co_await port::yield_if_due(core_.ports);
     }
-    // Only hashes are left of what was deleted.
+    // Skip deleted records, of which only the hashes remain.
     const Offset end(static_cast<std::int64_t>(tree_.size()));
     reviewed_to_ = found->gap_end > from ? found->gap_end : end;
 }
@@ -157,7 +158,7 @@ Task<void> Ledger::review() {
 Task<void> Ledger::check_leaves(std::vector<proof::Hash> leaves) {
     const auto from = static_cast<std::uint64_t>(reviewed_to_.value);
     const proof::TreeHead head = tree_.head();
-    // Meanwhile it may have begun anew.
+    // A rebuild of the tree may have started in the meantime.
     if (wanted_ || are_files_wrong_ || head.size <= from) co_return;
     const std::uint64_t count = std::min<std::uint64_t>(leaves.size(), head.size - from);
     const auto known = co_await files_.read_leaves({from, from + count});
@@ -170,14 +171,15 @@ Task<void> Ledger::check_leaves(std::vector<proof::Hash> leaves) {
         static_cast<std::uint64_t>(std::ranges::mismatch(leaves, stored).in1 - leaves.begin());
     reviewed_to_ = reviewed_to_ + static_cast<std::int64_t>(same);
     if (same == count) co_return;
-    // The hash may be what is damaged. Then the tree is made anew, and tells.
+    // The stored hash, not the record, may be corrupt. Verifying it against the root detects that,
+    // and triggers a rebuild of the tree.
     const auto proven = co_await find_part({from + same, from + same + 1}, head);
     if (proven && proven->root != leaves[same]) note_changed(reviewed_to_);
     if (!proven) review_at_ = core_.ports.clock.now() + kReviewAgain;
 }
 
-/// When to sign the tree though nobody has asked: whoever gets only the files one day finds the
-/// signature beside them. kNever if all that the tree has is signed.
+/// Returns when to sign the tree without a client request, so that an offline copy of the files
+/// includes a signature. Returns kNever if the whole tree is signed.
 Instant Ledger::next_signature() const {
     const SignedHeadPtr& newest = signed_heads_.newest;
     const std::uint64_t signed_size = newest == nullptr ? 0 : newest->head.size;
@@ -191,8 +193,8 @@ void Ledger::sign() {
 }
 
 Task<void> Ledger::save_signed() {
-    if (log_->is_closed() || has_parted_) co_return;
-    const port::Gate::Hold hold = log_->use_folder();
+    if (log_->is_closed() || has_diverged_) co_return;
+    const port::Gate::Hold hold = log_->use_dir();
     save_signed_at_ = core_.ports.clock.now() + kSaveSignedInterval;
     const std::string text = signed_text_;
     const auto saved = co_await files_.save_signed(text);

@@ -13,7 +13,6 @@
 
 namespace dlog::ledger {
 
-using port::DiskResult;
 using port::Task;
 
 namespace {
@@ -27,19 +26,20 @@ Result<proof::SignerKey> draw(port::Entropy& entropy, std::string_view name) {
     return *std::move(key);
 }
 
-Task<DiskResult<void>> write_secret(port::Disk& disk, std::string path, std::string text) {
+Task<port::DiskResult<void>> write_secret(port::Disk& disk, std::string path, std::string text) {
     const std::string temporary = path + ".tmp";
     const auto removed = co_await disk.remove(temporary);
     if (!removed && removed.error() != port::DiskError::kNotFound) co_return removed;
-    // `replace_file` writes into the file that is there.
+    // Create the temporary file with restricted permissions first, because `replace_file` reuses
+    // it.
     DLOG_CO_TRY(co_await disk.open(temporary, port::OpenMode::kCreateSecret));
     co_return co_await port::replace_file(disk, path, Buffer::copy_of(as_bytes(text)));
 }
 
 }  // namespace
 
-Task<Result<proof::SignerKey>> read_or_draw_key(const port::Ports* ports, std::string path,
-                                                std::string name) {
+Task<Result<proof::SignerKey>> load_or_create_key(const port::Ports* ports, std::string path,
+                                                  std::string name) {
     const auto failed = [&](std::string_view what, port::DiskError error) {
         return unexpected(port::disk_failure("cannot " + std::string(what), path, error));
     };
@@ -47,7 +47,7 @@ Task<Result<proof::SignerKey>> read_or_draw_key(const port::Ports* ports, std::s
     if (file) {
         const std::string_view text = as_text(file->view());
         auto key = proof::SignerKey::parse(text.substr(0, text.find('\n')));
-        if (!key) co_return unexpected("the file " + path + " is damaged: " + key.error().reason);
+        if (!key) co_return unexpected("the file " + path + " is corrupt: " + key.error().reason);
         co_return *std::move(key);
     }
     if (file.error() != port::DiskError::kNotFound) co_return failed("read", file.error());

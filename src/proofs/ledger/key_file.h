@@ -1,4 +1,4 @@
-/// A witness's key in a file that nobody else on the machine can read.
+/// Stores a witness key in a file that only its owner can read.
 #pragma once
 
 #include <string>
@@ -10,9 +10,9 @@
 
 namespace dlog::ledger {
 
-/// Reads the key. If there is no file, draws a key of this name and writes it.
-[[nodiscard]] port::Task<Result<proof::SignerKey>> read_or_draw_key(const port::Ports* ports,
-                                                                    std::string path,
-                                                                    std::string name);
+/// Reads the key. If the file does not exist, generates a key with this name and writes it.
+[[nodiscard]] port::Task<Result<proof::SignerKey>> load_or_create_key(const port::Ports* ports,
+                                                                      std::string path,
+                                                                      std::string name);
 
 }  // namespace dlog::ledger

@@ -7,7 +7,7 @@
 #include "base/random_bytes.h"
 #include "base/result.h"
 #include "ledger/ledgers.h"
-#include "ledger/log_keys.h"
+#include "ledger/signing_keys.h"
 #include "metadata/copy_origin.h"
 #include "node/core.h"
 #include "port/clock.h"
@@ -19,8 +19,8 @@ namespace {
 
 constexpr std::size_t kClusterIdBytesMax = 255;
 
-/// The clusters whose keys sign for topics here that are no copies any more.
-std::set<std::string> promoted_origins(const node::View& view) {
+/// Returns the source clusters whose keys sign for promoted topics in this cluster.
+std::set<std::string> promoted_origins(const node::MetadataSnapshot& view) {
     std::set<std::string> clusters;
     for (const auto& [id, topic] : view.topics()) {
         if (!topic->config.verification || topic->config.is_copy) continue;
@@ -35,7 +35,7 @@ std::set<std::string> promoted_origins(const node::View& view) {
 Result<std::vector<KeyTexts>> export_keys(node::Core& core) {
     const metadata::State& state = core.view->state();
     std::vector<std::string> clusters;
-    if (!state.secret().empty()) clusters.push_back(core.shared.folder.meta.cluster_id);
+    if (!state.secret().empty()) clusters.push_back(core.shared.dir.meta.cluster_id);
     for (const auto& [cluster, key] : state.adopted_keys()) clusters.push_back(cluster);
     std::vector<KeyTexts> keys;
     for (const std::string& cluster : clusters) {
@@ -49,14 +49,14 @@ Result<std::vector<KeyTexts>> export_keys(node::Core& core) {
 Result<metadata::ImportedKey> check_imported_key(node::Core& core, std::string_view chain_text,
                                                  std::string_view private_key) {
     const auto chain = proof::KeyChain::parse(chain_text);
-    if (!chain) return unexpected("its public keys are damaged: " + chain.error().reason);
+    if (!chain) return unexpected("its public keys are corrupt: " + chain.error().reason);
     const auto signer = proof::SignerKey::parse(private_key);
     if (!signer || signer->verifier() != chain->newest()) {
-        return unexpected(std::string("its private key is not that of its newest public key"));
+        return unexpected(std::string("its private key does not match its newest public key"));
     }
     const std::string& cluster = chain->first().name();
     if (cluster.contains('/') || cluster.size() > kClusterIdBytesMax) {
-        return unexpected(std::string("its name is not that of a cluster"));
+        return unexpected(std::string("its name is not a cluster id"));
     }
     metadata::ImportedKey imported{.cluster_id = cluster,
                                    .key = {.first_key = chain->first().text(), .keys = {}}};
@@ -64,16 +64,16 @@ Result<metadata::ImportedKey> check_imported_key(node::Core& core, std::string_v
     for (const proof::KeyRotation& rotation : chain->rotations()) {
         imported.key.keys.notes.push_back(rotation.note);
     }
-    if (cluster != core.shared.folder.meta.cluster_id) return imported;
+    if (cluster != core.shared.dir.meta.cluster_id) return imported;
     DLOG_TRY_ASSIGN(const KeyChainPtr own, core.part<Ledgers>().keys().get(cluster));
     if (own->first() != chain->first()) {
-        return unexpected(std::string("it has this cluster's name, and is not its key"));
+        return unexpected(std::string("it has this cluster's name, but is not this cluster's key"));
     }
     imported.cluster_id.clear();
     return imported;
 }
 
-Result<metadata::ImportSecrets> draw_adopted_keys(const node::Core& core) {
+Result<metadata::ImportSecrets> generate_adopted_keys(const node::Core& core) {
     metadata::ImportSecrets drawn;
     const metadata::AdoptedKeys& adopted = core.view->state().adopted_keys();
     if (adopted.empty()) return drawn;
@@ -82,7 +82,8 @@ Result<metadata::ImportSecrets> draw_adopted_keys(const node::Core& core) {
         if (known == adopted.end()) continue;
         metadata::AdoptedKey key = *known->second;
         if (key.keys.notes.size() >= metadata::kLogKeyRotationsMax) {
-            return unexpected("the key of cluster " + cluster + " was changed too often");
+            return unexpected("the key of cluster " + cluster +
+                              " has reached its limit of rotations");
         }
         DLOG_TRY_ASSIGN(const proof::SignerKey before, signer_for(core, cluster));
         const auto seed = random_bytes<digest::SigningKey::kSeedBytes>(core.ports.entropy);

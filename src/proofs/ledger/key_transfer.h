@@ -1,5 +1,5 @@
-/// Signing keys on their way from one cluster to another, where they sign for the copies of
-/// verified topics.
+/// Transfers signing keys to another cluster, where they sign for mirrored or restored verified
+/// topics.
 #pragma once
 
 #include <string>
@@ -16,21 +16,21 @@ struct Core;
 namespace dlog::ledger {
 
 struct KeyTexts {
-    std::string chain;        ///< `proof::KeyChain::text`
-    std::string private_key;  ///< `proof::SignerKey::text`, of the newest key
+    std::string chain;        ///< In the format of `proof::KeyChain::text`.
+    std::string private_key;  ///< The newest key, as `proof::SignerKey::text`.
 };
 
-/// Returns the cluster's own key, if it has one yet, and all that it has adopted. The first key of
-/// a cluster is a hash of its secret, and does not give the secret away.
+/// Returns the cluster's own key, if it has one yet, and all imported keys. A cluster's first key
+/// is a hash of its secret, and does not reveal the secret.
 [[nodiscard]] Result<std::vector<KeyTexts>> export_keys(node::Core& core);
 
-/// Checks a key from outside: the signatures of its chain, and that it is the chain's newest.
+/// Validates an imported key: the signatures of its chain, and that it is the chain's newest key.
 [[nodiscard]] Result<metadata::ImportedKey> check_imported_key(node::Core& core,
                                                                std::string_view chain,
                                                                std::string_view private_key);
 
-/// Draws the next key for each adopted one that signs for a promoted topic. The others still follow
-/// the changes at their source.
-[[nodiscard]] Result<metadata::ImportSecrets> draw_adopted_keys(const node::Core& core);
+/// Generates the next key for each imported key that signs for a topic promoted in this cluster.
+/// The other imported keys are still rotated by their source cluster.
+[[nodiscard]] Result<metadata::ImportSecrets> generate_adopted_keys(const node::Core& core);
 
 }  // namespace dlog::ledger

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <bit>
 #include <string>
-#include <utility>
 
 #include "base/assert.h"
 #include "base/result.h"
@@ -23,12 +22,13 @@ port::Task<Result<LeafBlock>> find_leaf_block(node::Core& core, LedgerPtr ledger
                                               BlockWanted wanted, Instant deadline) {
     const auto end = static_cast<std::uint64_t>(ledger->log()->high_watermark().value);
     if (ledger->hashing() != proof::Hashing::kBlake3) {
-        co_return unexpected(std::string("the log of checkpoints has tiles for that"));
+        co_return unexpected(
+            std::string("the checkpoint log serves hashes only through its tile URLs"));
     }
     if (wanted.index >= end || wanted.known_size > end) {
-        co_return unexpected("the log has " + std::to_string(end) + " records so far");
+        co_return unexpected("the log has only " + std::to_string(end) + " records so far");
     }
-    // A client that goes on from block to block needs no newer checkpoint than the one it has.
+    // A client that reads block after block needs no newer checkpoint than the one it has.
     const std::uint64_t least =
         wanted.known_size == 0 ? end : std::max(wanted.known_size, wanted.index + 1);
     LeafBlock block;
@@ -37,7 +37,7 @@ port::Task<Result<LeafBlock>> find_leaf_block(node::Core& core, LedgerPtr ledger
                        co_await prove_growth(ledger, block.signed_head, wanted.known_size));
     const proof::TreeHead& tree = block.signed_head->head;
     block.first = wanted.index - wanted.index % kLeavesPerBlock;
-    // The checkpoint is of a tree that has the wanted leaf.
+    // The checkpoint's tree contains the requested leaf.
     DLOG_ASSERT(block.first < tree.size, block.first, tree.size);
     const proof::LeafRange range{block.first, std::min(tree.size, block.first + kLeavesPerBlock)};
     DLOG_CO_TRY_ASSIGN(block.proven, co_await ledger->prove_leaves(range, tree));

@@ -1,4 +1,4 @@
-/// Hashes of neighbouring records, for clients that compare them with the records they read.
+/// Serves blocks of consecutive leaf hashes, which clients compare with the records that they read.
 #pragma once
 
 #include <cstdint>
@@ -7,23 +7,25 @@
 #include "ledger/ledger.h"
 #include "ledger/signed_head.h"
 #include "port/task.h"
-#include "proof/growth.h"
+#include "proof/consistency_proof.h"
 
 namespace dlog::ledger {
 
 struct LeafBlock {
     SignedHeadPtr signed_head;
-    proof::Growth growth;  ///< To that head.
+    proof::Growth growth;  ///< The consistency proof from the client's known tree to `signed_head`.
     std::uint64_t first = 0;
-    ProvenLeaves proven;  ///< From `first` on, in the tree of `signed_head`.
+    /// The leaf hashes from `first` on, with their inclusion proof in `signed_head`.
+    ProvenLeaves proven;
 };
 
 struct BlockWanted {
-    std::uint64_t index = 0;       ///< of a leaf that the block shall have
-    std::uint64_t known_size = 0;  ///< of the tree from which `growth` begins
+    std::uint64_t index = 0;  ///< The index of a leaf that the block must contain.
+    /// The tree size that the client has already verified, where the consistency proof starts.
+    std::uint64_t known_size = 0;
 };
 
-/// Waits until what is committed by now is hashed and signed.
+/// Waits until the records committed so far are hashed and signed.
 [[nodiscard]] port::Task<Result<LeafBlock>> find_leaf_block(node::Core& core, LedgerPtr ledger,
                                                             BlockWanted wanted, Instant deadline);
 

@@ -10,12 +10,12 @@
 #include "ledger/replica_trees.h"
 #include "metadata/topic_name.h"
 #include "node/core.h"
-#include "partition/decoding.h"
+#include "partition/decode_offload.h"
 #include "partition/shard.h"
 #include "port/clock.h"
 #include "port/turn.h"
 #include "record/reader.h"
-#include "replicas/owner.h"
+#include "replicas/partition_owner.h"
 
 namespace dlog::ledger {
 
@@ -24,17 +24,18 @@ using port::Task;
 namespace {
 
 constexpr std::size_t kPermits = 16;
-/// The busiest trees have some three files each.
+/// The limit on open Merkle tree files. The busiest trees have about three each.
 constexpr std::size_t kOpenFiles = 1024;
-/// After a crash the hashes since the last save are made again.
+/// After a crash, the hashes added since the last save are recomputed.
 constexpr Duration kSaveInterval = seconds(5);
 constexpr Duration kAskSoon = milliseconds(20);
 constexpr Duration kTryAgain = seconds(1);
 constexpr Duration kTryLater = seconds(60);
-/// Thousands of trees are opened together, and few of them grow.
+/// Delay the first signature, because thousands of trees open at once and few of them grow.
 constexpr Duration kFirstSignature = seconds(60);
-constexpr Duration kCatchUpMost = seconds(1);
-/// About 1 % of a core: a terabyte takes a core 18 hours.
+constexpr Duration kCatchUpMax = seconds(1);
+/// The rate at which records are rehashed to detect tampering: about 1% of a core, or a terabyte in
+/// 18 hours.
 constexpr double kReviewedBytesPerSecond = 16 << 20;
 
 std::string words_of(port::DiskError error) {
@@ -56,7 +57,7 @@ Ledger::Ledger(node::Core& core, partition::PartitionPtr log, LedgerResources& r
                                                                     : proof::Hashing::kBlake3),
       resources_(resources),
       files_(core.ports.disk, core.shard.flusher(), resources.files,
-             partition::partition_folder(core.config.data_dir, log_->key()), hashing_) {}
+             partition::partition_dir(core.config.data_dir, log_->key()), hashing_) {}
 
 std::string Ledger::place() const {
     return log_->key().topic + " partition " + std::to_string(log_->key().partition.value);
@@ -70,7 +71,7 @@ void Ledger::start(port::Gate& work) {
 
 void Ledger::stop() {
     is_stopping_ = true;
-    // Coroutines that wait for the log look around and wait again.
+    // Wake the coroutines that wait for the log, so that they recheck their conditions.
     log_->progress().notify_all();
     grown_.notify_all();
     looked_.notify_all();
@@ -79,20 +80,21 @@ void Ledger::stop() {
 Task<void> Ledger::follow(std::shared_ptr<Ledger> self, port::Gate::Hold /*hold*/) {
     port::Clock& clock = self->core_.ports.clock;
     co_await self->open();
-    // A caller may wait for a record that the tree has had since an earlier life.
+    // A caller may be waiting for a record that the tree already had before the restart.
     self->grown_.notify_all();
     self->review_at_ = clock.now();
     self->sign_at_ = clock.now() + kFirstSignature;
-    self->look_soon();
+    self->compare_soon();
     Instant save_at = clock.now() + kSaveInterval;
     while (!self->is_over()) {
-        // A save that finished during the rebuild would release the records that it has to read.
+        // Wait for a running save. If it finished during the rebuild, it would let retention delete
+        // records that the rebuild has to read.
         while (self->are_files_wrong_ && self->is_saving_) co_await self->saved_.wait();
-        if (std::exchange(self->are_files_wrong_, false)) self->begin_anew();
+        if (std::exchange(self->are_files_wrong_, false)) self->restart_empty();
         const bool is_dirty = !self->wanted_ && self->tree_.size() > self->saved_size_;
         if (is_dirty && clock.now() >= save_at) {
             (void)co_await self->save();
-            self->look_soon();
+            self->compare_soon();
             save_at = clock.now() + kSaveInterval;
         } else if (std::cmp_less(self->tree_.size(), self->log_->high_watermark().value)) {
             co_await self->grow_or_pause();
@@ -119,7 +121,7 @@ Task<void> Ledger::grow_or_pause() {
         co_return;
     }
     const auto grown = co_await grow();
-    // It is no fault if a copy lacks leaves: they come after its records.
+    // Missing leaves are not a fault in a copied topic, because they arrive after its records.
     const bool is_in_gap = !grown && gap_at_ == next_offset() && is_copy();
     note_fault(grown || is_in_gap ? std::string() : grown.error());
     gap_pause_ = is_in_gap ? std::clamp(gap_pause_ * 2, kAskSoon, kTryAgain) : Duration{};
@@ -128,11 +130,12 @@ Task<void> Ledger::grow_or_pause() {
     co_await log_->progress().wait_until(core_.ports.clock, core_.ports.clock.now() + pause);
 }
 
-/// The files of a node that has stopped tell of all records that were acknowledged.
+/// Hashes the remaining committed records at shutdown, so that the tree's files cover all
+/// acknowledged records.
 Task<void> Ledger::catch_up() {
     port::Clock& clock = core_.ports.clock;
-    const Instant deadline = clock.now() + kCatchUpMost;
-    while (!log_->is_closed() && !has_parted_ && !wanted_ && clock.now() < deadline &&
+    const Instant deadline = clock.now() + kCatchUpMax;
+    while (!log_->is_closed() && !has_diverged_ && !wanted_ && clock.now() < deadline &&
            std::cmp_less(tree_.size(), log_->high_watermark().value)) {
         if (!co_await grow()) co_return;
     }
@@ -143,9 +146,9 @@ Task<void> Ledger::open() {
     if (!saved) co_return;
     const std::uint64_t size = saved->tree.size();
     if (core_.cluster_side == nullptr && std::cmp_greater(size, log_->log_end_offset().value)) {
-        has_parted_ = true;
+        has_diverged_ = true;
         note_fault("its log has lost records that were proven: it had " + std::to_string(size) +
-                   ", and has " + std::to_string(log_->log_end_offset().value));
+                   ", but now has " + std::to_string(log_->log_end_offset().value));
         co_return;
     }
     saved_size_ = size;
@@ -158,67 +161,68 @@ Task<void> Ledger::open() {
     }
 }
 
-/// Returns true if snapshots had replaced the first records of the cluster's metadata before it was
-/// verified. Then nobody has their hashes.
+/// Returns true if the metadata log's first records were replaced by a snapshot before the cluster
+/// ran a version that hashes them. No node has their hashes in that case.
 bool Ledger::began_too_late() const {
     return log_->key().topic_id == replicas::kMetadataGroup.topic && tree_.size() == 0 &&
            log_->log_start_offset() > Offset{0};
 }
 
-/// Empty: there is none, or no longer.
+/// Records and logs the reason why the tree cannot grow. An empty string clears it.
 void Ledger::note_fault(std::string fault) {
     if (fault == fault_) return;
     fault_ = std::move(fault);
     if (fault_.empty()) return;
     if (began_too_late()) {
         core_.ports.log.info(
-            "the cluster was made before its metadata was verified, which cannot "
-            "be proven",
+            "the cluster predates metadata verification, so its metadata cannot be proven",
             {{"reason", fault_}});
     } else {
-        core_.ports.log.error("records cannot be proven", {{"place", place()}, {"reason", fault_}});
+        core_.ports.log.error("cannot hash new records, so they have no proofs",
+                              {{"place", place()}, {"reason", fault_}});
     }
     grown_.notify_all();
 }
 
-// The files are made anew from the log where they are damaged. The earlier tree is known, so that a
-// log which was changed meanwhile does not go through as the one that was signed.
+// Schedules a rebuild of corrupt tree files from the log. The previous root is kept, so that a log
+// which was modified in the meantime cannot pass as the signed one.
 
 void Ledger::distrust_files() {
-    // Once is enough: what is wrong after that is wrong in the log.
-    if (wanted_ || std::exchange(was_made_anew_, true)) return;
+    // Rebuild only once: any mismatch after that is in the log itself.
+    if (wanted_ || std::exchange(was_rebuilt_, true)) return;
     are_files_wrong_ = true;
     log_->progress().notify_all();
 }
 
-void Ledger::begin_anew() {
-    core_.ports.log.warn("the hashes of records are damaged, and made again", {{"place", place()}});
+void Ledger::restart_empty() {
+    core_.ports.log.warn("the record hashes are corrupt; rebuilding them", {{"place", place()}});
     wanted_ = std::exchange(tree_, proof::Frontier(hashing_));
     log_->keep_from(Offset{0});
 }
 
-void Ledger::end_anew() {
+void Ledger::end_rebuild() {
     proof::Frontier wanted = *std::move(wanted_);
     wanted_.reset();
-    was_made_anew_ = true;
-    saved_size_ = 0;  // The files are to be synced again.
-    look_soon();
+    was_rebuilt_ = true;
+    saved_size_ = 0;  // The files must be synced again.
+    compare_soon();
     if (tree_.root() == wanted.root()) return;
     tree_ = std::move(wanted);
     note_changed(Offset{0});
 }
 
-/// Hashes what comes next in the log.
+/// Hashes the next records of the log, and appends their leaves to the tree.
 Task<Result<void>> Ledger::grow() {
     auto leaves = co_await next_leaves();
     if (!leaves) {
-        // Records that cannot be hashed are not kept for the tree: a damaged disk would fill up.
+        // Stop holding back retention for records that cannot be hashed, or a corrupt log would
+        // fill the disk.
         if (gap_at_ != next_offset() || !is_copy()) log_->keep_from(Offset(INT64_MAX));
         co_return unexpected(std::move(leaves).error());
     }
     gap_at_ = kNoOffset;
     if (wanted_) {
-        // Adding the last missing leaf ends the rebuilding.
+        // Adding the last missing leaf ends the rebuild, so at least one is still missing.
         DLOG_ASSERT(tree_.size() < wanted_->size(), tree_.size(), wanted_->size());
         const std::uint64_t missing = wanted_->size() - tree_.size();
         leaves->resize(std::min<std::uint64_t>(leaves->size(), missing));
@@ -229,7 +233,7 @@ Task<Result<void>> Ledger::grow() {
         co_await port::yield_if_due(core_.ports);
         DLOG_CO_TRY(co_await add({step.begin(), step.end()}));
     }
-    if (wanted_ && tree_.size() == wanted_->size()) end_anew();
+    if (wanted_ && tree_.size() == wanted_->size()) end_rebuild();
     if (!offered_.is_empty() && offered_.end() <= next_offset()) offered_ = {};
     grown_.notify_all();
     co_await port::yield(core_.ports.spawn);
@@ -245,7 +249,8 @@ Task<Result<std::vector<proof::Hash>>> Ledger::next_leaves() {
         co_return co_await find_deleted(found.gap_end);
     }
     if (found.leaves.empty()) {
-        co_return unexpected("the log does not go on at offset " + std::to_string(next.value));
+        co_return unexpected("the next record to hash is missing at offset " +
+                             std::to_string(next.value));
     }
     co_return std::move(found.leaves);
 }
@@ -284,7 +289,7 @@ Task<void> Ledger::offload(std::move_only_function<void()> job) {
 
 Task<Result<void>> Ledger::add(std::vector<proof::Hash> leaves) {
     if (log_->is_closed()) co_return unexpected(std::string("the partition is closed"));
-    const port::Gate::Hold hold = log_->use_folder();
+    const port::Gate::Hold hold = log_->use_dir();
     proof::Frontier grown = tree_;
     std::vector<proof::NewNode> nodes;
     grown.append(leaves, &nodes);
@@ -294,14 +299,15 @@ Task<Result<void>> Ledger::add(std::vector<proof::Hash> leaves) {
     co_return {};
 }
 
-/// Retention and compaction delete records whose hashes stay: a replica that never saw the records
-/// takes these from one that did. Where only another file of the tree was lost, they are here.
+/// Finds the leaves of records that retention or compaction deleted. A replica that never saw the
+/// records fetches them from one that did. If only another tree file was lost, the local leaf file
+/// still has them.
 Task<Result<std::vector<proof::Hash>>> Ledger::find_deleted(Offset end) {
     const std::uint64_t size = tree_.size();
     const proof::LeafRange range{
         size, std::min(static_cast<std::uint64_t>(end.value), size + kLeavesPerCall)};
-    for (const NodeId node : other_holders(core_, *log_)) {
-        auto piece = co_await ask_for_tree(core_, node, log_->key(), range);
+    for (const NodeId node : peer_replicas(core_, *log_)) {
+        auto piece = co_await fetch_tree(core_, node, log_->key(), range);
         if (!piece) continue;
         proof::Frontier grown = tree_;
         grown.append(piece->leaves);
@@ -309,19 +315,19 @@ Task<Result<std::vector<proof::Hash>>> Ledger::find_deleted(Offset end) {
     }
     if (const auto own = co_await files_.read_leaves(range)) {
         std::vector<proof::Hash> leaves = proof::hashes_in(own->view());
-        // Zeros are what a crash leaves of bytes that were never synced.
+        // A crash can leave zeros in place of bytes that were never synced.
         if (std::ranges::find(leaves, proof::Hash{}) == leaves.end()) co_return leaves;
     }
     co_return unexpected("the records from offset " + std::to_string(size) +
-                         " on were deleted, and no node has their hashes");
+                         " onward were deleted, and no node has their hashes");
 }
 
 Task<Result<void>> Ledger::save() {
     while (is_saving_) co_await saved_.wait();
-    if (wanted_) co_return unexpected(std::string("its hashes are being made again"));
+    if (wanted_) co_return unexpected(std::string("its hashes are being rebuilt"));
     if (tree_.size() <= saved_size_) co_return {};
     if (log_->is_closed()) co_return unexpected(std::string("the partition is closed"));
-    const port::Gate::Hold hold = log_->use_folder();
+    const port::Gate::Hold hold = log_->use_dir();
     is_saving_ = true;
     const std::uint64_t size = tree_.size();
     const auto saved = co_await files_.save(tree_);
@@ -330,7 +336,7 @@ Task<Result<void>> Ledger::save() {
         saved_size_ = size;
         log_->keep_from(Offset(static_cast<std::int64_t>(size)));
     } else {
-        core_.ports.log.warn("the hashes of records are not saved; tried again",
+        core_.ports.log.warn("cannot save the record hashes; will retry",
                              {{"place", place()}, {"reason", words_of(saved.error())}});
     }
     saved_.notify_all();
@@ -342,7 +348,7 @@ Task<Result<void>> Ledger::keep(std::uint64_t size) {
     const auto self = shared_from_this();
     while (saved_size_ < size) {
         if (wanted_ || tree_.size() < size) {
-            co_return unexpected(std::string("its hashes are being made again"));
+            co_return unexpected(std::string("its hashes are being rebuilt"));
         }
         DLOG_CO_TRY(co_await save());
     }
@@ -357,8 +363,8 @@ Task<Result<void>> Ledger::reach(Offset offset, Instant deadline) {
         if (!co_await grown_.wait_until(core_.ports.clock, deadline)) {
             if (awaits_leaves()) {
                 co_return unexpected(
-                    "the copy waits for the hashes of deleted records, from offset " +
-                    std::to_string(gap_at_.value) + " on");
+                    "the copied topic still lacks the hashes of deleted records, from offset " +
+                    std::to_string(gap_at_.value) + " onward");
             }
             co_return unexpected("the record at offset " + std::to_string(offset.value) +
                                  " is not committed yet");
@@ -367,7 +373,8 @@ Task<Result<void>> Ledger::reach(Offset offset, Instant deadline) {
     co_return {};
 }
 
-/// Reads a part's root and the proof that `tree` has it, and does not believe the disk.
+/// Reads the subtree root of a range of leaves and its inclusion proof in `tree`, and verifies
+/// both, because the files may be corrupt.
 Task<Result<Ledger::Part>> Ledger::find_part(proof::LeafRange part, proof::TreeHead tree) {
     DLOG_ASSERT(part.begin < part.end && part.end <= tree.size, part.begin, part.end, tree.size);
     std::vector<proof::NodeId> read = proof::nodes_of_proof(part, tree.size);
@@ -384,7 +391,7 @@ Task<Result<Ledger::Part>> Ledger::find_part(proof::LeafRange part, proof::TreeH
         }
     }
     distrust_files();
-    co_return unexpected(std::string("the hashes that would prove it are damaged"));
+    co_return unexpected(std::string("the hashes needed for the proof are corrupt"));
 }
 
 Task<Result<std::vector<proof::Hash>>> Ledger::prove(proof::LeafRange part, proof::TreeHead tree) {
@@ -397,12 +404,12 @@ Task<Result<ProvenLeaves>> Ledger::prove_leaves(proof::LeafRange part, proof::Tr
     const auto self = shared_from_this();
     DLOG_CO_TRY_ASSIGN(Part found, co_await find_part(part, tree));
     DLOG_CO_TRY_ASSIGN(Buffer hashes, co_await leaves(part));
-    // `find_part` has checked nodes above these hashes, and not each hash itself.
+    // `find_part` has verified only the nodes above these leaves, not the leaves themselves.
     proof::Frontier hashed(hashing_);
     hashed.append(proof::hashes_in(hashes.view()));
     if (hashed.root() != found.root) {
         distrust_files();
-        co_return unexpected(std::string("the hashes that would prove it are damaged"));
+        co_return unexpected(std::string("the hashes needed for the proof are corrupt"));
     }
     co_return ProvenLeaves{.leaves = std::move(hashes), .proof = std::move(found.proof)};
 }
@@ -412,7 +419,8 @@ Task<Result<proof::TreeHead>> Ledger::head_at(std::uint64_t size) {
     const proof::TreeHead newest = tree_.head();
     if (size == newest.size) co_return newest;
     if (size == 0) co_return proof::Frontier(hashing_).head();
-    if (size > newest.size) co_return unexpected(std::string("the tree has fewer leaves so far"));
+    if (size > newest.size)
+        co_return unexpected(std::string("the Merkle tree has not reached that size yet"));
     DLOG_CO_TRY_ASSIGN(const Part found, co_await find_part({0, size}, newest));
     co_return proof::TreeHead{.size = size, .root = found.root};
 }

@@ -1,4 +1,4 @@
-/// The Merkle tree over one partition's committed records, a leaf a record.
+/// The Merkle tree over one partition's committed records, with one leaf per record.
 #pragma once
 
 #include <cstdint>
@@ -22,7 +22,6 @@
 #include "port/sync.h"
 #include "port/task.h"
 #include "proof/frontier.h"
-#include "proof/leaf.h"
 
 namespace dlog::node {
 struct Core;
@@ -30,89 +29,98 @@ struct Core;
 
 namespace dlog::ledger {
 
-/// The bytes that are hashed in one turn of the core's loop, half a millisecond of it.
+/// The bytes hashed in one event loop iteration, which takes about half a millisecond.
 inline constexpr std::size_t kTurnBytes = 256 << 10;
-/// The leaves that are added or compared in one turn. One batch can have millions.
+/// The leaves added or compared in one event loop iteration. A single batch can have millions.
 inline constexpr std::size_t kTurnLeaves = 32'768;
 
-/// The objects that the ledgers of one core share. It outlives them.
+/// Resources shared by the ledgers (per-partition Merkle trees) of one core. Must outlive them.
 struct LedgerResources {
     explicit LedgerResources(const port::Ports& ports);
 
     partition::OpenFiles files;
-    /// A ledger that reads its log needs a permit: thousands at once would fill the memory.
+    /// Limits how many ledgers read their logs concurrently, since thousands would exhaust memory.
     Semaphore permits;
     /// The ledgers of a core share one slot of the compute pool, like the requests of one user.
     Semaphore compute_slot;
-    /// Records that are hashed again, to see whether somebody has changed them.
+    /// The rate limit for rehashing records to detect tampering.
     partition::ByteRate reviews;
-    /// Replicas that began anew since the start because their records were not those of the others.
+    /// The number of replicas rebuilt since startup because their records differed from the
+    /// majority.
     std::uint64_t replicas_renewed = 0;
 };
 
 struct ProvenLeaves {
-    Buffer leaves;                   ///< One after the other.
-    std::vector<proof::Hash> proof;  ///< that the tree has them
+    Buffer leaves;                   ///< The concatenated leaf hashes.
+    std::vector<proof::Hash> proof;  ///< The inclusion proof for these leaves.
 };
 
-/// Lives on the partition's core. It follows the high watermark, so that nothing which it has seen
-/// is ever taken back: leaf n is the record at offset n, on every replica alike.
+/// Belongs to the partition's core. It hashes only records below the high watermark, so none of
+/// them is ever truncated. Leaf n is the record at offset n, on every replica.
 class Ledger : public std::enable_shared_from_this<Ledger> {
   public:
     Ledger(node::Core& core, partition::PartitionPtr log, LedgerResources& resources);
     Ledger(const Ledger&) = delete;
     Ledger& operator=(const Ledger&) = delete;
 
-    /// It holds `work` until it has stopped.
+    /// Starts hashing in the background. `work` stays held until the ledger has stopped, so
+    /// shutdown can wait for it.
     void start(port::Gate& work);
     void stop();
     [[nodiscard]] bool is_stopped() const { return is_stopping_; }
 
     [[nodiscard]] const partition::PartitionPtr& log() const { return log_; }
-    /// BLAKE3, but for the log of checkpoints.
+    /// BLAKE3, except for the checkpoint log, which uses SHA-256.
     [[nodiscard]] proof::Hashing hashing() const { return hashing_; }
-    /// Why it does not grow any more; empty while it does.
+    /// The reason why the tree has stopped growing. Empty while it is healthy.
     [[nodiscard]] const std::string& fault() const { return fault_; }
     [[nodiscard]] proof::TreeHead head() const { return tree_.head(); }
-    /// The records here are not those of most replicas, or some were lost: nothing may be proven by
-    /// them.
-    [[nodiscard]] bool has_parted() const { return has_parted_; }
-    /// A record here is not the one that was hashed, and no other replica could help so far.
+    /// True if the local records differ from the majority of replicas, or some were lost. The
+    /// ledger must then issue no proofs.
+    [[nodiscard]] bool has_diverged() const { return has_diverged_; }
+    /// True if a local record no longer matches its hash, and no other replica has helped to repair
+    /// it yet.
     [[nodiscard]] bool has_changed_record() const { return changed_at_.has_value(); }
     [[nodiscard]] SignedHeads& signed_heads() { return signed_heads_; }
-    /// Puts the text of a `signed.tree` beside the tree, soon.
+    /// Schedules `text` to be written to the tree's `signed.tree` file.
     void keep_signed(std::string text);
 
-    /// Returns when the tree has the record at `offset`.
+    /// Waits until the tree includes the record at `offset`.
     [[nodiscard]] port::Task<Result<void>> reach(Offset offset, Instant deadline);
-    /// Returns when no crash takes the first `size` leaves back, which the tree has.
+    /// Waits until the first `size` leaves, which the tree must already have, are on stable
+    /// storage.
     [[nodiscard]] port::Task<Result<void>> keep(std::uint64_t size);
-    /// A proof that holds: see `proof::make_proof`. `tree` is this tree's head, now or earlier.
+    /// Returns a verified proof (see `proof::make_proof`). `tree` is the size and root of this
+    /// tree, now or earlier.
     [[nodiscard]] port::Task<Result<std::vector<proof::Hash>>> prove(proof::LeafRange part,
                                                                      proof::TreeHead tree);
-    /// Like `prove`, with the hashes of the part's leaves. Fails if one of them is damaged, and
-    /// then has all made again.
+    /// Like `prove`, but also returns the part's leaf hashes. If one is corrupt, it fails and
+    /// triggers a rebuild of the tree.
     [[nodiscard]] port::Task<Result<ProvenLeaves>> prove_leaves(proof::LeafRange part,
                                                                 proof::TreeHead tree);
-    /// The tree as it was when it had `size` leaves.
+    /// Returns the size and root that the tree had at `size` leaves.
     [[nodiscard]] port::Task<Result<proof::TreeHead>> head_at(std::uint64_t size);
-    /// A tile that a tree of this size has.
+    /// Returns a tile, which is a block of up to 256 hashes. Fails if the tree is too small to have
+    /// it.
     [[nodiscard]] port::Task<Result<Buffer>> tile(proof::TileId tile);
-    /// The hashes of these leaves, one after the other, as they lie on the disk.
+    /// Returns the concatenated hashes of these leaves, as stored on disk and without verification.
     [[nodiscard]] port::Task<Result<Buffer>> leaves(proof::LeafRange range);
 
-    // For a copy, whose source had deleted some records: copied_leaves.cc.
+    // The functions below serve a mirror or restored topic whose source had deleted some records
+    // (copied_leaves.cc).
 
-    /// The tree takes from these the leaves of missing records. They replace an earlier offer.
+    /// Supplies the leaves of missing records to the tree. Replaces any earlier offer.
     void offer(leaves::DeletedLeaves leaves);
-    /// Returns when the tree has all leaves before `end`, or waits for one that was not offered.
+    /// Waits until the tree has all leaves before `end`, or is blocked on a deleted record whose
+    /// leaf `offer` has not supplied.
     [[nodiscard]] port::Task<Result<void>> reach_or_await(Offset end, Instant deadline);
-    /// Returns when the tree up to `head` is on stable storage here, and most replicas have it.
-    [[nodiscard]] port::Task<Result<void>> keep_on_most(proof::TreeHead head, Instant deadline);
+    /// Waits until the tree up to `head` is on local stable storage, and a majority of replicas has
+    /// it.
+    [[nodiscard]] port::Task<Result<void>> keep_on_majority(proof::TreeHead head, Instant deadline);
 
   private:
     static port::Task<void> follow(std::shared_ptr<Ledger> self, port::Gate::Hold hold);
-    // integrity_check.cc
+    // The functions below are defined in integrity_check.cc.
     static port::Task<void> watch(std::shared_ptr<Ledger> self, port::Gate::Hold hold);
     [[nodiscard]] port::Task<void> compare();
     [[nodiscard]] port::Task<void> review();
@@ -122,8 +130,8 @@ class Ledger : public std::enable_shared_from_this<Ledger> {
     [[nodiscard]] Instant next_signature() const;
     void sign();
     [[nodiscard]] port::Task<void> save_signed();
-    void look_soon();
-    // copied_leaves.cc
+    void compare_soon();
+    // The functions below are defined in copied_leaves.cc.
     [[nodiscard]] bool is_copy() const;
     [[nodiscard]] bool awaits_leaves() const;
     [[nodiscard]] port::Task<Result<std::vector<proof::Hash>>> find_copied(Offset end);
@@ -133,7 +141,9 @@ class Ledger : public std::enable_shared_from_this<Ledger> {
         std::vector<proof::Hash> proof;
     };
     [[nodiscard]] port::Task<Result<Part>> find_part(proof::LeafRange part, proof::TreeHead tree);
-    [[nodiscard]] bool is_over() const { return is_stopping_ || has_parted_ || log_->is_closed(); }
+    [[nodiscard]] bool is_over() const {
+        return is_stopping_ || has_diverged_ || log_->is_closed();
+    }
     [[nodiscard]] Offset next_offset() const {
         return Offset(static_cast<std::int64_t>(tree_.size()));
     }
@@ -148,8 +158,8 @@ class Ledger : public std::enable_shared_from_this<Ledger> {
     [[nodiscard]] port::Task<void> offload(std::move_only_function<void()> job);
     [[nodiscard]] port::Task<Result<std::vector<proof::Hash>>> find_deleted(Offset end);
     [[nodiscard]] port::Task<Result<void>> add(std::vector<proof::Hash> leaves);
-    void begin_anew();
-    void end_anew();
+    void restart_empty();
+    void end_rebuild();
     void distrust_files();
     [[nodiscard]] bool began_too_late() const;
     void note_fault(std::string fault);
@@ -163,25 +173,26 @@ class Ledger : public std::enable_shared_from_this<Ledger> {
     TreeFiles files_;
     proof::Frontier tree_{hashing_};
     std::uint64_t saved_size_ = 0;
-    /// While the files are made anew: what the tree was, and has to become again.
+    /// During a rebuild of the files: the previous tree, which the rebuild must reproduce.
     std::optional<proof::Frontier> wanted_;
     leaves::DeletedLeaves offered_;
-    /// The offset at which the tree of a copy has just met a missing record.
+    /// The offset of the missing record at which the tree of a copied topic is blocked.
     Offset gap_at_ = kNoOffset;
-    /// The pause before other replicas are asked for that leaf again.
+    /// The backoff before the leaf at `gap_at_` is requested from the other replicas again.
     Duration gap_pause_;
     port::Notifier grown_;
     port::Notifier saved_;
     SignedHeads signed_heads_;
-    /// The text that `keep_signed` has taken; empty once it is in its file.
+    /// The text passed to `keep_signed`. Empty once it is written to its file.
     std::string signed_text_;
     std::string fault_;
-    std::string different_;  ///< the nodes whose trees were others at the last comparison
-    /// The record that is not the one that was hashed.
+    std::string different_;  ///< The nodes whose trees differed at the last comparison.
+    /// The offset from which a record no longer matches its hash.
     std::optional<Offset> changed_at_;
-    /// Up to here the records were hashed again since the start, or since the last time.
+    /// The offset up to which the current pass has rehashed the records.
     Offset reviewed_to_{0};
-    // For integrity_check.cc: when to compare, review, sign and save.
+    // The members below schedule the next comparison, rehash, signature and save
+    // (integrity_check.cc).
     port::Notifier looked_;
     Instant compare_at_ = kNever;
     Duration compare_pause_;
@@ -190,10 +201,10 @@ class Ledger : public std::enable_shared_from_this<Ledger> {
     Instant save_signed_at_;
     bool is_stopping_ = false;
     bool has_followed_ = false;
-    bool has_parted_ = false;
+    bool has_diverged_ = false;
     bool is_saving_ = false;
     bool are_files_wrong_ = false;
-    bool was_made_anew_ = false;
+    bool was_rebuilt_ = false;
 };
 using LedgerPtr = std::shared_ptr<Ledger>;
 

@@ -1,9 +1,8 @@
-// The tree of one partition on a node that is alone, through damage, deletions and crashes.
+// Tests one partition's tree on a single node, under corruption, deletions and crashes.
 #include "ledger/ledger.h"
 
 #include <doctest/doctest.h>
 
-#include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
@@ -27,7 +26,7 @@ const TopicId kOrders{7, 2};
 const partition::PartitionKey kKey{"orders", kOrders, PartitionId(0)};
 constexpr char kPartitionDirectory[] = "data/topics/orders/0-00000000";
 
-node::ViewPtr view_of_topics() {
+node::MetadataPtr view_of_topics() {
     metadata::State state;
     std::vector<metadata::Record> records;
     metadata::record_topic(records, {.name = "orders",
@@ -35,8 +34,8 @@ node::ViewPtr view_of_topics() {
                                      .partitions = {{.replicas = {NodeId(1)}}},
                                      .configs = {{"verification", "true"}}});
     for (const metadata::Record& record : records) state.apply(record);
-    return std::make_shared<const node::View>(state.image(), metadata::BrokerConfigs{},
-                                              node::Viewer{}, nullptr);
+    return std::make_shared<const node::MetadataSnapshot>(state.image(), metadata::BrokerConfigs{},
+                                                          node::Viewer{}, nullptr);
 }
 
 struct LedgerProgram final : sim::Program {
@@ -90,7 +89,7 @@ Task<void> reach(LedgerProgram& program, Offset offset, LedgerNotes& notes) {
     notes.is_done = true;
 }
 
-/// Proves the leaf, and what the tree was when it had so many.
+/// Proves the leaf, and computes the tree's head at that size.
 Task<void> prove(LedgerProgram& program, std::uint64_t leaf, LedgerNotes& notes) {
     const LedgerPtr ledger = program.ledger();
     const proof::TreeHead head = ledger->head();
@@ -129,17 +128,17 @@ Task<void> remove_topic(LedgerProgram& program, LedgerNotes& notes) {
     notes.is_done = true;
 }
 
-/// For good.
+/// Removes the file durably.
 Task<void> remove_file(LedgerProgram& program, std::string name, LedgerNotes& notes) {
     port::Disk& disk = program.core.ports.disk;
     CHECK((co_await disk.remove(std::string(kPartitionDirectory) + "/" + name)).has_value());
-    std::vector<std::string> folders;
-    folders.emplace_back(kPartitionDirectory);
-    CHECK((co_await disk.sync({}, std::move(folders))).has_value());
+    std::vector<std::string> dirs;
+    dirs.emplace_back(kPartitionDirectory);
+    CHECK((co_await disk.sync({}, std::move(dirs))).has_value());
     notes.is_done = true;
 }
 
-Task<void> list_folder(LedgerProgram& program, LedgerNotes& notes) {
+Task<void> list_dir(LedgerProgram& program, LedgerNotes& notes) {
     auto listed = co_await program.core.ports.disk.list(kPartitionDirectory);
     notes.names = listed ? *std::move(listed) : std::vector<std::string>();
     notes.is_done = true;
@@ -186,7 +185,7 @@ TEST_CASE("a hash that the disk has changed is found by the first proof, and mad
     REQUIRE(harness.host.disk().flip_bit(std::string(kPartitionDirectory) + "/leaves.tree",
                                          32 * 300, 1));
     harness.run(prove(harness.program(), 301, harness.notes));
-    CHECK(harness.notes.error == "the hashes that would prove it are damaged");
+    CHECK(harness.notes.error == "the hashes needed for the proof are corrupt");
     CHECK(harness.head_at(1000) == head);
     harness.run(prove(harness.program(), 301, harness.notes));
     CHECK_MESSAGE(harness.notes.error.empty(), harness.notes.error);
@@ -201,13 +200,13 @@ TEST_CASE("hashes of neighbours that the disk has changed are made again, and no
     REQUIRE(harness.host.disk().flip_bit(std::string(kPartitionDirectory) + "/leaves.tree",
                                          32 * 300, 1));
     harness.run(prove_tile(harness.program(), harness.notes));
-    CHECK(harness.notes.error == "the hashes that would prove it are damaged");
+    CHECK(harness.notes.error == "the hashes needed for the proof are corrupt");
     CHECK(harness.head_at(1000) == head);
     harness.run(prove_tile(harness.program(), harness.notes));
     CHECK_MESSAGE(harness.notes.error.empty(), harness.notes.error);
 }
 
-/// Changes the last value of the first batch, whose checksum is right again then.
+/// Changes the last value of the first batch, and fixes the batch's checksum.
 void forge(sim::HostDisk& disk, const std::string& path) {
     const std::vector<std::uint8_t> present = disk.contents(path);
     std::vector<std::uint8_t> forged = present;
@@ -270,7 +269,7 @@ TEST_CASE("retention waits for the hashes of what it would delete") {
     LedgerHarness harness;
     harness.append_records(1000);
     (void)harness.head_at(1000);
-    // They are not on stable storage yet.
+    // The hashes are not on stable storage yet.
     harness.run(apply_retention(harness.program(), harness.notes));
     CHECK(harness.program().partition->log_start_offset() == Offset{0});
     harness.world.run_for(seconds(10));
@@ -291,13 +290,13 @@ TEST_CASE("a save that is under way releases no records that a rebuild has to re
     LedgerNotes waiting;
     harness.host.ports().spawn.spawn(keep_leaves(harness.program(), 1000, saving));
     harness.run(prove(harness.program(), 501, harness.notes));
-    REQUIRE(harness.notes.error == "the hashes that would prove it are damaged");
+    REQUIRE(harness.notes.error == "the hashes needed for the proof are corrupt");
     harness.host.ports().spawn.spawn(keep_leaves(harness.program(), 1000, waiting));
     REQUIRE_FALSE(saving.is_done);
     REQUIRE(
         harness.world.run_until([&] { return saving.is_done && waiting.is_done; }, seconds(60)));
     CHECK_MESSAGE(saving.error.empty(), saving.error);
-    CHECK(waiting.error == "its hashes are being made again");
+    CHECK(waiting.error == "its hashes are being rebuilt");
     harness.run(apply_retention(harness.program(), harness.notes));
     CHECK(harness.program().partition->log_start_offset() == Offset{0});
     CHECK(harness.head_at(1000) == head);
@@ -310,7 +309,7 @@ TEST_CASE("a log that has lost records proves nothing more") {
     harness.append_records(1000);
     (void)harness.head_at(1000);
     harness.world.run_for(seconds(10));
-    harness.run(list_folder(harness.program(), harness.notes));
+    harness.run(list_dir(harness.program(), harness.notes));
     for (const std::string& name : std::vector(harness.notes.names)) {
         if (name.ends_with(".tree")) continue;
         harness.run(remove_file(harness.program(), name, harness.notes));
@@ -319,7 +318,7 @@ TEST_CASE("a log that has lost records proves nothing more") {
     harness.run(reach(harness.program(), Offset{999}, harness.notes));
     CHECK_MESSAGE(harness.notes.error.contains("has lost records that were proven"),
                   harness.notes.error);
-    CHECK(harness.program().ledger()->has_parted());
+    CHECK(harness.program().ledger()->has_diverged());
 }
 
 TEST_CASE("a topic that is deleted while its tree grows leaves no files") {
@@ -333,7 +332,7 @@ TEST_CASE("a topic that is deleted while its tree grows leaves no files") {
         harness.run(remove_topic(harness.program(), harness.notes));
         harness.world.run_for(seconds(10));
         CHECK(ledger->is_stopped());
-        harness.run(list_folder(harness.program(), harness.notes));
+        harness.run(list_dir(harness.program(), harness.notes));
         CHECK(harness.notes.names.empty());
         CHECK(harness.program().ledger() == nullptr);
     }

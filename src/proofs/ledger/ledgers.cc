@@ -12,8 +12,8 @@ namespace dlog::ledger {
 
 namespace {
 
-/// How long a snapshot of the metadata waits for the hashes of what it is to replace.
-constexpr Duration kKeepMost = seconds(10);
+/// How long a metadata snapshot waits for the hashes of the records that it replaces.
+constexpr Duration kKeepMax = seconds(10);
 
 }  // namespace
 
@@ -37,7 +37,7 @@ void Ledgers::view_changed(const std::vector<coordination::DeletedTopic>& /*dele
                               });
     view_ = core_.view;
     for (const TopicId topic : changed) match(topic);
-    // The log behind the view is verified too. It is no topic of the view.
+    // The metadata log is verified too, but is not listed as a topic.
     if (core_.id() == node::kControllerCore) {
         verified_.insert(kMetadataLog);
         (void)find(kMetadataLog, PartitionId(0));
@@ -57,9 +57,10 @@ void Ledgers::leadership_changed(TopicId topic) {
     if (!is_stopping_ && verified_.contains(topic)) match(topic);
 }
 
-/// A partition may open later: whoever asks for its ledger then finds one too.
+/// Starts the ledgers of the topic's open partitions. A partition that opens later gets its ledger
+/// on the first `find`.
 void Ledgers::match(TopicId topic) {
-    // Topics are verified only once there is a view.
+    // No topic is marked as verified before the first metadata snapshot.
     DLOG_ASSERT(view_ != nullptr);
     const node::TopicView* const known = view_->find(topic);
     if (known == nullptr) return;
@@ -72,7 +73,8 @@ LedgerPtr Ledgers::find(TopicId topic, PartitionId partition) {
     const partition::PartitionPtr log = core_.shard.find(topic, partition);
     if (is_stopping_ || !verified_.contains(topic)) return nullptr;
     if (log == nullptr) {
-        // Moved to another node, perhaps: the ledger has ended, and would hold the log in memory.
+        // The partition may have moved to another node. Drop its ledger, which would keep the log
+        // in memory.
         ledgers_.erase({topic, partition});
         return nullptr;
     }
@@ -87,7 +89,7 @@ LedgerPtr Ledgers::find(TopicId topic, PartitionId partition) {
 port::Task<void> Ledgers::keep_metadata(Offset end) {
     const LedgerPtr ledger = find(kMetadataLog, PartitionId(0));
     if (ledger == nullptr || end <= Offset{0}) co_return;
-    const Instant deadline = core_.ports.clock.now() + kKeepMost;
+    const Instant deadline = core_.ports.clock.now() + kKeepMax;
     if (!co_await ledger->reach(end - 1, deadline)) co_return;
     (void)co_await ledger->keep(static_cast<std::uint64_t>(end.value));
 }
@@ -95,7 +97,7 @@ port::Task<void> Ledgers::keep_metadata(Offset end) {
 std::uint64_t Ledgers::changed_partitions() const {
     std::uint64_t count = 0;
     for (const auto& [key, ledger] : ledgers_) {
-        const bool is_other = ledger->has_changed_record() || ledger->has_parted();
+        const bool is_other = ledger->has_changed_record() || ledger->has_diverged();
         if (!ledger->log()->is_closed() && is_other) ++count;
     }
     return count;
@@ -103,12 +105,12 @@ std::uint64_t Ledgers::changed_partitions() const {
 
 void Ledgers::measure(node::MetricSums& sums) const {
     sums.gauge("dlog_partitions_changed",
-               "Partitions here in which somebody has changed records that were proven.",
+               "Partitions on this node with records that were modified after they were proven.",
                changed_partitions());
-    sums.counter("dlog_replicas_renewed_total",
-                 "Replicas here that began anew because their records were not those of most "
-                 "others.",
-                 resources_.replicas_renewed);
+    sums.counter(
+        "dlog_replicas_renewed_total",
+        "Replicas on this node that were rebuilt because their records differed from the majority.",
+        resources_.replicas_renewed);
 }
 
 std::vector<node::Call> Ledgers::calls() {

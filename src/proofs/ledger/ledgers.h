@@ -1,4 +1,4 @@
-/// The ledgers of one core: one for each partition of a verified topic that it holds.
+/// The ledgers (Merkle trees) of one core: one for each of its partitions of a verified topic.
 #pragma once
 
 #include <cstdint>
@@ -10,17 +10,17 @@
 #include "base/ids.h"
 #include "ledger/checkpoint_log.h"
 #include "ledger/ledger.h"
-#include "ledger/log_keys.h"
+#include "ledger/signing_keys.h"
 #include "ledger/witness_key.h"
-#include "node/part.h"
 #include "node/metadata_snapshot.h"
+#include "node/part.h"
 #include "port/sync.h"
 #include "port/task.h"
-#include "replicas/owner.h"
+#include "replicas/partition_owner.h"
 
 namespace dlog::ledger {
 
-/// The log of the cluster's metadata. It is no topic, but verified like one.
+/// The cluster's metadata log. It is not a topic, but is verified like one.
 inline constexpr TopicId kMetadataLog = replicas::kMetadataGroup.topic;
 
 class Ledgers final : public node::Part {
@@ -33,21 +33,21 @@ class Ledgers final : public node::Part {
     [[nodiscard]] std::vector<node::Call> calls() override;
     void measure(node::MetricSums& sums) const override;
 
-    /// Null if the topic is not verified, or the partition is not open here.
+    /// Returns null if the topic is not verified, or the partition is not open on this core.
     [[nodiscard]] LedgerPtr find(TopicId topic, PartitionId partition);
-    /// How many partitions here have a record that was changed after it was proven.
+    /// Returns the number of local partitions with a record that was modified after it was hashed.
     [[nodiscard]] std::uint64_t changed_partitions() const;
-    /// The key by which this node countersigns.
+    /// This node's own key, with which it signs the checkpoints of partition leaders.
     [[nodiscard]] WitnessKey& witness() { return witness_; }
-    /// The keys by which the cluster signs for its logs.
+    /// The keys with which the cluster signs its logs.
     [[nodiscard]] LogKeyChain& keys() { return keys_; }
     [[nodiscard]] CheckpointLog& checkpoints() { return checkpoints_; }
 
   private:
     void match(TopicId topic);
     void drop(TopicId topic);
-    /// Returns when the hashes of the cluster's metadata up to `end` are on stable storage, or
-    /// cannot be had.
+    /// Waits until the hashes of the metadata log up to `end` are on stable storage, or turn out to
+    /// be unavailable.
     [[nodiscard]] port::Task<void> keep_metadata(Offset end);
 
     node::Core& core_;
@@ -55,8 +55,8 @@ class Ledgers final : public node::Part {
     WitnessKey witness_;
     LogKeyChain keys_;
     CheckpointLog checkpoints_;
-    /// The view of the topics at the last change.
-    node::ViewPtr view_;
+    /// The metadata snapshot as of the last change.
+    node::MetadataPtr view_;
     std::set<TopicId> verified_;
     std::map<std::pair<TopicId, PartitionId>, LedgerPtr> ledgers_;
     port::Gate work_;

@@ -13,11 +13,11 @@
 #include "metadata/records.h"
 #include "node/core.h"
 #include "node/log_replay.h"
-#include "partition/decoding.h"
+#include "partition/decode_offload.h"
 #include "proof/receipt.h"
 #include "record/reader.h"
-#include "replicas/owner.h"
-#include "storage/transactions.h"
+#include "replicas/partition_owner.h"
+#include "storage/aborted_transactions.h"
 
 namespace dlog::ledger {
 
@@ -25,17 +25,18 @@ using port::Task;
 
 namespace {
 
-/// A longer value is left out of the receipt, and who checks it brings it along.
+/// A larger value is omitted from the receipt, and the verifier must supply it.
 constexpr std::size_t kValueBytesMax = 1 << 20;
 
 struct Leaf {
-    std::vector<std::uint8_t> encoding;  ///< as receipts hold it
+    std::vector<std::uint8_t> encoding;  ///< In the format used in receipts.
     proof::Hash hash{};
 };
 
 using Aborted = std::vector<storage::AbortedTransaction>;
 
-/// A receipt for what no reader of committed records finds would mislead.
+/// Rejects records of open or aborted transactions, because a receipt for a record that no
+/// read_committed consumer sees would be misleading.
 Result<void> check_transaction(const record::BatchHeader& header, Offset offset,
                                const Aborted& aborted, bool is_stable) {
     if (!header.is_transactional() || header.is_control()) return {};
@@ -49,7 +50,7 @@ Result<void> check_transaction(const record::BatchHeader& header, Offset offset,
     return unexpected(record + " belongs to a transaction that was aborted");
 }
 
-/// Refuses records of the cluster's metadata that hold secrets, since receipts are passed on.
+/// Rejects metadata log records that hold secrets, because receipts are shared with third parties.
 Result<void> check_secret(const partition::PartitionKey& partition, const record::Record& record) {
     if (partition.topic_id != replicas::kMetadataGroup.topic) return {};
     const auto known = metadata::decode_record(record.value.value_or(ByteView()));
@@ -59,10 +60,10 @@ Result<void> check_secret(const partition::PartitionKey& partition, const record
                            std::holds_alternative<metadata::ScramCredentialRecord>(*known);
     if (!is_secret) return {};
     return unexpected("the record at offset " + std::to_string(record.offset.value) +
-                      " holds a secret, which its receipt would give away");
+                      " holds a secret, which its receipt would reveal");
 }
 
-/// Where a record lies, and what became of its transaction.
+/// A record's position, and the state of the transactions around it.
 struct Place {
     const partition::PartitionKey& partition;
     Offset offset;
@@ -95,20 +96,20 @@ Result<Leaf> leaf_at(ByteView batches, const Place& place, record::ReaderScratch
         leaves::fields_of(record, reader->header().is_control(), headers);
     const bool with_value = record.value.value_or(ByteView()).size() <= kValueBytesMax;
     Leaf leaf{.encoding = proof::encode_leaf(fields, with_value), .hash = proof::leaf_of(fields)};
-    // A receipt has it in base64.
+    // A receipt holds the encoding in base64.
     if (leaf.encoding.size() <= proof::kReceiptBytesMax / 4 * 3) return leaf;
     return unexpected("the key and headers of the record at offset " +
                       std::to_string(offset.value) + " are too large for a receipt");
 }
 
-/// The proof that the checkpoint has this very record.
+/// Returns the inclusion proof at `index`, after verifying it against the record's actual leaf.
 Task<Result<std::vector<proof::Hash>>> prove_leaf(LedgerPtr ledger, std::uint64_t index,
                                                   proof::Hash leaf, proof::TreeHead tree) {
     auto proof = co_await ledger->prove({index, index + 1}, tree);
     if (!proof) co_return proof;
     if (!proof::verify_inclusion(proof::Hashing::kBlake3, index, leaf, tree, *proof)) {
         co_return unexpected("the record at offset " + std::to_string(index) +
-                             " is not the one that was signed: somebody has changed it here");
+                             " is not the one that was signed: it was modified on this node");
     }
     co_return proof;
 }
@@ -119,11 +120,12 @@ Task<Result<std::string>> make_receipt(node::Core& core, LedgerPtr ledger, Offse
                                        Instant deadline, partition::Offload offload) {
     partition::Partition& log = *ledger->log();
     if (ledger->hashing() != proof::Hashing::kBlake3) {
-        co_return unexpected(std::string("the log of checkpoints has tiles instead of receipts"));
+        co_return unexpected(
+            std::string("the checkpoint log has no receipts; read its tiles instead"));
     }
     if (offset >= log.log_end_offset()) {
         co_return unexpected("there is no record at offset " + std::to_string(offset.value) +
-                             " yet: the next one gets " +
+                             " yet: the next offset is " +
                              std::to_string(log.log_end_offset().value));
     }
     if (offset < log.log_start_offset()) {
@@ -152,7 +154,7 @@ Task<Result<std::string>> make_receipt(node::Core& core, LedgerPtr ledger, Offse
                        co_await make_checkpoint(core, ledger, index + 1, deadline));
     auto proof = co_await prove_leaf(ledger, index, leaf.hash, signed_head->head);
     if (!proof) {
-        // Damaged hashes are made again: then there may be one.
+        // Corrupt hashes trigger a rebuild, after which a second attempt may succeed.
         const Offset end(static_cast<std::int64_t>(signed_head->head.size));
         DLOG_CO_TRY(co_await ledger->reach(end - 1, deadline));
         proof = co_await prove_leaf(ledger, index, leaf.hash, signed_head->head);

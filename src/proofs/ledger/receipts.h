@@ -1,4 +1,5 @@
-/// Receipts for single records, by which anybody checks them without the cluster.
+/// Creates receipts: inclusion proofs for single records, which can be verified without the
+/// cluster.
 #pragma once
 
 #include <string>
@@ -6,13 +7,13 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "ledger/ledger.h"
-#include "partition/decoding.h"
+#include "partition/decode_offload.h"
 #include "port/task.h"
 
 namespace dlog::ledger {
 
-/// Returns the receipt of the record at `offset` (docs/formats/receipt.md), once that is committed.
-/// An expensive batch is decoded by `offload`.
+/// Returns the receipt of the record at `offset` (docs/formats/receipt.md), once it is committed.
+/// An expensive batch is decoded through `offload`.
 [[nodiscard]] port::Task<Result<std::string>> make_receipt(node::Core& core, LedgerPtr ledger,
                                                            Offset offset, Instant deadline,
                                                            partition::Offload offload);

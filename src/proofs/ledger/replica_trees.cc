@@ -17,7 +17,7 @@
 #include "replicas/call_kinds.h"
 #include "replicas/cluster.h"
 #include "replicas/member.h"
-#include "replicas/owner.h"
+#include "replicas/partition_owner.h"
 
 namespace dlog::ledger {
 
@@ -28,19 +28,20 @@ namespace {
 
 constexpr Duration kTreeCallTimeout = seconds(5);
 
-/// The id of the last rescue that the replica here has adopted. On the partition's core.
+/// Returns the id of the last unclean recovery that the local replica has adopted. Runs on the
+/// partition's core.
 std::int64_t rescue_of(const node::Core& core, TopicId topic, PartitionId partition) {
     if (core.shared.cluster == nullptr) return 0;
     const auto replica = core.shared.cluster->at(core.id()).replicas().find({topic, partition});
     return replica == nullptr ? 0 : replica->group().rescue().value;
 }
 
-/// On the partition's core.
+/// Runs on the partition's core.
 Task<std::optional<Buffer>> read_here(node::Core& core, TreeCall call) {
     const LedgerPtr ledger = core.part<Ledgers>().find(call.topic_id, PartitionId(call.partition));
     const auto first = static_cast<std::uint64_t>(call.first);
     const auto end = static_cast<std::uint64_t>(call.end);
-    if (ledger == nullptr || ledger->has_parted() || ledger->head().size < end) {
+    if (ledger == nullptr || ledger->has_diverged() || ledger->head().size < end) {
         co_return std::nullopt;
     }
     if (call.rescue != rescue_of(core, call.topic_id, PartitionId(call.partition))) {
@@ -58,10 +59,10 @@ Task<std::optional<Buffer>> read_here(node::Core& core, TreeCall call) {
 
 }  // namespace
 
-Task<std::optional<TreePiece>> ask_for_tree(node::Core& core, NodeId node,
-                                            partition::PartitionKey partition,
-                                            proof::LeafRange leaves) {
-    // The other node refuses to send more.
+Task<std::optional<TreePiece>> fetch_tree(node::Core& core, NodeId node,
+                                          partition::PartitionKey partition,
+                                          proof::LeafRange leaves) {
+    // The other node rejects larger requests.
     DLOG_ASSERT(leaves.begin <= leaves.end && leaves.end - leaves.begin <= kLeavesPerCall,
                 leaves.begin, leaves.end);
     TreeCall call;
@@ -83,12 +84,12 @@ Task<std::optional<TreePiece>> ask_for_tree(node::Core& core, NodeId node,
 Task<Comparison> compare_trees(node::Core& core, partition::PartitionPtr partition,
                                proof::TreeHead head) {
     Comparison found;
-    const std::vector<NodeId> others = other_holders(core, *partition);
+    const std::vector<NodeId> others = peer_replicas(core, *partition);
     std::vector<NodeId> different;
     std::map<Hash, std::size_t> votes{{head.root, 1}};
     for (const NodeId node : others) {
         const auto piece =
-            co_await ask_for_tree(core, node, partition->key(), {head.size, head.size});
+            co_await fetch_tree(core, node, partition->key(), {head.size, head.size});
         if (!piece) found.is_complete = false;
         if (!piece) continue;
         ++votes[piece->root];
@@ -105,7 +106,7 @@ Task<Comparison> compare_trees(node::Core& core, partition::PartitionPtr partiti
 std::vector<NodeId> replicas_of(const node::Core& core, const partition::PartitionKey& partition) {
     if (core.cluster_side == nullptr) return {};
     if (partition.topic_id == replicas::kMetadataGroup.topic) {
-        // No topic: its voters are the cluster's controllers.
+        // The metadata log is not a topic; its voters are the cluster's controllers.
         const auto replica =
             core.shared.cluster->at(core.id()).replicas().find(replicas::kMetadataGroup);
         if (replica == nullptr) return {};
@@ -116,7 +117,7 @@ std::vector<NodeId> replicas_of(const node::Core& core, const partition::Partiti
     return topic->partition(partition.partition.value).replicas;
 }
 
-std::vector<NodeId> other_holders(const node::Core& core, const partition::Partition& partition) {
+std::vector<NodeId> peer_replicas(const node::Core& core, const partition::Partition& partition) {
     std::vector<NodeId> nodes = replicas_of(core, partition.key());
     std::erase(nodes, core.config.node_id);
     const std::optional<NodeId> leader = partition.leadership().leader;

@@ -1,5 +1,5 @@
-/// The trees of a partition on other nodes: for the hashes of records that are gone here, and to
-/// see that both trees are one.
+/// RPCs that read a partition's Merkle tree on other nodes, to fetch the hashes of locally deleted
+/// records and to compare trees.
 #pragma once
 
 #include <cstdint>
@@ -20,41 +20,41 @@ struct Core;
 
 namespace dlog::ledger {
 
-/// An answer has no more.
+/// The maximum number of leaves in one response.
 inline constexpr std::uint64_t kLeavesPerCall = 32'768;
 
 struct TreePiece {
-    proof::Hash root{};  ///< of the tree up to the piece's end
+    proof::Hash root{};  ///< The root of the tree that ends with the last of these leaves.
     std::vector<proof::Hash> leaves;
 };
 
-/// Returns nothing if the node has not got the leaves, or does not answer.
-[[nodiscard]] port::Task<std::optional<TreePiece>> ask_for_tree(node::Core& core, NodeId node,
-                                                                partition::PartitionKey partition,
-                                                                proof::LeafRange leaves);
-/// A tree compared with those of the other replicas.
+/// Returns nothing if the node lacks the leaves or does not respond.
+[[nodiscard]] port::Task<std::optional<TreePiece>> fetch_tree(node::Core& core, NodeId node,
+                                                              partition::PartitionKey partition,
+                                                              proof::LeafRange leaves);
+/// The result of comparing a tree with those of the other replicas.
 struct Comparison {
-    /// Most replicas, this one among them, have this tree.
+    /// A majority of replicas, including this one, has this tree.
     bool is_confirmed = false;
-    /// Most replicas have one tree, and it is another.
+    /// A majority of replicas agrees on a different tree.
     bool is_outvoted = false;
-    /// Every replica has answered: nothing is gained by asking again.
+    /// Every replica has responded, so a retry would add nothing.
     bool is_complete = true;
-    /// The nodes with other trees, separated by commas.
+    /// The nodes with different trees, separated by commas.
     std::string different;
 };
 [[nodiscard]] port::Task<Comparison> compare_trees(node::Core& core,
                                                    partition::PartitionPtr partition,
                                                    proof::TreeHead head);
 
-/// All nodes whose replicas count, this one perhaps among them.
+/// Returns the nodes in the partition's replica set, which may include this one.
 [[nodiscard]] std::vector<NodeId> replicas_of(const node::Core& core,
                                               const partition::PartitionKey& partition);
-/// The other nodes with a replica, the leader first. None for a node that is alone.
-[[nodiscard]] std::vector<NodeId> other_holders(const node::Core& core,
+/// Returns the other nodes with a replica, the leader first. Empty on a single node.
+[[nodiscard]] std::vector<NodeId> peer_replicas(const node::Core& core,
                                                 const partition::Partition& partition);
 
-/// The other side. Returns nothing if this node has not got the leaves.
+/// Handles the TreeCall RPC. Returns nothing if this node lacks the leaves.
 [[nodiscard]] port::Task<std::optional<Buffer>> answer_tree_call(node::Core& core, Buffer question);
 
 }  // namespace dlog::ledger

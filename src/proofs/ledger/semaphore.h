@@ -1,4 +1,4 @@
-/// Lets only a few coroutines work at a time. The others wait, and go on in the order they came.
+/// Limits how many coroutines run at a time. The others wait, and resume in FIFO order.
 #pragma once
 
 #include <cstddef>
@@ -13,14 +13,14 @@
 
 namespace dlog::ledger {
 
-/// Belongs to one core, and outlives every permit.
+/// Belongs to one core, and must outlive every permit.
 class Semaphore {
   public:
     Semaphore(port::Spawn& spawn, std::size_t at_once) : spawn_(spawn), free_(at_once) {}
     Semaphore(const Semaphore&) = delete;
     Semaphore& operator=(const Semaphore&) = delete;
 
-    /// Held while the work is done.
+    /// Released on destruction.
     class Permit {
       public:
         Permit() = default;
@@ -46,7 +46,7 @@ class Semaphore {
         const auto place = std::make_shared<Place>();
         waiting_.push_back(place);
         while (!place->is_called) co_await place->called.wait();
-        // Without this the coroutine would run within the one that gives its permit back.
+        // Yield, or this coroutine would run nested inside the one that released the permit.
         co_await port::yield(spawn_);
         co_return Permit(*this);
     }

@@ -21,7 +21,7 @@ port::Task<void> work(port::Ports& ports, Semaphore& permits, int number, Seen& 
     const Semaphore::Permit permit = co_await permits.take();
     seen.order.push_back(number);
     seen.most_at_once = std::max(seen.most_at_once, ++seen.at_once);
-    // Some end at once, within the turn before theirs.
+    // Some finish without suspending.
     if (number % 3 != 0) co_await port::sleep_for(ports.clock, milliseconds(number % 7));
     --seen.at_once;
 }

@@ -12,9 +12,9 @@ namespace dlog::ledger {
 namespace {
 
 constexpr std::string_view kKeyLine = "key";
-/// With the text of a chain of keys in base64.
+/// This line holds the key chain's text in base64.
 constexpr std::string_view kChainLine = "chain";
-constexpr std::size_t kKeysMost = 32;
+constexpr std::size_t kKeysMax = 32;
 
 }  // namespace
 
@@ -48,12 +48,12 @@ Result<SignedFile> parse_signed_file(std::string_view text) {
             continue;
         }
         const auto field = proof::field_in(*line, kKeyLine);
-        if (!field || file.keys.size() == kKeysMost) break;
+        if (!field || file.keys.size() == kKeysMax) break;
         auto key = proof::VerifierKey::parse(*field);
         if (!key) return unexpected(std::move(key).error().reason);
         file.keys.push_back(*std::move(key));
     }
-    return unexpected(std::string("it is no signed checkpoint with its keys"));
+    return unexpected(std::string("it is not a signed checkpoint with its keys"));
 }
 
 }  // namespace dlog::ledger

@@ -1,5 +1,5 @@
-/// The file `signed.tree` beside a tree: its last signed checkpoint, with the keys that check it,
-/// for those who get no more than the files (docs/formats/tree.md).
+/// The file `signed.tree` in a tree's directory holds its last signed checkpoint and the
+/// verification keys, for offline audits of the files (docs/formats/tree.md).
 #pragma once
 
 #include <optional>
@@ -17,12 +17,12 @@ namespace dlog::ledger {
 inline constexpr char kSignedFile[] = "signed.tree";
 
 struct SignedFile {
-    /// The log's key, and those of the replicas that have countersigned. Anybody could have written
-    /// them there: compare them with keys from elsewhere.
+    /// The log's key, and those of the countersigning replicas. They are not authenticated, so
+    /// compare them with keys from a trusted source.
     std::vector<proof::VerifierKey> keys;
-    /// Leads from the log's earlier keys to its own, if there were any.
+    /// The chain from the log's earlier keys to its current one, if the key was ever rotated.
     std::optional<proof::KeyChain> chain = {};
-    std::string checkpoint;  ///< a signed note
+    std::string checkpoint;  ///< A signed note.
 };
 
 [[nodiscard]] std::string signed_file_text(std::span<const proof::VerifierKey> keys,

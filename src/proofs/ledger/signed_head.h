@@ -1,4 +1,4 @@
-/// A tree's head with the signatures under it.
+/// A Merkle tree's size and root (its head), with their signatures.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,7 @@
 
 namespace dlog::ledger {
 
-/// Errors are sentences for people, without a full stop.
+/// Errors are user-facing messages, without a final period.
 template <class T>
 using Result = std::expected<T, std::string>;
 
@@ -24,32 +24,31 @@ using KeyChainPtr = std::shared_ptr<const proof::KeyChain>;
 
 struct SignedHead {
     proof::TreeHead head;
-    std::string checkpoint;  ///< a signed note (c2sp.org/tlog-checkpoint)
-    /// The log's, and then those of the replicas that have countersigned.
+    std::string checkpoint;  ///< A signed note (c2sp.org/tlog-checkpoint).
+    /// The log's key, followed by those of the countersigning replicas.
     std::vector<proof::VerifierKey> keys;
-    KeyChainPtr chain;  ///< Ends with the key that has signed for the log.
+    KeyChainPtr chain;  ///< Ends with the log key that signed this head.
     Instant signed_at;
 };
 using SignedHeadPtr = std::shared_ptr<const SignedHead>;
 
-/// The heads that one ledger has signed, and is about to. One signed head serves all who ask at
+/// The signing state of one Merkle tree. One signed checkpoint serves all requests that arrive at
 /// about the same time.
 struct SignedHeads {
-    /// A head is being signed, and these wait for it.
+    /// A checkpoint that is being signed, for which callers wait.
     struct Round {
         Result<SignedHeadPtr> result = nullptr;
         bool is_done = false;
-        /// No client has asked for this signature: it goes to `signed.tree`, and not into the log
-        /// of checkpoints.
+        /// True if no client requested this signature. It is then written to `signed.tree`, but not
+        /// to the checkpoint log.
         bool is_for_file = false;
         port::Notifier done;
     };
     SignedHeadPtr newest;
     std::shared_ptr<Round> round;
-    /// The largest tree that this node has countersigned: it signs no smaller one.
+    /// The largest tree size that this node has countersigned. It never signs a smaller one.
     std::uint64_t countersigned_size = 0;
-    /// By URL: the largest tree that a witness outside of the cluster has signed, as far as is
-    /// known here.
+    /// The largest tree size that each external witness is known to have signed, by URL.
     std::map<std::string, std::uint64_t> witnessed;
 };
 

@@ -22,7 +22,7 @@ namespace {
 
 constexpr char kEdgeFile[] = "/edge.tree";
 constexpr char kMagic[] = {'D', 'L', 'T', 'E'};
-/// The magic and the CRC-32C of what follows.
+/// The magic number and the CRC-32C of the rest of the file.
 constexpr std::size_t kEdgeHeadBytes = 8;
 constexpr std::size_t kEdgeBytesMax = 4096;
 constexpr std::size_t kHashBytes = sizeof(Hash);
@@ -37,7 +37,8 @@ Buffer encode_edge(const proof::Frontier& tree) {
     return file;
 }
 
-/// How many hashes the tiles of a level have in a tree of `size` leaves.
+/// Returns the number of hashes stored for a tile level (every eighth tree level) in a tree of
+/// `size` leaves.
 std::uint64_t hashes_of(std::uint8_t level, std::uint64_t size) {
     static_assert((proof::kTileLevels - 1) * proof::kTileHeight < 64);
     DLOG_ASSERT(level < proof::kTileLevels, level);
@@ -59,13 +60,13 @@ std::optional<proof::Frontier> decode_edge(ByteView file) {
 }
 
 std::string TreeFiles::path_of(std::uint8_t level) const {
-    return folder_ + (level == 0 ? "/leaves" : "/nodes-" + std::to_string(level)) + ".tree";
+    return dir_ + (level == 0 ? "/leaves" : "/nodes-" + std::to_string(level)) + ".tree";
 }
 
 Task<std::optional<TreeFiles::Saved>> TreeFiles::open() {
-    // If the replica began anew, files that lay here before may still be open.
-    open_files_.forget_folder(folder_);
-    const auto file = co_await port::read_file(disk_, folder_ + kEdgeFile, kEdgeBytesMax);
+    // If the replica was rebuilt, handles to the directory's earlier files may still be cached.
+    open_files_.forget_dir(dir_);
+    const auto file = co_await port::read_file(disk_, dir_ + kEdgeFile, kEdgeBytesMax);
     if (!file) co_return std::nullopt;
     auto tree = decode_edge(file->view());
     if (!tree || tree->hashing() != hashing_) co_return std::nullopt;
@@ -105,8 +106,8 @@ Task<DiskResult<void>> TreeFiles::append(std::uint64_t size, std::vector<Hash> l
     co_return {};
 }
 
-/// After a failed sync the system takes what the device refused for written. It is still there to
-/// be read, until a loss of power.
+/// Rewrites the unsynced hashes. After a failed fsync the kernel marks the dirty pages as clean, so
+/// they stay readable but would be lost on a power failure.
 Task<DiskResult<void>> TreeFiles::write_again(std::uint64_t size) {
     for (std::uint8_t level = 0; level < proof::kTileLevels; ++level) {
         const std::uint64_t end = hashes_of(level, size);
@@ -124,9 +125,9 @@ Task<DiskResult<void>> TreeFiles::write_again(std::uint64_t size) {
 Task<DiskResult<void>> TreeFiles::save(proof::Frontier tree) {
     const std::uint64_t size = tree.size();
     const std::uint64_t synced = synced_size_;
-    // `append` has set it back if the tree was begun anew.
+    // `append` has lowered `synced_size_` if the tree is being rebuilt.
     DLOG_ASSERT(synced <= size, synced, size);
-    if (was_refused_) DLOG_CO_TRY(co_await write_again(size));
+    if (was_rejected_) DLOG_CO_TRY(co_await write_again(size));
     std::vector<FilePtr> files;
     bool has_new_files = false;
     for (std::uint8_t level = 0; level < proof::kTileLevels; ++level) {
@@ -135,23 +136,23 @@ Task<DiskResult<void>> TreeFiles::save(proof::Frontier tree) {
         files.push_back(std::move(file));
         has_new_files = has_new_files || hashes_of(level, synced) == 0;
     }
-    std::vector<std::string> folders;
-    if (has_new_files) folders.push_back(folder_);
-    const auto written = co_await flusher_.sync(std::move(files), std::move(folders));
-    was_refused_ = !written;
+    std::vector<std::string> dirs;
+    if (has_new_files) dirs.push_back(dir_);
+    const auto written = co_await flusher_.sync(std::move(files), std::move(dirs));
+    was_rejected_ = !written;
     if (!written) {
-        // A file that the device has refused takes no more writes until it is opened anew.
-        open_files_.forget_folder(folder_);
+        // After a failed fsync, a file accepts no more writes until it is reopened.
+        open_files_.forget_dir(dir_);
         co_return written;
     }
-    DLOG_CO_TRY(co_await replace(folder_ + kEdgeFile, encode_edge(tree)));
-    // Unless leaves were written again meanwhile, from further back.
+    DLOG_CO_TRY(co_await replace(dir_ + kEdgeFile, encode_edge(tree)));
+    // Do not advance if a rebuild has rewritten earlier leaves in the meantime.
     if (synced_size_ == synced) synced_size_ = size;
     co_return {};
 }
 
 Task<DiskResult<void>> TreeFiles::save_signed(std::string text) {
-    return replace(folder_ + "/" + kSignedFile, Buffer::copy_of(as_bytes(text)));
+    return replace(dir_ + "/" + kSignedFile, Buffer::copy_of(as_bytes(text)));
 }
 
 Task<DiskResult<void>> TreeFiles::replace(std::string path, Buffer contents) {
@@ -160,9 +161,9 @@ Task<DiskResult<void>> TreeFiles::replace(std::string path, Buffer contents) {
                        co_await port::write_file(disk_, path + ".tmp", std::move(contents)));
     DLOG_CO_TRY(co_await flusher_.sync(std::move(files), {}));
     DLOG_CO_TRY(co_await disk_.rename(path + ".tmp", path));
-    std::vector<std::string> folders;
-    folders.push_back(folder_);
-    co_return co_await flusher_.sync({}, std::move(folders));
+    std::vector<std::string> dirs;
+    dirs.push_back(dir_);
+    co_return co_await flusher_.sync({}, std::move(dirs));
 }
 
 Task<DiskResult<Buffer>> TreeFiles::read_hashes(std::uint8_t level, std::uint64_t first,

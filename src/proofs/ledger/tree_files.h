@@ -1,5 +1,5 @@
-/// The hashes of a partition's tree in files beside its log: `leaves.tree`, `nodes-1.tree` and so
-/// on, one for each level of tiles, and `edge.tree`, which says how far they can be believed
+/// Stores a partition's Merkle tree in files next to its log: `leaves.tree`, `nodes-1.tree` and so
+/// on, one per tile level, and `edge.tree`, which records how much of them is durable
 /// (docs/formats/tree.md).
 #pragma once
 
@@ -19,47 +19,48 @@
 
 namespace dlog::ledger {
 
-/// Reads `edge.tree`: the tree as it was when its files were on stable storage last. Nothing if the
-/// file is damaged.
+/// Decodes `edge.tree`, the tree as of the last sync of its files. Returns nothing if the file is
+/// corrupt.
 [[nodiscard]] std::optional<proof::Frontier> decode_edge(ByteView file);
 
-/// Belongs to one core. Calls of `append` come one after the other, and so do those of `save`;
-/// everything else may come meanwhile. The folder is there before the first write.
+/// Belongs to one core. Calls of `append` must not overlap each other, nor must calls of `save`;
+/// anything else may run concurrently. The directory must exist before the first write.
 class TreeFiles {
   public:
-    /// `open_files` bounds how many files of all trees are open.
+    /// `open_files` limits the number of open files across all trees.
     TreeFiles(port::Disk& disk, partition::Flusher& flusher, partition::OpenFiles& open_files,
-              std::string folder, proof::Hashing hashing = proof::Hashing::kBlake3)
+              std::string dir, proof::Hashing hashing = proof::Hashing::kBlake3)
         : disk_(disk),
           flusher_(flusher),
           open_files_(open_files),
-          folder_(std::move(folder)),
+          dir_(std::move(dir)),
           hashing_(hashing) {}
 
     struct Saved {
-        proof::Frontier tree;  ///< what `save` saved last
-        /// The files lead to its root. Otherwise the tree is to be made anew from the log, and has
-        /// to come to this one.
+        proof::Frontier tree;  ///< The tree that `save` last saved.
+        /// True if the files reproduce the tree's root. Otherwise they must be rebuilt from the
+        /// log, and the result must equal `tree`.
         bool is_whole = false;
     };
-    /// Returns nothing if no tree was saved, or if it is not known any more which.
+    /// Returns nothing if no tree was saved, or if `edge.tree` is unreadable.
     [[nodiscard]] port::Task<std::optional<Saved>> open();
 
-    /// Writes leaves that follow the first `size`, and the nodes that they complete.
+    /// Writes `leaves` after the first `size` leaves, and the nodes that they complete.
     [[nodiscard]] port::Task<port::DiskResult<void>> append(std::uint64_t size,
                                                             std::vector<proof::Hash> leaves,
                                                             std::vector<proof::NewNode> nodes);
-    /// A start goes on from `tree`, all of which has been written.
+    /// Syncs the files, and records `tree` as the restart point. All of `tree` must have been
+    /// appended.
     [[nodiscard]] port::Task<port::DiskResult<void>> save(proof::Frontier tree);
 
     /// Replaces `signed.tree` (signed_file.h).
     [[nodiscard]] port::Task<port::DiskResult<void>> save_signed(std::string text);
 
-    /// The hashes of one tile, as they are served.
+    /// Returns the hashes of one tile, in the served format.
     [[nodiscard]] port::Task<port::DiskResult<Buffer>> read(proof::TileId tile);
-    /// The hashes of these leaves, which have been written.
+    /// Returns the hashes of these leaves, which must have been written.
     [[nodiscard]] port::Task<port::DiskResult<Buffer>> read_leaves(proof::LeafRange leaves);
-    /// The tiles that lead to `nodes` in a tree of `size` leaves.
+    /// Reads the tiles needed to compute `nodes` in a tree of `size` leaves.
     [[nodiscard]] port::Task<port::DiskResult<proof::TileNodes>> read_nodes(
         std::vector<proof::NodeId> nodes, std::uint64_t size);
 
@@ -76,12 +77,13 @@ class TreeFiles {
     port::Disk& disk_;
     partition::Flusher& flusher_;
     partition::OpenFiles& open_files_;
-    const std::string folder_;
+    const std::string dir_;
     const proof::Hashing hashing_;
-    /// How many leaves, with the nodes over them, are on stable storage for certain.
+    /// The number of leaves known to be on stable storage, with the nodes above them.
     std::uint64_t synced_size_ = 0;
-    /// The last sync failed: the device may lack later hashes, though they can still be read.
-    bool was_refused_ = false;
+    /// True if the last fsync failed. Later hashes may then be missing on the device, although they
+    /// can still be read from the page cache.
+    bool was_rejected_ = false;
 };
 
 }  // namespace dlog::ledger

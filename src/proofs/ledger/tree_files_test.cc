@@ -2,7 +2,6 @@
 
 #include <doctest/doctest.h>
 
-#include <algorithm>
 #include <cstring>
 #include <memory>
 #include <optional>
@@ -38,7 +37,7 @@ Frontier tree_of(std::uint64_t size) {
     return tree;
 }
 
-/// One life of a host, with the files of one tree.
+/// One run of a host, with the files of one tree.
 struct TreeProgram final : sim::Program {
     explicit TreeProgram(sim::Host& host)
         : flusher(host.ports()),
@@ -49,18 +48,18 @@ struct TreeProgram final : sim::Program {
     TreeFiles files;
 };
 
-/// Outlives the world, as what its coroutines write to must.
+/// Must outlive the simulated world, whose coroutines write to it.
 struct TreeNotes {
-    Frontier tree{Hashing::kBlake3};  ///< with all that was appended
-    std::uint64_t saved_size = 0;     ///< of the last tree that `save` has saved
+    Frontier tree{Hashing::kBlake3};  ///< Includes everything that was appended.
+    std::uint64_t saved_size = 0;     ///< The size of the last saved tree.
     int failures = 0;
     std::optional<TreeFiles::Saved> opened;
     std::vector<Hash> leaves;
     bool is_done = false;
 };
 
-/// As the log beside the tree does it.
-Task<void> make_folder(port::Disk* disk) {
+/// Creates the directory, as the partition's log would.
+Task<void> make_dir(port::Disk* disk) {
     CHECK((co_await disk->make_directories(kTreeDirectory)).has_value());
     std::vector<std::string> above;
     above.push_back(port::parent_path(kTreeDirectory));
@@ -94,9 +93,9 @@ Task<void> append_and_save(TreeProgram& program, TreeNotes& notes, std::uint64_t
     notes.is_done = true;
 }
 
-/// For ever, in steps of all sizes.
+/// Grows the tree forever, in steps of varying size.
 Task<void> grow(sim::Host& host, TreeProgram& program, TreeNotes& notes, Random& random) {
-    co_await make_folder(&host.ports().disk);
+    co_await make_dir(&host.ports().disk);
     while (true) {
         co_await grow_tree(program, notes, notes.tree.size() + random.between(1, 700));
         if (random.chance(1, 3)) co_await save(program, notes);
@@ -104,7 +103,7 @@ Task<void> grow(sim::Host& host, TreeProgram& program, TreeNotes& notes, Random&
     }
 }
 
-/// The saved tree with all of its leaves.
+/// Opens the saved tree with all of its leaves.
 Task<void> open(TreeProgram& program, TreeNotes& notes) {
     notes.opened = co_await program.files.open();
     notes.leaves.clear();
@@ -130,7 +129,7 @@ struct TreeHarness {
         REQUIRE(world.run_until([&] { return notes.is_done; }, seconds(60)));
     }
     static Task<void> begin(port::Disk* disk, bool* is_done) {
-        co_await make_folder(disk);
+        co_await make_dir(disk);
         *is_done = true;
     }
     static Task<void> remove(port::Disk* disk, std::string path, bool* is_done) {
@@ -142,7 +141,7 @@ struct TreeHarness {
         const auto info = co_await disk->stat(*file);
         *is_done = (co_await disk->truncate(*file, info->size_bytes - bytes)).has_value();
     }
-    /// A tree that is on stable storage, in files that nobody has open.
+    /// Saves a tree to stable storage, and leaves none of its files open.
     void save_tree(std::uint64_t size) {
         run(begin(&host.ports().disk, &notes.is_done));
         run(append_and_save(program(), notes, size));
@@ -195,22 +194,23 @@ TEST_CASE("files that are lost, cut short or changed are not believed") {
     constexpr std::uint64_t kSize = 256 * 3 + 5;
     for (const std::string name : {"leaves", "nodes-1", "edge"}) {
         const std::string path = std::string(kTreeDirectory) + "/" + name + ".tree";
-        for (const int damage : {0, 1, 2}) {
+        for (const int corruption : {0, 1, 2}) {
             CAPTURE(path);
-            CAPTURE(damage);
+            CAPTURE(corruption);
             TreeHarness harness;
             harness.save_tree(kSize);
             port::Disk* const disk = &harness.host.ports().disk;
-            if (damage == 0) harness.run(TreeHarness::remove(disk, path, &harness.notes.is_done));
-            if (damage == 1)
+            if (corruption == 0)
+                harness.run(TreeHarness::remove(disk, path, &harness.notes.is_done));
+            if (corruption == 1)
                 harness.run(TreeHarness::shorten(disk, path, 1, &harness.notes.is_done));
-            if (damage == 2) {
+            if (corruption == 2) {
                 const std::size_t last = harness.host.disk().contents(path).size() - 1;
                 REQUIRE(harness.host.disk().flip_bit(path, last, 3));
             }
             const auto saved = harness.opened();
             CHECK(saved.has_value() == (name != "edge"));
-            // It is still known what the tree has to become again.
+            // The tree that a rebuild must reproduce is still known.
             if (saved) CHECK(saved->tree == tree_of(kSize));
             if (saved) CHECK_FALSE(saved->is_whole);
         }

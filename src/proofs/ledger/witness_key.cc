@@ -14,7 +14,7 @@ namespace dlog::ledger {
 using port::Task;
 
 std::string witness_name(const node::Core& core, NodeId node) {
-    return core.shared.folder.meta.cluster_id + "/node/" + std::to_string(node.value);
+    return core.shared.dir.meta.cluster_id + "/node/" + std::to_string(node.value);
 }
 
 Task<Result<std::shared_ptr<const proof::SignerKey>>> WitnessKey::get() {
@@ -24,15 +24,16 @@ Task<Result<std::shared_ptr<const proof::SignerKey>>> WitnessKey::get() {
                           [](node::Core& home) { return home.part<Ledgers>().witness().text(); });
     if (!text) co_return unexpected(text.error());
     auto key = proof::SignerKey::parse(*text);
-    if (!key) co_return unexpected("the file witness.key is damaged: " + key.error().reason);
+    if (!key) co_return unexpected("the file witness.key is corrupt: " + key.error().reason);
     if (key->verifier().name() != witness_name(core_, core_.config.node_id)) {
-        co_return unexpected("the file witness.key is that of " + key->verifier().name());
+        co_return unexpected("the file witness.key belongs to " + key->verifier().name());
     }
     key_ = std::make_shared<const proof::SignerKey>(*std::move(key));
     co_return key_;
 }
 
-/// On the controller's core. One reads the file, and the others wait for that.
+/// Runs on the controller's core. The first caller reads the file, and concurrent callers wait for
+/// it.
 Task<Result<std::string>> WitnessKey::text() {
     DLOG_ASSERT(core_.id() == node::kControllerCore, core_.id());
     while (is_reading_) co_await read_.wait();
@@ -48,8 +49,8 @@ Task<Result<std::string>> WitnessKey::text() {
 Task<Result<std::string>> WitnessKey::read_or_make() {
     DLOG_CO_TRY_ASSIGN(
         const proof::SignerKey key,
-        co_await read_or_draw_key(&core_.ports, core_.config.data_dir + "/witness.key",
-                                  witness_name(core_, core_.config.node_id)));
+        co_await load_or_create_key(&core_.ports, core_.config.data_dir + "/witness.key",
+                                    witness_name(core_, core_.config.node_id)));
     co_return key.text();
 }
 

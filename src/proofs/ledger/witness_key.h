@@ -1,5 +1,5 @@
-/// The key by which a node countersigns what its replicas have stored: its own, and no other
-/// node's.
+/// The key with which a node signs checkpoints to confirm that its replica has the same records.
+/// Each node has its own.
 #pragma once
 
 #include <memory>
@@ -20,15 +20,15 @@ namespace dlog::ledger {
 /// The name of a node's key: "<cluster id>/node/<node id>".
 [[nodiscard]] std::string witness_name(const node::Core& core, NodeId node);
 
-/// One for each core. The one on the controller's core keeps the file `witness.key` in the data
-/// folder (docs/formats/data-folder.md); the others ask it.
+/// One instance per core. The one on the controller's core manages the file `witness.key` in the
+/// data directory (docs/formats/data-directory.md), and the others get the key from it.
 class WitnessKey {
   public:
     explicit WitnessKey(node::Core& core) : core_(core) {}
     WitnessKey(const WitnessKey&) = delete;
     WitnessKey& operator=(const WitnessKey&) = delete;
 
-    /// It is drawn when somebody needs it for the first time.
+    /// The key is generated on first use.
     [[nodiscard]] port::Task<Result<std::shared_ptr<const proof::SignerKey>>> get();
 
   private:

@@ -1,7 +1,7 @@
 #include "proof/blake3.h"
 
-// `blake3_hash_many` is not among the functions that the library promises. Its tests here compare
-// it with those that are.
+// `blake3_hash_many` is not part of the library's public API, so our tests compare it with the
+// public functions.
 extern "C" {
 #include <blake3_impl.h>
 }
@@ -21,15 +21,15 @@ static_assert(BLAKE3_BLOCK_LEN == kBlockBytes);
 constexpr std::size_t kChunkBlocks = BLAKE3_CHUNK_LEN / BLAKE3_BLOCK_LEN;
 static_assert(kBlocksMax == 2 * kChunkBlocks);
 
-/// Up to MAX_SIMD_DEGREE inputs of the same size, each at its place in memory.
+/// Pointers to up to MAX_SIMD_DEGREE inputs of the same size.
 struct Group {
     const std::uint32_t* key = nullptr;
-    std::uint8_t mode = 0;  ///< flags of every block
+    std::uint8_t mode = 0;  ///< Flags for every block.
     std::size_t count = 0;
     const std::uint8_t* inputs[MAX_SIMD_DEGREE] = {};
 
-    /// Hashes `blocks` of each input, up to a chunk. `start` and `end` are more flags of the first
-    /// and the last of them.
+    /// Hashes `blocks` blocks of each input, at most one chunk. `start` and `end` are extra flags
+    /// for the first and the last block.
     void hash(std::size_t blocks, std::uint64_t chunk, std::uint8_t start, std::uint8_t end,
               Hash* hashes) const {
         blake3_hash_many(inputs, count, blocks, key, chunk, /*increment_counter=*/false, mode,
@@ -37,8 +37,8 @@ struct Group {
     }
 };
 
-/// Inputs of more than one chunk and up to two: the hash is that of a parent node over both chunks'
-/// chaining values (BLAKE3 §2.1).
+/// Hashes inputs of more than one chunk and at most two. The result is the parent node of both
+/// chunks' chaining values (BLAKE3 §2.1).
 void hash_two_chunks(Group group, std::size_t blocks, Hash* hashes) {
     std::array<Hash, MAX_SIMD_DEGREE> left;
     std::array<Hash, MAX_SIMD_DEGREE> right;

@@ -22,7 +22,7 @@ TEST_CASE("many inputs side by side have the hashes that they have alone") {
     Random random(1);
     const Hash key = testing::random_hash(random);
     for (std::size_t blocks = 1; blocks <= kBlocksMax; ++blocks) {
-        // More than any processor takes at once, and what is left over after that.
+        // Covers counts above any processor's SIMD width, with remainders.
         for (const std::size_t count : {1U, 2U, 3U, 7U, 8U, 9U, 16U, 31U, 40U}) {
             const std::size_t size = blocks * kBlockBytes;
             const std::vector<std::uint8_t> inputs = random_bytes(count * size, random);

@@ -3,13 +3,12 @@
 #include <cstring>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "base/assert.h"
 #include "base/text.h"
 #include "dlog/verify.h"
-#include "proof/growth.h"
+#include "proof/consistency_proof.h"
 #include "proof/receipt.h"
 
 namespace dlog::proof {
@@ -28,8 +27,8 @@ int code_of(Fault fault) {
     DLOG_UNREACHABLE();
 }
 
-/// The caller's buffer for the sentence about the outcome.
-struct AnswerBuffer {
+/// The caller's buffer for the result message.
+struct OutputBuffer {
     char* text = nullptr;
     std::size_t size = 0;
 
@@ -39,7 +38,7 @@ struct AnswerBuffer {
         std::memcpy(text, sentence.data(), bytes);
         text[bytes] = '\0';
     }
-    /// The sentence that was proven, or the reason why none was.
+    /// Writes the proven statement or the failure reason, and returns the status code.
     [[nodiscard]] int answer(const Result<std::string>& outcome) const {
         write(outcome ? *outcome : outcome.error().reason);
         return outcome ? DLOG_PROVEN : code_of(outcome.error().fault);
@@ -116,17 +115,17 @@ void dlog_hash(const void* bytes, size_t size, unsigned char hash[32]) {
 int dlog_verify_file(const char* receipt, const unsigned char hash[32], const char* key, char* text,
                      size_t text_size) {
     using namespace dlog::proof;
-    return AnswerBuffer{text, text_size}.answer(check_file(receipt, hash_at(hash), key));
+    return OutputBuffer{text, text_size}.answer(check_file(receipt, hash_at(hash), key));
 }
 
 int dlog_verify_record(const char* receipt, const dlog_record* record, const char* key, char* text,
                        size_t text_size) {
     using namespace dlog::proof;
-    return AnswerBuffer{text, text_size}.answer(check_record(receipt, record, key));
+    return OutputBuffer{text, text_size}.answer(check_record(receipt, record, key));
 }
 
 int dlog_verify_growth(const char* checkpoint, const char* growth, const char* key, char* text,
                        size_t text_size) {
     using namespace dlog::proof;
-    return AnswerBuffer{text, text_size}.answer(check_growth(checkpoint, growth, key));
+    return OutputBuffer{text, text_size}.answer(check_growth(checkpoint, growth, key));
 }

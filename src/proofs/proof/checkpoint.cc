@@ -22,15 +22,16 @@ std::string line(std::string_view name, std::int64_t number) {
     return std::string(name) + ' ' + std::to_string(number) + '\n';
 }
 
-/// Reads one of our lines into `field`, which must not have been set by an earlier one.
+/// Parses the number of a DLog extension line into `field`. Fails if an earlier line already set
+/// it.
 template <class Field, class Make>
 Result<void> set_once(std::optional<Field>& field, std::string_view text, std::uint64_t most,
                       Make make) {
     const auto number = number_in(text);
     if (!number || *number > most) {
-        return malformed("\"" + printable(text) + "\" in the checkpoint is no such number");
+        return malformed("\"" + printable(text) + "\" in the checkpoint is not a valid number");
     }
-    if (field) return malformed("the checkpoint says twice what it can say once");
+    if (field) return malformed("the checkpoint has a duplicate line");
     field = make(static_cast<std::int64_t>(*number));
     return {};
 }
@@ -63,8 +64,9 @@ Result<void> read_extension(Checkpoint& checkpoint, std::string_view text) {
     return {};
 }
 
-/// The keys of the log `origin`. Of those that were replaced, the ones that had not been yet when
-/// the checkpoint was made; nodes hear of a new key a moment after each other.
+/// Returns the trusted keys for the checkpoint's log, including rotated keys that were still
+/// current at the checkpoint's time. The margin allows for nodes that learn of a new key slightly
+/// later.
 std::vector<VerifierKey> keys_for(const Checkpoint& checkpoint, const Trust& trust) {
     std::vector<VerifierKey> keys;
     const auto add = [&](const VerifierKey& key) {
@@ -105,23 +107,23 @@ Result<Checkpoint> parse_checkpoint(std::string_view text) {
     }
     checkpoint.origin = *origin;
     const auto leaves = number_in(*size);
-    if (!leaves) return malformed("the checkpoint's second line is no size");
+    if (!leaves) return malformed("the checkpoint's second line is not a size");
     if (*leaves > kLeavesMax) {
         return malformed("the checkpoint claims " + std::to_string(*leaves) +
                          " leaves, more than any log can have");
     }
     const auto hash = hash_in(*root);
-    if (!hash) return malformed("the checkpoint's third line is no hash of 32 bytes in base64");
+    if (!hash) return malformed("the checkpoint's third line is not a 32-byte hash in base64");
     checkpoint.tree = {*leaves, *hash};
     while (!text.empty()) {
         const auto extension = take_line(text);
         if (!extension || extension->empty()) {
-            return malformed("the checkpoint has an empty line, or ends within one");
+            return malformed("the checkpoint has an empty or unterminated line");
         }
         DLOG_TRY(read_extension(checkpoint, *extension));
     }
     if (*leaves == 0 && *hash != empty_root(checkpoint.hashing)) {
-        return malformed("the checkpoint of an empty log has a root other than that of nothing");
+        return malformed("the checkpoint of an empty log does not have the empty root");
     }
     return checkpoint;
 }
@@ -132,14 +134,14 @@ Result<SignedCheckpoint> open_checkpoint(std::string_view text, const Trust& tru
 
     const std::vector<VerifierKey> logs = keys_for(checkpoint, trust);
     const std::string origin = printable(checkpoint.origin);
-    if (logs.empty()) return untrusted("no trusted key is that of the log " + origin);
+    if (logs.empty()) return untrusted("no trusted key matches the log " + origin);
     DLOG_TRY_ASSIGN(const std::vector<NoteSigner> signers, verify(note, logs));
     if (signers.empty()) {
         return untrusted("the checkpoint of " + origin + " is not signed by " +
                          printable(logs.front().text()));
     }
     DLOG_TRY_ASSIGN(std::vector<NoteSigner> witnesses, verify(note, trust.witnesses));
-    // A key under two names is one witness.
+    // The same key under two names counts as one witness.
     std::set<std::string_view> counted;
     for (const NoteSigner& one : witnesses) {
         counted.insert(as_text(trust.witnesses[one.key].key()));

@@ -4,8 +4,8 @@
 
 #include <string>
 
+#include "proof/consistency_proof.h"
 #include "proof/frontier.h"
-#include "proof/growth.h"
 #include "proof/lines.h"
 #include "proof/testing_log.h"
 
@@ -36,16 +36,16 @@ TEST_CASE("a text that is no checkpoint is refused in words") {
     const auto reason = [](const std::string& text) { return reason_of(parse_checkpoint(text)); };
     CHECK(reason("a\n5\n").contains("begins with three lines"));
     CHECK(reason("\n5\n" + root).contains("begins with three lines"));
-    CHECK(reason("a\n05\n" + root) == "the checkpoint's second line is no size");
+    CHECK(reason("a\n05\n" + root) == "the checkpoint's second line is not a size");
     CHECK(reason("a\n9223372036854775808\n" + root) ==
           "the checkpoint claims 9223372036854775808 leaves, more than any log can have");
-    CHECK(reason("a\n5\nAAAA\n") == "the checkpoint's third line is no hash of 32 bytes in base64");
-    CHECK(reason("a\n0\n" + root).contains("a root other than that of nothing"));
-    CHECK(reason("a\n5\n" + root + "\n").contains("an empty line"));
-    CHECK(reason("a\n5\n" + root + "epoch 7").contains("ends within one"));
-    CHECK(reason("a\n5\n" + root + "epoch 7\nepoch 7\n").contains("twice"));
-    CHECK(reason("a\n5\n" + root + "epoch 2147483648\n").contains("no such number"));
-    CHECK(reason("a\n5\n" + root + "time -1\n").contains("no such number"));
+    CHECK(reason("a\n5\nAAAA\n") == "the checkpoint's third line is not a 32-byte hash in base64");
+    CHECK(reason("a\n0\n" + root).contains("does not have the empty root"));
+    CHECK(reason("a\n5\n" + root + "\n").contains("an empty or"));
+    CHECK(reason("a\n5\n" + root + "epoch 7").contains("unterminated line"));
+    CHECK(reason("a\n5\n" + root + "epoch 7\nepoch 7\n").contains("duplicate"));
+    CHECK(reason("a\n5\n" + root + "epoch 2147483648\n").contains("not a valid number"));
+    CHECK(reason("a\n5\n" + root + "time -1\n").contains("not a valid number"));
     CHECK(reason("a\n5\n" + root + "tree sha3\n").contains("unknown kind"));
     CHECK(reason("a\n5\n" + root + "tree blake3\ntree blake3\n").contains("named twice"));
 }
@@ -60,25 +60,26 @@ TEST_CASE("a signed checkpoint is opened by those who trust its log, its witness
     CHECK(opened->checkpoint == log.checkpoint(9));
     CHECK(opened->witnesses.size() == 1);
 
-    // The cluster's key stands for the partition's log.
+    // The cluster's key covers the partition's log.
     const SignerKey cluster = testing::signer(KeyKind::kLog, "example.com", 1);
     CHECK(open_checkpoint(text, {.logs = {cluster.verifier()}}));
 
-    const auto refusal = [&](const Trust& other) {
+    const auto rejection = [&](const Trust& other) {
         const auto outcome = open_checkpoint(text, other);
         REQUIRE_FALSE(outcome);
         return outcome.error();
     };
-    Error error = refusal({.logs = {testing::signer(KeyKind::kLog, "example.com", 9).verifier()}});
+    Error error =
+        rejection({.logs = {testing::signer(KeyKind::kLog, "example.com", 9).verifier()}});
     CHECK(error.fault == Fault::kUntrusted);
     CHECK(error.reason.starts_with("the checkpoint of example.com/orders/3 is not signed by "));
-    error = refusal({.logs = {testing::signer(KeyKind::kLog, "other.example", 1).verifier()}});
-    CHECK(error.reason == "no trusted key is that of the log example.com/orders/3");
+    error = rejection({.logs = {testing::signer(KeyKind::kLog, "other.example", 1).verifier()}});
+    CHECK(error.reason == "no trusted key matches the log example.com/orders/3");
 
     Trust two = trust;
     two.witnesses_min = 2;
-    CHECK(refusal(two).reason.ends_with("signatures of 1 witnesses, but needs 2"));
-    // A key under two names is one witness.
+    CHECK(rejection(two).reason.ends_with("signatures of 1 witnesses, but needs 2"));
+    // The same key under two names counts as one witness.
     Note note = *parse_note(text);
     const SignerKey alias = testing::signer(KeyKind::kWitness, "witness.example/w2", 2);
     note.sign(alias, {0});
@@ -91,7 +92,7 @@ TEST_CASE("a signed checkpoint is opened by those who trust its log, its witness
 
     Trust early = trust;
     early.now = {1'766'308'000'000};
-    CHECK(refusal(early).reason ==
+    CHECK(rejection(early).reason ==
           "the checkpoint of example.com/orders/3 is from the future, 2025-12-21T09:18:20.009Z");
     early.now = log.checkpoint(9).time.value();
     CHECK(open_checkpoint(text, early));
@@ -119,7 +120,7 @@ TEST_CASE("a log has only grown, or a proof of that fails") {
     const auto forged = verify_growth(older, rewritten.growth(7), trust);
     REQUIRE_FALSE(forged);
     CHECK(forged.error().fault == Fault::kForged);
-    // A log that was set back to an earlier state.
+    // A log that was rolled back to an earlier state.
     testing::TestingLog shorter;
     shorter.append(6);
     Growth back = growth;
@@ -129,12 +130,12 @@ TEST_CASE("a log has only grown, or a proof of that fails") {
 
     testing::TestingLog second("example.com/orders/4");
     second.append(40);
-    CHECK(reason_of(verify_growth(older, second.growth(7), {.logs = {second.key.verifier()}})) ==
-          "the checkpoints are of two logs, example.com/orders/3 and example.com/orders/4");
+    CHECK(
+        reason_of(verify_growth(older, second.growth(7), {.logs = {second.key.verifier()}})) ==
+        "the checkpoints belong to different logs, example.com/orders/3 and example.com/orders/4");
     Checkpoint moved = older;
     moved.first_leaf_offset = Offset(0);
-    CHECK(
-        reason_of(verify_growth(moved, growth, trust)).contains("two offsets for its first leaf"));
+    CHECK(reason_of(verify_growth(moved, growth, trust)).contains("the offset of its first leaf"));
     CHECK(reason_of(verify_growth(log.checkpoint(8), growth, trust)) ==
           "the proof begins at 7 leaves, the older checkpoint has 8");
     CHECK_FALSE(parse_growth("old 7\n"));

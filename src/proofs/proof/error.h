@@ -1,4 +1,4 @@
-/// Why a proof, or a text about one, is refused.
+/// The reasons for rejecting a proof, receipt or checkpoint.
 #pragma once
 
 #include <cstdint>
@@ -11,14 +11,14 @@
 namespace dlog::proof {
 
 enum class Fault : std::uint8_t {
-    kMalformed,  ///< The text or the bytes are not in the form that they should have.
-    kUntrusted,  ///< No signature by a key that is asked for. Nothing is said about the content.
-    kForged,     ///< A signature is wrong, or the hashes do not lead to the root.
+    kMalformed,  ///< The input does not have the expected format.
+    kUntrusted,  ///< No trusted key has signed it. This says nothing about the content.
+    kForged,     ///< A signature is invalid, or the hashes do not lead to the root.
 };
 
 struct Error {
     Fault fault = Fault::kMalformed;
-    std::string reason;  ///< A sentence without its full stop. Text from outside is printable.
+    std::string reason;  ///< A message without a final period. Untrusted text in it is escaped.
 };
 
 template <class T>

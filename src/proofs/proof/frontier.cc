@@ -34,10 +34,10 @@ Result<Frontier> Frontier::at(Hashing hashing, const NodeSource& nodes, std::uin
 
 void Frontier::append(std::span<const Hash> leaves, std::vector<NewNode>* new_nodes) {
     DLOG_ASSERT(leaves.size() <= kLeavesMax - size_, leaves.size(), size_);
-    // Level by level: nodes are hashed in pairs, and one that finds no neighbour joins the edge.
+    // Work level by level: nodes are hashed in pairs, and an unpaired node is kept in `edge_`.
     std::vector<Hash> nodes(leaves.begin(), leaves.end());
     std::vector<Hash> parents;
-    std::vector<Hash> unpaired;  // from the lowest level up
+    std::vector<Hash> unpaired;  // From the lowest level up.
     for (std::uint8_t level = 0; !nodes.empty(); ++level) {
         const std::uint64_t first = size_ >> level;
         if (level > 0 && level % kTileHeight == 0 && new_nodes != nullptr) {
@@ -82,9 +82,11 @@ std::vector<std::uint8_t> Frontier::to_bytes() const {
 }
 
 Result<Frontier> Frontier::of_bytes(ByteView bytes) {
-    if (bytes.size() < kFrontierFixedBytes) return malformed("a tree's edge has 9 bytes at least");
+    if (bytes.size() < kFrontierFixedBytes)
+        return malformed("a tree's edge must have at least 9 bytes");
     if (bytes[0] > static_cast<std::uint8_t>(Hashing::kSha256)) {
-        return malformed("the tree's edge has an unknown hashing, " + std::to_string(bytes[0]));
+        return malformed("the tree's edge has an unknown hash function, " +
+                         std::to_string(bytes[0]));
     }
     Frontier frontier(static_cast<Hashing>(bytes[0]));
     frontier.size_ = load_little_endian<std::uint64_t>(bytes.data() + 1);

@@ -1,4 +1,5 @@
-/// A tree that grows at its end, of which only the right edge is kept.
+/// An append-only Merkle tree that stores only its right edge: the roots of its largest complete
+/// subtrees.
 #pragma once
 
 #include <cstdint>
@@ -10,27 +11,28 @@
 
 namespace dlog::proof {
 
-/// A node that an append has completed.
+/// A Merkle tree node whose subtree became complete during an append.
 struct NewNode {
     NodeId id;
     Hash hash{};
     bool operator==(const NewNode&) const = default;
 };
 
-/// A value of at most 2 KiB, 32 bytes for each bit that is set in the size: copy it to go back
-/// there later. Appending is the only change, so two with the same root and size are the same log.
+/// A value type of at most 2 KiB: 32 bytes for each set bit of the size. Copy it to be able to roll
+/// back. Appending is the only mutation, so two frontiers with the same root and size represent the
+/// same log.
 class Frontier {
   public:
     explicit Frontier(Hashing hashing) : hashing_(hashing) {}
 
-    /// The frontier of the first `size` leaves of a tree whose nodes are there, as after
-    /// truncation. `nodes_of({0, size})` are the nodes that it reads. Fails if one is missing.
+    /// Computes the frontier of the first `size` leaves from stored nodes, for example after a
+    /// truncation. It reads `nodes_of({0, size})`, and fails if one is missing.
     [[nodiscard]] static Result<Frontier> at(Hashing hashing, const NodeSource& nodes,
                                              std::uint64_t size);
 
-    /// Appends leaves; the tree has at most kLeavesMax then. Many at once take a quarter of the
-    /// time that they take one by one. `new_nodes` gets what was completed on the levels 8, 16, 24
-    /// …, which are the hashes that tiles above the lowest consist of, in order on each level.
+    /// Appends leaves, up to a total of kLeavesMax. A bulk append is four times as fast as single
+    /// ones. `new_nodes` receives the nodes completed on levels 8, 16, 24 …, which make up the
+    /// higher tiles, in order within each level.
     void append(std::span<const Hash> leaves, std::vector<NewNode>* new_nodes = nullptr);
 
     [[nodiscard]] Hashing hashing() const { return hashing_; }
@@ -38,9 +40,11 @@ class Frontier {
     [[nodiscard]] Hash root() const;
     [[nodiscard]] TreeHead head() const { return {size_, root()}; }
 
-    /// A byte for the hashing, the size in 8, and the edge's hashes from left to right: 9 to 2,025.
+    /// Encodes the hash function (1 byte), the size (8 bytes), and the roots of the largest
+    /// complete subtrees from left to right: 9 to 2,025 bytes.
     [[nodiscard]] std::vector<std::uint8_t> to_bytes() const;
-    /// Takes only what `to_bytes` writes. Whether the hashes are right shows in the root.
+    /// Accepts only the output of `to_bytes`. The hashes are not validated; compare the root for
+    /// that.
     [[nodiscard]] static Result<Frontier> of_bytes(ByteView bytes);
 
     bool operator==(const Frontier&) const = default;
@@ -48,7 +52,8 @@ class Frontier {
   private:
     Hashing hashing_;
     std::uint64_t size_ = 0;
-    /// The roots of the largest whole subtrees, from left to right: one for each bit in `size_`.
+    /// The roots of the largest complete subtrees, from left to right: one for each set bit of
+    /// `size_`.
     std::vector<Hash> edge_;
 };
 

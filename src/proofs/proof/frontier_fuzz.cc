@@ -1,4 +1,4 @@
-// A tree's edge in any bytes: what is read is written back as it came, and grows as any other.
+// Fuzzes the frontier decoder. A frontier that parses must round-trip, and accept appends.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>

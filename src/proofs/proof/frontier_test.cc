@@ -97,12 +97,12 @@ TEST_CASE("a frontier's bytes are read back, and no others") {
         const auto outcome = Frontier::of_bytes(changed);
         return outcome ? std::string() : outcome.error().reason;
     };
-    CHECK(reason(0, 2, bytes.size()) == "the tree's edge has an unknown hashing, 2");
+    CHECK(reason(0, 2, bytes.size()) == "the tree's edge has an unknown hash function, 2");
     CHECK(reason(8, 0x80, bytes.size()) == "no tree has 9223372036854775885 leaves");
     CHECK(reason(1, 76, bytes.size()) ==
           "the edge of a tree of 76 leaves does not have 128 bytes of hashes");
     CHECK(reason(1, 77, bytes.size() - 1).contains("does not have 127 bytes"));
-    CHECK(reason(1, 77, 8) == "a tree's edge has 9 bytes at least");
+    CHECK(reason(1, 77, 8) == "a tree's edge must have at least 9 bytes");
 }
 
 }  // namespace

@@ -21,7 +21,7 @@ constexpr Hash node_key() {
     return key;
 }
 
-/// Part of the format: another key is another tree.
+/// Part of the format: changing this key changes every tree's root.
 constexpr Hash kNodeKey = node_key();
 
 Hash sha256(ByteView bytes) {

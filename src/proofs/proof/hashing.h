@@ -1,4 +1,4 @@
-/// The hash functions that a Merkle tree is made with.
+/// The hash functions for Merkle trees.
 #pragma once
 
 #include <cstdint>
@@ -12,26 +12,27 @@ namespace dlog::proof {
 
 enum class Hashing : std::uint8_t {
     kBlake3,  ///< DLog's own trees: a node is a keyed BLAKE3 of its children, 64 bytes.
-    kSha256,  ///< for other programs: a node is SHA-256 of 0x01 and its children (RFC 9162)
+    kSha256,  ///< For external tools: a node is the SHA-256 of 0x01 and its children (RFC 9162).
 };
 
 [[nodiscard]] Hash hash_node(Hashing hashing, const Hash& left, const Hash& right);
 
-/// Hashes pairs of neighbours: `parents[i]` is the node over `children[2 * i]` and the next. The
-/// two lie apart in memory.
+/// Hashes adjacent pairs: `parents[i]` is the parent of `children[2 * i]` and the next child. The
+/// two spans must not overlap.
 void hash_nodes(Hashing hashing, std::span<const Hash> children, std::span<Hash> parents);
 
-/// The root of a tree without leaves: the hash of nothing (RFC 9162 §2.1.1).
+/// Returns the root of an empty tree, which is the hash of the empty string (RFC 9162 §2.1.1).
 [[nodiscard]] Hash empty_root(Hashing hashing);
 
-/// The leaf of an entry in a tree over SHA-256 (RFC 9162 §2.1.1). A record's is in `leaf.h`.
+/// Returns the leaf hash of an entry in a SHA-256 tree (RFC 9162 §2.1.1). For a record's leaf, see
+/// `leaf.h`.
 [[nodiscard]] Hash sha256_leaf(ByteView entry);
 
-/// Hashes as they are stored and sent: one after the other.
+/// Views hashes as concatenated bytes, which is how they are stored and sent.
 [[nodiscard]] inline ByteView bytes_of(std::span<const Hash> hashes) {
     return {reinterpret_cast<const std::uint8_t*>(hashes.data()), hashes.size_bytes()};
 }
-/// Reads what `bytes_of` gave. Bytes at the end that are no whole hash are left out.
+/// The inverse of `bytes_of`. A partial hash at the end is ignored.
 [[nodiscard]] std::vector<Hash> hashes_in(ByteView bytes);
 
 }  // namespace dlog::proof

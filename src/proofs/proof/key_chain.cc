@@ -15,7 +15,7 @@ namespace dlog::proof {
 
 namespace {
 
-/// No checkpoint begins with this line: a log's name has no blank.
+/// No checkpoint starts with this line, because a log's name cannot contain a space.
 constexpr std::string_view kRotationLine = "dlog key rotation 1";
 constexpr std::string_view kOldKeyField = "old";
 constexpr std::string_view kNewKeyField = "new";
@@ -30,15 +30,15 @@ Result<VerifierKey> take_key(std::string_view& text, std::string_view name) {
     const auto line = take_line(text);
     const auto field = line ? field_in(*line, name) : std::nullopt;
     if (!field)
-        return malformed("the change of a key does not name the " + std::string(name) + " one");
+        return malformed("the key rotation does not name the " + std::string(name) + " key");
     DLOG_TRY_ASSIGN(VerifierKey key, VerifierKey::parse(*field));
     if (key.kind() != KeyKind::kLog) {
-        return malformed("the change of a log's key names that of a witness");
+        return malformed("the rotation of a log key names a witness key");
     }
     return key;
 }
 
-/// Takes one signed note off the front of several that have an empty line between them.
+/// Consumes the first of several signed notes that are separated by empty lines.
 std::string_view take_note(std::string_view& text) {
     const std::size_t signatures = text.find("\n\n");
     const std::size_t end =
@@ -48,7 +48,8 @@ std::string_view take_note(std::string_view& text) {
     return note;
 }
 
-/// The key under the name that the trusted one has: a key may stand for one log of its cluster.
+/// Returns `key` under the trusted key's name, since a cluster's key may be trusted for just one of
+/// its logs.
 VerifierKey named_as(const VerifierKey& key, const VerifierKey& trusted) {
     return key.for_origin(trusted.name()).value_or(key);
 }
@@ -74,24 +75,24 @@ Result<KeyRotation> parse_key_rotation(std::string_view text) {
     DLOG_TRY_ASSIGN(const Note note, parse_note(text));
     std::string_view rest = note.text;
     if (take_line(rest) != kRotationLine) {
-        return malformed("a change of a key begins with the line \"" + std::string(kRotationLine) +
+        return malformed("a key rotation must start with the line \"" + std::string(kRotationLine) +
                          '"');
     }
     const auto line = take_line(rest);
     const auto field = line ? field_in(*line, kTimeField) : std::nullopt;
     const auto time = field ? number_in(*field) : std::nullopt;
-    if (!time || *time > INT64_MAX) return malformed("the change of a key does not say its time");
+    if (!time || *time > INT64_MAX) return malformed("the key rotation has no valid time");
     DLOG_TRY_ASSIGN(VerifierKey before, take_key(rest, kOldKeyField));
     DLOG_TRY_ASSIGN(VerifierKey after, take_key(rest, kNewKeyField));
-    if (!rest.empty()) return malformed("the change of a key has more lines than it should");
+    if (!rest.empty()) return malformed("the key rotation has extra lines");
     if (before.name() != after.name() || before == after) {
-        return malformed("the change of " + printable(before.name()) + "'s key is to " +
-                         printable(after.text()));
+        return malformed("the rotation of " + printable(before.name()) +
+                         "'s key has an invalid new key, " + printable(after.text()));
     }
     const std::array keys = {before, after};
     DLOG_TRY_ASSIGN(const std::vector<NoteSigner> signers, verify(note, keys));
     if (signers.size() != keys.size()) {
-        return untrusted("the change of " + printable(before.name()) +
+        return untrusted("the rotation of " + printable(before.name()) +
                          "'s key is not signed by both keys");
     }
     return KeyRotation{.before = std::move(before),
@@ -101,11 +102,12 @@ Result<KeyRotation> parse_key_rotation(std::string_view text) {
 }
 
 Result<KeyChain> KeyChain::parse(std::string_view text) {
-    if (text.size() > kNoteBytesMax) return malformed("the keys have more than a mebibyte");
+    if (text.size() > kNoteBytesMax) return malformed("the key chain exceeds 1 MiB");
     const auto line = take_line(text);
-    if (!line) return malformed("the log's keys begin with a line that has the first one");
+    if (!line) return malformed("a key chain must start with a line that holds the first key");
     DLOG_TRY_ASSIGN(VerifierKey first, VerifierKey::parse(*line));
-    if (first.kind() != KeyKind::kLog) return malformed("the first key is a witness's, no log's");
+    if (first.kind() != KeyKind::kLog)
+        return malformed("the first key is a witness key, not a log key");
     KeyChain chain(std::move(first));
     while (!text.empty()) {
         if (take_line(text) != "") return malformed("an empty line is missing between the keys");
@@ -126,8 +128,8 @@ Result<void> KeyChain::add(std::string_view note) {
     }
     DLOG_TRY_ASSIGN(KeyRotation rotation, parse_key_rotation(note));
     if (rotation.before != newest()) {
-        return malformed("the change to " + printable(rotation.after.text()) +
-                         " does not begin with the key before, " + printable(newest().text()));
+        return malformed("the rotation to " + printable(rotation.after.text()) +
+                         " does not start from the previous key, " + printable(newest().text()));
     }
     rotations_.push_back(std::move(rotation));
     return {};

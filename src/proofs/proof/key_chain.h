@@ -1,5 +1,5 @@
-/// How a log's key became another one. Each key and the one after it sign for each other, so that
-/// whoever trusts an old key comes to the newest without asking anybody.
+/// The rotation history of a log's key. Each rotation is signed by both the old and the new key, so
+/// a verifier that trusts an old key can derive trust in the newest one offline.
 #pragma once
 
 #include <cstddef>
@@ -16,32 +16,32 @@ namespace dlog::proof {
 
 inline constexpr std::size_t kKeyRotationsMax = 256;
 
-/// One key takes the place of another.
+/// The replacement of one key by the next.
 struct KeyRotation {
     VerifierKey before;
     VerifierKey after;
-    Timestamp time;    ///< From when on `after` signs.
-    std::string note;  ///< A signed note (c2sp.org/signed-note) that says so, by both keys.
+    Timestamp time;    ///< The time from which `after` signs.
+    std::string note;  ///< The rotation as a note (c2sp.org/signed-note), signed by both keys.
     bool operator==(const KeyRotation&) const = default;
 };
 
-/// Returns the note of such a change. Both keys are a log's, and have the same name.
+/// Returns the signed note for a rotation. Both keys must be log keys with the same name.
 [[nodiscard]] std::string sign_key_rotation(const SignerKey& before, const SignerKey& after,
                                             Timestamp now);
-/// Checks the form and both signatures.
+/// Checks the format and both signatures.
 [[nodiscard]] Result<KeyRotation> parse_key_rotation(std::string_view note);
 
-/// All keys of one log, or of the logs of one cluster, from `first` on. It always holds: each
-/// change was signed by both keys and begins with the key that the one before has ended with.
+/// All keys of one log, or of one cluster's logs, starting at `first`. Invariant: each rotation is
+/// signed by both keys, and starts from the key with which the previous one ended.
 class KeyChain {
   public:
     explicit KeyChain(VerifierKey first) : first_(std::move(first)) {}
-    /// The first key's line and the notes of the changes, with an empty line before each.
+    /// The text is the first key's line, followed by the rotation notes, each after an empty line.
     [[nodiscard]] static Result<KeyChain> parse(std::string_view text);
     [[nodiscard]] std::string text() const;
 
     [[nodiscard]] Result<void> add(std::string_view note);
-    /// The chain with its last `count` changes only.
+    /// Returns the chain with only its last `count` rotations.
     [[nodiscard]] KeyChain last(std::size_t count) const;
 
     [[nodiscard]] const VerifierKey& first() const { return first_; }
@@ -56,14 +56,15 @@ class KeyChain {
     std::vector<KeyRotation> rotations_;
 };
 
-/// Trusts the newest key, and the earlier ones for what they have signed in their time.
+/// Returns a trust configuration that accepts the newest key, and each earlier key for checkpoints
+/// from before its rotation.
 [[nodiscard]] Trust trust_in(const KeyChain& chain);
 
-/// Reads what a verifier is given to trust: one key of a log, or the text of a chain.
+/// Parses a verifier's trust anchor: a single log key, or the text of a key chain.
 [[nodiscard]] Result<Trust> parse_trust(std::string_view text);
 
-/// Where a trusted key of the log has been replaced, trusts the keys after it. Keys before it stay
-/// untrusted: whoever has stolen one of them could make a receipt of that time.
+/// Adds to `trust` the keys in `chain` that replaced a trusted key. Earlier keys stay untrusted,
+/// because an attacker who stole one of them could forge a backdated receipt.
 void trust_successors(Trust& trust, const KeyChain& chain);
 
 }  // namespace dlog::proof

@@ -1,5 +1,5 @@
-// Chains of keys in any bytes: what is read is written back as it came, and leads nobody to a key
-// that his own has not signed.
+// Fuzzes the key chain parser. A chain that parses must round-trip, and never extend trust to a key
+// that the trusted one has not signed.
 #include <cstddef>
 #include <cstdint>
 #include <string_view>

@@ -16,7 +16,7 @@ using testing::signer;
 constexpr std::int64_t kDayMs = 86'400'000;
 constexpr std::int64_t kFirstMs = 1'766'308'700'000;
 
-/// The key with this number, and the day on which it took the place of the one before.
+/// The key with this number, and the day on which it replaced its predecessor.
 SignerKey key(std::uint8_t number, std::string_view name = "example.com") {
     return signer(KeyKind::kLog, name, static_cast<std::uint8_t>(100 + number));
 }
@@ -53,14 +53,14 @@ TEST_CASE("who trusts an old key of a log comes to the newest, and no further ba
     CHECK(open_checkpoint(checkpoint(3, day(4)), trust));
     CHECK(open_checkpoint(checkpoint(1, day(1)), trust));
     CHECK(open_checkpoint(checkpoint(2, day(2)), trust));
-    // An earlier key may be the reason why there is a new one.
+    // An earlier key may have been rotated because it was compromised.
     CHECK_FALSE(open_checkpoint(checkpoint(0, day(0)), trust));
     CHECK(open_checkpoint(checkpoint(0, day(0)), trust_in(chain)));
 
     const auto late = open_checkpoint(checkpoint(1, day(3)), trust);
     REQUIRE_FALSE(late);
     CHECK(late.error().fault == Fault::kUntrusted);
-    // Nodes hear of a new key a moment after each other.
+    // Nodes learn of a new key at slightly different times.
     CHECK(open_checkpoint(checkpoint(1, {day(2).ms + 30'000}), trust));
 }
 
@@ -97,7 +97,7 @@ TEST_CASE("a chain of keys holds throughout, or is refused") {
     CHECK(reason_of(parse_key_rotation(half)).contains("not signed by both keys"));
 
     KeyChain chain(key(0).verifier());
-    CHECK(reason_of(chain.add(rotation(1, 2))).contains("does not begin with the key before"));
+    CHECK(reason_of(chain.add(rotation(1, 2))).contains("start from the previous key"));
     CHECK(chain.add(rotation(0, 1)));
     CHECK_FALSE(chain.add(rotation(0, 1)));
     const std::string text = chain_of(2).text();

@@ -14,7 +14,8 @@ namespace {
 
 constexpr std::string_view kPrivate = "PRIVATE+KEY+";
 
-/// Beside the ASCII ones, which are below U+0021 and refused with the control characters.
+/// The non-ASCII spaces. The ASCII ones are below U+0021, and are rejected with the control
+/// characters.
 constexpr std::array<std::string_view, 18> kSpaces = {
     "\u0085", "\u00a0", "\u1680", "\u2000", "\u2001", "\u2002", "\u2003", "\u2004", "\u2005",
     "\u2006", "\u2007", "\u2008", "\u2009", "\u200a", "\u2028", "\u2029", "\u202f", "\u205f"};
@@ -39,7 +40,7 @@ std::uint32_t id_of(KeyKind kind, std::string_view name, ByteView key) {
         digest::hash_of(digest::Hash::kSha256, as_bytes(text)).data());
 }
 
-/// The three parts of either key's text.
+/// The three parts of a public or private key's text.
 struct KeyParts {
     std::string_view name;
     std::string_view id;
@@ -71,14 +72,14 @@ Result<KeyParts> parts_of(std::string_view text) {
 }  // namespace
 
 bool is_key_name(std::string_view name) {
-    const auto is_refused = [](char c) {
+    const auto is_rejected = [](char c) {
         const auto byte = static_cast<std::uint8_t>(c);
         return byte <= 0x20 || byte == 0x7f || c == '+';
     };
     const auto contains = [name](std::string_view space) {
         return name.find(space) != std::string_view::npos;
     };
-    return !name.empty() && is_utf8(name) && std::ranges::none_of(name, is_refused) &&
+    return !name.empty() && is_utf8(name) && std::ranges::none_of(name, is_rejected) &&
            std::ranges::none_of(kSpaces, contains) && !contains(kWideSpace);
 }
 
@@ -91,8 +92,9 @@ VerifierKey::VerifierKey(KeyKind kind, std::string_view name, ByteView key, dige
 
 Result<VerifierKey> VerifierKey::make(KeyKind kind, std::string_view name, ByteView key) {
     if (!is_key_name(name)) {
-        return malformed("\"" + printable(name) + "\" is no name of a key: it is empty, or has a " +
-                         "blank, a \"+\" or a control character");
+        return malformed("\"" + printable(name) +
+                         "\" is not a valid key name: it is empty, or has a " +
+                         "space, a \"+\" or a control character");
     }
     auto open = digest::PublicKey::of_ed25519(key);
     if (!open) return malformed(std::move(open).error());
@@ -137,7 +139,7 @@ Result<SignerKey> SignerKey::parse(std::string_view text) {
     DLOG_TRY_ASSIGN(const KeyParts parts, parts_of(text.substr(kPrivate.size())));
     DLOG_TRY_ASSIGN(SignerKey key, make(parts.kind, parts.name, parts.key));
     if (parts.id != hex(key.verifier().id(), 8)) {
-        return malformed("the private key's ID does not fit its name and bytes");
+        return malformed("the private key's ID does not match its name and bytes");
     }
     return key;
 }

@@ -1,5 +1,4 @@
-/// Keys that sign notes, as names with Ed25519 keys (c2sp.org/signed-note,
-/// c2sp.org/tlog-cosignature).
+/// Named Ed25519 keys that sign notes (c2sp.org/signed-note, c2sp.org/tlog-cosignature).
 #pragma once
 
 #include <cstdint>
@@ -15,16 +14,16 @@
 
 namespace dlog::proof {
 
-/// The number that stands for it is part of the format.
+/// The numeric values are part of the format.
 enum class KeyKind : std::uint8_t {
-    kLog = 0x01,      ///< signs the text of a note
-    kWitness = 0x04,  ///< signs it with the time at which it was seen: a cosignature
+    kLog = 0x01,      ///< Signs the text of a note.
+    kWitness = 0x04,  ///< Signs the text together with the current time: a cosignature.
 };
 
-/// Not empty, UTF-8, without control characters, Unicode spaces and "+".
+/// A valid name is non-empty UTF-8 without control characters, Unicode spaces or "+".
 [[nodiscard]] bool is_key_name(std::string_view name);
 
-/// The public half. Its text is `NAME+ID+KEY`, as in
+/// A public key. Its text is `NAME+ID+KEY`, as in
 /// "example.com/foo+530d903a+AekyeRrm56hApGFkyQR4ZCbV54Id2LKaANYcrnKv3U2k".
 class VerifierKey {
   public:
@@ -36,12 +35,12 @@ class VerifierKey {
 
     [[nodiscard]] KeyKind kind() const { return kind_; }
     [[nodiscard]] const std::string& name() const { return name_; }
-    /// Signatures name it, so that others can be told apart. It is no secret and no proof.
+    /// The short id by which signatures refer to this key. It is not secret, and proves nothing.
     [[nodiscard]] std::uint32_t id() const { return id_; }
     [[nodiscard]] ByteView key() const { return key_; }
 
-    /// The key that signs for the log `origin`, if this one may: its name is the origin, or the
-    /// part of it before a "/". So one key of a cluster stands for the logs of all its partitions.
+    /// Returns this key renamed to the log name `origin`, if the key's name equals it or is a
+    /// prefix of it that ends before a "/". One cluster key thus covers the logs of all partitions.
     [[nodiscard]] std::optional<VerifierKey> for_origin(std::string_view origin) const;
 
     [[nodiscard]] bool verifies(std::string_view message, ByteView signature) const;
@@ -60,17 +59,17 @@ class VerifierKey {
     digest::PublicKey open_;
 };
 
-/// The private half. Its text is that of Go's golang.org/x/mod/sumdb/note:
+/// A private key. Its text format is that of Go's golang.org/x/mod/sumdb/note:
 /// `PRIVATE+KEY+NAME+ID+SEED`.
 class SignerKey {
   public:
-    /// `seed` has 32 random bytes, as secret as the key. One seed may have several names: a log's
-    /// key is named after its origin.
+    /// `seed` is 32 random bytes, and as secret as the key. One seed may be used under several
+    /// names, because each log's key carries that log's name.
     [[nodiscard]] static Result<SignerKey> make(KeyKind kind, std::string_view name, ByteView seed);
     [[nodiscard]] static Result<SignerKey> parse(std::string_view text);
-    /// A secret.
+    /// The result contains the private key, and must be kept secret.
     [[nodiscard]] std::string text() const;
-    /// A secret.
+    /// The seed must be kept secret.
     [[nodiscard]] ByteView seed() const { return seed_; }
 
     [[nodiscard]] const VerifierKey& verifier() const { return verifier_; }

@@ -1,6 +1,5 @@
 #include "proof/leaf.h"
 
-#include <algorithm>
 #include <climits>
 #include <cstring>
 #include <string>
@@ -12,13 +11,13 @@ namespace dlog::proof {
 
 namespace {
 
-/// Tags begin the encodings of two kinds of records, and name their version.
+/// An encoding starts with a tag that gives the record kind and the format version.
 constexpr std::string_view kDataTag = "DLR1";
 constexpr std::string_view kControlTag = "DLC1";
 constexpr std::size_t kLeafFixedBytes = 32;
 constexpr std::size_t kHeaderFixedBytes = 8;
 constexpr std::uint32_t kNull = UINT32_MAX;
-/// Longer encodings are hashed where their parts lie.
+/// Longer encodings are hashed in place, without being copied.
 constexpr std::size_t kCopiedBytesMax = kBlockBytes * kBlocksMax;
 
 std::uint32_t size_field(const std::optional<ByteView>& bytes) {
@@ -31,7 +30,7 @@ std::size_t size_of(const std::optional<ByteView>& bytes) {
     return bytes ? bytes->size() : 0;
 }
 
-/// The bytes of the encoding that come before the value's.
+/// Returns the size of the encoding before the value.
 std::size_t head_bytes_of(const RecordFields& record) {
     std::size_t bytes = kLeafFixedBytes + size_of(record.key);
     for (const HeaderFields& header : record.headers) {
@@ -45,7 +44,7 @@ std::uint8_t* put(std::uint8_t* at, ByteView bytes) {
     return at + bytes.size();
 }
 
-/// Writes what comes before the value and returns its end.
+/// Writes the encoding up to the value, and returns the position after it.
 std::uint8_t* put_head(std::uint8_t* at, const RecordFields& record) {
     DLOG_ASSERT(record.headers.size() <= INT32_MAX, record.headers.size());
     put(at, as_bytes(record.is_control ? kControlTag : kDataTag));
@@ -68,7 +67,7 @@ std::size_t padded(std::size_t bytes) {
     return (bytes + kBlockBytes - 1) / kBlockBytes * kBlockBytes;
 }
 
-/// For an encoding that is too large to be copied first.
+/// Hashes incrementally an encoding that is too large to copy.
 Hash leaf_in_pieces(const RecordFields& record, std::size_t head_bytes) {
     std::vector<std::uint8_t> head(head_bytes);
     put_head(head.data(), record);
@@ -81,7 +80,7 @@ Hash leaf_in_pieces(const RecordFields& record, std::size_t head_bytes) {
     return hasher.finish();
 }
 
-/// Writes the whole encoding with its zeros into `room`, which is as long.
+/// Writes the whole encoding with its zero padding into `room`, which must have exactly that size.
 void put_whole(MutableBytes room, const RecordFields& record) {
     std::uint8_t* const end = put(put_head(room.data(), record), record.value.value_or(ByteView()));
     const std::size_t written = static_cast<std::size_t>(end - room.data());
@@ -113,15 +112,15 @@ void LeafHasher::add(const RecordFields& record) {
     leaves_.emplace_back();
     const std::size_t blocks = bytes / kBlockBytes;
     Group& group = groups_[blocks];
-    if (group.bytes.empty()) group.bytes.resize(kSideBySide * bytes);
+    if (group.bytes.empty()) group.bytes.resize(kParallelHashes * bytes);
     put_whole({group.bytes.data() + group.count * bytes, bytes}, record);
     group.places[group.count++] = place;
-    if (group.count == kSideBySide) hash_group(blocks);
+    if (group.count == kParallelHashes) hash_group(blocks);
 }
 
 void LeafHasher::hash_group(std::size_t blocks) {
     Group& group = groups_[blocks];
-    std::array<Hash, kSideBySide> hashes;
+    std::array<Hash, kParallelHashes> hashes;
     blake3_many(ByteView(group.bytes).first(group.count * blocks * kBlockBytes), blocks,
                 /*key=*/nullptr, std::span(hashes).first(group.count));
     for (std::size_t i = 0; i < group.count; ++i) leaves_[group.places[i]] = hashes[i];
@@ -158,7 +157,7 @@ struct Reader {
         rest = rest.subspan(sizeof(size));
         return size;
     }
-    /// Returns nothing if fewer are left.
+    /// Returns nothing if fewer than `bytes` bytes remain.
     std::optional<ByteView> take(std::uint32_t bytes) {
         if (!has(bytes)) return std::nullopt;
         const ByteView taken = rest.first(bytes);
@@ -168,7 +167,7 @@ struct Reader {
 };
 
 std::unexpected<Error> too_short(std::string_view what) {
-    return malformed("the record in it ends within its " + std::string(what));
+    return malformed("the encoded record is truncated in its " + std::string(what));
 }
 
 Result<std::vector<HeaderFields>> take_headers(Reader& reader, std::uint32_t count) {
@@ -191,7 +190,7 @@ Result<LeafContent> decode_leaf(ByteView encoding) {
     if (encoding.size() < kLeafFixedBytes) return too_short("first 32 bytes");
     const std::string_view tag = as_text(encoding.first(kDataTag.size()));
     if (tag != kDataTag && tag != kControlTag) {
-        return malformed("the record in it begins with neither DLR1 nor DLC1");
+        return malformed("the encoded record starts with neither DLR1 nor DLC1");
     }
     LeafContent content;
     content.record.is_control = tag == kControlTag;
@@ -208,17 +207,17 @@ Result<LeafContent> decode_leaf(ByteView encoding) {
     DLOG_TRY_ASSIGN(content.header_fields, take_headers(reader, header_count));
     content.record.headers = content.header_fields;
     if (value_bytes == kNull) {
-        if (!reader.rest.empty()) return malformed("bytes follow the record in it");
+        if (!reader.rest.empty()) return malformed("the encoded record has trailing bytes");
         return content;
     }
-    if (value_bytes > INT32_MAX) return malformed("the record in it names an impossible size");
+    if (value_bytes > INT32_MAX) return malformed("the encoded record has an invalid value size");
     if (reader.rest.empty() && value_bytes > 0) {
         content.missing_value_bytes = value_bytes;
         return content;
     }
     if (reader.rest.size() != value_bytes) {
-        return malformed("the record in it says that its value has " + std::to_string(value_bytes) +
-                         " bytes, but " + std::to_string(reader.rest.size()) + " are there");
+        return malformed("the encoded record declares a value of " + std::to_string(value_bytes) +
+                         " bytes, but " + std::to_string(reader.rest.size()) + " are present");
     }
     content.record.value = reader.rest;
     return content;

@@ -1,6 +1,5 @@
-/// The leaf of a record in its partition's tree: BLAKE3 over one encoding of what the record says,
-/// whichever batch it came in and however that was compressed. docs/formats/record-leaf.md has the
-/// bytes.
+/// A record's Merkle leaf is the BLAKE3 hash of a canonical encoding of the record, independent of
+/// its batch and compression. docs/formats/record-leaf.md specifies the bytes.
 #pragma once
 
 #include <array>
@@ -23,9 +22,10 @@ struct HeaderFields {
     std::optional<ByteView> value;
 };
 
-/// The record behind a leaf. Views are the caller's. No key and no value differ from empty ones.
+/// The record fields that a leaf covers. The caller owns the viewed bytes. A null key or value
+/// differs from an empty one.
 struct RecordFields {
-    bool is_control = false;  ///< A transaction's marker, or another record of a control batch.
+    bool is_control = false;  ///< True for a transaction marker or any other control record.
     Offset offset;
     Timestamp timestamp;
     std::optional<ByteView> key;
@@ -35,36 +35,38 @@ struct RecordFields {
 
 [[nodiscard]] Hash leaf_of(const RecordFields& record);
 
-/// Hashes the records of a batch, up to eight of about one size at once. Keeps up to 270 KiB
-/// from batch to batch, less if not all sizes occur; one core owns it.
+/// Hashes the records of a batch, up to eight of similar size in parallel. Keeps up to 270 KiB of
+/// buffers between batches, less if not all sizes occur. Belongs to one core.
 class LeafHasher {
   public:
     void add(const RecordFields& record);
-    /// The leaves since the last call, in the order of `add`. They stay until the next `add`.
+    /// Returns the leaves added since the last call, in order. They are valid until the next `add`.
     [[nodiscard]] std::span<const Hash> finish();
 
   private:
-    static constexpr std::size_t kSideBySide = 8;
-    /// Encodings with the same number of blocks, which wait until there are enough of them.
+    static constexpr std::size_t kParallelHashes = 8;
+    /// Encoded records with the same number of BLAKE3 blocks, buffered until there are enough to
+    /// hash in parallel.
     struct Group {
         std::vector<std::uint8_t> bytes;
-        std::array<std::size_t, kSideBySide> places{};  ///< where in `leaves_` their hashes go
+        /// The index in `leaves_` at which each buffered record's hash belongs.
+        std::array<std::size_t, kParallelHashes> places{};
         std::size_t count = 0;
     };
     void hash_group(std::size_t blocks);
 
-    std::array<Group, kBlocksMax + 1> groups_;  ///< by blocks; the first is not used
+    std::array<Group, kBlocksMax + 1> groups_;  ///< Indexed by block count; 0 is unused.
     std::vector<Hash> leaves_;
     bool is_finished_ = false;
 };
 
-/// The encoding without the zeros at its end, as receipts hold it. Without `with_value` it ends
-/// where the value's bytes would begin, though it says how many there are.
+/// Returns the encoding without its zero padding, as receipts hold it. If `with_value` is false, it
+/// ends before the value's bytes, but still includes their length.
 [[nodiscard]] std::vector<std::uint8_t> encode_leaf(const RecordFields& record,
                                                     bool with_value = true);
 
-/// An encoding, read. Its views are into the bytes that it was read from. It moves, but is not
-/// copied, since `record.headers` is a view of `header_fields`.
+/// A decoded leaf encoding, whose views point into the input bytes. Move-only, because
+/// `record.headers` is a view of `header_fields`.
 struct LeafContent {
     LeafContent() = default;
     LeafContent(LeafContent&&) = default;
@@ -72,11 +74,11 @@ struct LeafContent {
 
     RecordFields record;
     std::vector<HeaderFields> header_fields;
-    /// The value was left out and has this many bytes; `record.value` is then empty.
+    /// The size of the value, if it was omitted. `record.value` is then empty.
     std::optional<std::uint32_t> missing_value_bytes;
 };
 
-/// Reads what `encode_leaf` wrote, and nothing else.
+/// Accepts only the output of `encode_leaf`.
 [[nodiscard]] Result<LeafContent> decode_leaf(ByteView encoding);
 
 }  // namespace dlog::proof

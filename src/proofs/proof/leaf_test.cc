@@ -79,7 +79,7 @@ TEST_CASE("records that differ in anything have other leaves") {
     }
 }
 
-/// Records of all sizes, whose bytes it keeps.
+/// Records of all sizes. Owns their bytes.
 class RandomRecords {
   public:
     explicit RandomRecords(std::uint64_t seed) : random_(seed) {}
@@ -144,7 +144,7 @@ TEST_CASE("an encoding is read back, and refused if it is cut or longer") {
         const std::size_t value_bytes = record.value ? record.value->size() : 0;
         for (std::size_t size = 0; size < encoding.size(); size += 1 + size / 10) {
             const auto cut = decode_leaf(ByteView(encoding).first(size));
-            // Exactly before the value is where it may be left out.
+            // The only valid truncation is exactly before the value.
             CHECK(cut.has_value() == (size == encoding.size() - value_bytes));
         }
         const auto without = decode_leaf(encode_leaf(record, /*with_value=*/false));
@@ -161,12 +161,12 @@ TEST_CASE("sizes that no encoding can have are refused in words") {
         const auto content = decode_leaf(changed);
         return content ? std::string() : content.error().reason;
     };
-    CHECK(with(4, 0xffffff00) == "the record in it ends within its headers");
-    CHECK(with(24, 0x7fffffff) == "the record in it ends within its key");
-    CHECK(with(28, 6) == "the record in it says that its value has 6 bytes, but 5 are there");
-    CHECK(with(28, UINT32_MAX) == "bytes follow the record in it");
-    CHECK(with(28, 0x80000000) == "the record in it names an impossible size");
-    CHECK(with(0, 0) == "the record in it begins with neither DLR1 nor DLC1");
+    CHECK(with(4, 0xffffff00) == "the encoded record is truncated in its headers");
+    CHECK(with(24, 0x7fffffff) == "the encoded record is truncated in its key");
+    CHECK(with(28, 6) == "the encoded record declares a value of 6 bytes, but 5 are present");
+    CHECK(with(28, UINT32_MAX) == "the encoded record has trailing bytes");
+    CHECK(with(28, 0x80000000) == "the encoded record has an invalid value size");
+    CHECK(with(0, 0) == "the encoded record starts with neither DLR1 nor DLC1");
 }
 
 }  // namespace

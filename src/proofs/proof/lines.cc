@@ -26,7 +26,7 @@ Result<std::vector<Hash>> take_proof(std::string_view& rest) {
         const auto hash = hash_in(*line);
         if (!hash) {
             return malformed("line " + std::to_string(proof.size() + 1) +
-                             " of the proof is no hash of 32 bytes in base64");
+                             " of the proof is not a 32-byte hash in base64");
         }
         if (proof.size() == kProofHashesMax) {
             return malformed("the proof has more than " + std::to_string(kProofHashesMax) +
@@ -34,7 +34,7 @@ Result<std::vector<Hash>> take_proof(std::string_view& rest) {
         }
         proof.push_back(*hash);
     }
-    return malformed("the text ends within the proof: no empty line follows it");
+    return malformed("the proof is truncated: no empty line follows it");
 }
 
 }  // namespace dlog::proof

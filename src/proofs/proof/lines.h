@@ -1,13 +1,13 @@
-/// The lines that notes, checkpoints and receipts are made of.
+/// Helpers for the line-based formats of notes, checkpoints and receipts.
 #pragma once
 
-#include <charconv>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "base/parse_number.h"
 #include "proof/blake3.h"
 #include "proof/error.h"
 
@@ -15,17 +15,14 @@ namespace dlog::proof {
 
 inline constexpr std::string_view kTimeField = "time";
 
-/// A number in decimal digits without leading zeros.
+/// Parses a decimal number without leading zeros.
 [[nodiscard]] inline std::optional<std::uint64_t> number_in(std::string_view text) {
-    std::uint64_t number = 0;
-    const char* const end = text.data() + text.size();
-    const auto [stop, error] = std::from_chars(text.data(), end, number);
-    if (text.empty() || error != std::errc() || stop != end) return std::nullopt;
-    if (text.front() == '0' && text.size() > 1) return std::nullopt;
-    return number;
+    if (text.starts_with('0') && text.size() > 1) return std::nullopt;
+    return parse_as<std::uint64_t>(text);
 }
 
-/// Takes the first line off the front, without its end. Nothing if no end of a line is left.
+/// Consumes the first line, and returns it without its newline. Returns nothing if no newline
+/// remains.
 [[nodiscard]] inline std::optional<std::string_view> take_line(std::string_view& rest) {
     const std::size_t end = rest.find('\n');
     if (end == std::string_view::npos) return std::nullopt;
@@ -34,7 +31,7 @@ inline constexpr std::string_view kTimeField = "time";
     return line;
 }
 
-/// Returns the text behind `name` and a blank; nothing for a line that begins otherwise.
+/// Returns the text after `name` and a space, or nothing if the line does not start that way.
 [[nodiscard]] inline std::optional<std::string_view> field_in(std::string_view line,
                                                               std::string_view name) {
     if (!line.starts_with(name) || line.size() == name.size() || line[name.size()] != ' ') {
@@ -43,11 +40,11 @@ inline constexpr std::string_view kTimeField = "time";
     return line.substr(name.size() + 1);
 }
 
-/// In base64 with padding.
+/// Encodes the hash in base64 with padding.
 [[nodiscard]] std::string text_of(const Hash& hash);
 [[nodiscard]] std::optional<Hash> hash_in(std::string_view text);
 
-/// Takes the lines of a proof, a hash each, and the empty line after them.
+/// Consumes the lines of a proof, one hash each, and the empty line after them.
 [[nodiscard]] Result<std::vector<Hash>> take_proof(std::string_view& rest);
 
 }  // namespace dlog::proof

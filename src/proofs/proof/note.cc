@@ -24,12 +24,12 @@ std::string cosigned_text(std::uint64_t seconds, std::string_view text) {
 
 Result<NoteSignature> parse_signature(std::string_view line) {
     if (!line.starts_with(kDash)) {
-        return malformed("a line under the note does not begin with a dash, as signatures do");
+        return malformed("a signature line of the note does not start with a dash");
     }
     line.remove_prefix(kDash.size());
     const std::size_t blank = line.find(' ');
     if (blank == std::string_view::npos || !is_key_name(line.substr(0, blank))) {
-        return malformed("a signature under the note has no name");
+        return malformed("a signature of the note has no name");
     }
     const auto bytes = digest::from_base64(line.substr(blank + 1));
     if (!bytes || bytes->size() <= kKeyIdBytes) {
@@ -41,7 +41,7 @@ Result<NoteSignature> parse_signature(std::string_view line) {
                          .bytes = {bytes->begin() + kKeyIdBytes, bytes->end()}};
 }
 
-/// Returns nothing if the signature is wrong.
+/// Returns nothing if the signature is invalid.
 std::optional<NoteSigner> check(const Note& note, const NoteSignature& signature,
                                 const VerifierKey& key) {
     const ByteView bytes = signature.bytes;
@@ -51,7 +51,7 @@ std::optional<NoteSigner> check(const Note& note, const NoteSignature& signature
     }
     if (bytes.size() <= kTimeBytes) return std::nullopt;
     const auto seconds = load_big_endian<std::uint64_t>(bytes.data());
-    // Times that milliseconds cannot hold are none.
+    // Reject times that would overflow in milliseconds.
     if (seconds > static_cast<std::uint64_t>(INT64_MAX / kMsPerSecond)) return std::nullopt;
     if (!key.verifies(cosigned_text(seconds, note.text), bytes.subspan(kTimeBytes))) {
         return std::nullopt;
@@ -94,14 +94,15 @@ Result<Note> parse_note(std::string_view text) {
     if (!is_utf8(text) || std::ranges::any_of(text, is_control)) {
         return malformed("the note is not UTF-8, or has control characters");
     }
-    // The text may have empty lines itself: the last one ends it.
+    // The text may contain empty lines itself, so the last one is the separator.
     const std::size_t end = text.rfind("\n\n");
     if (end == std::string_view::npos) {
         return malformed("the note has no empty line between its text and its signatures");
     }
     Note note{.text = std::string(text.substr(0, end + 1)), .signatures = {}};
     std::string_view rest = text.substr(end + 2);
-    if (!rest.ends_with('\n')) return malformed("the note is not signed, or ends within a line");
+    if (!rest.ends_with('\n'))
+        return malformed("the note is not signed, or its last line is unterminated");
     while (const auto line = take_line(rest)) {
         if (note.signatures.size() == kSignaturesMax) {
             return malformed("the note has more than " + std::to_string(kSignaturesMax) +

@@ -1,4 +1,4 @@
-/// Signed notes: a text and the signatures under it (c2sp.org/signed-note).
+/// Signed notes: a text followed by its signatures (c2sp.org/signed-note).
 #pragma once
 
 #include <cstddef>
@@ -27,27 +27,28 @@ struct NoteSignature {
 };
 
 struct Note {
-    std::string text;  ///< ends with a line's end
+    std::string text;  ///< Ends with a newline.
     std::vector<NoteSignature> signatures;
 
-    /// Adds a signature under the text. `now` is a witness's: it is signed, in whole seconds.
+    /// Adds a signature of the text. A witness key also signs `now`, in whole seconds.
     void sign(const SignerKey& key, Timestamp now);
-    /// The note as it is passed on: the text, an empty line, and a line for each signature.
+    /// Serializes the note: the text, an empty line, and one line per signature.
     [[nodiscard]] std::string to_text() const;
     bool operator==(const Note&) const = default;
 };
 
-/// Checks the form; `verify` checks the signatures. Takes up to kNoteBytesMax and kSignaturesMax.
+/// Checks only the format, including kNoteBytesMax and kSignaturesMax. `verify` checks the
+/// signatures.
 [[nodiscard]] Result<Note> parse_note(std::string_view text);
 
 struct NoteSigner {
-    std::size_t key = 0;            ///< an index into the keys that `verify` was given
-    std::optional<Timestamp> time;  ///< when a witness says that it signed
+    std::size_t key = 0;            ///< An index into the keys passed to `verify`.
+    std::optional<Timestamp> time;  ///< The signing time that a witness claims.
     bool operator==(const NoteSigner&) const = default;
 };
 
-/// Which of the keys have signed the note, in their order. Signatures of other keys are
-/// ignored. A wrong signature in the name of one of these keys refuses the whole note.
+/// Returns the keys that have signed the note, in the order of `keys`. Signatures by other keys are
+/// ignored. An invalid signature that claims one of these keys fails the whole note.
 [[nodiscard]] Result<std::vector<NoteSigner>> verify(const Note& note,
                                                      std::span<const VerifierKey> keys);
 

@@ -1,5 +1,5 @@
-// Notes, checkpoints and keys in any bytes: what is read is written back as it came, what is
-// refused has a reason.
+// Fuzzes the parsers of notes, checkpoints and keys. Accepted input must round-trip, and each
+// rejection must have a reason.
 #include <cstddef>
 #include <cstdint>
 #include <string_view>

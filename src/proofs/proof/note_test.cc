@@ -63,7 +63,7 @@ TEST_CASE("a note that Go's sumdb/note and torchwood have signed verifies, keys 
     REQUIRE(signers->size() == 2);
     REQUIRE(signers->at(1).time);
 
-    // Ed25519 signs the same text in the same way: ours is theirs, byte for byte.
+    // Ed25519 is deterministic, so our signature must match theirs byte for byte.
     Note ours{.text = note->text, .signatures = {}};
     ours.sign(*signer, kNoTimestamp);
     ours.sign(testing::signer(KeyKind::kWitness, "witness.example/w1", 2), *signers->at(1).time);
@@ -102,14 +102,13 @@ TEST_CASE("a text that is no signed note is refused in words") {
     const std::string good = std::string(kExample);
     const std::string line = good.substr(good.find("\u2014"));
     CHECK(parse_error_of("") == "the note has no empty line between its text and its signatures");
-    CHECK(parse_error_of("text\n\n") == "the note is not signed, or ends within a line");
+    CHECK(parse_error_of("text\n\n") == "the note is not signed, or its last line is unterminated");
     CHECK(parse_error_of(good.substr(0, good.size() - 1)) ==
-          "the note is not signed, or ends within a line");
+          "the note is not signed, or its last line is unterminated");
     CHECK(parse_error_of("a\tb\n\n" + line) == "the note is not UTF-8, or has control characters");
     CHECK(parse_error_of("a\xff\n\n" + line) == "the note is not UTF-8, or has control characters");
-    CHECK(parse_error_of("text\n\n- a AAAAAAA=\n").contains("does not begin with a dash"));
-    CHECK(parse_error_of("text\n\n\u2014 a+b AAAAAAA=\n") ==
-          "a signature under the note has no name");
+    CHECK(parse_error_of("text\n\n- a AAAAAAA=\n").contains("does not start with a dash"));
+    CHECK(parse_error_of("text\n\n\u2014 a+b AAAAAAA=\n") == "a signature of the note has no name");
     CHECK(parse_error_of("text\n\n\u2014 a AAAAAA==\n").contains("is not in base64, or too short"));
     CHECK(parse_error_of("text\n\n\u2014 a AAAAAAA\n").contains("is not in base64, or too short"));
     std::string many = "text\n\n";
@@ -130,7 +129,7 @@ TEST_CASE("a key whose text is wrong is refused in words") {
           "the key's ID is \"530d903a\", but its name and bytes give 7de3800f");
     CHECK(reason("a+530d903a+AekyeRrm5===") == "the last part of the key is not base64");
     CHECK(reason("a+530d903a+BukyeRrm56hApGFkyQR4ZCbV54Id2LKaANYcrnKv3U2k").contains("of kind 6"));
-    CHECK(reason("a+530d903a+AekyeRrm56hA") == "an Ed25519 key has 32 bytes");
+    CHECK(reason("a+530d903a+AekyeRrm56hA") == "an Ed25519 key must have 32 bytes");
     for (const char* const name : {"", "a b", "a+b", "a\nb", "a\u00a0b", "a\u3000b", "\xff"}) {
         CAPTURE(name);
         CHECK_FALSE(is_key_name(name));

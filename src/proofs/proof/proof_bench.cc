@@ -1,5 +1,5 @@
-/// The cost of a verified topic beside an ordinary one: the leaves of a batch's records, and the
-/// tree that grows by them.
+/// Measures the extra cost of a verified topic: hashing a batch's records, and appending the leaves
+/// to the tree.
 #include <cstdio>
 #include <string>
 #include <vector>
@@ -15,7 +15,7 @@ using namespace dlog::proof;
 constexpr int kRounds = 21;
 constexpr int kRecords = 20'000;
 
-/// The time of one record in nanoseconds, where a call does kRecords.
+/// Returns the nanoseconds per record, where one call processes kRecords.
 template <class Call>
 double record_ns(Call call) {
     return dlog::median_ns(kRounds, 1, call) / kRecords;

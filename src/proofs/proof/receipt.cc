@@ -15,20 +15,21 @@ namespace {
 constexpr std::string_view kProofLine = "c2sp.org/tlog-proof@v1";
 constexpr std::string_view kExtra = "extra";
 constexpr std::string_view kIndex = "index";
-/// Begins what `extra` holds: then the keys, a line each, an empty line, and the leaf's encoding.
+/// The first line of a receipt's `extra` field. It is followed by the keys, one per line, an empty
+/// line, and the encoded record.
 constexpr std::string_view kReceiptLine = "dlog receipt 1";
-/// The next line holds the chain of keys: `chain` and its text in base64.
+/// In receipt version 2, the next line holds `chain` and the key chain's text in base64.
 constexpr std::string_view kReceiptWithChainLine = "dlog receipt 2";
 constexpr std::string_view kChain = "chain";
 
 Result<KeyChain> read_chain(std::string_view base64) {
     const auto bytes = digest::from_base64(base64);
-    if (!bytes) return malformed("the receipt's chain of keys is not base64");
+    if (!bytes) return malformed("the receipt's key chain is not base64");
     DLOG_TRY_ASSIGN(KeyChain chain, KeyChain::parse(as_text(*bytes)));
     const std::size_t changes = chain.rotations().size();
     if (changes == 0 || changes > kReceiptKeyRotationsMax) {
-        return malformed("the receipt's chain of keys has " + std::to_string(changes) +
-                         " changes instead of 1 to " + std::to_string(kReceiptKeyRotationsMax));
+        return malformed("the receipt's key chain has " + std::to_string(changes) +
+                         " rotations instead of 1 to " + std::to_string(kReceiptKeyRotationsMax));
     }
     return chain;
 }
@@ -38,10 +39,10 @@ Result<void> read_extra(Receipt& receipt, std::string_view text) {
     if (first == kReceiptWithChainLine) {
         const auto second = take_line(text);
         const auto chain = second ? field_in(*second, kChain) : std::nullopt;
-        if (!chain) return malformed("the receipt's chain of keys is missing");
+        if (!chain) return malformed("the receipt's key chain is missing");
         DLOG_TRY_ASSIGN(receipt.chain, read_chain(*chain));
     } else if (first != kReceiptLine) {
-        return malformed("the proof is none of DLog's: its extra data does not begin with \"" +
+        return malformed("the proof is not a DLog receipt: its extra data does not start with \"" +
                          std::string(kReceiptLine) + "\" or \"" +
                          std::string(kReceiptWithChainLine) + '"');
     }
@@ -57,7 +58,7 @@ Result<void> read_extra(Receipt& receipt, std::string_view text) {
         DLOG_TRY_ASSIGN(VerifierKey key, VerifierKey::parse(*line));
         receipt.keys.push_back(std::move(key));
     }
-    return malformed("the receipt's extra data ends within its keys");
+    return malformed("the receipt's extra data is truncated in its keys");
 }
 
 bool are_same(const std::optional<ByteView>& left, const std::optional<ByteView>& right) {
@@ -68,9 +69,8 @@ bool are_same(const HeaderFields& left, const HeaderFields& right) {
     return std::ranges::equal(left.key, right.key) && are_same(left.value, right.value);
 }
 
-/// Without a log's key in `trust` the receipt's own keys are used, witnesses included. They are
-/// never mixed: a witness that only the receipt names says nothing about a log whose key is
-/// trusted.
+/// If `trust` has no log key, adds the receipt's own keys, including witnesses. The two sources are
+/// never mixed: a witness that only the receipt names says nothing about a log with a trusted key.
 void complete(Trust& trust, const Receipt& receipt) {
     if (!trust.logs.empty()) return;
     const bool has_witnesses = !trust.witnesses.empty() || trust.witnesses_min > 0;
@@ -89,7 +89,7 @@ Result<void> fill_in(LeafContent& content, std::optional<ByteView> missing_value
     }
     if (missing_value->size() != bytes) {
         return forged("the record's value has " + std::to_string(bytes) +
-                      " bytes, the one to compare with " + std::to_string(missing_value->size()));
+                      " bytes, but the supplied one has " + std::to_string(missing_value->size()));
     }
     content.record.value = missing_value;
     content.missing_value_bytes.reset();
@@ -124,7 +124,7 @@ Result<Receipt> parse_receipt(std::string_view text) {
     Receipt receipt;
     const auto second = take_line(text);
     const auto extra = second ? field_in(*second, kExtra) : std::nullopt;
-    if (!extra) return malformed("the receipt's second line does not say what its record is");
+    if (!extra) return malformed("the receipt's second line does not hold its record");
     const auto bytes = digest::from_base64(*extra);
     if (!bytes) return malformed("the receipt's second line is not base64");
     DLOG_TRY(read_extra(receipt, as_text(*bytes)));
@@ -146,11 +146,11 @@ Result<ProvenRecord> verify_receipt(const Receipt& receipt, Trust trust,
     const bool is_key_pinned = !trust.logs.empty() || !trust.retired.empty();
     if (receipt.chain) trust_successors(trust, *receipt.chain);
     complete(trust, receipt);
-    if (trust.logs.empty())
-        return untrusted("the receipt names no key of its log, nor does anybody");
+    if (trust.logs.empty()) return untrusted("no log key was given, and the receipt names none");
     DLOG_TRY_ASSIGN(SignedCheckpoint log, open_checkpoint(receipt.checkpoint, trust));
     if (log.checkpoint.hashing != Hashing::kBlake3) {
-        return malformed("the log " + printable(log.checkpoint.origin) + " is not one of records");
+        return malformed("the log " + printable(log.checkpoint.origin) +
+                         " is not a log of records");
     }
     DLOG_TRY_ASSIGN(LeafContent content, decode_leaf(receipt.leaf));
     DLOG_TRY(fill_in(content, missing_value));
@@ -162,7 +162,7 @@ Result<ProvenRecord> verify_receipt(const Receipt& receipt, Trust trust,
 
 Result<void> expect_file(const RecordFields& record, const Hash& file) {
     if (record.is_control || !record.value || record.value->size() != file.size()) {
-        return malformed("the receipt is for a record that holds no file's hash");
+        return malformed("the receipt is for a record that is not a file hash");
     }
     if (!std::ranges::equal(*record.value, file)) {
         return forged("the receipt is for another file: the hashes differ");

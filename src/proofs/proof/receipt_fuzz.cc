@@ -1,10 +1,10 @@
-// Receipts and proofs of growth in any bytes: what is read is written back as it came, and only the
-// log's own signature makes any of it proven.
+// Fuzzes receipts and consistency proofs. Accepted input must round-trip, and nothing verifies
+// without the log's own signature.
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
 
-#include "proof/growth.h"
+#include "proof/consistency_proof.h"
 #include "proof/receipt.h"
 #include "proof/testing_expect.h"
 

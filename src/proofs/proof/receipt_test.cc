@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <array>
 #include <string>
-#include <vector>
 
 #include "base/random.h"
 #include "digest/base64.h"
@@ -37,7 +36,7 @@ struct Notarized {
 TEST_CASE("a receipt that was once given verifies for ever") {
     const Notarized notarized;
     const std::string text = testing::testdata("receipt.txt");
-    // A change of this text breaks receipts that people keep.
+    // Changing this text breaks receipts that users have stored.
     CHECK(notarized.log.receipt(notarized.record, 20).to_text() == text);
     const auto receipt = parse_receipt(text);
     REQUIRE(receipt);
@@ -97,7 +96,7 @@ TEST_CASE("a receipt may leave out a large value, which the verifier then brings
     CHECK(verify_receipt(receipt, {}, as_bytes(value)));
     CHECK(
         reason_of(verify_receipt(receipt, {})).contains("leaves out the record's value of 100000"));
-    CHECK(reason_of(verify_receipt(receipt, {}, as_bytes("x"))).ends_with("to compare with 1"));
+    CHECK(reason_of(verify_receipt(receipt, {}, as_bytes("x"))).ends_with("supplied one has 1"));
     const std::string other(100'000, 'y');
     CHECK(reason_of(verify_receipt(receipt, {}, as_bytes(other))) ==
           "the proof does not lead to the tree's root");
@@ -106,15 +105,15 @@ TEST_CASE("a receipt may leave out a large value, which the verifier then brings
 TEST_CASE("a receipt of another log is refused if the log's key is given") {
     const Notarized notarized;
     const Receipt receipt = notarized.log.receipt(notarized.record, 20);
-    const auto refusal = verify_receipt(
+    const auto rejection = verify_receipt(
         receipt, {.logs = {testing::signer(KeyKind::kLog, "example.com", 5).verifier()}});
-    REQUIRE_FALSE(refusal);
-    CHECK(refusal.error().fault == Fault::kUntrusted);
+    REQUIRE_FALSE(rejection);
+    CHECK(rejection.error().fault == Fault::kUntrusted);
     Receipt without = receipt;
     without.keys.clear();
     CHECK(reason_of(verify_receipt(without, {})) ==
-          "the receipt names no key of its log, nor does anybody");
-    // The receipt's own witnesses are not those that somebody asks for.
+          "no log key was given, and the receipt names none");
+    // The receipt's own witnesses do not count towards the verifier's requirement.
     CHECK_FALSE(verify_receipt(receipt, {.witnesses_min = 1}));
     const auto pinned = verify_receipt(receipt, {.logs = {notarized.log.key.verifier()}});
     REQUIRE(pinned);
@@ -137,8 +136,8 @@ TEST_CASE("a receipt with any one character changed is refused") {
             continue;
         }
         const auto proven = verify_receipt(*receipt, {});
-        // A signature whose key's name is changed is one of an unknown key. The log's has to be
-        // there.
+        // A signature with an altered key name counts as one by an unknown key. The log's signature
+        // is still required.
         if (proven) {
             CAPTURE(text);
             CHECK(at > good.rfind("\u2014"));
@@ -154,15 +153,15 @@ TEST_CASE("a text that is no receipt is refused in words") {
     };
     const std::string begin = extra("dlog receipt 1\n\n");
     CHECK(reason("").contains("begins with the line \"c2sp.org/tlog-proof@v1\""));
-    CHECK(reason("c2sp.org/tlog-proof@v1\nindex 4\n").contains("does not say what its record is"));
+    CHECK(reason("c2sp.org/tlog-proof@v1\nindex 4\n").contains("does not hold its record"));
     CHECK(reason("c2sp.org/tlog-proof@v1\nextra $\n").contains("not base64"));
-    CHECK(reason(extra("something")).contains("none of DLog's"));
-    CHECK(reason(extra("dlog receipt 1\n")).contains("ends within its keys"));
+    CHECK(reason(extra("something")).contains("not a DLog receipt"));
+    CHECK(reason(extra("dlog receipt 1\n")).contains("truncated in its keys"));
     CHECK(reason(extra("dlog receipt 1\nkey\n\n")).contains("NAME+ID+KEY"));
     CHECK(reason(begin + "index 07\n").contains("\"index\" and a leaf's number"));
     CHECK(reason(begin + "index 9223372036854775807\n").contains("a leaf's number"));
-    CHECK(reason(begin + "index 7\nhash\n").contains("line 1 of the proof is no hash"));
-    CHECK(reason(begin + "index 7\n").contains("ends within the proof"));
+    CHECK(reason(begin + "index 7\nhash\n").contains("line 1 of the proof is not a"));
+    CHECK(reason(begin + "index 7\n").contains("proof is truncated"));
     const std::string line = "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=\n";
     std::string many = begin + "index 7\n";
     for (std::size_t i = 0; i <= kProofHashesMax; ++i) many += line;

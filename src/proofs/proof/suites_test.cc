@@ -1,4 +1,5 @@
-/// The public suites for BLAKE3, Merkle proofs and Ed25519, in the folder that DLOG_SUITES names.
+/// The public test suites for BLAKE3, Merkle proofs and Ed25519, in the directory that DLOG_SUITES
+/// names.
 #include <doctest/doctest.h>
 
 #include <filesystem>
@@ -41,8 +42,8 @@ Hash to_hash(const std::vector<std::uint8_t>& bytes) {
 }
 
 TEST_CASE("BLAKE3's own test vectors hold" * doctest::skip(!has_public_suite("blake3"))) {
-    const auto folder = public_suite_path("blake3");
-    const json vectors = read(folder / "test_vectors.json");
+    const auto dir = public_suite_path("blake3");
+    const json vectors = read(dir / "test_vectors.json");
     const std::string key_text = vectors["key"];
     const Hash key = to_hash({key_text.begin(), key_text.end()});
     CHECK(vectors["cases"].size() >= 35);
@@ -63,7 +64,7 @@ std::optional<Hash> hash_of(const json& text) {
     return to_hash(*bytes);
 }
 
-/// Some of the suite's roots are short texts, which only have to be equal or not.
+/// Some of the suite's roots are short strings, for which only equality matters.
 std::optional<Hash> root_of_any_size(const json& text) {
     auto bytes = digest::from_base64(text.get<std::string>());
     if (!bytes || bytes->size() > sizeof(Hash)) return std::nullopt;
@@ -110,9 +111,9 @@ bool verifies(const json& one) {
 
 TEST_CASE("the Merkle proofs of transparency-dev are judged as they say" *
           doctest::skip(!has_public_suite("merkle"))) {
-    const auto folder = public_suite_path("merkle");
+    const auto dir = public_suite_path("merkle");
     int count = 0;
-    for (const auto& entry : std::filesystem::recursive_directory_iterator(folder)) {
+    for (const auto& entry : std::filesystem::recursive_directory_iterator(dir)) {
         if (entry.path().extension() != ".json") continue;
         const json one = read(entry.path());
         CHECK_MESSAGE(verifies(one) != one["wantErr"].get<bool>(), entry.path());
@@ -123,8 +124,8 @@ TEST_CASE("the Merkle proofs of transparency-dev are judged as they say" *
 
 TEST_CASE("Ed25519 signatures are judged as Wycheproof says" *
           doctest::skip(!has_public_suite("signatures"))) {
-    const auto folder = public_suite_path("signatures");
-    const json vectors = read(folder / "ed25519_test.json");
+    const auto dir = public_suite_path("signatures");
+    const json vectors = read(dir / "ed25519_test.json");
     int count = 0;
     for (const json& group : vectors["testGroups"]) {
         const auto key = digest::PublicKey::of_ed25519(from_hex(group["publicKey"]["pk"]));

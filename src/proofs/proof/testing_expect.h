@@ -5,7 +5,7 @@
 
 namespace dlog::proof::testing {
 
-/// The input is kept as one that crashes if the condition does not hold.
+/// Crashes if the condition is false, so that the fuzzer keeps the input.
 inline void expect(bool condition) {
     if (!condition) std::abort();
 }

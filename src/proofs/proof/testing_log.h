@@ -1,5 +1,5 @@
-/// For tests: a verified log with fixed keys and records, which gives checkpoints and receipts as a
-/// server does.
+/// For tests: a verified log with fixed keys and records, which issues checkpoints and receipts
+/// like a server.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,7 @@
 
 #include "base/assert.h"
 #include "base/testing_files.h"
-#include "proof/growth.h"
+#include "proof/consistency_proof.h"
 #include "proof/leaf.h"
 #include "proof/receipt.h"
 #include "proof/testing_tree.h"
@@ -26,7 +26,7 @@ inline std::string testdata(const std::string& name) {
     return {std::istreambuf_iterator<char>(stream), {}};
 }
 
-/// Empty if it is no error.
+/// Returns an empty string if the result is not an error.
 template <class T>
 std::string reason_of(const Result<T>& outcome) {
     return outcome ? std::string() : outcome.error().reason;
@@ -42,7 +42,8 @@ class TestingLog {
   public:
     explicit TestingLog(std::string_view origin = "example.com/orders/3") : origin_(origin) {}
 
-    /// The record at that index. Its value is "value INDEX", its offset the index and 5,000.
+    /// The record at that index. Its value is "value INDEX", and its offset is the index plus
+    /// 5,000.
     [[nodiscard]] RecordFields record(std::uint64_t index) {
         value_ = "value " + std::to_string(index);
         return {.offset = Offset(static_cast<std::int64_t>(5'000 + index)),

@@ -1,4 +1,4 @@
-/// For tests: RFC 9162 §2.1 as it is written, by recursion over all leaves.
+/// For tests: a literal implementation of RFC 9162 §2.1, which recurses over all leaves.
 #pragma once
 
 #include <bit>
@@ -61,7 +61,7 @@ inline std::vector<Hash> naive_proof(Hashing hashing, std::size_t old_size,
     return proof;
 }
 
-/// Has every node that is complete over these leaves.
+/// Provides every complete node above these leaves.
 class LeafNodes : public NodeSource {
   public:
     LeafNodes(Hashing hashing, std::span<const Hash> leaves) : hashing_(hashing), leaves_(leaves) {}

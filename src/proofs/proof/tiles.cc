@@ -17,7 +17,7 @@ constexpr std::string_view kPartial = ".p/";
 
 static_assert(kTileLevels * kTileHeight >= 63, "kLeavesMax has 63 bits");
 
-/// 1234067 is "x001/x234/067".
+/// Formats a tile index as a path: 1234067 is "x001/x234/067".
 std::string index_path(std::uint64_t index) {
     std::string path;
     std::string_view mark;
@@ -36,7 +36,7 @@ std::string path_on(std::string_view level, const TileId& tile) {
     return path;
 }
 
-/// How many nodes a tree of `size` leaves has on the level of these tiles.
+/// Returns the number of nodes on this tile level in a tree of `size` leaves.
 std::uint64_t nodes_on(std::uint8_t level, std::uint64_t size) {
     return size >> (level * kTileHeight);
 }
@@ -53,7 +53,7 @@ std::string entries_path_of(const TileId& tile) {
 }
 
 Result<TilePath> parse_tile_path(std::string_view path) {
-    const auto refused = malformed("the path is not that of a tile");
+    const auto refused = malformed("the path is not a tile path");
     std::string_view rest = path;
     if (!rest.starts_with(kTile)) return refused;
     rest.remove_prefix(kTile.size());
@@ -82,7 +82,7 @@ Result<TilePath> parse_tile_path(std::string_view path) {
         if (parsed.tile.index > (kLeavesMax - digit) / 10) return refused;
         parsed.tile.index = parsed.tile.index * 10 + digit;
     }
-    // There is one way to write it.
+    // Accept only the canonical spelling.
     if (rest != index_path(parsed.tile.index)) return refused;
     return parsed;
 }
@@ -95,45 +95,12 @@ void append_entry(std::vector<std::uint8_t>& bundle, ByteView entry) {
     bundle.insert(bundle.end(), entry.begin(), entry.end());
 }
 
-Result<std::vector<ByteView>> entries_of(const TileId& tile, ByteView bundle) {
-    std::vector<ByteView> entries;
-    while (!bundle.empty() && entries.size() < tile.hashes) {
-        const std::size_t bytes =
-            bundle.size() < 2 ? bundle.size() : 2U + load_big_endian<std::uint16_t>(bundle.data());
-        if (bytes < 2 || bytes > bundle.size()) {
-            return malformed(entries_path_of(tile) + " ends within an entry");
-        }
-        entries.push_back(bundle.subspan(2, bytes - 2));
-        bundle = bundle.subspan(bytes);
-    }
-    if (!bundle.empty() || entries.size() != tile.hashes) {
-        return malformed(entries_path_of(tile) + " does not have " + std::to_string(tile.hashes) +
-                         " entries");
-    }
-    return entries;
-}
-
 std::uint32_t tile_hashes(std::uint8_t level, std::uint64_t index, std::uint64_t size) {
     DLOG_ASSERT(level < kTileLevels, level);
     const std::uint64_t nodes = nodes_on(level, size);
     if (index > nodes / kTileHashes) return 0;
     return static_cast<std::uint32_t>(
         std::min<std::uint64_t>(kTileHashes, nodes - index * kTileHashes));
-}
-
-std::vector<TileRun> grown_tiles(std::uint64_t from, std::uint64_t to) {
-    DLOG_ASSERT(from <= to && to <= kLeavesMax, from, to);
-    std::vector<TileRun> runs;
-    for (std::uint8_t level = 0; level < kTileLevels; ++level) {
-        const std::uint64_t before = nodes_on(level, from);
-        const std::uint64_t after = nodes_on(level, to);
-        if (before == after) break;  // nothing has changed above either
-        runs.push_back({.level = level,
-                        .first = before / kTileHashes,
-                        .end = after / kTileHashes,
-                        .partial = static_cast<std::uint32_t>(after % kTileHashes)});
-    }
-    return runs;
 }
 
 std::vector<TileId> tiles_of(std::span<const NodeId> nodes, std::uint64_t size) {
@@ -158,7 +125,7 @@ Result<void> TileNodes::add(const TileId& tile, ByteView bytes) {
 }
 
 std::optional<Hash> TileNodes::find(NodeId node) const {
-    // The node is the root of 2^height neighbours in its tile.
+    // The node is the root of 2^height consecutive hashes in its tile.
     const unsigned height = node.level % kTileHeight;
     const std::uint64_t first = node.index << height;
     const auto tile =

@@ -1,7 +1,7 @@
-/// Tiles: a tree's hashes in runs of 256, as files and as resources of HTTP (c2sp.org/tlog-tiles).
+/// Tiles hold a tree's hashes in runs of 256, as files and as HTTP resources (c2sp.org/tlog-tiles).
 ///
-/// The tiles of level l hold the nodes of level 8 l, from left to right. So all tiles of a level,
-/// one after the other, are one array of hashes of 32 bytes: the hash of node i lies at 32 i.
+/// The tiles of level l hold the nodes of tree level 8 * l, from left to right. Concatenated, they
+/// form one array of 32-byte hashes, with the hash of node i at byte 32 * i.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@ namespace dlog::proof {
 
 inline constexpr unsigned kTileHeight = 8;
 inline constexpr std::uint32_t kTileHashes = 1U << kTileHeight;
-/// Levels of tiles that a tree of kLeavesMax has.
+/// The number of tile levels in a tree of kLeavesMax leaves.
 inline constexpr std::uint8_t kTileLevels = 8;
 
 struct TileId {
@@ -28,49 +28,37 @@ struct TileId {
     auto operator<=>(const TileId&) const = default;
 };
 
-/// Below the log's address: "tile/0/x001/x234/067", or "tile/1/000.p/17" if it is partial.
+/// Returns the path relative to the log's URL: "tile/0/x001/x234/067", or "tile/1/000.p/17" for a
+/// partial tile.
 [[nodiscard]] std::string path_of(const TileId& tile);
-/// Where the records of the tile's leaves are served: "tile/entries/x001/x234/067". The level is 0.
+/// Returns the URL path of the log entries that a level-0 tile covers:
+/// "tile/entries/x001/x234/067".
 [[nodiscard]] std::string entries_path_of(const TileId& tile);
 
 struct TilePath {
-    /// The path asks for the entries that the leaves stand for, not for their hashes.
+    /// True if the path refers to the leaves' entries instead of their hashes.
     bool is_entries = false;
     TileId tile;
 };
-/// Reads what `path_of` and `entries_path_of` write, and nothing else.
+/// Accepts only the output of `path_of` and `entries_path_of`.
 [[nodiscard]] Result<TilePath> parse_tile_path(std::string_view path);
 
-/// A log over SHA-256 serves its entries in bundles, one for each lowest tile: the size of an entry
-/// in 2 bytes, big-endian, and the entry. Its leaf is `sha256_leaf`.
+/// A SHA-256 log serves its entries in bundles, one per level-0 tile. Each entry is preceded by its
+/// size as 2 big-endian bytes. Its leaf is `sha256_leaf`.
 inline constexpr std::size_t kEntryBytesMax = UINT16_MAX;
-/// `entry` has at most kEntryBytesMax.
+/// `entry` must be at most kEntryBytesMax bytes long.
 void append_entry(std::vector<std::uint8_t>& bundle, ByteView entry);
-/// The entries of a bundle, as views of it. Fails if they are not as many as the tile has hashes.
-[[nodiscard]] Result<std::vector<ByteView>> entries_of(const TileId& tile, ByteView bundle);
 
-/// How many hashes that tile has in a tree of `size` leaves: 0 if it does not exist yet.
+/// Returns the tile's hash count in a tree of `size` leaves, or 0 if it does not exist yet.
 [[nodiscard]] std::uint32_t tile_hashes(std::uint8_t level, std::uint64_t index,
                                         std::uint64_t size);
 
-/// Neighbours on one level: the whole tiles from `first` up to, not including, `end`, and after
-/// them a partial one of `partial` hashes if that is not 0.
-struct TileRun {
-    std::uint8_t level = 0;
-    std::uint64_t first = 0;
-    std::uint64_t end = 0;
-    std::uint32_t partial = 0;
-    bool operator==(const TileRun&) const = default;
-};
-/// The tiles that are new or longer in a tree of `to` leaves than in the one of `from`, from the
-/// lowest level up: a run for each level that has changed.
-[[nodiscard]] std::vector<TileRun> grown_tiles(std::uint64_t from, std::uint64_t to);
-
-/// The tiles that hold what leads to these nodes in a tree of `size` leaves, each once, in order.
+/// Returns the tiles needed to compute these nodes in a tree of `size` leaves, sorted and without
+/// duplicates.
 [[nodiscard]] std::vector<TileId> tiles_of(std::span<const NodeId> nodes, std::uint64_t size);
 
-/// Finds nodes in tiles that somebody has read. It believes them: a proof made of wrong tiles does
-/// not verify, which is the check.
+/// Computes nodes from tiles that the caller has read. The tiles are not validated: a proof built
+/// from wrong tiles simply fails to verify.
 class TileNodes : public NodeSource {
   public:
     explicit TileNodes(Hashing hashing) : hashing_(hashing) {}

@@ -63,14 +63,6 @@ TEST_CASE("a path that is written otherwise is refused") {
 }
 
 TEST_CASE("a tree of 70,000 leaves has the tiles that c2sp.org/tlog-tiles counts") {
-    const std::vector<TileRun> expected = {{.level = 0, .first = 0, .end = 273, .partial = 112},
-                                           {.level = 1, .first = 0, .end = 1, .partial = 17},
-                                           {.level = 2, .first = 0, .end = 0, .partial = 1}};
-    CHECK(grown_tiles(0, 70'000) == expected);
-    CHECK(grown_tiles(0, 256) ==
-          std::vector<TileRun>{{.level = 0, .end = 1}, {.level = 1, .partial = 1}});
-    CHECK(grown_tiles(70'000, 70'000).empty());
-    CHECK(grown_tiles(0, kLeavesMax).size() == kTileLevels);
     CHECK(tile_hashes(0, 273, 70'000) == 112);
     CHECK(tile_hashes(0, 274, 70'000) == 0);
     CHECK(tile_hashes(1, 0, 70'000) == 256);
@@ -134,26 +126,13 @@ TEST_CASE("proofs are made of the tiles that were asked for, at any size of the 
     }
 }
 
-TEST_CASE("the entries of a bundle are read back, and no more or fewer") {
+TEST_CASE("each entry of a bundle is prefixed with its 16-bit length") {
     std::vector<std::uint8_t> bundle;
     const std::string longest(kEntryBytesMax, 'x');
     for (const std::string& entry : {std::string("first"), std::string(), longest}) {
         append_entry(bundle, as_bytes(entry));
     }
-    const auto entries = entries_of({.hashes = 3}, bundle);
-    REQUIRE(entries);
-    REQUIRE(entries->size() == 3);
-    CHECK(as_text(entries->at(0)) == "first");
-    CHECK(entries->at(1).empty());
-    CHECK(as_text(entries->at(2)) == longest);
-    const auto reason = [&](std::uint32_t hashes, std::size_t size) {
-        const auto outcome = entries_of({.hashes = hashes}, ByteView(bundle).first(size));
-        return outcome ? std::string() : outcome.error().reason;
-    };
-    CHECK(reason(2, bundle.size()) == "tile/entries/000.p/2 does not have 2 entries");
-    CHECK(reason(4, bundle.size()) == "tile/entries/000.p/4 does not have 4 entries");
-    CHECK(reason(3, bundle.size() - 1) == "tile/entries/000.p/3 ends within an entry");
-    CHECK(reason(3, 8) == "tile/entries/000.p/3 ends within an entry");
+    CHECK(as_text(bundle) == std::string("\0\5first\0\0\xff\xff", 11) + longest);
 }
 
 TEST_CASE("a tile of another size is refused") {

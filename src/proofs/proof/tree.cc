@@ -10,8 +10,8 @@ namespace dlog::proof {
 
 namespace {
 
-/// The leaves that the left child of a node over `leaves` (2 or more) has: the largest power of two
-/// that is smaller (RFC 9162 §2.1.1).
+/// Returns the leaf count of the left child of a node with `leaves` (2 or more) leaves: the largest
+/// smaller power of two (RFC 9162 §2.1.1).
 std::uint64_t left_leaves(std::uint64_t leaves) {
     DLOG_ASSERT(leaves >= 2, leaves);
     return std::bit_floor(leaves - 1);
@@ -22,7 +22,7 @@ struct Step {
     enum class Side : std::uint8_t {
         kLeft,    ///< left of the part
         kRight,   ///< right of the part
-        kWithin,  ///< the part's own beginning, to the left of where the path goes on
+        kWithin,  ///< inside the part, left of the rest of the path
     };
     Side side = Side::kLeft;
     LeafRange sibling;
@@ -31,8 +31,8 @@ struct Step {
 struct Path {
     std::vector<Step> steps;  ///< from the root down
     LeafRange end;            ///< the last node on the path
-    /// The path ends at the part itself, whose root the verifier has. Otherwise it ends at the
-    /// part's last node, whose hash begins the proof.
+    /// True if the path ends at the part itself, whose root the verifier has. Otherwise it ends at
+    /// the part's last node, whose hash is the first of the proof.
     bool is_end_known = true;
 
     [[nodiscard]] std::size_t proof_hashes() const { return steps.size() + (is_end_known ? 0 : 1); }
@@ -55,7 +55,7 @@ Path path_to(LeafRange part, std::uint64_t size) {
             continue;
         }
         if (part.begin < middle) {
-            // A subtree reaches over the middle of no node but one that begins where it does.
+            // A subtree can span the middle of a node only if both start at the same leaf.
             DLOG_ASSERT(part.begin == node.begin, part.begin, node.begin);
             path.steps.push_back({Step::Side::kWithin, left});
             path.is_end_known = false;
@@ -85,7 +85,7 @@ std::vector<NodeId> nodes_of(LeafRange subtree) {
     DLOG_ASSERT(is_subtree(subtree), subtree.begin, subtree.end);
     std::vector<NodeId> nodes;
     while (subtree.begin < subtree.end) {
-        // Where the range begins is a multiple of every power of two that fits in it.
+        // The range's start is a multiple of every power of two that fits into the range.
         const std::uint64_t leaves = std::bit_floor(subtree.end - subtree.begin);
         const auto level = static_cast<std::uint8_t>(std::countr_zero(leaves));
         nodes.push_back({level, subtree.begin >> level});
@@ -144,24 +144,24 @@ Result<void> verify_part(Hashing hashing, LeafRange part, const Hash& part_root,
         return malformed("no tree has " + std::to_string(tree.size) + " leaves");
     }
     if (!is_subtree(part)) {
-        return malformed("the leaves " + range_text(part) + " are no subtree");
+        return malformed("the leaves " + range_text(part) + " are not a subtree");
     }
     if (part.end > tree.size) {
         return malformed("the leaves " + range_text(part) + " are not in a tree of " +
                          std::to_string(tree.size));
     }
     if (part.begin == part.end) {
-        if (!proof.empty()) return malformed("the proof about no leaves has hashes");
+        if (!proof.empty()) return malformed("a proof for zero leaves must be empty");
         if (part_root == empty_root(hashing)) return {};
-        return forged("the root of no leaves is not the hash of nothing");
+        return forged("the root of zero leaves is not the empty root");
     }
     const Path path = path_to(part, tree.size);
     if (proof.size() != path.proof_hashes()) {
         return malformed("the proof has " + std::to_string(proof.size()) + " hashes instead of " +
                          std::to_string(path.proof_hashes()));
     }
-    // Both roots are computed from the same hashes: those within the part lead to its root, all of
-    // them to the tree's.
+    // Both roots are computed from the same proof: the hashes inside the part give the part's root,
+    // and all hashes give the tree's.
     Hash inner = path.is_end_known ? part_root : proof.front();
     Hash whole = inner;
     auto hash = proof.begin() + (path.is_end_known ? 0 : 1);
@@ -187,7 +187,7 @@ Result<void> verify_inclusion(Hashing hashing, std::uint64_t index, const Hash& 
 
 Result<void> verify_consistency(Hashing hashing, const TreeHead& older, const TreeHead& newer,
                                 std::span<const Hash> proof) {
-    if (older.size == 0) return malformed("no proof begins at a tree without leaves");
+    if (older.size == 0) return malformed("a consistency proof cannot start from an empty tree");
     if (older.size > newer.size) {
         return malformed("the older tree has " + std::to_string(older.size) +
                          " leaves, the newer one " + std::to_string(newer.size));

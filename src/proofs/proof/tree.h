@@ -1,8 +1,8 @@
-/// Merkle trees in the shape of RFC 9162 §2.1: which hashes a proof is made of, making it from any
-/// source of hashes, and checking it.
+/// Merkle trees as in RFC 9162 §2.1: which hashes a proof needs, building it from any source of
+/// hashes, and verifying it.
 ///
-/// A leaf has an index, dense from 0. The tree's owner decides which record has which; a record's
-/// leaf says its offset, so a proof fixes both.
+/// Leaf indexes are dense from 0. The tree's owner maps records to indexes. A record's leaf
+/// includes its offset, so a proof binds both.
 #pragma once
 
 #include <cstdint>
@@ -15,74 +15,75 @@
 
 namespace dlog::proof {
 
-/// Sizes are below 2^63, as offsets are.
+/// Tree sizes are below 2^63, like offsets.
 inline constexpr std::uint64_t kLeavesMax = INT64_MAX;
-/// A proof has no more hashes than this.
+/// The maximum number of hashes in a proof.
 inline constexpr std::size_t kProofHashesMax = 64;
 
-/// The root of 2^level leaves, of which the first is the one at index << level. Once these leaves
-/// are there it never changes.
+/// The root of the 2^level leaves that start at leaf `index << level`. It never changes once these
+/// leaves exist.
 struct NodeId {
     std::uint8_t level = 0;
     std::uint64_t index = 0;
     auto operator<=>(const NodeId&) const = default;
 };
 
-/// The leaves from `begin` up to, not including, `end`.
+/// The leaves in [begin, end).
 struct LeafRange {
     std::uint64_t begin = 0;
     std::uint64_t end = 0;
     auto operator<=>(const LeafRange&) const = default;
 };
 
-/// Where making proofs finds hashes. Reading that has to wait is done before: `nodes_of_proof` says
-/// what will be asked for.
+/// Supplies hashes for building proofs. Lookups are synchronous, so do any I/O beforehand;
+/// `nodes_of_proof` lists the nodes that are needed.
 class NodeSource {
   public:
     virtual ~NodeSource() = default;
-    /// Returns nothing if it has not got that node.
+    /// Returns nothing if the node is unavailable.
     [[nodiscard]] virtual std::optional<Hash> find(NodeId node) const = 0;
 };
 
-/// Fails if the source has not got the node, and names it.
+/// Fails with an error that names the node if the source lacks it.
 [[nodiscard]] Result<Hash> find_node(const NodeSource& nodes, NodeId node);
 
-/// Whether the range is a subtree of every tree that it lies in: `begin` is a multiple of the least
-/// power of two that is no smaller than the range. Whole trees and single leaves are.
+/// Returns true if the range is a subtree of every tree that contains it: `begin` is a multiple of
+/// the range's size rounded up to a power of two. Whole trees and single leaves always qualify.
 [[nodiscard]] bool is_subtree(LeafRange range);
 
-/// The few nodes, from left to right, that cover a subtree.
+/// Returns the minimal list of nodes that cover a subtree, from left to right.
 [[nodiscard]] std::vector<NodeId> nodes_of(LeafRange subtree);
 
-/// The nodes that `make_proof` with the same `part` and `size` asks for.
+/// Returns the nodes that `make_proof` looks up for the same `part` and `size`.
 [[nodiscard]] std::vector<NodeId> nodes_of_proof(LeafRange part, std::uint64_t size);
 
-/// The root of a subtree; {0, size} is the tree. Fails if a node is missing, and names it.
+/// Returns the root of a subtree; {0, size} is the whole tree. Fails if a node is missing, and
+/// names it.
 [[nodiscard]] Result<Hash> root_of(Hashing hashing, const NodeSource& nodes, LeafRange subtree);
 
-/// Proves that the tree with `size` leaves contains the subtree `part`, which is not empty and lies
-/// within it. {index, index + 1} is the inclusion proof of a leaf (RFC 9162 §2.1.3), {0, old size}
-/// the consistency proof from an older tree (§2.1.4). Fails if a node is missing.
+/// Proves that the tree with `size` leaves contains the subtree `part`, which must be non-empty and
+/// within it. {index, index + 1} gives the inclusion proof of a leaf (RFC 9162 §2.1.3), and {0, old
+/// size} the consistency proof from an older tree (§2.1.4). Fails if a node is missing.
 [[nodiscard]] Result<std::vector<Hash>> make_proof(Hashing hashing, const NodeSource& nodes,
                                                    LeafRange part, std::uint64_t size);
 
-/// A root, and how many leaves lie under it.
+/// A tree's size and root hash.
 struct TreeHead {
     std::uint64_t size = 0;
     Hash root{};
     bool operator==(const TreeHead&) const = default;
 };
 
-/// Checks that `tree` contains the subtree `part` with that root. An empty part is contained in
-/// every tree that reaches so far, by the empty proof.
+/// Verifies that `tree` contains the subtree `part` with the root `part_root`. An empty part needs
+/// an empty proof, and is contained in every tree that reaches its position.
 [[nodiscard]] Result<void> verify_part(Hashing hashing, LeafRange part, const Hash& part_root,
                                        const TreeHead& tree, std::span<const Hash> proof);
 
 [[nodiscard]] Result<void> verify_inclusion(Hashing hashing, std::uint64_t index, const Hash& leaf,
                                             const TreeHead& tree, std::span<const Hash> proof);
 
-/// Checks that `newer` begins with the leaves of `older`. Refuses an `older` without leaves, of
-/// which no proof says anything.
+/// Verifies that `newer` starts with the leaves of `older`. Rejects an empty `older`, about which a
+/// proof says nothing.
 [[nodiscard]] Result<void> verify_consistency(Hashing hashing, const TreeHead& older,
                                               const TreeHead& newer, std::span<const Hash> proof);
 

@@ -43,7 +43,7 @@ TEST_CASE("any subtree is proven, from the nodes that were announced") {
     const std::vector<Hash> leaves = testing::random_leaves(45, random);
     const LeafNodes nodes(Hashing::kBlake3, leaves);
     const TreeHead tree{leaves.size(), testing::naive_root(Hashing::kBlake3, leaves)};
-    /// Fails the test if a proof asks for more than was said.
+    /// Fails the test if a proof looks up a node that `nodes_of_proof` did not list.
     struct Announced : NodeSource {
         Announced(const LeafNodes& from, std::vector<NodeId> those)
             : all(from), allowed(std::move(those)) {}

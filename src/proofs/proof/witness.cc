@@ -1,11 +1,10 @@
 #include "proof/witness.h"
 
 #include <algorithm>
-#include <optional>
 #include <utility>
 
 #include "base/text.h"
-#include "proof/growth.h"
+#include "proof/consistency_proof.h"
 #include "proof/note.h"
 
 namespace dlog::proof {
@@ -18,28 +17,28 @@ constexpr int kNotFound = 404;
 constexpr int kConflict = 409;
 constexpr int kUnprocessable = 422;
 
-WitnessAnswer refuse(int status, std::string reason) {
+WitnessResponse reject(int status, std::string reason) {
     return {.status = status, .body = std::move(reason) + "\n"};
 }
 
-/// Tells whoever has asked from where on to prove.
-WitnessAnswer tell_size(std::uint64_t size) {
+/// Reports the last signed size, from which the client must prove consistency.
+WitnessResponse tell_size(std::uint64_t size) {
     return {.status = kConflict,
             .content_type = "text/x.tlog.size",
             .body = std::to_string(size) + "\n"};
 }
 
-/// A request in its parts. The form of the checkpoint is right, and nothing else is known.
-struct Asked {
+/// A parsed request. The checkpoint is well-formed, but not yet verified.
+struct CheckpointRequest {
     Growth growth;
     Checkpoint checkpoint;
 };
 
-Result<Asked> parse(std::string_view request) {
+Result<CheckpointRequest> parse(std::string_view request) {
     DLOG_TRY_ASSIGN(Growth growth, parse_growth(request));
     DLOG_TRY_ASSIGN(const Note note, parse_note(growth.checkpoint));
     DLOG_TRY_ASSIGN(Checkpoint checkpoint, parse_checkpoint(note.text));
-    return Asked{.growth = std::move(growth), .checkpoint = std::move(checkpoint)};
+    return CheckpointRequest{.growth = std::move(growth), .checkpoint = std::move(checkpoint)};
 }
 
 bool is_followed(const Trust& logs, std::string_view origin) {
@@ -47,7 +46,7 @@ bool is_followed(const Trust& logs, std::string_view origin) {
         logs.logs, [&](const VerifierKey& key) { return key.for_origin(origin).has_value(); });
 }
 
-/// The last checkpoint that was signed, or the empty log that each one begins as.
+/// Returns the last signed checkpoint, or that of the empty log if there is none.
 Result<Checkpoint> parse_latest(std::string_view latest, const Checkpoint& newer) {
     if (latest.empty()) {
         return Checkpoint{.origin = newer.origin,
@@ -61,41 +60,41 @@ Result<Checkpoint> parse_latest(std::string_view latest, const Checkpoint& newer
 
 }  // namespace
 
-std::expected<std::string, WitnessAnswer> find_origin(std::string_view request) {
+std::expected<std::string, WitnessResponse> find_origin(std::string_view request) {
     auto asked = parse(request);
-    if (!asked) return std::unexpected(refuse(kBadRequest, asked.error().reason));
+    if (!asked) return std::unexpected(reject(kBadRequest, asked.error().reason));
     return std::move(asked->checkpoint.origin);
 }
 
-WitnessAnswer answer_add_checkpoint(std::string_view request, std::string_view latest,
-                                    const Trust& logs, const SignerKey& key, Timestamp now) {
+WitnessResponse answer_add_checkpoint(std::string_view request, std::string_view latest,
+                                      const Trust& logs, const SignerKey& key, Timestamp now) {
     const auto asked = parse(request);
-    if (!asked) return refuse(kBadRequest, asked.error().reason);
+    if (!asked) return reject(kBadRequest, asked.error().reason);
     const Checkpoint& newer = asked->checkpoint;
     if (!is_followed(logs, newer.origin)) {
-        return refuse(kNotFound, "the log " + printable(newer.origin) + " is not followed here");
+        return reject(kNotFound, "the log " + printable(newer.origin) + " is not followed here");
     }
     if (const auto opened = open_checkpoint(asked->growth.checkpoint, logs); !opened) {
-        return refuse(kForbidden, opened.error().reason);
+        return reject(kForbidden, opened.error().reason);
     }
     if (asked->growth.old_size > newer.tree.size) {
-        return refuse(kBadRequest, "the old size is above the checkpoint's");
+        return reject(kBadRequest, "the old size exceeds the checkpoint's size");
     }
     const auto older = parse_latest(latest, newer);
     if (!older || older->origin != newer.origin) {
-        return refuse(500,
-                      "what is remembered of the log " + printable(newer.origin) + " is damaged");
+        return reject(
+            500, "the stored checkpoint of the log " + printable(newer.origin) + " is corrupt");
     }
     if (asked->growth.old_size != older->tree.size) return tell_size(older->tree.size);
-    // As large as the last one, and another tree: the protocol has a status of its own for it.
+    // The protocol has a separate status for a checkpoint with the same size but a different root.
     if (older->tree.size == newer.tree.size && older->tree != newer.tree) {
-        WitnessAnswer answer = tell_size(older->tree.size);
+        WitnessResponse answer = tell_size(older->tree.size);
         answer.other_checkpoint = asked->growth.checkpoint;
         return answer;
     }
     const auto grown = verify_growth(*older, asked->growth, logs);
     if (!grown) {
-        WitnessAnswer answer = refuse(kUnprocessable, grown.error().reason);
+        WitnessResponse answer = reject(kUnprocessable, grown.error().reason);
         answer.other_checkpoint = asked->growth.checkpoint;
         return answer;
     }

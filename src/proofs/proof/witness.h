@@ -1,6 +1,5 @@
-/// The answers of a witness (c2sp.org/tlog-witness). It signs a log's checkpoint if the log
-/// continues all that the witness has signed of it before. The caller keeps what is to be
-/// remembered.
+/// The request handling of a witness (c2sp.org/tlog-witness). It cosigns a log's checkpoint if that
+/// is consistent with the last one it signed. The caller persists the state.
 #pragma once
 
 #include <expected>
@@ -13,29 +12,29 @@
 
 namespace dlog::proof {
 
-/// For HTTP.
-struct WitnessAnswer {
+/// An HTTP response.
+struct WitnessResponse {
     int status = 200;
     std::string content_type = "text/plain; charset=utf-8";
     std::string body = {};
-    /// The checkpoint that is signed now. It has to be on stable storage before the answer is sent.
-    /// Empty if nothing is signed.
+    /// The checkpoint that was just signed, or empty. It must be on stable storage before the
+    /// response is sent.
     std::string signed_checkpoint = {};
-    /// A checkpoint that the log has signed too, and that does not continue the last one as far as
-    /// the request shows. If it has as many leaves, the two prove that the log has shown two
-    /// histories. Worth keeping, and worth a look.
+    /// A checkpoint with a valid log signature that the request does not prove consistent with the
+    /// last one. If both have the same size, they prove that the log has presented two histories.
+    /// The caller should keep it for investigation.
     std::string other_checkpoint = {};
 };
 
-/// The log that a request to `add-checkpoint` is about, or the answer that refuses the request.
-[[nodiscard]] std::expected<std::string, WitnessAnswer> find_origin(std::string_view request);
+/// Returns the log that an `add-checkpoint` request refers to, or the response that rejects the
+/// request.
+[[nodiscard]] std::expected<std::string, WitnessResponse> find_origin(std::string_view request);
 
-/// Answers such a request. `latest` is the last checkpoint of this log that was signed, empty if
-/// there is none; no other request about the log may be answered until this one's is remembered.
-/// `logs` are the logs that the witness follows. The hash function is the one that the checkpoint
-/// names.
-[[nodiscard]] WitnessAnswer answer_add_checkpoint(std::string_view request, std::string_view latest,
-                                                  const Trust& logs, const SignerKey& key,
-                                                  Timestamp now);
+/// Handles an `add-checkpoint` request. `latest` is the last checkpoint signed for this log, or
+/// empty. No other request for the log may be handled until this one's result is persisted. `logs`
+/// are the logs that the witness follows. The checkpoint names its own hash function.
+[[nodiscard]] WitnessResponse answer_add_checkpoint(std::string_view request,
+                                                    std::string_view latest, const Trust& logs,
+                                                    const SignerKey& key, Timestamp now);
 
 }  // namespace dlog::proof

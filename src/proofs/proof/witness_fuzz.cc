@@ -1,5 +1,5 @@
-// Requests to a witness in any bytes: each has an answer, and nothing is signed that no log's key
-// has signed.
+// Fuzzes witness requests. Each gets a response, and nothing is cosigned without a log key's
+// signature.
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
@@ -17,7 +17,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     static const VerifierKey kLog =
         SignerKey::make(KeyKind::kLog, "example.com", std::vector<std::uint8_t>(32, 2))->verifier();
     const std::string_view text(reinterpret_cast<const char*>(data), size);
-    const WitnessAnswer answer =
+    const WitnessResponse answer =
         answer_add_checkpoint(text, {}, {.logs = {kLog}}, kWitness, {1'000});
     expect(answer.status >= 400 && answer.signed_checkpoint.empty() && !answer.body.empty());
     expect(find_origin(text).has_value() == (answer.status != 400));

@@ -2,7 +2,6 @@
 
 #include <doctest/doctest.h>
 
-#include <array>
 #include <string>
 
 #include "proof/testing_log.h"
@@ -10,20 +9,19 @@
 namespace dlog::proof {
 namespace {
 
-using testing::reason_of;
 using testing::signer;
 using testing::TestingLog;
 
 constexpr Timestamp kNow{1'766'400'000'000};
 
-/// Remembers what it has signed, as a program around it does.
+/// Remembers what it has signed, as a witness server would.
 struct Witness {
     SignerKey key = signer(KeyKind::kWitness, "witness.example/w9", 9);
     Trust logs;
     std::string latest;
 
-    WitnessAnswer ask(const Growth& growth) {
-        WitnessAnswer answer = answer_add_checkpoint(growth.to_text(), latest, logs, key, kNow);
+    WitnessResponse ask(const Growth& growth) {
+        WitnessResponse answer = answer_add_checkpoint(growth.to_text(), latest, logs, key, kNow);
         CHECK((answer.status == 200) == !answer.signed_checkpoint.empty());
         if (answer.status == 200) latest = answer.signed_checkpoint;
         return answer;
@@ -41,7 +39,7 @@ TEST_CASE("a witness signs a log that grows, and its signature completes the che
         log.append(size - old_size);
         const Growth growth = old_size == 0 ? Growth{.checkpoint = log.signed_checkpoint(size)}
                                             : log.growth(old_size);
-        const WitnessAnswer answer = witness.ask(growth);
+        const WitnessResponse answer = witness.ask(growth);
         REQUIRE_MESSAGE(answer.status == 200, answer.body);
         const auto opened =
             open_checkpoint(growth.checkpoint + answer.body, {.logs = {log.key.verifier()},
@@ -65,12 +63,12 @@ TEST_CASE("a witness signs neither a smaller tree nor another history") {
         other.append(size - 1);
         other.append({.value = as_bytes("another value")});
         for (const std::uint64_t old_size : {std::uint64_t{0}, size}) {
-            const WitnessAnswer answer =
+            const WitnessResponse answer =
                 witness.ask({.old_size = old_size, .checkpoint = other.signed_checkpoint(size)});
             CHECK(answer.status == 409);
             CHECK(answer.content_type == "text/x.tlog.size");
             CHECK(answer.body == "10\n");
-            // As large as the last one: this is the proof of two histories.
+            // A different root at the same size proves that there are two histories.
             CHECK(answer.other_checkpoint.empty() == (old_size != 10));
         }
     }
@@ -78,7 +76,7 @@ TEST_CASE("a witness signs neither a smaller tree nor another history") {
     longer.append(9);
     longer.append({.value = as_bytes("another value")});
     longer.append(10);
-    const WitnessAnswer answer = witness.ask(longer.growth(10));
+    const WitnessResponse answer = witness.ask(longer.growth(10));
     CHECK(answer.status == 422);
     CHECK(answer.other_checkpoint == longer.signed_checkpoint(20));
     CHECK(witness.latest == before);

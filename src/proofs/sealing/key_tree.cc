@@ -4,7 +4,6 @@
 #include <bit>
 #include <cstring>
 #include <string_view>
-#include <utility>
 
 #include "base/assert.h"
 #include "base/result.h"
@@ -15,11 +14,11 @@ namespace dlog::sealing {
 namespace {
 
 constexpr int kDepth = 64;
-/// BLAKE3 has a key for each of its two uses here, so that they have nothing in common.
+/// The two uses of BLAKE3 have different keys, for domain separation.
 constexpr std::string_view kBranches = "dlog key tree branches, version1";
 constexpr std::string_view kLeaf = "dlog key tree data key, version1";
 constexpr std::size_t kNodeBytes = 1 + sizeof(Seed);
-/// Id, locator, number of destroyed leaves, number of nodes.
+/// The id, the locator, the number of destroyed leaves, and the number of nodes.
 constexpr std::size_t kTreeHeadBytes = 8 + 32 + 4 + 4;
 
 proof::Hash key_of(std::string_view text) {
@@ -29,7 +28,7 @@ proof::Hash key_of(std::string_view text) {
     return key;
 }
 
-/// The input of one hash, with zeros up to its end: many blocks are hashed side by side.
+/// The zero-padded input of one hash. The fixed size allows hashing many blocks in parallel.
 using Block = std::array<std::uint8_t, proof::kBlockBytes>;
 
 std::vector<proof::Hash> hash_blocks(std::string_view key, std::span<const Block> blocks) {
@@ -57,7 +56,7 @@ Branches branches_of(const Seed& seed) {
     return branches_in(hash_blocks(kBranches, {&block, 1}).front());
 }
 
-/// Whether the path to the leaf turns right below a node of that depth.
+/// Returns true if the path to the leaf takes the right child of the node at `depth`.
 bool turns_right(std::uint64_t leaf, int depth) {
     return ((leaf >> (kDepth - 1 - depth)) & 1U) != 0;
 }
@@ -74,15 +73,15 @@ std::uint64_t leaf_in(const proof::Hash& hash) {
     return load_little_endian<std::uint64_t>(hash.data());
 }
 
-/// From a node of the tree to a leaf.
+/// The state of one key derivation, from a stored node down to a leaf.
 struct Descent {
-    std::size_t index = 0;  ///< of the record key
+    std::size_t index = 0;  ///< The index of the record key.
     proof::Hash hash{};
     Seed seed{};
     int depth = 0;
 };
 
-/// Takes them all down to their leaves.
+/// Advances all derivations to their leaves, one level per batch of hashes.
 void descend(std::vector<Descent>& descents) {
     std::vector<Descent*> left;
     std::vector<Block> blocks;
@@ -109,7 +108,9 @@ void descend(std::vector<Descent>& descents) {
 }  // namespace
 
 int KeyTree::Span::depth() const {
-    return kDepth - std::popcount(first ^ last);
+    const std::uint64_t mask = first ^ last;
+    DLOG_ASSERT((mask & (mask + 1)) == 0 && (first & mask) == 0, first, last);
+    return kDepth - std::popcount(mask);
 }
 
 KeyTree::KeyTree(const Secret& secret) : id_(secret.id), locator_(secret.locator) {
@@ -133,7 +134,7 @@ std::vector<std::optional<DataKey>> KeyTree::find(std::span<const ByteView> reco
     }
     descend(descents);
     if (descents.empty()) return keys;
-    // With the whole hash: two record keys that share a leaf have different data keys.
+    // Include the full hash, so that two record keys that share a leaf get different data keys.
     std::vector<Block> blocks(descents.size());
     for (std::size_t i = 0; i < descents.size(); ++i) {
         auto* const rest = std::ranges::copy(descents[i].seed, blocks[i].begin()).out;
@@ -150,12 +151,13 @@ bool KeyTree::retire(std::uint64_t leaf) {
 
 bool KeyTree::destroy(std::uint64_t leaf) {
     const auto above = nodes_.find(leaf);
+    DLOG_ASSERT(above != nodes_.end() || !retired_.contains(leaf), leaf);
     if (above == nodes_.end()) return false;
     retired_.erase(leaf);
     Span span = above->first;
     Seed seed = above->second;
     nodes_.erase(leaf);
-    // The nodes beside the path stay.
+    // Walk down to the leaf, and store the sibling at each level.
     for (int depth = span.depth(); depth < kDepth; ++depth) {
         const Branches branches = branches_of(seed);
         const std::uint64_t middle = span.first + (span.last - span.first) / 2;
@@ -167,6 +169,7 @@ bool KeyTree::destroy(std::uint64_t leaf) {
         span = is_right ? right : left;
     }
     DLOG_ASSERT(span.first == leaf && span.last == leaf, span.first, span.last, leaf);
+    DLOG_ASSERT(!nodes_.contains(leaf), leaf);
     ++destroyed_count_;
     return true;
 }
@@ -179,8 +182,9 @@ std::vector<std::uint64_t> KeyTree::destroyed() const {
         for (; next != span.first; ++next) leaves.push_back(next);
         next = span.last + 1;
     }
-    // Behind the last node; it wraps to 0 where that ends with the last leaf.
+    // Add the destroyed leaves after the last node. `next` wraps to 0 after the last leaf.
     while (leaves.size() < destroyed_count_) leaves.push_back(next++);
+    DLOG_ASSERT(next == 0 && leaves.size() == destroyed_count_, next, leaves.size());
     return leaves;
 }
 
@@ -209,7 +213,7 @@ void KeyTree::encode(std::vector<std::uint8_t>& bytes) const {
 }
 
 std::expected<KeyTree, std::string> KeyTree::decode(ByteView& bytes) {
-    if (bytes.size() < kTreeHeadBytes) return unexpected("a tree is cut off");
+    if (bytes.size() < kTreeHeadBytes) return unexpected("a tree is truncated");
     KeyTree tree;
     tree.id_ = load_little_endian<std::uint64_t>(bytes.data());
     std::memcpy(tree.locator_.data(), bytes.data() + 8, tree.locator_.size());
@@ -217,12 +221,12 @@ std::expected<KeyTree, std::string> KeyTree::decode(ByteView& bytes) {
     const std::size_t node_count = load_little_endian<std::uint32_t>(bytes.data() + 44);
     const std::size_t size =
         kTreeHeadBytes + tree.destroyed_count_ * sizeof(std::uint64_t) + node_count * kNodeBytes;
-    if (bytes.size() < size) return unexpected("a tree is cut off");
+    if (bytes.size() < size) return unexpected("a tree is truncated");
     const std::uint8_t* leaf = bytes.data() + kTreeHeadBytes;
     const std::uint8_t* const leaves_end = leaf + tree.destroyed_count_ * sizeof(std::uint64_t);
     const std::uint8_t* node = leaves_end;
     const std::uint8_t* const nodes_end = bytes.data() + size;
-    // Leaves and nodes lie side by side and cover all numbers: 0 again after the last.
+    // Destroyed leaves and nodes must cover all leaves in order, until `next` wraps to 0.
     std::uint64_t next = 0;
     bool is_done = false;
     while (!is_done) {
@@ -234,7 +238,7 @@ std::expected<KeyTree, std::string> KeyTree::decode(ByteView& bytes) {
         if (node == nodes_end || *node > kDepth) return unexpected("a tree has a gap");
         const int depth = *node;
         const std::uint64_t most = depth == kDepth ? 0 : UINT64_MAX >> depth;
-        if ((next & most) != 0) return unexpected("a tree has a node at a wrong place");
+        if ((next & most) != 0) return unexpected("a tree has a misaligned node");
         Seed seed;
         std::memcpy(seed.data(), node + 1, sizeof(Seed));
         tree.nodes_.set({.first = next, .last = next + most}, seed);

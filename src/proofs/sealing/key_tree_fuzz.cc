@@ -1,4 +1,4 @@
-// A tree of keys in any bytes: what is read is written back as it came, and forgets as any other.
+// Fuzzes the key tree decoder. A tree that parses must round-trip, and be able to destroy keys.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>

@@ -63,7 +63,7 @@ TEST_CASE("leaves at the ends and side by side are destroyed too") {
     CHECK(again->destroyed() == leaves);
 }
 
-/// Every seed in the bytes of a tree, as whoever has stolen its file would look for them.
+/// Returns every seed in a tree's encoding, as an attacker with the file would extract them.
 std::set<Seed> seeds_in(const KeyTree& tree) {
     std::vector<std::uint8_t> bytes;
     tree.encode(bytes);
@@ -83,7 +83,8 @@ TEST_CASE("no seed that leads to a destroyed key stays") {
     tree.destroy(tree.leaf_of(key("ann"), 0));
     const std::set<Seed> between = seeds_in(tree);
     CHECK_FALSE(between.contains(secret_of(3).root));
-    // 64 nodes lie beside the path; the one above the next leaf goes when that is destroyed.
+    // The path has 64 siblings. The one that covers the next leaf is removed when that leaf is
+    // destroyed.
     CHECK(tree.size_bytes() == 48 + 8 + 64 * 17);
     tree.destroy(tree.leaf_of(key("bob"), 0));
     std::size_t lost = 0;

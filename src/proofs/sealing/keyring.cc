@@ -14,16 +14,16 @@ namespace dlog::sealing {
 namespace {
 
 constexpr char kKeyringMagic[] = {'D', 'L', 'K', '1'};
-/// Begins a keyring with retired keys: programs that know none refuse it.
+/// The magic number of a keyring with retired keys, so that older versions reject it.
 constexpr char kRetiringMagic[] = {'D', 'L', 'K', '2'};
 static_assert(sizeof(kKeyringMagic) == sizeof(kRetiringMagic));
-/// The magic, the CRC-32C of what follows, and the number of trees.
+/// The magic number, the CRC-32C of the rest, and the number of trees.
 constexpr std::size_t kKeyringHeadBytes = 12;
 constexpr std::size_t kCrcCoversFrom = 8;
-/// Each node of a cluster could have begun one.
-constexpr std::uint32_t kTreesMost = 1000;
+/// Each node of a cluster could have created one tree.
+constexpr std::uint32_t kTreesMax = 1000;
 
-/// The number of the newest key from `number` on, and the key.
+/// Returns the first key from `number` on that is neither retired nor destroyed, with its number.
 std::pair<std::uint32_t, DataKey> newest_in(const KeyTree& tree, ByteView record_key,
                                             std::uint32_t number) {
     for (;; ++number) {
@@ -42,13 +42,13 @@ void put(std::vector<std::uint8_t>& bytes, auto number) {
     store_little_endian(bytes.data() + bytes.size() - sizeof(number), number);
 }
 
-/// Takes a tree's retired leaves off the front of `bytes`.
+/// Consumes a tree's retired leaves from the front of `bytes`.
 std::expected<void, std::string> read_retired(ByteView& bytes, KeyTree& tree) {
-    if (bytes.size() < sizeof(std::uint32_t)) return unexpected("its retired keys are cut off");
+    if (bytes.size() < sizeof(std::uint32_t)) return unexpected("its retired keys are truncated");
     const std::size_t count = load_little_endian<std::uint32_t>(bytes.data());
     bytes = bytes.subspan(sizeof(std::uint32_t));
     if (bytes.size() / sizeof(std::uint64_t) < count) {
-        return unexpected("its retired keys are cut off");
+        return unexpected("its retired keys are truncated");
     }
     for (std::size_t i = 0; i < count; ++i) {
         const auto leaf = load_little_endian<std::uint64_t>(bytes.data());
@@ -122,7 +122,7 @@ std::vector<KeyPlace> Keyring::retire(ByteView record_key) {
             DLOG_ASSERT(number < UINT32_MAX);
             const std::uint64_t leaf = tree.leaf_of(record_key, number);
             was_in_use = tree.retire(leaf);
-            // Keys before it are destroyed, or an earlier attempt has only retired them.
+            // Earlier keys are either destroyed, or were only retired by an interrupted attempt.
             if (tree.retired().contains(leaf)) keys.push_back({.tree = tree.id(), .leaf = leaf});
         }
     }
@@ -201,7 +201,7 @@ proof::Hash Keyring::digest() const {
         add(leaves.size());
         for (const std::uint64_t leaf : leaves) add(leaf);
     }
-    // An id that is no greater than the one before tells these from trees.
+    // This section is unambiguous, because its first id is not greater than the last id above.
     for (const KeyTree& tree : trees_) {
         if (tree.retired().empty()) continue;
         add(tree.id());
@@ -246,12 +246,12 @@ std::expected<Keyring, std::string> Keyring::decode(ByteView bytes) {
     const bool is_retiring =
         bytes.size() >= kKeyringHeadBytes && begins_with(bytes, kRetiringMagic);
     if (bytes.size() < kKeyringHeadBytes || (!is_retiring && !begins_with(bytes, kKeyringMagic))) {
-        return unexpected("it is no keyring, or one of a later version");
+        return unexpected("it is not a keyring, or is from a later version");
     }
     const auto crc = load_little_endian<std::uint32_t>(bytes.data() + sizeof(kKeyringMagic));
     if (crc != codec::crc32c(bytes.subspan(kCrcCoversFrom))) return unexpected("its CRC is wrong");
     const auto count = load_little_endian<std::uint32_t>(bytes.data() + kCrcCoversFrom);
-    if (count > kTreesMost) return unexpected("it has too many trees");
+    if (count > kTreesMax) return unexpected("it has too many trees");
     Keyring keyring;
     bytes = bytes.subspan(kKeyringHeadBytes);
     for (std::uint32_t i = 0; i < count; ++i) {
@@ -264,7 +264,7 @@ std::expected<Keyring, std::string> Keyring::decode(ByteView bytes) {
         for (KeyTree& tree : keyring.trees_) DLOG_TRY(read_retired(bytes, tree));
         if (!keyring.has_retired()) return unexpected("it has no retired keys");
     }
-    if (!bytes.empty()) return unexpected("something follows its last tree");
+    if (!bytes.empty()) return unexpected("it has trailing bytes after its last tree");
     return keyring;
 }
 

@@ -1,4 +1,4 @@
-/// The secrets of which the keys of one topic's values are made.
+/// The secrets from which the encryption keys of one topic's values are derived.
 #pragma once
 
 #include <cstddef>
@@ -14,7 +14,7 @@
 
 namespace dlog::sealing {
 
-/// Names a data key beside its record key. An encrypted value says which one it is.
+/// Together with the record key, identifies a data key. Each encrypted value stores its KeyName.
 struct KeyName {
     std::uint64_t tree = 0;
     std::uint32_t number = 0;
@@ -26,7 +26,7 @@ struct NamedKey {
     DataKey key{};
 };
 
-/// Where a data key is made.
+/// The key tree and the leaf from which a data key is derived.
 struct KeyPlace {
     std::uint64_t tree = 0;
     std::uint64_t leaf = 0;
@@ -34,64 +34,63 @@ struct KeyPlace {
 };
 
 enum class NoKey : std::uint8_t {
-    kForgotten,  ///< It was destroyed.
-    kUnknown,    ///< Its tree is not here.
+    kForgotten,  ///< The key was destroyed.
+    kUnknown,    ///< The key's tree is not in this keyring.
 };
 
-/// Usually one tree. There are two if two nodes began at the same time.
+/// A set of key trees. Usually there is one; there are two if two nodes created one concurrently.
 ///
-/// To forget a record key takes two steps: its data keys are retired, and then destroyed. If they
-/// were destroyed at once, another node could go on to encrypt by one of them, and would lose these
-/// values when it hears of it.
+/// Erasing a record key takes two steps: its data keys are retired, and then destroyed. If they
+/// were destroyed at once, another node could keep encrypting with one of them, and those values
+/// would be lost when it learns of the destruction.
 class Keyring {
   public:
     [[nodiscard]] bool is_empty() const { return trees_.empty(); }
     void add(const KeyTree::Secret& secret);
-    /// The ids of its trees, ascending.
+    /// Returns the ids of the key trees in ascending order.
     [[nodiscard]] std::vector<std::uint64_t> tree_ids() const;
-    /// A copy of the keyring without the trees of these ids.
+    /// Returns a copy of the keyring without these trees.
     [[nodiscard]] Keyring without(std::span<const std::uint64_t> tree_ids) const;
 
-    /// The keys that encrypt what is written from now on, one for each record key. The keyring is
-    /// not empty.
+    /// Returns the current encryption key for each record key. The keyring must not be empty.
     [[nodiscard]] std::vector<NamedKey> newest(std::span<const ByteView> record_keys) const;
     [[nodiscard]] NamedKey newest(ByteView record_key) const {
         return newest({&record_key, 1}).front();
     }
     [[nodiscard]] std::expected<DataKey, NoKey> find(KeyName name, ByteView record_key) const;
 
-    /// From now on another key encrypts the record key's values. Returns all that did before and
-    /// are not destroyed yet: they still decrypt.
+    /// Retires the record key's current data key, so that a new one encrypts its values. Returns
+    /// all its data keys that are retired but not yet destroyed.
     [[nodiscard]] std::vector<KeyPlace> retire(ByteView record_key);
-    /// Retires these keys, whose trees are here. Returns whether that has changed anything.
+    /// Retires these keys, whose trees must be present. Returns true if anything changed.
     bool retire(std::span<const KeyPlace> keys);
-    /// All keys that are retired and not destroyed.
+    /// Returns all keys that are retired but not yet destroyed.
     [[nodiscard]] std::vector<KeyPlace> retired() const;
-    /// A copy of the keyring in which at most these keys are retired.
+    /// Returns a copy of the keyring in which only these keys are retired, unless they are
+    /// destroyed.
     [[nodiscard]] Keyring with_retired(std::span<const KeyPlace> keys) const;
-    /// Destroys these keys, whose trees are here. Returns whether that has changed anything.
+    /// Destroys these keys, whose trees must be present. Returns true if anything changed.
     bool destroy(std::span<const KeyPlace> keys);
-    /// All keys that are destroyed.
     [[nodiscard]] std::vector<KeyPlace> destroyed() const;
-    /// Takes over the trees of the other one, retires what is retired there, and destroys what is
-    /// destroyed. Returns whether that has changed anything.
+    /// Adds the other keyring's trees, and applies its retirements and destructions. Returns true
+    /// if anything changed.
     bool merge(const Keyring& other);
 
     /// Two keyrings of a topic with the same digest have the same keys.
     [[nodiscard]] proof::Hash digest() const;
     [[nodiscard]] std::size_t size_bytes() const;
 
-    /// As docs/formats/keyring.md has it.
+    /// Encodes the keyring in the format of docs/formats/keyring.md.
     [[nodiscard]] std::vector<std::uint8_t> encode() const;
-    /// The error says what is wrong with the bytes.
+    /// The error describes what is invalid.
     [[nodiscard]] static std::expected<Keyring, std::string> decode(ByteView bytes);
 
   private:
     [[nodiscard]] bool has_retired() const;
-    /// The tree is here.
+    /// The key's tree must be present.
     [[nodiscard]] KeyTree& tree_of(const KeyPlace& key);
 
-    std::vector<KeyTree> trees_;  ///< in order of id
+    std::vector<KeyTree> trees_;  ///< Sorted by id.
 };
 
 }  // namespace dlog::sealing

@@ -1,4 +1,4 @@
-/// The form of an encrypted value: docs/formats/sealed-value.md.
+/// The format of an encrypted value (docs/formats/sealed-value.md).
 #pragma once
 
 #include <cstddef>
@@ -11,24 +11,24 @@
 
 namespace dlog::sealing {
 
-/// "DLV1", the tree, the key's number, and the nonce.
+/// The header holds "DLV1", the tree id, the key number, and the nonce.
 inline constexpr std::size_t kValueHeadBytes = 4 + 8 + 4 + digest::Cipher::kNonceBytes;
-/// An encrypted value is longer than the plain one by so many bytes.
+/// The number of bytes that encryption adds to a value.
 inline constexpr std::size_t kValueOverhead = kValueHeadBytes + digest::Cipher::kTagBytes;
 
 struct SealedValue {
     KeyName key;
-    ByteView head;    ///< kValueHeadBytes, which the key vouches for as well.
-    ByteView nonce;   ///< in the head
-    ByteView sealed;  ///< what follows
+    ByteView head;    ///< The header, which is authenticated too.
+    ByteView nonce;   ///< A view into `head`.
+    ByteView sealed;  ///< The ciphertext and the tag.
     [[nodiscard]] std::size_t plain_size() const {
         return sealed.size() - digest::Cipher::kTagBytes;
     }
 };
 
-/// Writes the head of a value; `nonce` and `at` have their sizes.
+/// Writes a value's header. `nonce` must have kNonceBytes, and `at` space for kValueHeadBytes.
 void write_value_head(KeyName key, ByteView nonce, std::uint8_t* at);
-/// Returns nothing if the bytes are no encrypted value.
+/// Returns nothing if the bytes are not an encrypted value.
 [[nodiscard]] std::optional<SealedValue> read_sealed_value(ByteView bytes);
 
 }  // namespace dlog::sealing

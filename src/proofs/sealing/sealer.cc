@@ -17,10 +17,10 @@ using record::Record;
 
 namespace {
 
-/// Keys that are remembered: some MB.
-constexpr std::size_t kKeysMost = 16'384;
+/// The size of the key cache, which takes a few MB.
+constexpr std::size_t kKeysMax = 16'384;
 
-/// The records of a batch, with the size of their values.
+/// The records of a batch, with the total size of their values.
 struct Records {
     std::vector<Record> list;
     std::size_t value_bytes = 0;
@@ -44,7 +44,7 @@ record::Result<Buffer> rebuild(const record::BatchHeader& header, const Records&
     return record::rebuild(header, records.list, horizon);
 }
 
-/// The batch's nonce with the record's number in it.
+/// Derives a record's nonce from the batch's nonce and the record's index.
 Sealer::Nonce nonce_of(Sealer::Nonce nonce, std::uint32_t index) {
     constexpr std::size_t kAt = sizeof(nonce) - sizeof(index);
     const auto random = load_little_endian<std::uint32_t>(nonce.data() + kAt);
@@ -67,10 +67,10 @@ void Sealer::take_back(std::unique_ptr<Sealer> lent) {
 }
 
 void Sealer::find_keys(std::span<const Record> records) {
-    if (keys_.size() >= kKeysMost) keys_.clear();
+    if (keys_.size() >= kKeysMax) keys_.clear();
     std::set<std::string_view> unknown;
     for (const Record& record : records) {
-        if (!record.value || unknown.size() >= kKeysMost) continue;
+        if (!record.value || unknown.size() >= kKeysMax) continue;
         const std::string_view name = as_text(record.key.value_or(ByteView()));
         if (!keys_.contains(std::string(name))) unknown.insert(name);
     }
@@ -83,12 +83,12 @@ void Sealer::find_keys(std::span<const Record> records) {
 const NamedKey& Sealer::newest(ByteView record_key) {
     const std::string name(as_text(record_key));
     if (const auto known = keys_.find(name); known != keys_.end()) return known->second;
-    if (keys_.size() >= 2 * kKeysMost) keys_.clear();
+    if (keys_.size() >= 2 * kKeysMax) keys_.clear();
     return keys_.emplace(name, keyring_->newest(record_key)).first->second;
 }
 
 std::expected<DataKey, NoKey> Sealer::find(KeyName name, ByteView record_key) {
-    // Most values were encrypted by the newest key. The others have a forgotten key, or one of
+    // Most values were encrypted with the newest key. The others use an erased key, or one from
     // another tree.
     const NamedKey& newest_key = newest(record_key);
     if (newest_key.name == name) return newest_key.key;
@@ -161,13 +161,13 @@ std::expected<Buffer, Unreadable> Sealer::open_batch(ByteView batch,
 Sealer::Opened Sealer::open_value(const Record& record, MutableBytes room) {
     using Reason = Unreadable::Reason;
     const auto value = read_sealed_value(*record.value);
-    if (!value) return unexpected(Reason::kDamaged);
+    if (!value) return unexpected(Reason::kCorrupt);
     const auto key = find(value->key, record.key.value_or(ByteView()));
     if (!key && key.error() == NoKey::kUnknown) return unexpected(Reason::kUnknownKey);
     if (!key) return std::nullopt;
     const MutableBytes plain = room.first(value->plain_size());
     const digest::Cipher::Terms terms{.key = *key, .nonce = value->nonce, .head = value->head};
-    if (!cipher_.open(terms, value->sealed, plain)) return unexpected(Reason::kDamaged);
+    if (!cipher_.open(terms, value->sealed, plain)) return unexpected(Reason::kCorrupt);
     return plain;
 }
 

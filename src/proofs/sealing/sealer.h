@@ -24,39 +24,40 @@ namespace dlog::sealing {
 struct Unreadable {
     enum class Reason : std::uint8_t {
         kUnknownKey,  ///< The key's tree is not in the keyring.
-        kDamaged,     ///< Something is no value that the key has encrypted, or no batch.
+        kCorrupt,     ///< A value fails authentication, or a batch is invalid.
     };
-    Reason reason = Reason::kDamaged;
-    Offset offset;  ///< of the record, or of its batch
+    Reason reason = Reason::kCorrupt;
+    Offset offset;  ///< The offset of the record, or of its batch.
 };
 
-/// Works with one state of a topic's keyring, and remembers the keys that it has found. Belongs to
-/// one core.
+/// Works with one version of a topic's keyring, and caches the keys that it derives. Belongs to one
+/// core.
 class Sealer {
   public:
     using Nonce = std::array<std::uint8_t, digest::Cipher::kNonceBytes>;
 
-    /// The keyring is not empty.
+    /// The keyring must not be empty.
     explicit Sealer(std::shared_ptr<const Keyring> keyring);
 
-    /// Returns the batch with its values encrypted; all else stays, and deletions stay deletions.
-    /// Each record has a key; `batch` was validated. `nonce` are random bytes, new ones each time.
+    /// Returns the batch with its values encrypted. Everything else is unchanged, and tombstones
+    /// stay tombstones. `batch` must be validated, and each record must have a key. `nonce` must be
+    /// fresh random bytes for each call.
     [[nodiscard]] record::Result<Buffer> seal(ByteView batch, Nonce nonce,
                                               record::ReaderScratch& scratch);
-    /// Returns the batches, one after the other, with their values as they were written. A value
-    /// whose key was destroyed is null. A last batch that is cut short is left out.
+    /// Returns the batches with their values decrypted. A value whose key was destroyed becomes
+    /// null. A truncated last batch is dropped.
     [[nodiscard]] std::expected<std::vector<Buffer>, Unreadable> open(
         ByteView batches, record::ReaderScratch& scratch);
 
     [[nodiscard]] const std::shared_ptr<const Keyring>& keyring() const { return keyring_; }
     /// Returns a sealer with the same keyring for another thread.
     [[nodiscard]] std::unique_ptr<Sealer> lend();
-    /// Keeps it for the next loan, with the keys that it has found, unless its keyring is outdated.
+    /// Keeps the sealer and its key cache for the next `lend`, unless its keyring is outdated.
     void take_back(std::unique_ptr<Sealer> lent);
 
   private:
     using Opened = std::expected<std::optional<ByteView>, Unreadable::Reason>;
-    /// Finds the keys that are not remembered, all at once.
+    /// Derives all uncached keys in one batch.
     void find_keys(std::span<const record::Record> records);
     [[nodiscard]] const NamedKey& newest(ByteView record_key);
     [[nodiscard]] std::expected<DataKey, NoKey> find(KeyName name, ByteView record_key);
@@ -67,7 +68,7 @@ class Sealer {
 
     std::shared_ptr<const Keyring> keyring_;
     digest::Cipher cipher_;
-    /// The newest key of each record key.
+    /// Caches the newest data key of each record key.
     std::unordered_map<std::string, NamedKey> keys_;
     std::unique_ptr<Sealer> spare_;
 };

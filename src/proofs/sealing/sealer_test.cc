@@ -43,7 +43,7 @@ Buffer batch_of(const BatchSpec& spec) {
     return *builder.build();
 }
 
-/// The records as a reader sees them, a line each.
+/// The records as a consumer sees them, one per line.
 std::string text_of(ByteView batch) {
     record::ReaderScratch scratch;
     auto reader = record::BatchReader::open(batch, scratch);
@@ -129,7 +129,7 @@ TEST_CASE("damage and unknown keys are no deletions") {
     CHECK(unknown.error().reason == Unreadable::Reason::kUnknownKey);
     CHECK(unknown.error().offset == Offset(7));
     // A value that was never encrypted.
-    CHECK(sealer.open(plain.view(), scratch).error().reason == Unreadable::Reason::kDamaged);
+    CHECK(sealer.open(plain.view(), scratch).error().reason == Unreadable::Reason::kCorrupt);
     // A value that was moved to another key.
     Buffer moved = Buffer::copy_of(sealed.view());
     const std::string_view text = as_text(moved.view());
@@ -138,7 +138,7 @@ TEST_CASE("damage and unknown keys are no deletions") {
     moved.mutable_data()[at] = 'A';
     const auto refused = sealer.open(moved.view(), scratch);
     REQUIRE_FALSE(refused.has_value());
-    CHECK(refused.error().reason == Unreadable::Reason::kDamaged);
+    CHECK(refused.error().reason == Unreadable::Reason::kCorrupt);
 }
 
 TEST_CASE("control batches, and one that is cut short, need no key") {

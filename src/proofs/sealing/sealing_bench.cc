@@ -1,5 +1,5 @@
-/// Measures what a topic with encrypted values costs a core: a batch on its way in and out, a key
-/// that was not seen before, and one that is forgotten.
+/// Measures the CPU cost of encrypted values: encrypting and decrypting a batch, deriving a new
+/// key, and destroying one.
 #include <cstdio>
 #include <cstdlib>
 #include <memory>

@@ -7,11 +7,12 @@
 #include <string>
 #include <utility>
 
-#include "backend/node_statements.h"
 #include "api/failure.h"
+#include "backend/node_statements.h"
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 
 namespace dlog::backend {
 
@@ -54,10 +55,10 @@ class SessionSource final : public api::Source {
 
 class ApiConversation final : public Conversation {
   public:
-    ApiConversation(api::Request request, AnswerApi answer)
+    ApiConversation(api::Request request, ApiHandler answer)
         : request_(std::move(request)), answer_(std::move(answer)) {}
 
-    wire::Answer advance(contract::Session& session, Buffer input) override {
+    wire::Response advance(contract::Session& session, Buffer input) override {
         DLOG_ASSERT(input.empty(), input.size());
         if (!response_) response_ = respond(session);
         const std::string_view piece = std::string_view(response_->body).substr(sent_, kPieceBytes);
@@ -79,21 +80,22 @@ class ApiConversation final : public Conversation {
         try {
             response = answer_(request_, source);
         } catch (const std::bad_alloc&) {
-            // The process has a limit, which many large requests at once may reach.
-            return api::refusal(request_.path, 503, "the engine is out of memory: ask for less");
+            // Many large concurrent requests can reach the process's memory limit.
+            return api::rejection(request_.path, 503, "engine out of memory: request less data");
         }
         if (response.status >= 400 && is_timed_out_) {
-            return api::failure(request_.path, {.sqlstate = "57014",
-                                                .message = "query timed out",
-                                                .hint = "Ask for a shorter time, or for less."});
+            return api::failure(request_.path,
+                                {.sqlstate = sqlstate::kQueryCanceled,
+                                 .message = "query timed out",
+                                 .hint = "Query a shorter time range or less data."});
         }
         if (response.body.size() <= api::kBodyBytesMax) return response;
         return api::failure(request_.path,
-                            api::over_limit("the response would be too large: ask for less"));
+                            api::over_limit("the response is too large: request less data"));
     }
 
     const api::Request request_;
-    const AnswerApi answer_;
+    const ApiHandler answer_;
     std::optional<api::Response> response_;
     std::size_t sent_ = 0;
     std::atomic<bool> is_cancelled_ = false;
@@ -102,7 +104,7 @@ class ApiConversation final : public Conversation {
 
 }  // namespace
 
-std::unique_ptr<Conversation> make_api_conversation(api::Request request, AnswerApi answer) {
+std::unique_ptr<Conversation> make_api_conversation(api::Request request, ApiHandler answer) {
     return std::make_unique<ApiConversation>(std::move(request), std::move(answer));
 }
 

@@ -1,18 +1,18 @@
-/// A request to the API of another product, as a session of the engine.
+/// Runs a Prometheus, Jaeger or Loki API request as an engine session.
 #pragma once
 
 #include <functional>
 #include <memory>
 
-#include "backend/conversation.h"
 #include "api/api.h"
+#include "backend/conversation.h"
 
 namespace dlog::backend {
 
-using AnswerApi = std::function<api::Response(const api::Request&, api::Source&)>;
+using ApiHandler = std::function<api::Response(const api::Request&, api::Source&)>;
 
-/// The first piece of the answer has the status. The whole response is made before it.
+/// The first response chunk carries the HTTP status. The whole response is built beforehand.
 [[nodiscard]] std::unique_ptr<Conversation> make_api_conversation(api::Request request,
-                                                                  AnswerApi answer);
+                                                                  ApiHandler answer);
 
 }  // namespace dlog::backend

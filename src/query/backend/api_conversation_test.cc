@@ -4,14 +4,14 @@
 
 #include <string>
 
-#include "backend/testing_engine.h"
 #include "api/failure.h"
+#include "backend/testing_engine.h"
 #include "base/bytes.h"
 
 namespace dlog::backend::testing {
 namespace {
 
-/// Answers with an x for each row of the statement in the parameter `sql`.
+/// Responds with one x per row of the statement in the `sql` parameter.
 api::Response mark_rows(const api::Request& request, api::Source& source) {
     api::Response response{.status = 201};
     const auto read = source.query(request.parameter("sql"), [&](const Chunk& chunk) {
@@ -30,7 +30,7 @@ TEST_CASE("a large response of an API comes in pieces, with its status") {
     SharedState state;
     TestSession session(state);
     const auto conversation = ask("SELECT series 600000");
-    wire::Answer answer = conversation->advance(session, {});
+    wire::Response answer = conversation->advance(session, {});
     CHECK(answer.http_status == 201);
     CHECK(answer.next == wire::Next::kOutput);
     CHECK(state.open_rows == 0);
@@ -47,7 +47,7 @@ TEST_CASE("a request whose time is up begins no statement, and says why") {
     TestSession session(state);
     const auto conversation = ask("SELECT series 5");
     conversation->interrupted(wire::Interrupt::kTimedOut);
-    const wire::Answer answer = conversation->advance(session, {});
+    const wire::Response answer = conversation->advance(session, {});
     CHECK(answer.http_status == 503);
     CHECK(as_text(answer.bytes.view()).contains(R"("timeout","error":"query timed out)"));
     CHECK(state.prepared.empty());

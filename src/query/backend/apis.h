@@ -1,24 +1,23 @@
-/// The HTTP APIs of other products that the engine answers.
+/// The Prometheus, Jaeger and Loki HTTP APIs that the engine serves.
 #pragma once
 
 #include <cstddef>
 
-#include "backend/metrics_view.h"
 #include "api/api.h"
+#include "backend/metrics_view.h"
 #include "contract/log.h"
 
 namespace dlog::backend {
 
-/// An engine's process has one, which all its sessions share: any thread may call it. Users differ
-/// in their rights, so whatever an API keeps here is shown only if the asking user may read the
-/// topic that it is from.
+/// One thread-safe instance is shared by all sessions of an engine process. Users have different
+/// privileges, so cached data is returned only if the requesting user may read its source topic.
 class Apis {
   public:
-    /// Of the engine's memory, recent samples may take an eighth, and a query of PromQL a quarter.
+    /// Recent samples may use 1/8 of the engine's memory, and one PromQL query 1/4.
     explicit Apis(std::size_t memory_bytes)
         : memory_bytes_(memory_bytes), metrics_(memory_bytes / 8) {}
 
-    /// Chooses the API by the request's path. `log` and `source` are the asking user's.
+    /// Routes the request by its path. `log` and `source` belong to the requesting user.
     [[nodiscard]] api::Response answer(contract::Log& log, const api::Request& request,
                                        api::Source& source);
 

@@ -6,9 +6,9 @@
 
 #include "backend/responses.h"
 #include "backend/values.h"
-#include "base/assert.h"
 #include "base/result.h"
 #include "base/sql_lexer.h"
+#include "base/sqlstate.h"
 #include "base/utf8.h"
 #include "wire/report.h"
 
@@ -43,7 +43,7 @@ contract::Error missing(std::string_view sqlstate, std::string_view what, std::s
             .message = std::string(what) + " \"" + std::string(name) + "\" does not exist"};
 }
 
-/// The fields of a message, or the error that its client is told.
+/// Returns the parsed message, or converts a parse failure to a protocol violation error.
 template <class T>
 contract::Result<T> checked(char type, wire::Parsed<T> parsed) {
     if (parsed) return *std::move(parsed);
@@ -54,7 +54,8 @@ bool has_format_for_each(const std::vector<bool>& formats, std::size_t count) {
     return formats.size() <= 1 || formats.size() == count;
 }
 
-/// `advance` ends an overdue statement itself, and an interrupt must not hit its rollback.
+/// The shortest timeout that the node is given while a statement streams its rows. `advance` ends
+/// an overdue statement itself, and the node's interrupt must not cancel the rollback that follows.
 constexpr Duration kTimeLimitMin = milliseconds(100);
 /// Statements that begin within this time share the node's timer, which saves round trips.
 constexpr Duration kSharedTimerSpan = milliseconds(10);
@@ -70,7 +71,8 @@ std::optional<Duration> Backend::streaming_time_left() {
     if (running_ == nullptr && copy_in_ == nullptr) return std::nullopt;
     const Duration timeout = client_.statement_timeout();
     if (timeout.ns == 0) return std::nullopt;
-    // The rows of RETURNING can follow the commit, and an error would then claim a rollback.
+    // Do not time out a write that may already have committed and is only sending its RETURNING
+    // rows. The error would wrongly imply a rollback.
     if (running_ != nullptr && session_->transaction() == TransactionState::kNone) {
         for (const std::string_view change : {"INSERT", "UPDATE", "DELETE", "MERGE"}) {
             if (running_->prepared->statement->tag().starts_with(change)) return std::nullopt;
@@ -118,12 +120,12 @@ wire::Next Backend::advance(contract::Session& session, ByteView& input, wire::O
     session_ = &session;
     advance_began_ = steady_now();
     if (const auto left = streaming_time_left(); left && left->ns <= 0) {
-        fail(turn,
-             {.sqlstate = "57014", .message = "canceling statement due to statement timeout"});
+        fail(turn, {.sqlstate = sqlstate::kQueryCanceled,
+                    .message = "canceling statement due to statement timeout"});
     }
     bool is_flushed = false;
     while (!has_ended_ && !is_stopped_) {
-        if (pause_ || output.size() >= kOutputBytesMost) return wire::Next::kOutput;
+        if (pause_ || output.size() >= kOutputBytesMax) return wire::Next::kOutput;
         if (running_ != nullptr) {
             if (Done sent = send_rows(turn); !sent) fail(turn, std::move(sent).error());
             continue;
@@ -141,11 +143,11 @@ wire::Next Backend::advance(contract::Session& session, ByteView& input, wire::O
         }
         const auto message = wire::first_message(input);
         if (!message) {
-            end_because(turn, wire::protocol_violation("its start", message.error()));
+            end_because(turn, wire::protocol_violation("message header", message.error()));
             break;
         }
         if (!*message) return wire::Next::kInput;
-        // A client that sends on does not wait for the next statement to get the last answer.
+        // Flush first, so that a pipelining client's response does not wait for its next statement.
         const bool is_due = !output.empty() && (is_flushed || wire::ends_ready(output.view()));
         if (is_due && (*message)->type != from_client::kTerminate) return wire::Next::kOutput;
         const bool executes = (*message)->type == from_client::kExecute;
@@ -203,14 +205,14 @@ Backend::Done Backend::handle(Turn& turn, const wire::Message& message) {
         case from_client::kCopyData:
         case from_client::kCopyDone:
         case from_client::kCopyFail:
-            // The rest of a copy that has failed.
+            // Ignore the remaining messages of a failed COPY.
             return {};
         case from_client::kFunctionCall:
-            // It is answered like a query.
+            // Like a simple query, a function call is followed by ReadyForQuery.
             is_in_query_ = true;
-            return unexpected(contract::Error{.sqlstate = "0A000",
-                                            .message = "functions cannot be called by their number",
-                                            .hint = "Call the function in a SELECT."});
+            return contract::fail(sqlstate::kFeatureNotSupported,
+                                  "fast-path function calls are not supported",
+                                  "Call the function in a SELECT.");
         default:
             end_because(turn, wire::protocol_violation("its type", "it does not belong here"));
             return {};
@@ -241,15 +243,16 @@ void Backend::fail(Turn& turn, contract::Error error) {
         (void)run_quietly(turn, "ROLLBACK");
     }
     if (turn.session.transaction() == TransactionState::kNone) end_transaction(false);
-    // Every error ends a transaction, also those that the engine has not seen: it refuses this.
+    // Every error aborts the transaction, even one that the engine did not see. Force that with a
+    // statement that the engine rejects.
     if (turn.session.transaction() == TransactionState::kOpen) {
         detach_rows();
         (void)turn.session.prepare("ROLLBACK TO SAVEPOINT");
     }
     node_.fail(turn.session);
     // The session can run no more statements, so a pool must not hand it out again.
-    if (error.sqlstate == "57P01") return end_because(turn, std::move(error));
-    if (has_timed_out_ && error.sqlstate == "57014") {
+    if (error.sqlstate == sqlstate::kAdminShutdown) return end_because(turn, std::move(error));
+    if (has_timed_out_ && error.sqlstate == sqlstate::kQueryCanceled) {
         error.message = "canceling statement due to statement timeout";
     }
     client_.report(turn.output);
@@ -266,7 +269,7 @@ Backend::Done Backend::handle_query(ByteView body) {
     is_in_query_ = true;
     DLOG_TRY_ASSIGN(const std::string_view text,
                     checked(from_client::kQuery, wire::parse_text(body)));
-    // Like PostgreSQL: a simple query replaces what has no name.
+    // As in PostgreSQL, a simple query destroys the unnamed statement and portal.
     statements_.erase("");
     portals_.erase("");
     DLOG_TRY_ASSIGN(query_, to_utf8(client_.style().encoding, text));
@@ -292,8 +295,7 @@ Backend::Done Backend::begin_next_statement(Turn& turn) {
         return unexpected(std::move(prepared).error());
     }
     if (!(*prepared)->parameters.empty()) {
-        return unexpected(
-            contract::Error{.sqlstate = "42P02", .message = "there is no parameter $1"});
+        return contract::fail(sqlstate::kUndefinedParameter, "there is no parameter $1");
     }
     auto portal = std::make_shared<Portal>();
     portal->prepared = *std::move(prepared);
@@ -339,35 +341,32 @@ std::vector<contract::HeldStatement> Backend::list_held(bool wants_cursors) cons
 
 Backend::Done Backend::expect_no_failure() const {
     if (session_->transaction() != TransactionState::kFailed) return {};
-    return unexpected(contract::Error{
-        .sqlstate = "25P02",
-        .message =
-            "current transaction is aborted, commands ignored until end of transaction block"});
+    return contract::fail(
+        sqlstate::kInFailedSqlTransaction,
+        "current transaction is aborted, commands ignored until end of transaction block");
 }
 
 Backend::Done Backend::check_new_portal(std::string_view name, std::size_t value_bytes) const {
     if (portals_.contains(name)) {
-        return unexpected(contract::Error{
-            .sqlstate = "42P03", .message = "cursor \"" + std::string(name) + "\" already exists"});
+        return contract::fail(sqlstate::kDuplicateCursor,
+                              "cursor \"" + std::string(name) + "\" already exists");
     }
     if (portals_.size() >= kStatementsMax || held_bytes() + value_bytes > kHeldBytesMax) {
-        return unexpected(contract::Error{.sqlstate = "54000",
-                                        .message = "this session has too many open portals"});
+        return contract::fail(sqlstate::kProgramLimitExceeded,
+                              "this session has too many open portals");
     }
     return {};
 }
 
 Backend::Done Backend::check_new_statement(std::string_view name, std::size_t text_bytes) const {
     if (statements_.contains(name)) {
-        return unexpected(contract::Error{
-            .sqlstate = "42P05",
-            .message = "prepared statement \"" + std::string(name) + "\" already exists"});
+        return contract::fail(sqlstate::kDuplicatePreparedStatement,
+                              "prepared statement \"" + std::string(name) + "\" already exists");
     }
     if (statements_.size() >= kStatementsMax || held_bytes() + text_bytes > kHeldBytesMax) {
-        return unexpected(
-            contract::Error{.sqlstate = "54000",
-                          .message = "this session has too many prepared statements",
-                          .hint = "Close those that are not needed: DEALLOCATE ALL."});
+        return contract::fail(sqlstate::kProgramLimitExceeded,
+                              "this session has too many prepared statements",
+                              "Release unused ones with DEALLOCATE ALL.");
     }
     return {};
 }
@@ -379,9 +378,8 @@ Backend::Done Backend::handle_parse(Turn& turn, ByteView body) {
     DLOG_TRY_ASSIGN(const std::string text, to_utf8(client_.style().encoding, parse.text));
     const std::vector<std::string_view> texts = split_statements(text);
     if (texts.size() > 1) {
-        return unexpected(
-            contract::Error{.sqlstate = "42601",
-                          .message = "cannot insert multiple commands into a prepared statement"});
+        return contract::fail(sqlstate::kSyntaxError,
+                              "cannot insert multiple commands into a prepared statement");
     }
     DLOG_TRY_ASSIGN(PreparedPtr prepared,
                     prepare(turn, texts.empty() ? std::string_view() : texts[0], parse.types));
@@ -394,21 +392,22 @@ Backend::Done Backend::handle_bind(Turn& turn, ByteView body) {
     DLOG_TRY_ASSIGN(const wire::Bind bind, checked(from_client::kBind, wire::parse_bind(body)));
     const auto found = statements_.find(bind.statement);
     if (found == statements_.end()) {
-        return unexpected(missing("26000", "prepared statement", bind.statement));
+        return unexpected(
+            missing(sqlstate::kInvalidStatementName, "prepared statement", bind.statement));
     }
     const Prepared& prepared = *found->second;
     const std::size_t count = prepared.parameters.size();
     if (bind.values.size() != count || !has_format_for_each(bind.parameter_formats, count)) {
-        return unexpected(contract::Error{
-            .sqlstate = "08P01",
-            .message = "bind message supplies " + std::to_string(bind.values.size()) +
-                       " parameters, but prepared statement \"" + std::string(bind.statement) +
-                       "\" requires " + std::to_string(count)});
+        return contract::fail(sqlstate::kProtocolViolation,
+                              "bind message supplies " + std::to_string(bind.values.size()) +
+                                  " parameters, but prepared statement \"" +
+                                  std::string(bind.statement) + "\" requires " +
+                                  std::to_string(count));
     }
     const std::size_t columns =
         prepared.statement == nullptr ? 0 : prepared.statement->columns().size();
     if (!has_format_for_each(bind.result_formats, columns)) {
-        return unexpected(wire::protocol_violation("Bind", "it has formats for other columns"));
+        return unexpected(wire::protocol_violation("Bind", "wrong number of result formats"));
     }
     if (bind.portal.empty()) portals_.erase("");
     DLOG_TRY(check_new_portal(bind.portal, body.size()));
@@ -440,13 +439,15 @@ Backend::Done Backend::handle_describe(Turn& turn, ByteView body) {
     std::vector<bool> formats;
     if (target.is_portal) {
         const auto found = portals_.find(target.name);
-        if (found == portals_.end()) return unexpected(missing("34000", "portal", target.name));
+        if (found == portals_.end())
+            return unexpected(missing(sqlstate::kInvalidCursorName, "portal", target.name));
         prepared = found->second->prepared.get();
         formats = found->second->formats;
     } else {
         const auto found = statements_.find(target.name);
         if (found == statements_.end()) {
-            return unexpected(missing("26000", "prepared statement", target.name));
+            return unexpected(
+                missing(sqlstate::kInvalidStatementName, "prepared statement", target.name));
         }
         prepared = found->second.get();
         write_parameter_description(turn.output, prepared->parameters);
@@ -463,7 +464,8 @@ Backend::Done Backend::handle_execute(Turn& turn, ByteView body) {
     DLOG_TRY_ASSIGN(const wire::Execute execute,
                     checked(from_client::kExecute, wire::parse_execute(body)));
     const auto found = portals_.find(execute.portal);
-    if (found == portals_.end()) return unexpected(missing("34000", "portal", execute.portal));
+    if (found == portals_.end())
+        return unexpected(missing(sqlstate::kInvalidCursorName, "portal", execute.portal));
     statement_began_ = steady_now();
     NodeStatements::begin_statement(turn.session, found->second->prepared->text);
     return start(turn, found->second, execute.row_count_max);
@@ -485,7 +487,7 @@ Backend::Done Backend::handle_close(Turn& turn, ByteView body) {
     return {};
 }
 
-/// Has `portal` say its next rows, all of them if `row_count_max` is 0.
+/// Starts sending the portal's next rows, or all rows if `row_count_max` is 0.
 Backend::Done Backend::start(Turn& turn, PortalPtr portal, std::uint32_t row_count_max) {
     const Prepared& prepared = *portal->prepared;
     if (prepared.statement == nullptr && !prepared.copy) {
@@ -547,7 +549,7 @@ void Backend::detach_rows() {
 
 Backend::Done Backend::send_rows(Turn& turn) {
     Portal& portal = *running_;
-    while (turn.output.size() < kOutputBytesMost) {
+    while (turn.output.size() < kOutputBytesMax) {
         if (portal.is_done || portal.left == 0) {
             const Prepared& prepared = *portal.prepared;
             DLOG_TRY(node_.end_statement(turn.session, prepared.statement->tag(), prepared.text));
@@ -566,7 +568,8 @@ Backend::Done Backend::send_rows(Turn& turn) {
             if (portal.is_done) continue;
         }
         DLOG_TRY_ASSIGN(const bool has_row, portal.rows->has_row());
-        // FETCH ALL returns the rows that are there. Fewer rows than a number would mean the end.
+        // FETCH ALL returns the rows available so far. A FETCH with a count must wait, because a
+        // short result would signal the end.
         const auto& fetch = portal.prepared->fetch;
         const bool has_fetched = fetch && fetch->count == Fetch::kCountMax && portal.sent > 0;
         if (!has_row && portal.rows->pause() != nullptr && !has_fetched) {
@@ -602,7 +605,7 @@ Backend::Done Backend::send_row(wire::Output& output, const Portal& portal) {
         written =
             write_copy_row(output, columns, {chunk, row}, *copy, client_.style(), copy_scratch_);
     } else {
-        // Drivers expect the header in the message of the first row.
+        // Drivers expect the binary COPY header in the same CopyData message as the first row.
         if (copy != nullptr && portal.rows->position() == 0) output.text(kBinaryCopyHead);
         written = append_row(output, columns, chunk, row, portal.formats, client_.style());
     }
@@ -627,7 +630,7 @@ void Backend::complete(Turn& turn, Portal& portal) {
     std::string_view tag = prepared.statement->tag();
     if (prepared.copy) tag = "COPY";
     if (prepared.fetch) tag = prepared.fetch->is_move ? "MOVE" : "FETCH";
-    // BEGIN makes an implicit transaction the client's own.
+    // BEGIN turns an implicit transaction into an explicit one.
     if (tag == "BEGIN" || tag == "START TRANSACTION") is_implicit_ = false;
     const bool is_end = tag == "COMMIT" || tag == "ROLLBACK";
     if (is_end && turn.session.transaction() == TransactionState::kNone) {
@@ -655,12 +658,12 @@ Backend::Done Backend::handle_copy(Turn& turn, const wire::Message& message) {
         case from_client::kCopyFail: {
             DLOG_TRY_ASSIGN(const std::string_view reason,
                             checked(message.type, wire::parse_text(message.body)));
-            return unexpected(contract::Error{
-                .sqlstate = "57014", .message = "COPY from stdin failed: " + std::string(reason)});
+            return contract::fail(sqlstate::kQueryCanceled,
+                                  "COPY from stdin failed: " + std::string(reason));
         }
         default:
-            return unexpected(wire::protocol_violation(
-                "its type", "only data may come while a copy is under way"));
+            return unexpected(
+                wire::protocol_violation("its type", "only COPY data is allowed during COPY"));
     }
 }
 

@@ -1,5 +1,5 @@
-/// The server's side of a session: takes the client's messages, has the engine do what they say,
-/// and answers (PostgreSQL's documentation, chapter 55.2).
+/// The server side of a PostgreSQL session: reads client messages, executes them in the engine and
+/// writes responses (PostgreSQL documentation, chapter 55.2).
 #pragma once
 
 #include <atomic>
@@ -20,7 +20,6 @@
 #include "backend/node_statements.h"
 #include "backend/result_rows.h"
 #include "backend/session_client.h"
-#include "base/sql_lexer.h"
 #include "contract/engine.h"
 #include "contract/transaction_command.h"
 #include "wire/frames.h"
@@ -29,8 +28,8 @@
 
 namespace dlog::backend {
 
-/// For one thread at a time, one where the engine may wait. Knows no connection: what does not fit
-/// into the output waits in the engine until the client has taken what came before.
+/// Used by one thread at a time, on which the engine may block. Does no socket I/O: rows that do
+/// not fit in the output stay in the engine until the client has consumed the earlier output.
 class Backend {
   public:
     using Done = contract::Result<void>;
@@ -39,28 +38,28 @@ class Backend {
     Backend(const Backend&) = delete;
     Backend& operator=(const Backend&) = delete;
 
-    /// Has the session do what the client's first message asks for, and greets the client.
+    /// Applies the client's startup parameters and writes the startup response.
     [[nodiscard]] wire::Next greet(contract::Session& session, const wire::PostgresClient& client,
                                    wire::Output& output);
 
-    /// About so much is said at once.
-    static constexpr std::size_t kOutputBytesMost = 256 << 10;
-    /// The most prepared statements, and portals, with their parameters.
+    /// The approximate output limit of one `advance` call.
+    static constexpr std::size_t kOutputBytesMax = 256 << 10;
+    /// Limits on the number of prepared statements and portals, and on their size with parameters.
     static constexpr std::size_t kStatementsMax = 10'000;
     static constexpr std::size_t kHeldBytesMax = std::size_t{64} << 20;
 
-    /// Takes messages off the front of `input`, and puts the answers into `output`. Asks for more
-    /// input when the next message is not there as a whole.
+    /// Consumes messages from the front of `input` and writes responses to `output`. Requests more
+    /// input when the next message is incomplete.
     [[nodiscard]] wire::Next advance(contract::Session& session, ByteView& input,
                                      wire::Output& output);
-    /// The wait before the next `advance`, if the last one has ended for lack of rows.
+    /// If the last `advance` ran out of rows of a streaming result, returns how long to wait before
+    /// the next call.
     [[nodiscard]] std::optional<contract::Pause> take_pause() { return std::exchange(pause_, {}); }
-    /// Any thread: `advance` begins nothing more.
+    /// Prevents `advance` from starting further work. Thread-safe.
     void stop() { is_stopped_ = true; }
-    /// Any thread: whether the statement is interrupted because it has taken too long, so that its
-    /// client is told.
+    /// Records whether an interrupt is a timeout, so the client gets the right error. Thread-safe.
     void set_timed_out(bool has_timed_out) { has_timed_out_ = has_timed_out; }
-    /// Lets go of all that is the engine's; last.
+    /// Releases all engine resources. Must be the last call.
     void close(contract::Session& session);
 
     /// The time after which the node is to interrupt the next `advance`; zero means never. For a
@@ -70,24 +69,24 @@ class Backend {
   private:
     /// The rest of `statement_timeout`, if it applies to a statement that is streaming rows.
     [[nodiscard]] std::optional<Duration> streaming_time_left();
-    /// Whether the node has to restart its timer before another statement begins.
+    /// Whether the node must restart its `statement_timeout` timer before another statement begins.
     [[nodiscard]] bool needs_new_time_limit(const wire::Output& output);
-    /// Lets the engine and the answers follow the settings, if these have changed.
+    /// Applies changed settings to the engine and to response formatting.
     [[nodiscard]] Done follow_settings();
 
-    /// A statement with what is known of it before it runs.
+    /// A prepared statement and its metadata.
     struct Prepared {
         std::string text;
-        /// Null when there is nothing to run, or the client is to send rows.
+        /// Null for an empty query and for COPY FROM STDIN.
         std::shared_ptr<contract::Statement> statement;
-        bool is_local = false;  ///< The engine does not know of it.
+        bool is_local = false;  ///< It runs without the engine.
         std::vector<std::int32_t> parameters;
         std::optional<CopyCommand> copy;
-        /// With it, `statement` is the cursor's query.
+        /// Set if this statement is a FETCH or MOVE. `statement` is then the cursor's query.
         std::optional<Fetch> fetch;
         bool has_binary_rows = false;  ///< It fetches from a BINARY cursor.
-        bool is_from_sql = false;      ///< PREPARE has made it.
-        std::int64_t made_us = 0;      ///< since 1970-01-01
+        bool is_from_sql = false;      ///< It was created by SQL PREPARE.
+        std::int64_t made_us = 0;      ///< creation time, since the Unix epoch
 
         /// Returns the columns of its DataRow messages.
         [[nodiscard]] std::span<const contract::Column> columns() const {
@@ -100,13 +99,13 @@ class Backend {
         PreparedPtr prepared;
         std::vector<std::optional<std::string>> values;
         std::vector<bool> formats;
-        std::shared_ptr<ResultRows> rows;  ///< Null until it runs.
+        std::shared_ptr<ResultRows> rows;  ///< The result rows; null until the portal is executed.
         std::uint64_t left = UINT64_MAX;
         std::uint64_t sent = 0;
         bool is_done = false;
         CursorOptions cursor;
-        bool has_outlived = false;  ///< the transaction in which it was declared
-        /// For FETCH: the cursor whose rows it reads, and their direction.
+        bool has_outlived = false;  ///< The cursor has outlived the transaction that declared it.
+        /// For FETCH: the cursor to read from, and the scan direction.
         std::shared_ptr<Portal> source;
         bool is_backward = false;
     };
@@ -114,8 +113,8 @@ class Backend {
     struct Savepoint {
         std::string name;
         std::shared_ptr<const wire::Settings::Changes> settings = nullptr;
-        std::vector<std::string> portals = {};  ///< the names of those that were open, in order
-        std::size_t bytes = 0;                  ///< of this one and of those around it
+        std::vector<std::string> portals = {};  ///< sorted names of the portals that were open
+        std::size_t bytes = 0;                  ///< size of this and all enclosing savepoints
     };
 
     /// The state that one call of `advance` works with.
@@ -148,32 +147,32 @@ class Backend {
     void detach_rows();
     [[nodiscard]] std::size_t held_bytes() const;
     [[nodiscard]] std::vector<contract::HeldStatement> list_held(bool wants_cursors) const;
-    /// Whether a portal may be kept by this name.
+    /// Fails if the portal name is in use or a session limit would be exceeded.
     [[nodiscard]] Done check_new_portal(std::string_view name, std::size_t value_bytes) const;
-    /// Fails with 25P02 if only ROLLBACK helps.
+    /// Fails with 25P02 if the transaction is aborted.
     [[nodiscard]] Done expect_no_failure() const;
 
     // In implicit_transactions.cc.
-    /// Whether the messages behind an Execute may have another one before their Sync.
+    /// Returns whether another Execute may follow in `input` before the next Sync.
     [[nodiscard]] static bool may_execute_more(ByteView input);
     [[nodiscard]] Done begin_implicitly(Turn& turn, const Prepared& prepared);
     [[nodiscard]] Done commit_implicitly(Turn& turn);
-    /// Runs a statement that the client has not sent, and of which it is told nothing.
+    /// Runs an internal statement without sending any response to the client.
     [[nodiscard]] Done run_quietly(Turn& turn, std::string_view text);
     void end_transaction(bool is_committed);
 
     // In transaction_statements.cc.
-    /// Returns null for a statement that neither begins, ends nor steers a transaction.
+    /// Returns null unless `text` is a transaction control statement.
     [[nodiscard]] contract::Result<std::shared_ptr<contract::Statement>> transaction_statement(
         std::string_view text);
-    /// Whether the client has begun the open transaction.
+    /// Returns whether the client opened the current transaction explicitly.
     [[nodiscard]] bool is_in_block() const;
     [[nodiscard]] Done begin(const contract::TransactionModes& modes);
     [[nodiscard]] Done set_modes(const contract::TransactionModes& modes);
-    /// For `transaction_isolation` and its like. Without a value it gets the session's default.
+    /// Handle `transaction_isolation` and similar settings. No value means the session default.
     [[nodiscard]] static bool is_mode(std::string_view setting);
     [[nodiscard]] Done set_mode(std::string_view setting, const std::optional<std::string>& value);
-    /// COMMIT or ROLLBACK. Returns which of them it was.
+    /// Runs COMMIT or ROLLBACK, and returns the resulting command tag.
     [[nodiscard]] contract::Result<std::string_view> finish(
         const contract::TransactionCommand& command);
     [[nodiscard]] Done use_savepoint(const contract::TransactionCommand& command);
@@ -187,15 +186,15 @@ class Backend {
     [[nodiscard]] Done prepare_fetch(Prepared& prepared) const;
     [[nodiscard]] Done open_fetch(Portal& portal);
 
-    // In setting_statements.cc. They return null for a statement of the engine's.
+    // In setting_statements.cc. These return null for statements that the engine handles.
     [[nodiscard]] std::shared_ptr<contract::Statement> set_statement(std::string_view text);
     [[nodiscard]] std::shared_ptr<contract::Statement> show_statement(std::string_view text);
     [[nodiscard]] std::shared_ptr<contract::Statement> discard_statement(std::string_view text);
     [[nodiscard]] Done drop_temporary();
 
-    // In statements.cc: what a text is to the session.
+    // In statements.cc: classifying and preparing statement text.
     [[nodiscard]] contract::Result<PreparedPtr> prepare(Turn& turn, std::string_view text,
-                                                      std::span<const std::int32_t> types);
+                                                        std::span<const std::int32_t> types);
     [[nodiscard]] Done prepare_copy(Turn& turn, Prepared& prepared,
                                     std::span<const std::int32_t> types);
     [[nodiscard]] contract::Result<bool> prepare_locally(Turn& turn, Prepared& prepared);
@@ -204,35 +203,35 @@ class Backend {
         Turn& turn, std::string_view text);
     [[nodiscard]] contract::Result<std::shared_ptr<contract::Statement>> execute_statement(
         Turn& turn, std::string_view text);
-    /// Whether a statement may be kept by this name.
+    /// Fails if the statement name is in use or a session limit would be exceeded.
     [[nodiscard]] Done check_new_statement(std::string_view name, std::size_t text_bytes) const;
 
     SessionClient client_{[this](bool wants_cursors) { return list_held(wants_cursors); }};
     NodeStatements node_{client_};
-    /// `default_transaction_read_only`, as the engine was told it.
+    /// The value of `default_transaction_read_only` last passed to the engine.
     bool is_read_only_by_default_ = false;
     bool may_have_temporary_ = false;
-    /// The session in the running call of `advance`.
+    /// The session of the current `advance` call.
     contract::Session* session_ = nullptr;
     std::map<std::string, PreparedPtr, std::less<>> statements_;
     std::map<std::string, PortalPtr, std::less<>> portals_;
-    /// The rows that the engine reads for; they do not outlive the next statement.
+    /// The result that the engine is streaming. The stream ends when the next statement starts.
     std::weak_ptr<ResultRows> live_;
 
-    /// Sends its rows, at most `left_`.
+    /// The portal that is currently sending rows. It may send at most `left_` more rows.
     PortalPtr running_;
     std::uint64_t left_ = 0;
     std::optional<contract::Pause> pause_;
     std::unique_ptr<CopyWriter> copy_in_;
     wire::Output copy_scratch_;
 
-    /// The text of the simple query that is being answered.
+    /// The text of the current simple query.
     std::string query_;
     std::deque<std::string_view> query_statements_;
     bool is_in_query_ = false;
-    /// Other statements may follow the present one before the client is told that all are done.
+    /// More statements may follow the current one before ReadyForQuery.
     bool has_more_statements_ = false;
-    /// The open transaction is none that the client has begun.
+    /// The open transaction is implicit: the client did not send BEGIN.
     bool is_implicit_ = false;
     std::vector<Savepoint> savepoints_;
 
@@ -241,7 +240,7 @@ class Backend {
     /// The last result of `next_time_limit`.
     Duration time_limit_;
 
-    /// After an error all messages up to the next Sync are left out.
+    /// After an error, all messages up to the next Sync are skipped.
     bool is_skipping_ = false;
     bool has_ended_ = false;
     std::atomic<bool> is_stopped_ = false;

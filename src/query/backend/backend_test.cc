@@ -16,7 +16,7 @@ namespace {
 using wire::testing::lines_of;
 using wire::testing::Says;
 
-/// The server's answers to messages that come in one piece.
+/// Sends messages in one buffer and collects the server's responses.
 struct BackendTalk {
     Lines say(Says& says) {
         const Buffer input = says.take();
@@ -146,7 +146,7 @@ TEST_CASE("a large result is said in pieces") {
     const Lines lines = talk.query("SELECT series 100000");
     CHECK(lines.size() == 100'003);
     CHECK(lines[100'000] == "D 99999");
-    CHECK(talk.most_bytes < Backend::kOutputBytesMost + 1'000);
+    CHECK(talk.most_bytes < Backend::kOutputBytesMax + 1'000);
 }
 
 TEST_CASE("cursors are declared, fetched from and closed") {
@@ -267,7 +267,7 @@ TEST_CASE("the engine is told the modes of a transaction, however the client nam
 TEST_CASE("what is set for a transaction is set back at its end") {
     BackendTalk talk;
     (void)talk.query("SET statement_timeout TO '9s'");
-    // As in PostgreSQL, BEGIN takes what came before it in the same query into its transaction.
+    // As in PostgreSQL, BEGIN includes earlier statements of the same query in its transaction.
     CHECK(talk.query("SET statement_timeout TO '8s'; BEGIN; SET LOCAL statement_timeout = 5000; "
                      "SHOW statement_timeout")[4] == "D 5s");
     (void)talk.query("ROLLBACK");

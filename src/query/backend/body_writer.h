@@ -12,7 +12,7 @@
 
 namespace dlog::backend {
 
-/// For one answer, and one thread at a time.
+/// Handles one response. Not thread-safe.
 class BodyWriter {
   public:
     BodyWriter() = default;
@@ -20,11 +20,12 @@ class BodyWriter {
     BodyWriter& operator=(const BodyWriter&) = delete;
     virtual ~BodyWriter() = default;
 
-    /// Writes what comes before the first row. `columns` live until the answer ends.
+    /// Writes the header before the first row. `columns` stay valid until the response ends.
     virtual void begin(std::span<const contract::Column> columns, wire::Output& output) = 0;
-    /// Writes some rows, or the end of the answer if `rows` is null. False if nothing follows.
+    /// Writes rows, or the end of the response if `rows` is null. Returns false when finished.
     [[nodiscard]] virtual bool add(const contract::Chunk* rows, wire::Output& output) = 0;
-    /// The statement has succeeded. The arguments are as in `contract::Statement` and `contract::Rows`.
+    /// Called after the statement succeeds. For the arguments, see `contract::Statement` and
+    /// `contract::Rows`.
     virtual void end(std::string_view /*tag*/, std::uint64_t /*affected*/,
                      wire::Output& /*output*/) {}
 };

@@ -12,14 +12,14 @@ bool is_name(const SqlToken& token, std::string_view name) {
     return token.is(name) || (token.kind == SqlToken::Kind::kName && token.value() == name);
 }
 
-/// The engine's texts have no order but that of their bytes.
+/// The engine sorts strings only in byte order.
 bool leave_out_collation(Rewriter& words) {
     const std::string value = words.at(1).value();
     return (value == "default" || value == "C" || value == "c") && words.replace(2, "");
 }
 
-/// The engine keeps the word for `AT TIME ZONE` and `AT (VERSION => 7)`. Elsewhere it is a name,
-/// and a common one. It gets its quotes here, since it may go into a CHECK or a view that is kept.
+/// The engine reserves AT for `AT TIME ZONE` and `AT (VERSION => 7)`. Elsewhere it is a common
+/// identifier. It is quoted here because it may be stored in a CHECK or a materialized view.
 bool quote_at(Rewriter& words) {
     const bool is_zone = words.at(1).is("time") && words.at(2).is("zone");
     const bool is_past = words.at(1).is_sign('(') && words.at(3).is_sign('=');
@@ -40,11 +40,11 @@ std::string without_catalog_schema(std::string_view text) {
     });
 }
 
-bool say_name(Rewriter& words) {
+bool rewrite_name(Rewriter& words) {
     const SqlToken& token = words.at(0);
     if (token.is("collate")) return leave_out_collation(words);
     if (token.is("at")) return quote_at(words);
-    // The engine's parser does not know public.t.*
+    // The engine's parser does not accept `public.t.*`.
     return words.at(4).is_sign('*') && words.at(3).is_sign('.') && words.at(1).is_sign('.') &&
            (is_name(token, "public") || is_name(token, "information_schema")) &&
            words.replace(2, "");

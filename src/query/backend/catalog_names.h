@@ -1,5 +1,4 @@
-/// The rules of `dialect.h` for names: of schemas, of collations, and words that the engine
-/// reserves.
+/// The `dialect.h` rewrite rules for schema names, collations and the engine's reserved words.
 #pragma once
 
 #include <string>
@@ -9,10 +8,10 @@
 
 namespace dlog::backend {
 
-/// Leaves out each `pg_catalog.`: the engine's session has these names by themselves.
+/// Removes every `pg_catalog.` qualifier. The engine session resolves these names unqualified.
 [[nodiscard]] std::string without_catalog_schema(std::string_view text);
 
-/// A rule for a `Rewriter`, whose text has no `pg_catalog.` any more.
-bool say_name(Rewriter& words);
+/// A `Rewriter` rule. The `pg_catalog.` qualifiers must already have been removed.
+bool rewrite_name(Rewriter& words);
 
 }  // namespace dlog::backend

@@ -14,6 +14,7 @@
 #include "backend/node_statements.h"
 #include "base/assert.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "base/time_text.h"
 #include "wire/output.h"
 
@@ -25,7 +26,7 @@ class PostgresConversation final : public Conversation {
   public:
     explicit PostgresConversation(wire::PostgresClient client) : client_(std::move(client)) {}
 
-    wire::Answer advance(contract::Session& session, Buffer input) override {
+    wire::Response advance(contract::Session& session, Buffer input) override {
         backend_.set_timed_out(false);
         if (!input.empty()) {
             DLOG_ASSERT(is_greeted_ && unread_.empty(), unread_.size());
@@ -36,7 +37,7 @@ class PostgresConversation final : public Conversation {
         const wire::Next next = std::exchange(is_greeted_, true)
                                     ? backend_.advance(session, unread_, output)
                                     : backend_.greet(session, client_, output);
-        // A large message does not take memory while its session rests.
+        // Free the buffer so that an idle session does not retain a large message.
         if (unread_.empty()) input_ = {};
         return {.bytes = output.take(),
                 .next = next,
@@ -55,10 +56,10 @@ class PostgresConversation final : public Conversation {
     Backend backend_;
     bool is_greeted_ = false;
     Buffer input_;
-    ByteView unread_;  ///< the end of `input_`
+    ByteView unread_;  ///< the unconsumed suffix of `input_`
 };
 
-/// Returns nothing for rows that are written here, and not by the engine.
+/// Returns the file format if the engine encodes the rows, or nullopt if this module does.
 std::optional<contract::FileFormat> file_format_of(const wire::HttpStatement& statement) {
     const auto* const format = std::get_if<wire::RowFormat>(&statement.format);
     if (format == nullptr) return std::nullopt;
@@ -77,8 +78,8 @@ std::unique_ptr<BodyWriter> writer_for(const wire::HttpStatement& statement) {
     return nullptr;
 }
 
-/// From now on the session reads all tables as they were at that time.
-contract::Result<void> look_back(contract::Session& session, Timestamp time) {
+/// Enables time travel: the session reads all tables as of `time` from now on.
+contract::Result<void> set_time_travel(contract::Session& session, Timestamp time) {
     DLOG_TRY_ASSIGN(const auto statement, session.prepare("SET as_of = '" + utc_text(time) + "'"));
     DLOG_TRY_ASSIGN(const auto rows, statement->run({}));
     DLOG_TRY(rows->next());
@@ -90,10 +91,10 @@ class HttpConversation final : public Conversation {
     explicit HttpConversation(wire::HttpStatement statement)
         : request_(std::move(statement)), writer_(writer_for(request_)) {}
 
-    wire::Answer advance(contract::Session& session, Buffer input) override {
+    wire::Response advance(contract::Session& session, Buffer input) override {
         DLOG_ASSERT(input.empty() && !has_ended_, input.size());
-        contract::Result<wire::Answer> answer = next_piece(session);
-        if (!answer) answer = wire::Answer{.error = std::move(answer).error()};
+        contract::Result<wire::Response> answer = next_piece(session);
+        if (!answer) answer = wire::Response{.error = std::move(answer).error()};
         has_ended_ = answer->next == wire::Next::kEnd;
         if (has_ended_) close(session);
         return *std::move(answer);
@@ -108,10 +109,10 @@ class HttpConversation final : public Conversation {
 
   private:
     contract::Result<void> run(contract::Session& session) {
-        // The statement may have waited for its turn.
+        // The client may have disconnected while the statement was queued.
         if (is_unwanted_)
-            return unexpected(contract::Error{.sqlstate = "57014", .message = "the client has gone"});
-        if (request_.at != kNoTimestamp) DLOG_TRY(look_back(session, request_.at));
+            return contract::fail(sqlstate::kQueryCanceled, "the client disconnected");
+        if (request_.at != kNoTimestamp) DLOG_TRY(set_time_travel(session, request_.at));
         NodeStatements::begin_statement(session, request_.text);
         DLOG_TRY_ASSIGN(statement_, prepare_client_sql(session, std::exchange(request_.text, {})));
         const auto file = file_format_of(request_);
@@ -119,9 +120,9 @@ class HttpConversation final : public Conversation {
         return {};
     }
 
-    /// Most statements that fail do so before their first rows, when the status of the response can
-    /// still say it.
-    contract::Result<wire::Answer> next_piece(contract::Session& session) {
+    /// Most statements fail before their first row, while the HTTP status can still report the
+    /// error.
+    contract::Result<wire::Response> next_piece(contract::Session& session) {
         wire::Output output;
         const bool is_first = rows_ == nullptr;
         if (is_first) DLOG_TRY(run(session));
@@ -132,19 +133,19 @@ class HttpConversation final : public Conversation {
             DLOG_TRY_ASSIGN(const contract::Chunk* const rows, rows_->next());
             has_more = writer_->add(rows, output);
             if (has_more && rows->row_count == 0 && rows_->pause() != nullptr) {
-                return wire::Answer{
+                return wire::Response{
                     .bytes = output.take(), .next = wire::Next::kOutput, .pause = *rows_->pause()};
             }
         } while (has_more && output.empty());
         if (!has_more) writer_->end(statement_->tag(), rows_->affected(), output);
-        return wire::Answer{.bytes = output.take(),
-                            .next = has_more ? wire::Next::kOutput : wire::Next::kEnd};
+        return wire::Response{.bytes = output.take(),
+                              .next = has_more ? wire::Next::kOutput : wire::Next::kEnd};
     }
 
-    contract::Result<wire::Answer> count_changes() {
+    contract::Result<wire::Response> count_changes() {
         DLOG_TRY(rows_->next());
-        if (!statement_->columns().empty()) return wire::Answer();
-        return wire::Answer{.changed_rows = rows_->affected()};
+        if (!statement_->columns().empty()) return wire::Response();
+        return wire::Response{.changed_rows = rows_->affected()};
     }
 
     wire::HttpStatement request_;

@@ -1,4 +1,4 @@
-/// A session of the engine that takes bytes and answers in bytes, whoever its client is.
+/// A byte-oriented interface to an engine session, independent of the client's protocol.
 #pragma once
 
 #include <memory>
@@ -9,7 +9,7 @@
 
 namespace dlog::backend {
 
-/// For one thread at a time, one where the engine may wait, except for `interrupted`.
+/// Except for `interrupted`, used by one thread at a time, on which the engine may block.
 class Conversation {
   public:
     Conversation() = default;
@@ -17,12 +17,12 @@ class Conversation {
     Conversation& operator=(const Conversation&) = delete;
     virtual ~Conversation() = default;
 
-    /// Returns the next piece of the answer. `input` has what the last answer asked for, and is
-    /// empty at first.
-    [[nodiscard]] virtual wire::Answer advance(contract::Session& session, Buffer input) = 0;
-    /// Any thread, before it interrupts the statement that runs.
+    /// Returns the next response chunk. `input` holds the client data that the previous response
+    /// requested, and is empty on the first call.
+    [[nodiscard]] virtual wire::Response advance(contract::Session& session, Buffer input) = 0;
+    /// Called from any thread, just before the running statement is interrupted.
     virtual void interrupted(wire::Interrupt reason) = 0;
-    /// Lets go of all that is the engine's; last.
+    /// Releases all engine resources. Must be the last call.
     virtual void close(contract::Session& session) = 0;
 };
 

@@ -6,7 +6,6 @@
 #include <memory>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "backend/testing_engine.h"
 #include "base/bytes.h"
@@ -25,14 +24,16 @@ struct Talk {
         conversation->close(session);
         CHECK(state.open_rows == 0);
     }
-    wire::Answer say(Buffer input = {}) { return conversation->advance(session, std::move(input)); }
+    wire::Response say(Buffer input = {}) {
+        return conversation->advance(session, std::move(input));
+    }
 
     SharedState state;
     TestSession session{state};
     std::unique_ptr<Conversation> conversation;
 };
 
-Lines response_lines(const wire::Answer& answer) {
+Lines response_lines(const wire::Response& answer) {
     ByteView bytes = answer.bytes.view();
     return lines_of(bytes);
 }
@@ -40,7 +41,7 @@ Lines response_lines(const wire::Answer& answer) {
 TEST_CASE("a client of PostgreSQL is greeted, and then answered") {
     Talk talk(wire::PostgresClient{.parameters = {{"options", "-c statement_timeout=300"}},
                                    .cancel_key = {.process = 7, .secret = 9}});
-    const wire::Answer greeting = talk.say();
+    const wire::Response greeting = talk.say();
     CHECK(greeting.next == Next::kInput);
     CHECK(greeting.statement_timeout == milliseconds(300));
     const Lines lines = response_lines(greeting);
@@ -49,22 +50,22 @@ TEST_CASE("a client of PostgreSQL is greeted, and then answered") {
     CHECK(lines.back() == "Z I");
 
     // The new timeout applies to the next statement of the same query.
-    const wire::Answer set =
+    const wire::Response set =
         talk.say(Says().query("SET statement_timeout TO 0; BEGIN; SELECT series 1").take());
     CHECK(response_lines(set) == Lines{"C SET"});
     CHECK(set.statement_timeout == Duration());
-    const wire::Answer begun = talk.say();
+    const wire::Response begun = talk.say();
     CHECK(response_lines(begun) == Lines{"C BEGIN", "T n:20", "D 0", "C SELECT 1", "Z T"});
     CHECK(begun.is_in_transaction);
     CHECK(begun.statement_timeout == Duration());
-    const wire::Answer ended = talk.say(Says().query("ROLLBACK").bare('X').take());
+    const wire::Response ended = talk.say(Says().query("ROLLBACK").bare('X').take());
     CHECK_FALSE(ended.is_in_transaction);
     CHECK(ended.next == Next::kEnd);
 }
 
 TEST_CASE("a client whose parameters the engine refuses is told so, and let go") {
     Talk talk(wire::PostgresClient{.parameters = {{"timezone", "Atlantis"}}, .cancel_key = {}});
-    const wire::Answer answer = talk.say();
+    const wire::Response answer = talk.say();
     CHECK(response_lines(answer) == Lines{"E 22023"});
     CHECK(answer.next == Next::kEnd);
 }
@@ -72,7 +73,7 @@ TEST_CASE("a client whose parameters the engine refuses is told so, and let go")
 TEST_CASE("a large answer comes in pieces, without further input") {
     Talk talk(wire::PostgresClient{});
     (void)talk.say();
-    wire::Answer answer = talk.say(Says().query("SELECT series 100000").take());
+    wire::Response answer = talk.say(Says().query("SELECT series 100000").take());
     std::size_t count = response_lines(answer).size();
     while (answer.next == Next::kOutput) {
         answer = talk.say();
@@ -88,7 +89,7 @@ std::string body_of(std::string text, decltype(wire::HttpStatement::format) form
     std::string body;
     Next next = Next::kOutput;
     while (next == Next::kOutput) {
-        const wire::Answer answer = talk.say();
+        const wire::Response answer = talk.say();
         CHECK_FALSE(answer.error.has_value());
         next = answer.next;
         CHECK((next == Next::kEnd || !answer.bytes.empty()));
@@ -118,7 +119,7 @@ TEST_CASE("rows are the body of a response in the format that was asked for") {
 TEST_CASE("a statement by HTTP without rows says how many it has changed") {
     const auto changed_by = [](std::string text) {
         Talk talk(wire::HttpStatement{.text = std::move(text), .format = wire::NoRows()});
-        const wire::Answer answer = talk.say();
+        const wire::Response answer = talk.say();
         CHECK(answer.next == Next::kEnd);
         CHECK(answer.bytes.empty());
         return answer.changed_rows;
@@ -129,7 +130,7 @@ TEST_CASE("a statement by HTTP without rows says how many it has changed") {
 
 TEST_CASE("a statement by HTTP that fails has an error and no bytes") {
     Talk talk(wire::HttpStatement{.text = "nonsense", .format = wire::RowFormat::kJson});
-    const wire::Answer answer = talk.say();
+    const wire::Response answer = talk.say();
     REQUIRE(answer.error.has_value());
     CHECK(answer.error->sqlstate == "42601");
     CHECK(answer.bytes.empty());
@@ -145,7 +146,7 @@ TEST_CASE("nothing is run for a client that has gone") {
     Talk postgres(wire::PostgresClient{});
     (void)postgres.say();
     postgres.conversation->interrupted(wire::Interrupt::kUnwanted);
-    const wire::Answer answer = postgres.say(Says().query("INSERT 3").take());
+    const wire::Response answer = postgres.say(Says().query("INSERT 3").take());
     CHECK(answer.next == Next::kEnd);
     CHECK(answer.bytes.empty());
     CHECK(std::ranges::find(postgres.state.prepared, "INSERT 3") == postgres.state.prepared.end());
@@ -154,7 +155,7 @@ TEST_CASE("nothing is run for a client that has gone") {
 TEST_CASE("statement_timeout covers all output blocks of a statement together") {
     Talk talk(wire::PostgresClient{.parameters = {{"statement_timeout", "1"}}});
     (void)talk.say();
-    wire::Answer answer = talk.say(Says().query("SELECT series 100000000").take());
+    wire::Response answer = talk.say(Says().query("SELECT series 100000000").take());
     while (answer.next == Next::kOutput) answer = talk.say();
     CHECK(as_text(answer.bytes.view()).contains("due to statement timeout"));
     CHECK(answer.statement_timeout == milliseconds(1));

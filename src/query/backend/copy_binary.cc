@@ -2,6 +2,7 @@
 
 #include "backend/values.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "pgtypes/fields.h"
 
 namespace dlog::backend {
@@ -12,7 +13,7 @@ constexpr std::size_t kSignatureBytes = 11;
 constexpr std::size_t kCopyRowBytesMax = std::size_t{64} << 20;
 
 std::unexpected<contract::Error> malformed(std::string message) {
-    return unexpected(contract::Error{.sqlstate = "22P04", .message = std::move(message)});
+    return contract::fail(sqlstate::kBadCopyFileFormat, std::move(message));
 }
 
 }  // namespace
@@ -29,7 +30,7 @@ contract::Result<void> BinaryCopyReader::feed(std::string_view bytes, std::vecto
     }
     unread_.erase(0, unread_.size() - rest.size());
     if (unread_.size() <= kCopyRowBytesMax) return {};
-    return unexpected(contract::Error{.sqlstate = "54000", .message = "a row is longer than 64 MiB"});
+    return contract::fail(sqlstate::kProgramLimitExceeded, "a row is longer than 64 MiB");
 }
 
 contract::Result<void> BinaryCopyReader::finish() const {
@@ -53,7 +54,7 @@ contract::Result<std::size_t> BinaryCopyReader::take_head(std::string_view bytes
 }
 
 contract::Result<std::size_t> BinaryCopyReader::take_row(std::string_view bytes,
-                                                       std::vector<Value>& values) {
+                                                         std::vector<Value>& values) {
     if (bytes.starts_with(kBinaryCopyEnd)) {
         place_ = Place::kEnd;
         return kBinaryCopyEnd.size();

@@ -15,28 +15,28 @@ namespace dlog::backend {
 
 /// The signature, no flags, and an empty extension of the header.
 inline constexpr std::string_view kBinaryCopyHead{"PGCOPY\n\xff\r\n\0\0\0\0\0\0\0\0\0", 19};
-/// It stands where a row would have its number of values.
+/// The trailer, which takes the place of a row's field count.
 inline constexpr std::string_view kBinaryCopyEnd = "\xff\xff";
 
-/// Takes apart what the client sends, in whatever pieces it comes.
+/// Incrementally parses binary COPY data, which may be split at any byte.
 class BinaryCopyReader {
   public:
-    /// Each row has a value of each of these types.
+    /// `oids` gives the type of each column.
     BinaryCopyReader(std::vector<std::int32_t> oids, pgtypes::Encoding encoding)
         : oids_(std::move(oids)), encoding_(encoding) {}
 
     using Value = std::optional<std::string>;
-    /// Puts the texts of the values of all rows that are whole behind `values`, row after row.
+    /// Appends the values of all complete rows to `values`, as text, in row order.
     [[nodiscard]] contract::Result<void> feed(std::string_view bytes, std::vector<Value>& values);
     /// Fails if the data ends within its header or a row.
     [[nodiscard]] contract::Result<void> finish() const;
 
   private:
     enum class Place : std::uint8_t { kHead, kRows, kEnd };
-    /// These two return how many bytes they have taken: 0 if they need more.
+    /// Both return the number of bytes consumed, or 0 if they need more input.
     [[nodiscard]] contract::Result<std::size_t> take_head(std::string_view bytes);
     [[nodiscard]] contract::Result<std::size_t> take_row(std::string_view bytes,
-                                                       std::vector<Value>& values);
+                                                         std::vector<Value>& values);
 
     const std::vector<std::int32_t> oids_;
     const pgtypes::Encoding encoding_;

@@ -6,16 +6,17 @@
 
 #include "base/result.h"
 #include "base/sql_lexer.h"
+#include "base/sqlstate.h"
 
 namespace dlog::backend {
 
 namespace {
 
 contract::Error wrong_option(std::string message) {
-    return {.sqlstate = "22023", .message = std::move(message)};
+    return {.sqlstate = sqlstate::kInvalidParameterValue, .message = std::move(message)};
 }
 
-/// The tokens of a statement with one to look at.
+/// A token stream with one token of lookahead.
 class Tokens {
   public:
     explicit Tokens(std::string_view text) : lexer_(text), now_(lexer_.next()) {}
@@ -27,7 +28,7 @@ class Tokens {
         (void)take();
         return true;
     }
-    /// Takes a text in parentheses, with these; empty if none opens here.
+    /// Consumes a parenthesized span, including the parentheses. Empty if none starts here.
     [[nodiscard]] std::string_view take_parentheses() {
         if (!now_.is_sign('(')) return {};
         const char* const start = now_.text.data();
@@ -47,21 +48,23 @@ class Tokens {
 };
 
 contract::Error refused(std::string message, std::string hint = {}) {
-    return {.sqlstate = "0A000", .message = std::move(message), .hint = std::move(hint)};
+    return {.sqlstate = sqlstate::kFeatureNotSupported,
+            .message = std::move(message),
+            .hint = std::move(hint)};
 }
 
-/// One sign, as in DELIMITER ';'.
+/// Parses a single-character option, as in DELIMITER ';'.
 contract::Result<char> one_byte(const SqlToken& token, std::string_view option) {
     const std::string value = token.value();
     const bool is_one = token.kind == SqlToken::Kind::kString && value.size() == 1 &&
                         value[0] != '\n' && value[0] != '\r' && value[0] != '\0';
     if (is_one) return value[0];
-    // Clients forget the E.
+    // Clients often write '\t' instead of E'\t'.
     if (token.kind == SqlToken::Kind::kString && value == "\\t") return '\t';
     return unexpected(wrong_option("COPY " + std::string(option) + " must be one character"));
 }
 
-/// Options in both styles are a name and a value, which some do not have in the old one.
+/// Reads options in both syntaxes: a name and a value. The legacy syntax omits some values.
 class OptionReader {
   public:
     OptionReader(Tokens& tokens, CopyCommand& command)
@@ -77,9 +80,9 @@ class OptionReader {
         }
         if (is_list) (void)tokens_.take();
         if (tokens_.now().kind != SqlToken::Kind::kEnd) {
-            return unexpected(contract::Error{
-                .sqlstate = "42601",
-                .message = "syntax error at or near \"" + std::string(tokens_.now().text) + "\""});
+            return contract::fail(
+                sqlstate::kSyntaxError,
+                "syntax error at or near \"" + std::string(tokens_.now().text) + "\"");
         }
         return finish();
     }
@@ -90,9 +93,9 @@ class OptionReader {
         const bool is_format = name.is("csv") || name.is("binary") || name.is("text");
         const std::string option = is_format ? "format" : name.value();
         if (!given_.insert(option).second) {
-            return unexpected(contract::Error{.sqlstate = "42601",
-                                            .message = "conflicting or redundant options",
-                                            .detail = option + " is given twice"});
+            return unexpected(contract::Error{.sqlstate = sqlstate::kSyntaxError,
+                                              .message = "conflicting or redundant options",
+                                              .detail = option + " is specified twice"});
         }
         if (is_format) return set_format(name);
         if (name.is("format")) return set_format(tokens_.take());
@@ -102,7 +105,7 @@ class OptionReader {
             format_.has_header = true;
             return has_value ? set_header(tokens_.take()) : contract::Result<void>();
         }
-        // pgbench sends it. It only spares PostgreSQL a later VACUUM.
+        // pgbench sends FREEZE. It only saves PostgreSQL a later VACUUM, so it is ignored.
         if (name.is("freeze")) {
             if (is_list && !tokens_.now().is_sign(',') && !tokens_.now().is_sign(')'))
                 (void)tokens_.take();
@@ -121,8 +124,8 @@ class OptionReader {
                                                 : nullptr;
         if (byte == nullptr) {
             return unexpected(
-                refused("COPY has no option \"" + std::string(name.text) + "\"",
-                        "There are FORMAT, HEADER, DELIMITER, NULL, QUOTE, ESCAPE, ENCODING."));
+                refused("unknown COPY option \"" + std::string(name.text) + "\"",
+                        "Use FORMAT, HEADER, DELIMITER, NULL, QUOTE, ESCAPE or ENCODING."));
         }
         DLOG_TRY_ASSIGN(*byte, one_byte(value, name.text));
         return {};
@@ -135,15 +138,15 @@ class OptionReader {
         format_.has_header = word == "match";
         format_.must_match_header = word == "match";
         if (word == "match" || word == "false" || word == "off" || word == "0") return {};
-        return unexpected(contract::Error{.sqlstate = "42601",
-                                        .message = "header requires a Boolean value or \"match\""});
+        return contract::fail(sqlstate::kSyntaxError,
+                              "header requires a Boolean value or \"match\"");
     }
 
     contract::Result<void> set_encoding(const std::string& name) {
         format_.encoding = pgtypes::encoding_named(name);
         if (format_.encoding) return {};
-        return unexpected(refused("COPY has no encoding \"" + name + "\"",
-                                  "Convert the text, as iconv -f " + name + " -t UTF-8 does."));
+        return unexpected(refused("unknown COPY encoding \"" + name + "\"",
+                                  "Convert the data with iconv -f " + name + " -t UTF-8."));
     }
 
     contract::Result<void> set_format(const SqlToken& format) {
@@ -154,14 +157,14 @@ class OptionReader {
                        : name == "arrow" ? std::optional(contract::FileFormat::kArrow)
                                          : std::nullopt;
         if (name == "csv" || name == "text" || format_.is_binary || format_.file) return {};
-        return unexpected(refused("COPY has no format \"" + name + "\"",
-                                  "There are text, csv, binary, parquet and arrow."));
+        return unexpected(refused("unknown COPY format \"" + name + "\"",
+                                  "Use text, csv, binary, parquet or arrow."));
     }
 
     contract::Result<void> finish() {
         if ((format_.file || format_.is_binary) && given_.size() > given_.count("format")) {
             return unexpected(wrong_option(
-                "HEADER, DELIMITER, NULL, QUOTE, ESCAPE and ENCODING are for text and csv"));
+                "HEADER, DELIMITER, NULL, QUOTE, ESCAPE and ENCODING require text or csv"));
         }
         if (format_.must_match_header && !command_.is_from_client) {
             return unexpected(refused("cannot use \"match\" with HEADER in COPY TO"));
@@ -177,7 +180,7 @@ class OptionReader {
         return check_signs();
     }
 
-    /// Values could not be told apart otherwise.
+    /// Rejects delimiter, quote and NULL options that would make values ambiguous.
     [[nodiscard]] contract::Result<void> check_signs() const {
         constexpr std::string_view kNeverDelimiters = "\\.abcdefghijklmnopqrstuvwxyz0123456789";
         if (!format_.is_csv && kNeverDelimiters.contains(format_.delimiter)) {
@@ -246,7 +249,7 @@ contract::Result<std::optional<CopyCommand>> parse_copy(std::string_view text) {
     DLOG_TRY(OptionReader(tokens, command).read());
     if (command.is_from_client && command.format.file == contract::FileFormat::kArrow) {
         return unexpected(refused("COPY FROM STDIN cannot read the format \"arrow\"",
-                                  "It reads text, csv, binary and parquet."));
+                                  "Use text, csv, binary or parquet."));
     }
     return command;
 }

@@ -5,7 +5,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "contract/engine.h"
 #include "pgtypes/encoding.h"
@@ -16,32 +15,33 @@ struct CopyFormat {
     bool is_csv = false;
     bool is_binary = false;
     bool has_header = false;
-    /// The header has to name the columns that the rows go to, in their order.
+    /// The header line must list the target columns in order.
     bool must_match_header = false;
     char delimiter = '\t';
     char quote = '"';
     char escape = '"';
     std::string null = "\\N";
-    /// If it is not the client's.
+    /// Overrides the client encoding.
     std::optional<pgtypes::Encoding> encoding = {};
-    /// The rows go as a file instead, and nothing above counts.
+    /// If set, the data is a file in this format, and the options above are ignored.
     std::optional<contract::FileFormat> file = {};
 };
 
 struct CopyCommand {
     bool is_from_client = false;
-    /// As they stand in the statement; empty with a query.
+    /// As written in the statement. Empty for COPY (query).
     std::string_view table;
-    /// With their parentheses; empty for all.
+    /// The column list, including parentheses. Empty means all columns.
     std::string_view columns;
     std::string_view query;
     CopyFormat format;
 
-    /// The query whose rows a copy to the client has.
+    /// Returns the query that produces the rows for COPY TO STDOUT.
     [[nodiscard]] std::string select() const;
 };
 
-/// Returns nothing if `text` is no COPY with the client: then the engine runs it. Views `text`.
+/// Returns nullopt unless `text` is a COPY with STDIN or STDOUT; the engine runs other forms. The
+/// result points into `text`.
 [[nodiscard]] contract::Result<std::optional<CopyCommand>> parse_copy(std::string_view text);
 
 }  // namespace dlog::backend

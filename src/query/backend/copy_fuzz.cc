@@ -1,5 +1,5 @@
-/// Any bytes as the rows of a COPY: they are the same however they are cut, and each has as many
-/// values as there are columns. The first byte chooses the format and where to cut.
+/// Fuzzes COPY parsing: the rows must not depend on how the input is split, and each must have one
+/// value per column. The first byte selects the format and the split point.
 #include <cstddef>
 #include <cstdint>
 #include <string>

@@ -7,6 +7,7 @@
 #include "backend/values.h"
 #include "base/hex.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 
 namespace dlog::backend {
 
@@ -60,7 +61,7 @@ std::optional<int> digit_of(char c, int base) {
     return value;
 }
 
-/// The character that the escape at `at`, behind its backslash, stands for. Goes to its last sign.
+/// Decodes an escape sequence. `at` starts after the backslash and ends on the last character.
 char unescaped(std::string_view text, std::size_t& at) {
     const char c = text[at];
     const auto* const escape = std::ranges::find(kEscapes, c, &std::pair<char, char>::second);
@@ -91,9 +92,10 @@ void write_copy_header(wire::Output& output, std::span<const contract::Column> c
     output.end();
 }
 
-contract::Result<void> write_copy_row(wire::Output& output, std::span<const contract::Column> columns,
-                                    CopyRow row, const CopyFormat& format,
-                                    const pgtypes::Style& style, wire::Output& scratch) {
+contract::Result<void> write_copy_row(wire::Output& output,
+                                      std::span<const contract::Column> columns, CopyRow row,
+                                      const CopyFormat& format, const pgtypes::Style& style,
+                                      wire::Output& scratch) {
     const pgtypes::Encoding encoding = format.encoding.value_or(style.encoding);
     for (std::size_t at = 0; at < columns.size(); ++at) {
         if (at > 0) output.byte(static_cast<std::uint8_t>(format.delimiter));
@@ -120,7 +122,7 @@ std::size_t CopyReader::find_line_end() {
     for (; looked_ < unread_.size(); ++looked_) {
         const char c = unread_[looked_];
         if (!format_.is_csv) {
-            // An escaped end of line is part of a value.
+            // An escaped newline is part of the value.
             if (c == '\\') {
                 if (looked_ + 1 == unread_.size()) break;
                 ++looked_;
@@ -154,16 +156,16 @@ contract::Result<void> CopyReader::feed(std::string_view bytes, std::vector<Valu
     unread_.erase(0, start);
     looked_ -= start;
     if (unread_.size() <= kLineBytesMax) return {};
-    return unexpected(contract::Error{.sqlstate = "54000",
-                                    .message = "a row is longer than 64 MiB",
-                                    .detail = "line " + std::to_string(line_ + 1)});
+    return unexpected(contract::Error{.sqlstate = sqlstate::kProgramLimitExceeded,
+                                      .message = "a row is longer than 64 MiB",
+                                      .detail = "line " + std::to_string(line_ + 1)});
 }
 
 contract::Result<void> CopyReader::finish(std::vector<Value>& values) {
     if (is_quoted_) {
-        return unexpected(contract::Error{.sqlstate = "22P04",
-                                        .message = "a quoted value has no end",
-                                        .detail = "line " + std::to_string(line_ + 1)});
+        return unexpected(contract::Error{.sqlstate = sqlstate::kBadCopyFileFormat,
+                                          .message = "unterminated CSV quoted field",
+                                          .detail = "line " + std::to_string(line_ + 1)});
     }
     if (unread_.empty()) return {};
     return take_line(std::exchange(unread_, {}), values);
@@ -180,11 +182,11 @@ contract::Result<void> CopyReader::take_line(std::string_view line, std::vector<
     const std::size_t count = values.size() - before;
     if (count == columns_.size()) return {};
     return unexpected(
-        contract::Error{.sqlstate = "22P04",
-                      .message = "a row has " + std::to_string(count) + " values for " +
-                                 std::to_string(columns_.size()) + " columns",
-                      .detail = "line " + std::to_string(line_),
-                      .hint = "Name the columns that the data has: COPY topic (a, b) FROM STDIN."});
+        contract::Error{.sqlstate = sqlstate::kBadCopyFileFormat,
+                        .message = "a row has " + std::to_string(count) + " values for " +
+                                   std::to_string(columns_.size()) + " columns",
+                        .detail = "line " + std::to_string(line_),
+                        .hint = "List the columns in the data: COPY topic (a, b) FROM STDIN."});
 }
 
 contract::Result<void> CopyReader::check_header(std::string_view line) const {
@@ -192,8 +194,9 @@ contract::Result<void> CopyReader::check_header(std::string_view line) const {
     std::vector<Value> names;
     split(line, names);
     const auto wrong = [](std::string message) {
-        return unexpected(
-            contract::Error{.sqlstate = "22P04", .message = std::move(message), .detail = "line 1"});
+        return unexpected(contract::Error{.sqlstate = sqlstate::kBadCopyFileFormat,
+                                          .message = std::move(message),
+                                          .detail = "line 1"});
     };
     if (names.size() != columns_.size()) {
         return wrong("wrong number of fields in header line: got " + std::to_string(names.size()) +
@@ -224,7 +227,7 @@ void CopyReader::split_text(std::string_view line, std::vector<Value>& values) c
             const bool is_escape = line[at] == '\\' && at + 1 < line.size();
             value += is_escape ? unescaped(line, ++at) : line[at];
         }
-        // The sign for null is compared as it came.
+        // The NULL marker is compared before unescaping.
         const bool is_null = line.substr(0, at) == format_.null;
         values.push_back(is_null ? std::nullopt : Value(std::move(value)));
         if (at >= line.size()) return;

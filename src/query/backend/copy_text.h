@@ -1,4 +1,4 @@
-/// Rows as lines of COPY's text and csv formats.
+/// Reads and writes rows in COPY's text and CSV formats.
 #pragma once
 
 #include <cstddef>
@@ -15,21 +15,22 @@
 
 namespace dlog::backend {
 
-/// The names of the columns as a line.
+/// Writes the header line with the column names.
 void write_copy_header(wire::Output& output, std::span<const contract::Column> columns,
                        const CopyFormat& format, const pgtypes::Style& style);
 struct CopyRow {
     const contract::Chunk& chunk;
     std::size_t index;
 };
-/// Writes a line, without the message around it. `scratch` is empty before and after. If it fails,
-/// a part of the line may have been written.
+/// Writes one line, without message framing. `scratch` is empty before and after. On failure, part
+/// of the line may have been written.
 [[nodiscard]] contract::Result<void> write_copy_row(wire::Output& output,
-                                                  std::span<const contract::Column> columns,
-                                                  CopyRow row, const CopyFormat& format,
-                                                  const pgtypes::Style& style, wire::Output& scratch);
+                                                    std::span<const contract::Column> columns,
+                                                    CopyRow row, const CopyFormat& format,
+                                                    const pgtypes::Style& style,
+                                                    wire::Output& scratch);
 
-/// Takes apart what the client sends, in whatever pieces it comes.
+/// Incrementally parses text or CSV COPY data, which may be split at any byte.
 class CopyReader {
   public:
     /// Each row has a value for each of these columns.
@@ -39,14 +40,15 @@ class CopyReader {
           is_at_header_(format_.has_header) {}
 
     using Value = std::optional<std::string>;
-    /// Puts the values of all rows that are whole behind `values`, row after row.
+    /// Appends the values of all complete rows to `values`, in row order.
     [[nodiscard]] contract::Result<void> feed(std::string_view bytes, std::vector<Value>& values);
-    /// The last line may lack its end.
+    /// Parses the last line, which may lack a newline.
     [[nodiscard]] contract::Result<void> finish(std::vector<Value>& values);
 
   private:
     [[nodiscard]] std::size_t find_line_end();
-    [[nodiscard]] contract::Result<void> take_line(std::string_view line, std::vector<Value>& values);
+    [[nodiscard]] contract::Result<void> take_line(std::string_view line,
+                                                   std::vector<Value>& values);
     [[nodiscard]] contract::Result<void> check_header(std::string_view line) const;
     void split(std::string_view line, std::vector<Value>& values) const;
     void split_text(std::string_view line, std::vector<Value>& values) const;
@@ -54,11 +56,11 @@ class CopyReader {
 
     const CopyFormat format_;
     const std::vector<std::string> columns_;
-    bool is_at_header_;     ///< The next line is one.
+    bool is_at_header_;     ///< The next line is the header.
     bool is_over_ = false;  ///< after the line `\.`
     std::size_t line_ = 0;
     std::string unread_;
-    /// How far the end of the first line was looked for, and whether a quote was open there.
+    /// How far the search for the next newline has advanced, and whether it is inside quotes.
     std::size_t looked_ = 0;
     bool is_quoted_ = false;
 };

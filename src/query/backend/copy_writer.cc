@@ -11,9 +11,9 @@ namespace dlog::backend {
 
 namespace {
 
-/// A type of which every value's text can be an element; the table's own type follows from it.
+/// Returns an array element type that accepts any value of the column. INSERT casts it afterwards.
 std::string element_type_name(const contract::Column& column) {
-    // A numeric without its precision would lose digits, and an array may have more dimensions.
+    // A numeric without its precision would lose digits, and an array may be multidimensional.
     const bool is_cast_later = column.type == contract::Type::kNumeric ||
                                (column.is_list && column.type != contract::Type::kJson);
     return is_cast_later ? "TEXT"
@@ -35,7 +35,7 @@ std::string insert_text(const CopyCommand& command, std::span<const contract::Co
 }  // namespace
 
 contract::Result<std::uint64_t> run_to_end(contract::Statement& statement,
-                                         std::span<const std::optional<std::string>> values) {
+                                           std::span<const std::optional<std::string>> values) {
     DLOG_TRY_ASSIGN(const auto rows, statement.run(values));
     while (true) {
         DLOG_TRY_ASSIGN(const contract::Chunk* const chunk, rows->next());
@@ -56,14 +56,14 @@ CopyWriter::CopyWriter(const CopyCommand& command, std::vector<std::string> name
       columns_(names.size(), "{") {}
 
 contract::Result<std::unique_ptr<CopyWriter>> CopyWriter::begin(contract::Session& session,
-                                                              const CopyCommand& command,
-                                                              pgtypes::Encoding encoding) {
-    // Tells the client what is wrong before it sends anything.
+                                                                const CopyCommand& command,
+                                                                pgtypes::Encoding encoding) {
+    // Prepare first, so that errors are reported before the client sends any data.
     DLOG_TRY_ASSIGN(const auto table, session.prepare(command.select()));
     const std::span columns = table->columns();
     std::vector<std::string> names;
     for (const contract::Column& column : columns) names.push_back(column.name);
-    // The INSERT is refused if there are no columns.
+    // If there are no columns, add a placeholder name. The INSERT below is then rejected.
     if (names.empty()) names.emplace_back();
     const bool owns_transaction = session.transaction() == contract::TransactionState::kNone;
     std::unique_ptr<CopyWriter> writer(new CopyWriter(command, std::move(names), owns_transaction));
@@ -83,7 +83,7 @@ contract::Result<void> CopyWriter::pass_on(std::optional<std::string> piece) {
     return {};
 }
 
-/// Moves the values of whole rows to their columns.
+/// Appends the values of complete rows to the per-column arrays.
 void CopyWriter::keep() {
     for (std::size_t at = 0; at < values_.size(); ++at) {
         std::string& column = *columns_[at % columns_.size()];
@@ -134,7 +134,7 @@ contract::Result<std::uint64_t> CopyWriter::finish(contract::Session& session) {
 
 void CopyWriter::give_up(contract::Session& session) const {
     if (!owns_transaction_) return;
-    // A commit that failed has ended the transaction too.
+    // A failed commit has already ended the transaction.
     if (session.transaction() != contract::TransactionState::kNone) {
         (void)run_text(session, "ROLLBACK");
     }

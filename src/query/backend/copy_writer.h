@@ -1,4 +1,4 @@
-/// Writes rows that a client copies into a topic, all of them or none.
+/// Writes the rows of COPY FROM STDIN to a topic atomically.
 #pragma once
 
 #include <cstddef>
@@ -16,7 +16,7 @@
 
 namespace dlog::backend {
 
-/// Belongs to a session whose calls it makes.
+/// Belongs to one session, through which it runs its statements.
 class CopyWriter {
   public:
     [[nodiscard]] static contract::Result<std::unique_ptr<CopyWriter>> begin(
@@ -24,17 +24,17 @@ class CopyWriter {
 
     [[nodiscard]] std::size_t column_count() const { return columns_.size(); }
     [[nodiscard]] contract::Result<void> feed(std::string_view bytes);
-    /// Returns how many rows were written, which readers then see.
+    /// Returns the number of rows written, which then become visible to readers.
     [[nodiscard]] contract::Result<std::uint64_t> finish(contract::Session& session);
-    /// Undoes the copy, so that no reader sees any of it.
+    /// Rolls back the COPY, so that readers see none of its rows.
     void give_up(contract::Session& session) const;
 
   private:
-    /// An INSERT takes about so much.
+    /// The approximate amount of data per INSERT.
     static constexpr std::size_t kInsertBytes = std::size_t{4} << 20;
 
     CopyWriter(const CopyCommand& command, std::vector<std::string> names, bool owns_transaction);
-    /// Gives the engine the next piece of a file. Without a piece the file ends.
+    /// Passes the next chunk of a file to the engine. nullopt marks the end of the file.
     [[nodiscard]] contract::Result<void> pass_on(std::optional<std::string> piece);
     void keep();
     [[nodiscard]] contract::Result<void> write();
@@ -44,21 +44,22 @@ class CopyWriter {
     const bool is_file_;
     pgtypes::Encoding encoding_ = pgtypes::Encoding::kUtf8;
     CopyReader reader_;
-    std::optional<BinaryCopyReader> binary_reader_;  ///< reads instead, if the format is binary
-    /// Takes an array for each column, or the pieces of a file.
+    std::optional<BinaryCopyReader> binary_reader_;  ///< replaces `reader_` for binary COPY
+    /// The INSERT statement. Its parameters are one array per column, or one chunk of a Parquet
+    /// file.
     std::unique_ptr<contract::Statement> insert_;
-    /// The arrays so far, as PostgreSQL writes them but for the brace at the end.
+    /// One PostgreSQL array literal per column, still without the closing brace.
     std::vector<std::optional<std::string>> columns_;
     std::size_t kept_bytes_ = 0;
     std::vector<CopyReader::Value> values_;
     std::uint64_t row_count_ = 0;
 };
 
-/// Runs a statement to its end; returns how many rows it has changed.
+/// Runs a statement to completion and returns the number of affected rows.
 [[nodiscard]] contract::Result<std::uint64_t> run_to_end(
     contract::Statement& statement, std::span<const std::optional<std::string>> values);
 /// Like `run_to_end`, for a statement without parameters.
 [[nodiscard]] contract::Result<std::uint64_t> run_text(contract::Session& session,
-                                                     std::string_view text);
+                                                       std::string_view text);
 
 }  // namespace dlog::backend

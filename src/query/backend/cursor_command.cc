@@ -6,13 +6,14 @@
 
 #include "base/result.h"
 #include "base/sql_lexer.h"
+#include "base/sqlstate.h"
 #include "pgtypes/fields.h"
 
 namespace dlog::backend {
 
 namespace {
 
-/// The words of a FETCH. The last is the cursor's name, even if it is NEXT.
+/// The tokens of a FETCH. The last token is always the cursor name, even if it is NEXT.
 class FetchWords {
   public:
     explicit FetchWords(std::string_view text)
@@ -28,7 +29,7 @@ class FetchWords {
         return std::min(*number, Fetch::kCountMax) * (is_negative ? -1 : 1);
     }
 
-    /// Returns nothing if more is left than a name.
+    /// Returns the cursor name, or nullopt unless exactly one identifier remains.
     [[nodiscard]] std::optional<std::string> name() const {
         const bool is_name =
             now_.kind == SqlToken::Kind::kWord || now_.kind == SqlToken::Kind::kName;
@@ -62,12 +63,11 @@ contract::Result<Declare> parse_declare(std::string_view text) {
         if (token.is("hold")) declare.options.is_held = before.is("with");
     }
     const SqlToken start = lexer.next();
-    // Statements within statements would have no end.
+    // Reject nested cursor statements, which would allow unbounded recursion.
     if (start.kind == SqlToken::Kind::kEnd || start.is("declare") || start.is("fetch") ||
         start.is("move")) {
-        return unexpected(contract::Error{.sqlstate = "42601",
-                                        .message = "DECLARE has no query",
-                                        .hint = "DECLARE name CURSOR FOR SELECT ..."});
+        return contract::fail(sqlstate::kSyntaxError, "DECLARE has no query",
+                              "DECLARE name CURSOR FOR SELECT ...");
     }
     declare.query = {start.text.data(), text.data() + text.size()};
     return declare;
@@ -80,15 +80,15 @@ contract::Result<Fetch> parse_fetch(std::string_view text) {
     if (!fetch.is_move) words.take("fetch");
     std::optional<std::int64_t> count = 1;
     if (words.take("first")) {
-        fetch.way = Fetch::Way::kAbsolute;
+        fetch.way = Fetch::Direction::kAbsolute;
     } else if (words.take("last")) {
-        fetch.way = Fetch::Way::kAbsolute;
+        fetch.way = Fetch::Direction::kAbsolute;
         count = -1;
     } else if (words.take("absolute")) {
-        fetch.way = Fetch::Way::kAbsolute;
+        fetch.way = Fetch::Direction::kAbsolute;
         count = words.take_count();
     } else if (words.take("relative")) {
-        fetch.way = Fetch::Way::kRelative;
+        fetch.way = Fetch::Direction::kRelative;
         count = words.take_count();
     } else if (words.take("prior")) {
         count = -1;
@@ -96,14 +96,13 @@ contract::Result<Fetch> parse_fetch(std::string_view text) {
         const bool is_backward = !words.take("forward") && words.take("backward");
         count = words.take("all") ? Fetch::kCountMax : words.take_count().value_or(1);
         if (is_backward) count = -*count;
-        if (count == 0) fetch.way = Fetch::Way::kRelative;
+        if (count == 0) fetch.way = Fetch::Direction::kRelative;
     }
     if (!words.take("from")) words.take("in");
     const auto name = words.name();
     if (!name || !count) {
-        return unexpected(contract::Error{.sqlstate = "42601",
-                                        .message = "syntax error in FETCH or MOVE",
-                                        .hint = "FETCH FORWARD 100 FROM name"});
+        return contract::fail(sqlstate::kSyntaxError, "syntax error in FETCH or MOVE",
+                              "FETCH FORWARD 100 FROM name");
     }
     fetch.cursor = *name;
     fetch.count = *count;

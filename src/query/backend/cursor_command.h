@@ -12,29 +12,29 @@ namespace dlog::backend {
 struct CursorOptions {
     bool is_binary = false;
     bool is_scrollable = false;
-    bool is_held = false;  ///< It outlives its transaction.
+    bool is_held = false;  ///< WITH HOLD: it outlives its transaction.
 };
 
 struct Declare {
     std::string name;
     CursorOptions options;
-    std::string_view query;  ///< in the statement's text
+    std::string_view query;  ///< points into the statement text
 };
 [[nodiscard]] contract::Result<Declare> parse_declare(std::string_view text);
 
 struct Fetch {
-    enum class Way : std::uint8_t {
+    enum class Direction : std::uint8_t {
         kRows,      ///< `count` rows, backwards if it is negative
-        kAbsolute,  ///< the row of that number, from the end if it is negative
-        kRelative,  ///< the row so far from the present one
+        kAbsolute,  ///< row number `count`, from the end if negative
+        kRelative,  ///< the row at distance `count` from the current one
     };
-    /// Stands for ALL.
+    /// The value of `count` that represents ALL, as in FETCH ALL.
     static constexpr std::int64_t kCountMax = INT64_MAX / 2;
 
     std::string cursor;
-    Way way = Way::kRows;
+    Direction way = Direction::kRows;
     std::int64_t count = 1;
-    bool is_move = false;  ///< The client gets no rows.
+    bool is_move = false;  ///< MOVE: no rows are returned.
 };
 [[nodiscard]] contract::Result<Fetch> parse_fetch(std::string_view text);
 

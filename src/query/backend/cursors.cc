@@ -1,4 +1,4 @@
-// The backend's cursors: portals that SQL declares, and reads by FETCH.
+// SQL cursors: portals created by DECLARE and read by FETCH.
 #include <algorithm>
 #include <cstdlib>
 #include <utility>
@@ -6,17 +6,19 @@
 #include "backend/backend.h"
 #include "backend/local_statement.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 
 namespace dlog::backend {
 
 namespace {
 
 contract::Error no_cursor(const std::string& name) {
-    return {.sqlstate = "34000", .message = "cursor \"" + name + "\" does not exist"};
+    return {.sqlstate = sqlstate::kInvalidCursorName,
+            .message = "cursor \"" + name + "\" does not exist"};
 }
 
 contract::Error forward_only() {
-    return {.sqlstate = "55000",
+    return {.sqlstate = sqlstate::kObjectNotInPrerequisiteState,
             .message = "cursor can only scan forward",
             .hint = "Declare it with SCROLL option to enable backward scan."};
 }
@@ -33,8 +35,8 @@ contract::Result<std::shared_ptr<contract::Statement>> Backend::declare_statemen
     DLOG_TRY_ASSIGN(const PreparedPtr query, prepare(turn, declare.query, {}));
     if (query->copy || query->is_local || query->columns().empty() ||
         query->statement->tag() != "SELECT") {
-        return unexpected(contract::Error{.sqlstate = "42601",
-                                        .message = "a cursor is for a query that returns rows"});
+        return contract::fail(sqlstate::kSyntaxError,
+                              "a cursor requires a query that returns rows");
     }
     auto statement = std::make_shared<LocalStatement>(
         "DECLARE CURSOR", std::vector<std::string>(),
@@ -51,12 +53,11 @@ contract::Result<std::shared_ptr<contract::Statement>> Backend::declare_statemen
     return statement;
 }
 
-/// The query begins at once, so that the cursor has the rows as of this moment.
+/// The query starts immediately, so the cursor sees a snapshot from the time of DECLARE.
 Backend::Done Backend::open_cursor(const std::string& name, PortalPtr cursor) {
     if (!cursor->cursor.is_held && session_->transaction() == contract::TransactionState::kNone) {
-        return unexpected(
-            contract::Error{.sqlstate = "25P01",
-                          .message = "DECLARE CURSOR can only be used in transaction blocks"});
+        return contract::fail(sqlstate::kNoActiveSqlTransaction,
+                              "DECLARE CURSOR can only be used in transaction blocks");
     }
     DLOG_TRY(check_new_portal(name, 0));
     DLOG_TRY(run_query(*cursor));
@@ -68,12 +69,12 @@ Backend::Done Backend::open_cursor(const std::string& name, PortalPtr cursor) {
 contract::Result<Backend::PortalPtr> Backend::find_cursor(const std::string& name) const {
     const auto found = portals_.find(name);
     if (found == portals_.end()) return unexpected(no_cursor(name));
-    // A copy has messages of its own, and a FETCH of a FETCH could go on without end.
+    // COPY uses its own protocol messages, and a FETCH from a FETCH could recurse without limit.
     const Prepared& query = *found->second->prepared;
     if (query.statement == nullptr || query.copy || query.fetch) {
-        return unexpected(contract::Error{.sqlstate = "55000",
-                                        .message = "portal \"" + name + "\" is not that of a query",
-                                        .hint = "DECLARE name CURSOR FOR SELECT ..."});
+        return contract::fail(sqlstate::kObjectNotInPrerequisiteState,
+                              "portal \"" + name + "\" does not hold a query",
+                              "DECLARE name CURSOR FOR SELECT ...");
     }
     return found->second;
 }
@@ -86,31 +87,31 @@ Backend::Done Backend::prepare_fetch(Prepared& prepared) const {
     return {};
 }
 
-/// Lets the portal of a FETCH read the rows of its cursor, from the first one that it is to send.
+/// Attaches a FETCH portal to its cursor's rows and seeks to the first row to send.
 Backend::Done Backend::open_fetch(Portal& portal) {
     const Fetch& fetch = *portal.prepared->fetch;
     DLOG_TRY(expect_no_failure());
-    // The name may be that of another cursor than when the FETCH was prepared.
+    // The name may refer to a different cursor than when the FETCH was prepared.
     DLOG_TRY_ASSIGN(const PortalPtr cursor, find_cursor(fetch.cursor));
     if (!std::ranges::equal(cursor->prepared->columns(), portal.prepared->statement->columns(),
                             has_same_type)) {
-        return unexpected(contract::Error{.sqlstate = "0A000",
-                                        .message = "cached plan must not change result type"});
+        return contract::fail(sqlstate::kFeatureNotSupported,
+                              "cached plan must not change result type");
     }
     if (cursor->rows == nullptr) DLOG_TRY(run_query(*cursor));
     ResultRows& rows = *cursor->rows;
     portal.source = cursor;
     portal.rows = cursor->rows;
-    if (fetch.way == Fetch::Way::kRows) {
+    if (fetch.way == Fetch::Direction::kRows) {
         portal.left = static_cast<std::uint64_t>(std::abs(fetch.count));
         portal.is_backward = fetch.count < 0;
         if (portal.is_backward && !rows.has_all()) return unexpected(forward_only());
         return {};
     }
-    const bool is_from_end = fetch.way == Fetch::Way::kAbsolute && fetch.count < 0;
-    const std::int64_t from = is_from_end                          ? rows.size() + 1
-                              : fetch.way == Fetch::Way::kRelative ? rows.position()
-                                                                   : 0;
+    const bool is_from_end = fetch.way == Fetch::Direction::kAbsolute && fetch.count < 0;
+    const std::int64_t from = is_from_end                                ? rows.size() + 1
+                              : fetch.way == Fetch::Direction::kRelative ? rows.position()
+                                                                         : 0;
     const std::int64_t wanted = std::max<std::int64_t>(from + fetch.count, 0);
     const std::int64_t before = std::max<std::int64_t>(wanted - 1, 0);
     if (!rows.has_all() && (is_from_end || before < rows.position())) {

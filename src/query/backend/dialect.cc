@@ -1,11 +1,12 @@
 #include "backend/dialect.h"
 
-#include <charconv>
 #include <cstddef>
 
 #include "backend/catalog_names.h"
 #include "backend/rewriter.h"
 #include "backend/values.h"
+#include "base/joined.h"
+#include "base/parse_number.h"
 #include "base/quotes.h"
 #include "pgtypes/arrays.h"
 #include "pgtypes/types.h"
@@ -14,28 +15,28 @@ namespace dlog::backend {
 
 namespace {
 
-// ---- Parameters and lists
+// ---- Rewrite rules for parameters and lists
 
 bool type_parameter(Rewriter& words, std::span<const std::int32_t> types) {
     if (words.at(0).kind != SqlToken::Kind::kParameter) return false;
     const std::string_view name = words.at(0).text;
-    std::size_t number = 0;
-    std::from_chars(name.data() + 1, name.data() + name.size(), number);
+    const auto number = parse_prefix<std::size_t>(name.substr(1));
     if (number == 0 || number > types.size()) return false;
     const auto type = type_of(types[number - 1]);
     if (!type) return false;
-    // Only a cast tells the engine that trailing spaces count against a `char(n)`.
+    // Cast text parameters explicitly. Otherwise the engine ignores their trailing spaces when
+    // comparing them with a `char(n)`.
     if (!type->is_list && pgtypes::find_type(type->oid)->name == "text")
         return words.replace(1, "CAST(" + std::string(name) + " AS text)");
-    // The engine keeps all digits of a number, but not those of numbers in a list.
+    // The engine preserves all digits of a scalar numeric, but not of numerics in a list.
     const bool is_plain_text = type->type == contract::Type::kText &&
                                pgtypes::find_type(type->oid)->form <= pgtypes::Form::kChar;
     if (type->is_list ? type->type == contract::Type::kNumeric : is_plain_text) return false;
     return words.replace(1, "CAST(" + std::string(name) + " AS " + sql_name(*type) + ")");
 }
 
-/// x = ANY ('{a,b}'), with or without ::text[] behind the string. The list gets no type: the
-/// engine gives its elements that of x.
+/// Rewrites x = ANY ('{a,b}'), with or without a ::text[] cast, to use a list. The list is untyped,
+/// so the engine gives its elements the type of x.
 bool read_list(Rewriter& words) {
     if (!words.at(0).is("any") && !words.at(0).is("all")) return false;
     if (!words.at(1).is_sign('(') || words.at(2).kind != SqlToken::Kind::kString) return false;
@@ -43,18 +44,16 @@ bool read_list(Rewriter& words) {
     if (!words.at(end).is_sign(')')) return false;
     const auto array = pgtypes::parse_array(words.at(2).value());
     if (!array) return false;
-    std::string list;
-    for (const auto& element : array->elements) {
-        list += list.empty() ? "" : ", ";
-        list += element ? in_quotes(*element, '\'') : "NULL";
-    }
+    const std::string list = joined(array->elements, ", ", [](const auto& element) {
+        return element ? in_quotes(*element, '\'') : "NULL";
+    });
     return words.replace(end + 1, std::string(words.at(0).text) + " ([" + list + "])");
 }
 
-// ---- Operators
+// ---- Rewrite rules for operators
 
-/// OPERATOR(=)
-bool say_operator(Rewriter& words) {
+/// Rewrites OPERATOR(=) to the bare operator.
+bool rewrite_operator(Rewriter& words) {
     if (!words.at(0).is("operator") || !words.at(1).is_sign('(')) return false;
     std::size_t next = 2;
     while (words.at(next).kind == SqlToken::Kind::kSign && !words.at(next).is_sign(')')) ++next;
@@ -65,18 +64,19 @@ bool say_operator(Rewriter& words) {
 
 }  // namespace
 
-std::string in_engine_words(std::string_view text, std::span<const std::int32_t> parameter_types) {
+std::string to_engine_dialect(std::string_view text,
+                              std::span<const std::int32_t> parameter_types) {
     const std::string plain = without_catalog_schema(text);
     return Rewriter(plain).rewrite([&](Rewriter& words) {
-        return type_parameter(words, parameter_types) || read_list(words) || say_operator(words) ||
-               say_name(words);
+        return type_parameter(words, parameter_types) || read_list(words) ||
+               rewrite_operator(words) || rewrite_name(words);
     });
 }
 
 contract::Result<std::unique_ptr<contract::Statement>> prepare_client_sql(
     contract::Session& session, std::string_view text,
     std::span<const std::int32_t> parameter_types) {
-    const std::string translated = in_engine_words(text, parameter_types);
+    const std::string translated = to_engine_dialect(text, parameter_types);
     auto statement = session.prepare(translated);
     if (!statement && translated != text) statement.error().position = 0;
     return statement;

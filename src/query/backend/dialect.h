@@ -1,4 +1,4 @@
-/// PostgreSQL's SQL in the engine's words.
+/// Translates PostgreSQL's SQL to the engine's dialect.
 #pragma once
 
 #include <cstdint>
@@ -11,18 +11,18 @@
 
 namespace dlog::backend {
 
-/// Says otherwise what the engine does not know, or takes for something else:
+/// Rewrites constructs that the engine does not support or interprets differently:
 ///
-/// - Names in `pg_catalog` stand without it: the engine's session has them by themselves.
-/// - A parameter has the type that the client said, by its OID. Text, which can be any type, and
-///   lists of decimals, which would lose digits, are left to the engine.
+/// - The `pg_catalog` qualifier is removed, because the engine session resolves these names itself.
+/// - A parameter is cast to the type OID that the client declared. The engine infers the type for
+///   text, which can stand for any type, and for decimal arrays, which would lose digits.
 ///
-/// Everything else stays as it stands, blanks and comments included.
-[[nodiscard]] std::string in_engine_words(std::string_view text,
-                                          std::span<const std::int32_t> parameter_types = {});
+/// All other text is preserved, including whitespace and comments.
+[[nodiscard]] std::string to_engine_dialect(std::string_view text,
+                                            std::span<const std::int32_t> parameter_types = {});
 
 /// Prepares a statement that a client wrote, whichever listener received it. An error has no
-/// position if `in_engine_words` changed the text.
+/// position if `to_engine_dialect` changed the text.
 [[nodiscard]] contract::Result<std::unique_ptr<contract::Statement>> prepare_client_sql(
     contract::Session& session, std::string_view text,
     std::span<const std::int32_t> parameter_types = {});

@@ -1,6 +1,6 @@
-// The statements of one simple query, and those of a pipeline up to its Sync, are one transaction
-// (PostgreSQL's documentation, chapters 55.2.2.1 and 55.2.4). A statement that comes alone needs
-// none, and can then run again by itself after a conflict.
+// The statements of one simple query, or of a pipeline up to its Sync, form one implicit
+// transaction (PostgreSQL documentation, chapters 55.2.2.1 and 55.2.4). A single statement needs
+// none, so it can be retried automatically after a conflict.
 #include <algorithm>
 #include <array>
 
@@ -13,7 +13,8 @@ using contract::TransactionState;
 
 namespace {
 
-/// Statements that begin or end a transaction themselves, or for which the engine needs none.
+/// The command tags of statements that get no implicit transaction: they begin or end a transaction
+/// themselves, or the engine needs none for them.
 constexpr std::array<std::string_view, 10> kTagsWithout = {
     "BEGIN", "START TRANSACTION", "COMMIT",         "ROLLBACK",   "SET", "RESET",
     "SHOW",  "DEALLOCATE",        "DEALLOCATE ALL", "DISCARD ALL"};
@@ -44,7 +45,7 @@ Backend::Done Backend::begin_implicitly(Turn& turn, const Prepared& prepared) {
 
 Backend::Done Backend::commit_implicitly(Turn& turn) {
     if (!is_implicit_) return {};
-    // Their rows need not be kept.
+    // Drop non-holdable portals first, so that their rows are not buffered.
     std::erase_if(portals_, [](const auto& entry) { return !entry.second->cursor.is_held; });
     DLOG_TRY(run_quietly(turn, "COMMIT"));
     is_implicit_ = false;
@@ -57,7 +58,7 @@ Backend::Done Backend::run_quietly(Turn& turn, std::string_view text) {
     return {};
 }
 
-/// Ends what lasts as long as a transaction: portals, and the changes of settings.
+/// Ends transaction-scoped state: portals and setting changes.
 void Backend::end_transaction(bool is_committed) {
     is_implicit_ = false;
     savepoints_.clear();

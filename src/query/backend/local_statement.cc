@@ -8,7 +8,7 @@ namespace dlog::backend {
 
 namespace {
 
-/// All of a table in one chunk.
+/// Returns a whole table as one chunk.
 class TableRows final : public contract::Rows {
   public:
     TableRows(LocalStatement::Table table, std::size_t column_count) : table_(std::move(table)) {
@@ -49,7 +49,7 @@ contract::Result<std::unique_ptr<contract::Rows>> LocalStatement::run(
 }
 
 std::shared_ptr<contract::Statement> quiet(std::string_view tag,
-                                         std::function<contract::Result<void>()> act) {
+                                           std::function<contract::Result<void>()> act) {
     return std::make_shared<LocalStatement>(
         tag, std::vector<std::string>(),
         [act = std::move(act)](LocalStatement::Values) -> contract::Result<LocalStatement::Table> {

@@ -1,4 +1,4 @@
-/// A statement that is answered without the engine.
+/// A statement that runs without the engine.
 #pragma once
 
 #include <functional>
@@ -15,14 +15,14 @@ namespace dlog::backend {
 
 class LocalStatement final : public contract::Statement {
   public:
-    /// Rows of texts.
+    /// Rows of strings.
     using Table = std::vector<std::vector<std::string>>;
     using Values = std::span<const std::optional<std::string>>;
     using Run = std::function<contract::Result<Table>(Values)>;
 
     LocalStatement(std::string_view tag, const std::vector<std::string>& columns, Run run);
 
-    /// It takes those of another statement.
+    /// Adopts the parameters of another statement.
     void set_parameters(std::span<const contract::Column> parameters) {
         parameters_.assign(parameters.begin(), parameters.end());
     }
@@ -42,8 +42,8 @@ class LocalStatement final : public contract::Statement {
     Run run_;
 };
 
-/// A statement without parameters and rows.
-[[nodiscard]] std::shared_ptr<contract::Statement> quiet(std::string_view tag,
-                                                       std::function<contract::Result<void>()> act);
+/// Returns a statement that runs `act`, takes no parameters and returns no rows.
+[[nodiscard]] std::shared_ptr<contract::Statement> quiet(
+    std::string_view tag, std::function<contract::Result<void>()> act);
 
 }  // namespace dlog::backend

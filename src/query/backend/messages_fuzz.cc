@@ -1,5 +1,5 @@
-/// Any bytes as a client's messages: the first one, then a session over an engine that knows
-/// nothing. All parsed fields lie within the message, and the server's answer is whole.
+/// Fuzzes client messages: the startup message, then a session on an empty engine. All parsed
+/// fields must lie within the message, and the server's response must be complete.
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -16,7 +16,7 @@ using namespace dlog::backend;
 
 namespace {
 
-/// Refuses whatever needs tables.
+/// Rejects every statement that needs tables.
 class EmptyEngine final : public contract::Session {
   public:
     [[nodiscard]] contract::Result<std::vector<std::string>> split(std::string_view text) override {

@@ -8,8 +8,9 @@ namespace dlog::backend {
 
 contract::Result<void> MetricsView::with_lock(
     const api::Source& source,
-    const std::function<contract::Result<void>(promql::RecentView&)>& use) {
-    // The holder may be waiting for its user's quota. After five seconds SQL is the faster way.
+    const std::function<contract::Result<void>(promql::SampleCache&)>& use) {
+    // The session that holds the cache lock may be throttled by its user's quota. After waiting
+    // five seconds for the lock, read the samples with SQL instead.
     constexpr std::chrono::milliseconds kTry(20);
     constexpr int kTriesMax = 250;
     std::unique_lock lock(mutex_, std::try_to_lock);

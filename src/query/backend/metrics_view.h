@@ -1,4 +1,4 @@
-/// The recent samples that the sessions of an engine share, and their lock.
+/// The cache of recent samples shared by an engine's sessions, and its lock.
 #pragma once
 
 #include <cstddef>
@@ -10,18 +10,18 @@
 
 namespace dlog::backend {
 
-/// Any thread may call it. It takes no memory before the first query.
-class MetricsView final : public promql::SharedView {
+/// Thread-safe. Allocates no memory before the first query.
+class MetricsView final : public promql::SharedSampleCache {
   public:
     explicit MetricsView(std::size_t bytes_max) : view_(bytes_max) {}
 
     contract::Result<void> with_lock(
         const api::Source& source,
-        const std::function<contract::Result<void>(promql::RecentView&)>& use) override;
+        const std::function<contract::Result<void>(promql::SampleCache&)>& use) override;
 
   private:
     std::timed_mutex mutex_;
-    promql::RecentView view_;
+    promql::SampleCache view_;
 };
 
 }  // namespace dlog::backend

@@ -5,13 +5,13 @@
 #include <functional>
 #include <optional>
 #include <set>
-#include <span>
 #include <variant>
 
 #include "backend/copy_writer.h"
 #include "backend/local_statement.h"
 #include "base/quotes.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "base/utf8.h"
 #include "grants/statement.h"
 
@@ -25,17 +25,17 @@ using StatementPtr = NodeStatements::StatementPtr;
 
 namespace {
 
-constexpr std::size_t kPendingMost = 100'000;
+constexpr std::size_t kPendingMax = 100'000;
 
-/// A statement without parameters and rows, which a transaction that has failed refuses.
+/// Returns a statement without parameters or rows that is rejected in an aborted transaction.
 StatementPtr command(contract::Session& session, std::string_view tag, std::function<Done()> act) {
     return std::make_shared<LocalStatement>(
         tag, std::vector<std::string>(),
         [&session, act = std::move(act)](auto /*values*/) -> Result<LocalStatement::Table> {
             if (session.transaction() == TransactionState::kFailed) {
-                return std::unexpected(Error{.sqlstate = "25P02",
-                                             .message = "current transaction is aborted, commands "
-                                                        "ignored until end of transaction block"});
+                return contract::fail(sqlstate::kInFailedSqlTransaction,
+                                      "current transaction is aborted, commands "
+                                      "ignored until end of transaction block");
             }
             DLOG_TRY(act());
             return LocalStatement::Table();
@@ -44,27 +44,27 @@ StatementPtr command(contract::Session& session, std::string_view tag, std::func
 
 Result<contract::Node*> node_of(contract::Session& session) {
     if (contract::Node* const node = session.node()) return node;
-    return std::unexpected(Error{.sqlstate = "0A000", .message = "this session has no node"});
+    return contract::fail(sqlstate::kFeatureNotSupported,
+                          "cannot run this statement: the session is not connected to a node");
 }
 
 std::unexpected<Error> wrong_syntax(std::string hint) {
-    return std::unexpected(
-        Error{.sqlstate = "42601", .message = "syntax error", .hint = std::move(hint)});
+    return contract::fail(sqlstate::kSyntaxError, "syntax error", std::move(hint));
 }
 
-/// As PostgreSQL, it cuts a name that is too long.
+/// Truncates an overlong channel name, as PostgreSQL does.
 std::optional<std::string> take_channel(SqlReader& reader) {
     const SqlToken token = reader.peek();
     if (!reader.take_name()) return std::nullopt;
     std::string name = token.value();
-    std::size_t size = std::min(name.size(), contract::kChannelBytesMost);
+    std::size_t size = std::min(name.size(), contract::kChannelBytesMax);
     while (size > 0 && size < name.size() && !begins_character(name[size])) --size;
     name.resize(size);
     return name;
 }
 
-/// SET ROLE and SET SESSION AUTHORIZATION can name only the user who has signed in: the engine of a
-/// session has been chosen by its rights. Returns null for other statements.
+/// SET ROLE and SET SESSION AUTHORIZATION accept only the authenticated user, because the session's
+/// engine was chosen by that user's privileges. Returns null for other statements.
 StatementPtr prepare_set_role(contract::Session& session, SqlReader reader, bool is_reset) {
     const auto take_subject = [&] {
         return reader.take({"role"}) || reader.take({"session", "authorization"});
@@ -75,21 +75,23 @@ StatementPtr prepare_set_role(contract::Session& session, SqlReader reader, bool
     if (reader.peek().is_sign('.')) return nullptr;
     (void)(reader.take({"to"}) || reader.take_sign('='));
     const bool is_own = is_reset || reader.peek().is("default") || reader.peek().value() == "none";
-    return command(session, is_reset ? "RESET" : "SET",
-                   [&session, is_own, name = reader.peek().value()]() -> Done {
-                       if (is_own) return {};
-                       DLOG_TRY_ASSIGN(contract::Node* const node, node_of(session));
-                       DLOG_TRY_ASSIGN(const contract::SessionInfo own, node->own_session());
-                       if (own.user == name) return {};
-                       return std::unexpected(
-                           Error{.sqlstate = "0A000",
-                                 .message = "a session cannot become the role \"" + name + "\"",
-                                 .detail = "It has the rights of its user and of all its roles.",
-                                 .hint = "Connect as another user to have other rights."});
-                   });
+    return command(
+        session, is_reset ? "RESET" : "SET",
+        [&session, is_own, name = reader.peek().value()]() -> Done {
+            if (is_own) return {};
+            DLOG_TRY_ASSIGN(contract::Node* const node, node_of(session));
+            DLOG_TRY_ASSIGN(const contract::SessionInfo own, node->own_session());
+            if (own.user == name) return {};
+            return std::unexpected(Error{
+                .sqlstate = sqlstate::kFeatureNotSupported,
+                .message = "cannot switch the session to role \"" + name + "\"",
+                .detail =
+                    "A session always has the privileges of its user and all of that user's roles.",
+                .hint = "Connect as another user to get other privileges."});
+        });
 }
 
-/// The tables that the session's transaction sees, of those that the statement may mean.
+/// Returns the statement's target tables that are visible to the session's transaction.
 Result<std::vector<std::string>> find_seen_tables(contract::Session& session,
                                                   const grants::Statement& statement) {
     std::vector<std::string> seen;
@@ -179,9 +181,9 @@ Done NodeStatements::change_access(contract::Session& session, const grants::Sta
     const bool is_alone = session.transaction() == TransactionState::kNone;
     if (client_.setting(is_alone ? "default_transaction_read_only" : "transaction_read_only") ==
         "on") {
-        return std::unexpected(Error{.sqlstate = "25006",
-                                     .message = "cannot execute " + std::string(statement.tag) +
-                                                " in a read-only transaction"});
+        return contract::fail(
+            sqlstate::kReadOnlySqlTransaction,
+            "cannot execute " + std::string(statement.tag) + " in a read-only transaction");
     }
     contract::AccessChange change{.text = text, .earlier_count = access_count()};
     if (!is_alone) {
@@ -194,10 +196,9 @@ Done NodeStatements::change_access(contract::Session& session, const grants::Sta
 }
 
 Done NodeStatements::add(Pending pending) {
-    if (pending_.size() == kPendingMost) {
-        return std::unexpected(
-            Error{.sqlstate = "54000",
-                  .message = "the transaction has too many LISTEN, UNLISTEN and GRANT"});
+    if (pending_.size() == kPendingMax) {
+        return contract::fail(sqlstate::kProgramLimitExceeded,
+                              "too many LISTEN, UNLISTEN or GRANT commands in one transaction");
     }
     pending_.push_back(std::move(pending));
     return {};
@@ -228,7 +229,7 @@ Done NodeStatements::end_statement(contract::Session& session, std::string_view 
     for (SqlReader reader(is_rollback ? text : ""); !reader.is_at_end(); reader.skip()) {
         is_to_savepoint = is_to_savepoint || reader.peek().is("to");
     }
-    // AND CHAIN has begun the next transaction.
+    // The transaction ended, and AND CHAIN has started the next one.
     if (tag == "COMMIT" || (is_rollback && !is_to_savepoint))
         return end_transaction(*node, !is_rollback);
     if (!pending_.empty()) follow_savepoints(*node, tag, text);
@@ -241,7 +242,7 @@ void NodeStatements::follow_savepoints(contract::Node& node, std::string_view ta
     std::string name;
     for (SqlReader reader(text); !reader.is_at_end(); reader.skip()) name = reader.peek().value();
     if (tag == "SAVEPOINT") return void(savepoints_.emplace_back(name, pending_.size()));
-    // A savepoint that is not here was set before anything was pending.
+    // A savepoint missing from this list was set before any action was pending.
     while (!savepoints_.empty() && savepoints_.back().first != name) savepoints_.pop_back();
     if (tag == "ROLLBACK")
         return take_back(node, savepoints_.empty() ? 0 : savepoints_.back().second);
@@ -250,7 +251,7 @@ void NodeStatements::follow_savepoints(contract::Node& node, std::string_view ta
 
 void NodeStatements::take_back(contract::Node& node, std::size_t count) {
     for (; pending_.size() > count; pending_.pop_back()) {
-        // It fails only if the session has ended.
+        // This call fails only if the session has ended.
         if (pending_.back().kind == Pending::Kind::kListen)
             (void)node.set_listening(pending_.back().channel, false);
     }
@@ -263,7 +264,7 @@ Done NodeStatements::end_transaction(contract::Node& node, bool is_committed) {
         std::exchange(has_staged_access_, false) ? node.commit_access(access_count()) : Done();
     savepoints_.clear();
     std::set<std::string> left;
-    std::optional<std::set<std::string>> kept;  // after UNLISTEN *
+    std::optional<std::set<std::string>> kept;  // the channels to keep after UNLISTEN *
     for (const Pending& pending : std::exchange(pending_, {})) {
         if (pending.kind == Pending::Kind::kUnlistenAll) {
             kept.emplace();
@@ -296,13 +297,13 @@ Done NodeStatements::rest(contract::Session& session) {
     const std::string application = client_.setting("application_name").value_or("");
     const TransactionState state = session.transaction();
     if (state != TransactionState::kNone) {
-        node->note_rest(state == TransactionState::kOpen ? SessionPhase::kInTransaction
+        node->note_idle(state == TransactionState::kOpen ? SessionPhase::kInTransaction
                                                          : SessionPhase::kInFailedTransaction,
                         application);
         return {};
     }
     const Done ended = end_transaction(*node, !std::exchange(has_failed_, false));
-    node->note_rest(SessionPhase::kIdle, application);
+    node->note_idle(SessionPhase::kIdle, application);
     return ended;
 }
 

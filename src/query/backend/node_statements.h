@@ -1,4 +1,4 @@
-/// The statements that a session's node answers: LISTEN and NOTIFY, roles and privileges.
+/// Statements that the node executes: LISTEN, NOTIFY, and role and privilege commands.
 #pragma once
 
 #include <cstddef>
@@ -20,34 +20,35 @@ struct Statement;
 
 namespace dlog::backend {
 
-/// It also does what the node has to do when a transaction ends, and tells it what the session
-/// does. For one thread at a time. It outlives its statements.
+/// Also runs the node's end-of-transaction actions and reports session activity to the node. Not
+/// thread-safe. It outlives its statements.
 class NodeStatements {
   public:
     using Done = contract::Result<void>;
     using StatementPtr = std::shared_ptr<contract::Statement>;
 
-    /// `client` outlives it.
+    /// `client` must outlive this object.
     explicit NodeStatements(contract::Client& client) : client_(client) {}
 
     /// Returns null for other statements. `first` is the first token of the text.
     [[nodiscard]] contract::Result<StatementPtr> prepare(contract::Session& session,
-                                                       const SqlToken& first,
-                                                       std::string_view text);
+                                                         const SqlToken& first,
+                                                         std::string_view text);
 
-    /// A statement begins, or a message that executes one.
+    /// Called when a statement, or a message that executes one, starts.
     static void begin_statement(contract::Session& session, std::string_view text);
-    /// A statement has succeeded. It may have ended a transaction, or gone back to a savepoint.
+    /// Called after a statement succeeds. It may have ended a transaction or rolled back to a
+    /// savepoint.
     [[nodiscard]] Done end_statement(contract::Session& session, std::string_view tag,
                                      std::string_view text);
-    /// A statement has failed.
+    /// Called after a statement fails.
     void fail(contract::Session& session);
-    /// The session is about to tell its client that it is ready.
+    /// Called just before the session sends ReadyForQuery.
     [[nodiscard]] Done rest(contract::Session& session);
 
   private:
-    /// An action that waits for the end of its transaction. LISTEN begins at once, so that the
-    /// transaction's own notifications come, and is taken back by a rollback.
+    /// An action deferred to the end of the transaction. LISTEN takes effect immediately, so that
+    /// the transaction's own notifications are delivered, and a rollback undoes it.
     struct Pending {
         enum class Kind : std::uint8_t { kListen, kListenAgain, kUnlisten, kUnlistenAll, kAccess };
         Kind kind;
@@ -55,21 +56,22 @@ class NodeStatements {
     };
 
     [[nodiscard]] contract::Result<StatementPtr> prepare_listen(contract::Session& session,
-                                                              SqlReader reader, bool is_on);
+                                                                SqlReader reader, bool is_on);
     [[nodiscard]] contract::Result<StatementPtr> prepare_notify(contract::Session& session,
-                                                              SqlReader reader);
+                                                                SqlReader reader);
     [[nodiscard]] Done change_access(contract::Session& session, const grants::Statement& statement,
                                      const std::string& text);
     [[nodiscard]] Done add(Pending pending);
     [[nodiscard]] std::int32_t access_count() const;
     void follow_savepoints(contract::Node& node, std::string_view tag, std::string_view text);
-    /// Takes back all but the first `count` of `pending_`.
+    /// Undoes all but the first `count` entries of `pending_`.
     void take_back(contract::Node& node, std::size_t count);
     [[nodiscard]] Done end_transaction(contract::Node& node, bool is_committed);
 
     contract::Client& client_;
     std::vector<Pending> pending_;
-    /// The savepoints set while actions were pending, each with the size of `pending_` then.
+    /// The savepoints that were set while actions were pending, each with the size of `pending_` at
+    /// that time.
     std::vector<std::pair<std::string, std::size_t>> savepoints_;
     bool has_staged_access_ = false;
     bool has_failed_ = false;

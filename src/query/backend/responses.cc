@@ -28,8 +28,8 @@ void write_row_description(wire::Output& output, std::span<const contract::Colum
     output.number(static_cast<std::int16_t>(columns.size()));
     for (std::size_t at = 0; at < columns.size(); ++at) {
         output.c_string(readable_in(encoding, columns[at].name));
-        output.number(std::int32_t{0});  // the column's table
-        output.number(std::int16_t{0});  // and its number there
+        output.number(std::int32_t{0});  // table OID
+        output.number(std::int16_t{0});  // column number in the table
         output.number(oid_of(columns[at]));
         output.number(size_of(columns[at]));
         output.number(columns[at].modifier);
@@ -47,7 +47,7 @@ void write_parameter_description(wire::Output& output, std::span<const std::int3
 
 void write_complete(wire::Output& output, std::string_view tag, std::uint64_t row_count) {
     std::string text(tag);
-    // The zero was once the OID of the new row.
+    // Old PostgreSQL versions sent the new row's OID in place of the zero.
     if (tag == "INSERT") text += " 0";
     if (tag == "INSERT" || std::ranges::find(kCountedTags, tag) != kCountedTags.end()) {
         text += " " + std::to_string(row_count);

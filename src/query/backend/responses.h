@@ -1,4 +1,4 @@
-/// The messages in which a statement is answered (PostgreSQL's documentation, chapter 55.7).
+/// Writers for backend response messages (PostgreSQL documentation, chapter 55.7).
 #pragma once
 
 #include <cstddef>
@@ -14,17 +14,17 @@
 namespace dlog::backend {
 
 void write_ready(wire::Output& output, contract::TransactionState state);
-/// `formats` is as in a Bind: whether columns are binary.
+/// `formats` marks the binary columns, using the convention of the Bind message.
 void write_row_description(wire::Output& output, std::span<const contract::Column> columns,
                            const std::vector<bool>& formats, pgtypes::Encoding encoding);
 void write_parameter_description(wire::Output& output, std::span<const std::int32_t> types);
-/// `tag` with the number of rows where PostgreSQL says it.
+/// Writes CommandComplete, with a row count for the tags that have one in PostgreSQL.
 void write_complete(wire::Output& output, std::string_view tag, std::uint64_t row_count);
 /// CopyInResponse ('G') or CopyOutResponse ('H').
 void write_copy_response(wire::Output& output, char type, std::size_t column_count,
                          bool is_binary = false);
 
-/// Messages that are nothing but their type.
+/// Messages that have no body.
 inline constexpr char kParseComplete = '1';
 inline constexpr char kBindComplete = '2';
 inline constexpr char kCloseComplete = '3';

@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 
 namespace dlog::backend {
 
@@ -16,7 +17,7 @@ using contract::Type;
 
 namespace {
 
-/// Bytes of a value in memory; 0 for a text, which lies elsewhere.
+/// Returns a value's size in bytes, or 0 for strings, which are stored out of line.
 std::size_t width_of(const contract::Column& column) {
     if (column.is_list) return 0;
     switch (column.type) {
@@ -41,7 +42,7 @@ std::size_t width_of(const contract::Column& column) {
 
 }  // namespace
 
-/// A copy of a chunk's rows from `first` on.
+/// A copy of a chunk's rows, starting at `first`.
 struct ResultRows::Kept {
     Kept(const Chunk& from, std::size_t first, std::span<const contract::Column> columns) {
         chunk.row_count = from.row_count - first;
@@ -120,12 +121,12 @@ contract::Result<bool> ResultRows::has_row() {
 contract::Result<void> ResultRows::keep_all() {
     DLOG_ASSERT(chunk_ == nullptr && rows_ != nullptr && position_ == 0);
     if (pause() != nullptr) {
-        return unexpected(
-            contract::Error{.sqlstate = "0A000", .message = "a cursor over SUBSCRIBE cannot scroll"});
+        return contract::fail(sqlstate::kFeatureNotSupported,
+                              "a cursor over SUBSCRIBE cannot scroll");
     }
     detach();
-    if (!end_ && end_.error().sqlstate == "54000") {
-        end_.error().message = "a SCROLL cursor has at most 16 MiB of rows";
+    if (!end_ && end_.error().sqlstate == sqlstate::kProgramLimitExceeded) {
+        end_.error().message = "a SCROLL cursor is limited to 16 MiB of rows";
         end_.error().hint = "Declare it without SCROLL.";
     }
     for (const auto& kept : kept_) {
@@ -151,7 +152,7 @@ contract::Result<void> ResultRows::move_to(std::int64_t position) {
 
 void ResultRows::detach() {
     if (rows_ == nullptr || pause() != nullptr) return;
-    // The first is what `next_chunk` drops.
+    // Reserve the first entry for the current chunk, which `next_chunk` pops.
     kept_.emplace_back();
     if (chunk_ != nullptr) {
         kept_.front() = std::make_shared<const Kept>(*chunk_, row_, columns_);
@@ -167,10 +168,9 @@ void ResultRows::detach() {
         bytes += kept_.back()->bytes;
     }
     if (bytes > kKeptBytesMax) {
-        end_ = unexpected(contract::Error{
-            .sqlstate = "54000",
-            .message = "the rest of these rows was given up, as another statement ran meanwhile",
-            .hint = "Read a large result to its end first, or use another connection."});
+        end_ = contract::fail(sqlstate::kProgramLimitExceeded,
+                              "the remaining rows were discarded because another statement ran",
+                              "Read a large result completely first, or use another connection.");
     }
     affected_ = rows_->affected();
     rows_.reset();

@@ -1,4 +1,4 @@
-/// The rows of one run of a statement, one after another.
+/// An iterator over the result rows of one statement execution.
 #pragma once
 
 #include <cstddef>
@@ -12,15 +12,16 @@
 
 namespace dlog::backend {
 
-/// For one thread at a time. Outlives neither its statement nor the engine's session.
+/// Not thread-safe. Must not outlive its statement or the engine session.
 class ResultRows {
   public:
     ResultRows(std::unique_ptr<contract::Rows> rows, std::span<const contract::Column> columns)
         : rows_(std::move(rows)), columns_(columns) {}
 
-    /// Whether there is a row at `chunk()` and `row()`. Waits for the engine.
+    /// Returns whether a row is available at `chunk()` and `row()`. May block on the engine.
     [[nodiscard]] contract::Result<bool> has_row();
-    /// Not null if the rows have no end. Then `has_row` returns false until this pause is over.
+    /// Non-null for a streaming result, such as that of SUBSCRIBE. When `has_row` returns false,
+    /// retry after this pause.
     [[nodiscard]] const contract::Pause* pause() const {
         return rows_ == nullptr ? nullptr : rows_->pause();
     }
@@ -31,22 +32,22 @@ class ResultRows {
         ++position_;
     }
 
-    /// As a cursor counts: 0 before the first row, the number of the row that was stepped over
-    /// last, and one more once `has_row` has found the end.
+    /// The cursor position: 0 before the first row, then the number of the last row consumed, and
+    /// one past the last row once `has_row` has reached the end.
     [[nodiscard]] std::int64_t position() const { return position_ + (is_past_end_ ? 1 : 0); }
-    /// Takes copies of all rows, none of which was read yet. Fails if they are too many.
+    /// Buffers all rows. Must precede the first read. Fails above `kKeptBytesMax`.
     [[nodiscard]] contract::Result<void> keep_all();
-    /// These two say whether `keep_all` was called, and how many rows it has found.
+    /// Whether `keep_all` was called, and how many rows it buffered.
     [[nodiscard]] bool has_all() const { return !ends_.empty(); }
     [[nodiscard]] std::int64_t size() const { return has_all() ? ends_.back() : 0; }
-    /// Goes to that position, or to the last row if there are fewer. To go back needs `keep_all`.
+    /// Seeks to `position`, or to the last row if it is beyond. Seeking back requires `keep_all`.
     [[nodiscard]] contract::Result<void> move_to(std::int64_t position);
 
-    /// At the end: how many rows a statement without columns has changed.
+    /// The number of affected rows for a statement without columns. Valid at the end.
     [[nodiscard]] std::uint64_t affected() const { return affected_; }
 
-    /// Another statement is about to run, which the engine's rows do not outlive: takes copies of
-    /// those that are left. If they are too many, the next `has_row` fails.
+    /// Buffers the remaining rows before another statement invalidates the engine's result. If they
+    /// exceed `kKeptBytesMax`, `has_row` fails later.
     void detach();
     static constexpr std::size_t kKeptBytesMax = std::size_t{16} << 20;
 
@@ -60,12 +61,12 @@ class ResultRows {
     std::size_t row_ = 0;
     std::int64_t position_ = 0;
     bool is_past_end_ = false;
-    /// After `keep_all`: for each of `kept_`, the number of rows up to its end.
+    /// After `keep_all`: the cumulative row count at the end of each chunk in `kept_`.
     std::vector<std::int64_t> ends_;
     std::uint64_t affected_ = 0;
-    /// The first is `chunk_` if that was kept.
+    /// Buffered chunks. The first is `chunk_`, if that was buffered.
     std::deque<std::shared_ptr<const Kept>> kept_;
-    /// How the engine's rows ended that were kept.
+    /// The status with which the buffered result ended.
     contract::Result<void> end_;
 };
 

@@ -1,4 +1,4 @@
-/// Copies a statement token by token, and lets rules say some tokens otherwise.
+/// Copies a statement token by token, and lets rules replace tokens.
 #pragma once
 
 #include <algorithm>
@@ -13,7 +13,7 @@ namespace dlog::backend {
 
 class Rewriter {
   public:
-    /// `text` outlives it.
+    /// `text` must outlive this object.
     explicit Rewriter(std::string_view text) : text_(text), copied_(text.data()) {
         SqlLexer lexer(text);
         do {
@@ -21,8 +21,9 @@ class Rewriter {
         } while (tokens_.back().kind != SqlToken::Kind::kEnd);
     }
 
-    /// Calls `rule` at each token. It returns true if it has moved on, by `replace` or `keep`.
-    /// Returns the new text, in which all else stays as it stands, blanks and comments included.
+    /// Calls `rule` at each token. A rule returns true if it advanced with `replace` or `keep`.
+    /// Returns the new text, in which everything else is preserved, including whitespace and
+    /// comments.
     template <class Rule>
     [[nodiscard]] std::string rewrite(const Rule& rule) && {
         while (at(0).kind != SqlToken::Kind::kEnd)
@@ -30,30 +31,26 @@ class Rewriter {
         return std::move(result_.append(copied_, text_.data() + text_.size()));
     }
 
-    /// The token so many places after the present one. Beyond the text it is `kEnd`.
+    /// Returns the token `ahead` positions after the current one, or `kEnd` past the end.
     [[nodiscard]] const SqlToken& at(std::size_t ahead) const {
         return tokens_[std::min(position_ + ahead, tokens_.size() - 1)];
     }
-    /// Like `at`, for the tokens before the present one, as the client wrote them.
+    /// Like `at`, but looks back at the original tokens before the current one.
     [[nodiscard]] const SqlToken& before(std::size_t back) const {
         return back > position_ ? tokens_.back() : tokens_[position_ - back];
     }
-    /// The text from the token `first` places ahead to that before `end`.
+    /// Returns the text of the tokens in [first, end), relative to the current token.
     [[nodiscard]] std::string_view text(std::size_t first, std::size_t end) const {
         return {at(first).text.data(), end_of(at(end - 1))};
     }
-    /// Whether no blank stands between this token and the one before it.
-    [[nodiscard]] bool is_attached(std::size_t ahead) const {
-        return at(ahead).text.data() == end_of(ahead == 0 ? before(1) : at(ahead - 1));
-    }
 
-    /// Says `words` instead of the next `count` tokens. Returns true.
+    /// Replaces the next `count` tokens with `words`. Returns true.
     bool replace(std::size_t count, std::string_view words) {
         result_.append(copied_, at(0).text.data()).append(words);
         copied_ = end_of(at(count - 1));
         return keep(count);
     }
-    /// Passes over tokens that no rule is to look at. Returns true.
+    /// Skips `count` tokens, so that no rule sees them. Returns true.
     bool keep(std::size_t count) {
         position_ = std::min(position_ + count, tokens_.size() - 1);
         return true;
@@ -68,7 +65,7 @@ class Rewriter {
     std::vector<SqlToken> tokens_;
     std::size_t position_ = 0;
     std::string result_;
-    const char* copied_;  ///< in `text_`: what stands before it is in `result_`
+    const char* copied_;  ///< `text_` up to here has been copied to `result_`
 };
 
 }  // namespace dlog::backend

@@ -1,4 +1,4 @@
-// Rows of SQL as JSON, as CSV, and as the files that the engine makes of them.
+// Writes SQL rows as JSON, as CSV, or as a file encoded by the engine.
 #include <algorithm>
 #include <cstddef>
 #include <iterator>
@@ -38,7 +38,7 @@ std::vector<rows::Column> columns_of(std::span<const contract::Column> columns) 
 /// The values of one row as text.
 class RowTexts {
   public:
-    /// `columns` outlive it.
+    /// `columns` must outlive this object.
     explicit RowTexts(std::span<const contract::Column> columns)
         : columns_(columns), ends_(columns.size()), values_(columns.size()) {}
 
@@ -51,7 +51,7 @@ class RowTexts {
             }
             ends_[i] = texts_.size();
         }
-        // The texts may have moved while they grew.
+        // Take the views only now, because the buffer may have been reallocated.
         const std::string_view all = as_text(texts_.view());
         std::size_t start = 0;
         for (std::size_t i = 0; i < columns_.size(); ++i) {
@@ -64,8 +64,8 @@ class RowTexts {
 
   private:
     const std::span<const contract::Column> columns_;
-    wire::Output texts_;             ///< one behind the other
-    std::vector<std::size_t> ends_;  ///< of each value in `texts_`
+    wire::Output texts_;             ///< all values, concatenated
+    std::vector<std::size_t> ends_;  ///< end offset of each value in `texts_`
     rows::Values values_;
 };
 
@@ -131,7 +131,7 @@ class LinesWriter final : public BodyWriter {
                 if (i > 0) line += ',';
                 rows::append_json_value(line, columns_[i], values[i]);
             }
-            // A value of the type JSON may have line ends, though only between its parts.
+            // A JSON value may contain newlines, but only as whitespace between tokens.
             std::ranges::replace(line, '\n', ' ');
             output.text(line + "]\n");
         }
@@ -163,13 +163,13 @@ class EventWriter final : public BodyWriter {
 
     bool add(const contract::Chunk* rows, wire::Output& output) override {
         if (rows == nullptr) return false;
-        // Proxies close a connection that is silent for long.
+        // Send a keep-alive comment, because proxies close idle connections.
         pauses_ = rows->row_count == 0 ? pauses_ + 1 : 0;
-        if (pauses_ % kSilentPausesMost == kSilentPausesMost - 1) output.text(kComment);
+        if (pauses_ % kSilentPausesMax == kSilentPausesMax - 1) output.text(kComment);
         for (std::size_t row = 0; row < rows->row_count; ++row) {
             std::string line = printer_->row(texts_->of(*rows, row));
             line.pop_back();
-            // A value of the type JSON may have line ends, though only between its parts.
+            // A JSON value may contain newlines, but only as whitespace between tokens.
             std::ranges::replace_if(line, [](char c) { return c == '\n' || c == '\r'; }, ' ');
             output.text("data: " + line + "\n\n");
         }
@@ -178,14 +178,14 @@ class EventWriter final : public BodyWriter {
 
   private:
     static constexpr std::string_view kComment = ":\n\n";
-    static constexpr std::uint64_t kSilentPausesMost = 15;
+    static constexpr std::uint64_t kSilentPausesMax = 15;
 
     std::optional<RowTexts> texts_;
     std::unique_ptr<rows::Printer> printer_;
-    std::uint64_t pauses_ = 0;  ///< since the last row
+    std::uint64_t pauses_ = 0;  ///< the number of empty chunks since the last row
 };
 
-/// Passes on the pieces of a file that the engine makes.
+/// Forwards the chunks of a file that the engine encodes.
 class FileWriter final : public BodyWriter {
   public:
     void begin(std::span<const contract::Column> /*columns*/, wire::Output& /*output*/) override {}

@@ -1,12 +1,12 @@
 #include "backend/session_client.h"
 
-#include <algorithm>
 #include <array>
 #include <cmath>
 #include <utility>
 
 #include "base/ascii.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "pgtypes/calendar.h"
 #include "pgtypes/fields.h"
 #include "pgtypes/time_input.h"
@@ -18,12 +18,12 @@ namespace dlog::backend {
 namespace {
 
 constexpr std::string_view kTimeZone = "timezone";
-/// A statement that has more notices loses the later ones.
+/// A statement's notices beyond this limit are dropped.
 constexpr std::size_t kNoticesMax = 1'000;
 constexpr std::int32_t kHourS = 3'600;
 
-/// The engine has fixed zones only for whole hours. For other offsets, in minutes, it gets a place
-/// whose clocks have shown them all year since 1987.
+/// The engine has fixed-offset zones only for whole hours. Other offsets (in minutes) map to a
+/// named zone that has used the offset all year round since 1987.
 constexpr std::array<std::pair<std::int32_t, std::string_view>, 6> kPlaces = {{
     {-570, "Pacific/Marquesas"},
     {270, "Asia/Kabul"},
@@ -46,7 +46,7 @@ std::optional<std::string> engine_zone_at(std::int32_t offset_s) {
     return std::nullopt;
 }
 
-/// A number of hours, or "INTERVAL '+02:00'". Both count eastwards.
+/// Parses a number of hours or "INTERVAL '+02:00'". Positive offsets are east of UTC.
 std::optional<std::int32_t> plain_offset_s(std::string_view value) {
     constexpr std::string_view kInterval = "interval";
     std::optional<double> hours = pgtypes::number_in<double>(value);
@@ -59,15 +59,14 @@ std::optional<std::int32_t> plain_offset_s(std::string_view value) {
     return static_cast<std::int32_t>(std::lround(*hours * kHourS));
 }
 
-/// "<+02>-02", as PostgreSQL names it.
+/// Returns PostgreSQL's name for a fixed offset, such as "<+02>-02".
 std::string posix_name(std::int32_t offset_s) {
     char text[pgtypes::kPrintedBytesMax];
     const std::string east(text, pgtypes::print_offset(text, offset_s));
     return '<' + east + (offset_s < 0 ? ">+" : ">-") + east.substr(1);
 }
 
-/// PostgreSQL warns of what has the class 01, and of a statement that does not fit the state of the
-/// transaction.
+/// PostgreSQL reports SQLSTATE classes 01 and 25 (invalid transaction state) as warnings.
 bool is_warning(const contract::Error& notice) {
     return notice.sqlstate.starts_with("01") || notice.sqlstate.starts_with("25");
 }
@@ -78,7 +77,7 @@ contract::Result<SessionClient::Zone> SessionClient::find_zone(std::string_view 
     if (equal_ignoring_case(value, last_zone_.shown)) return last_zone_;
     if (equal_ignoring_case(value, "utc")) return Zone{"UTC", "UTC", nullptr};
     contract::Error invalid{
-        .sqlstate = "22023",
+        .sqlstate = sqlstate::kInvalidParameterValue,
         .message = "invalid value for parameter \"TimeZone\": \"" + std::string(value) + '"'};
     const auto plain = plain_offset_s(value);
     if (const auto offset_s = plain ? plain : pgtypes::posix_offset_s(value)) {
@@ -87,7 +86,7 @@ contract::Result<SessionClient::Zone> SessionClient::find_zone(std::string_view 
             return Zone{name, *std::move(in_engine),
                         std::make_shared<pgtypes::FixedZone>(name, *offset_s)};
         }
-        invalid.hint = "No zone has this offset all year. Use the name of a place: Asia/Tehran.";
+        invalid.hint = "No zone has this offset all year. Use a zone name such as Asia/Tehran.";
     } else if (const auto rules = zones_ == nullptr ? nullptr : zones_->find(value)) {
         return Zone{rules->name(), rules->name(), rules};
     }
@@ -100,7 +99,7 @@ std::optional<std::string> SessionClient::setting(std::string_view name) {
 }
 
 contract::Result<std::string> SessionClient::set(std::string_view name, std::string_view value,
-                                               bool is_local) {
+                                                 bool is_local) {
     const std::lock_guard lock(mutex_);
     if (equal_ignoring_case(name, kTimeZone)) {
         DLOG_TRY_ASSIGN(last_zone_, find_zone(value));
@@ -132,7 +131,8 @@ SessionClient::Done SessionClient::start(const wire::StartupParameters& paramete
                                          std::int32_t process_id) {
     process_id_ = process_id;
     DLOG_TRY(settings_.start(parameters));
-    // The door has checked all but the zone, whose name only the engine knows.
+    // The listener has validated everything but the time zone, because only the engine knows zone
+    // names.
     if (const std::string zone = *settings_.find(kTimeZone); zone != "UTC") {
         DLOG_TRY(set(kTimeZone, zone, false));
         settings_.remember();

@@ -1,4 +1,4 @@
-/// A session's client as its statements reach it, and as the backend asks for its settings.
+/// A session's client state (settings and notices), shared by the engine and the backend.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +17,7 @@
 
 namespace dlog::backend {
 
-/// The functions of `contract::Client` are for any thread, and the others for the session's own.
+/// The `contract::Client` methods are thread-safe. The others are for the session's own thread.
 class SessionClient final : public contract::Client {
   public:
     using Done = contract::Result<void>;
@@ -27,7 +27,7 @@ class SessionClient final : public contract::Client {
 
     [[nodiscard]] std::optional<std::string> setting(std::string_view name) override;
     [[nodiscard]] contract::Result<std::string> set(std::string_view name, std::string_view value,
-                                                  bool is_local) override;
+                                                    bool is_local) override;
     [[nodiscard]] Done reset(std::string_view name, bool is_local) override;
     [[nodiscard]] std::vector<contract::Setting> settings() override;
     void notice(contract::Error notice) override;
@@ -39,10 +39,10 @@ class SessionClient final : public contract::Client {
         zones_ = std::move(zones);
     }
 
-    /// Sets what the client's first message asks for.
+    /// Applies the client's startup parameters.
     [[nodiscard]] Done start(const wire::StartupParameters& parameters, std::int32_t process_id);
 
-    // As those of `wire::Settings`.
+    // These forward to `wire::Settings` under the lock.
     void reset_all();
     void end_transaction(bool is_committed);
     [[nodiscard]] wire::Settings::Changes changes();
@@ -51,11 +51,11 @@ class SessionClient final : public contract::Client {
 
     /// Whether a setting may have changed since the last `follow`.
     [[nodiscard]] bool has_changed();
-    /// Brings the style and the engine's time zone up to date. No statement may be running.
+    /// Updates the output style and the engine's time zone. No statement may be running.
     void follow();
     [[nodiscard]] const pgtypes::Style& style() const { return style_; }
 
-    /// Writes the notices that wait, and the settings that the client follows if they have changed.
+    /// Writes pending notices, and ParameterStatus for reported settings that have changed.
     void report(wire::Output& output);
 
   private:
@@ -68,15 +68,15 @@ class SessionClient final : public contract::Client {
 
     const Lister list_held_;
     std::int32_t process_id_ = 0;
-    std::unique_ptr<contract::TimeZones> zones_;  ///< null if the engine has none
+    std::unique_ptr<contract::TimeZones> zones_;  ///< null if the engine has no time zone support
     pgtypes::Style style_;
     std::string followed_zone_;
     std::uint64_t followed_version_ = 0;
 
-    std::mutex mutex_;  ///< for those below
+    std::mutex mutex_;  ///< protects the members below
     wire::Settings settings_;
     std::vector<contract::Error> notices_;
-    /// The last one that was found: to find one takes as long as several short statements.
+    /// Caches the last zone, because a lookup costs as much as several short statements.
     Zone last_zone_ = {.shown = "UTC", .in_engine = "UTC", .rules = nullptr};
 };
 

@@ -7,13 +7,14 @@
 #include "base/quotes.h"
 #include "base/result.h"
 #include "base/sql_lexer.h"
+#include "base/sqlstate.h"
 #include "pgtypes/setting_facts.h"
 
 namespace dlog::backend {
 
 namespace {
 
-/// Takes the name of a setting, which may have points in it or words of its own.
+/// Parses a setting name, which may be dotted or use special syntax such as TIME ZONE.
 std::string take_name(SqlLexer& lexer) {
     const SqlToken first = lexer.next();
     const SqlToken second = SqlLexer(lexer).next();
@@ -26,7 +27,7 @@ std::string take_name(SqlLexer& lexer) {
     if (first.is("transaction")) return skip(2, "transaction_isolation");
     if (first.is("names")) return "client_encoding";
     if (first.is("schema")) return "search_path";
-    // A session cannot become another user in either way.
+    // Treated as `role`, because neither setting can switch the session's user.
     if (first.is("authorization")) return "role";
     if (first.is("session") && second.is("authorization")) return skip(1, "role");
     std::string name = lower_ascii(first.value());
@@ -37,12 +38,12 @@ std::string take_name(SqlLexer& lexer) {
     return name;
 }
 
-/// The engine has some settings of its own, and SHOW for tables.
+/// Other names go to the engine, which has its own settings and SHOW for tables.
 bool is_setting(const std::string& name) {
     return name.contains('.') || pgtypes::find_setting(name) != nullptr;
 }
 
-/// The values behind SET x TO, which may have commas between them. Returns nothing for DEFAULT.
+/// Parses the comma-separated values after SET x TO. Returns nullopt for DEFAULT.
 std::optional<std::string> take_value(SqlLexer& lexer, std::string_view name) {
     SqlToken token = lexer.next();
     if (token.is("to") || token.is_sign('=')) token = lexer.next();
@@ -61,7 +62,7 @@ std::optional<std::string> take_value(SqlLexer& lexer, std::string_view name) {
     return value;
 }
 
-/// DROP for each of the session's own tables, views and sequences.
+/// Lists the session's temporary tables, views and sequences, for dropping them.
 constexpr std::string_view kDropsOfTemporary = R"(
     SELECT 'VIEW', view_name FROM duckdb_views() WHERE temporary AND NOT internal UNION ALL
     SELECT 'TABLE', table_name FROM duckdb_tables() WHERE temporary UNION ALL
@@ -113,7 +114,7 @@ std::shared_ptr<contract::Statement> Backend::show_statement(std::string_view te
     }
     const std::string name = take_name(lexer);
     if (!is_setting(name)) return nullptr;
-    const pgtypes::SettingFacts* const facts = pgtypes::find_setting(name);
+    const pgtypes::SettingInfo* const facts = pgtypes::find_setting(name);
     return std::make_shared<LocalStatement>(
         "SHOW", std::vector{facts != nullptr ? std::string(facts->name) : name},
         [this, name](LocalStatement::Values /*values*/) -> contract::Result<LocalStatement::Table> {
@@ -128,7 +129,7 @@ std::shared_ptr<contract::Statement> Backend::discard_statement(std::string_view
     SqlLexer lexer(text);
     (void)lexer.next();
     const SqlToken what = lexer.next();
-    // Statements are planned anew each time that they run.
+    // There is no plan cache: statements are planned on every execution.
     if (what.is("plans")) return quiet("DISCARD PLANS", [] { return Done(); });
     if (what.is("sequences")) return quiet("DISCARD SEQUENCES", [] { return Done(); });
     if (what.is("temp") || what.is("temporary")) {
@@ -137,9 +138,8 @@ std::shared_ptr<contract::Statement> Backend::discard_statement(std::string_view
     if (!what.is("all")) return nullptr;
     return quiet("DISCARD ALL", [this]() -> Done {
         if (session_->transaction() != contract::TransactionState::kNone) {
-            return unexpected(
-                contract::Error{.sqlstate = "25001",
-                              .message = "DISCARD ALL cannot run inside a transaction block"});
+            return contract::fail(sqlstate::kActiveSqlTransaction,
+                                  "DISCARD ALL cannot run inside a transaction block");
         }
         statements_.clear();
         portals_.clear();
@@ -150,7 +150,7 @@ std::shared_ptr<contract::Statement> Backend::discard_statement(std::string_view
 }
 
 Backend::Done Backend::drop_temporary() {
-    // Pools discard at each release, and few sessions have anything.
+    // Connection pools send DISCARD on every release, and few sessions have temporary objects.
     if (!may_have_temporary_) return {};
     detach_rows();
     DLOG_TRY_ASSIGN(const auto listing, session_->prepare(kDropsOfTemporary));
@@ -166,7 +166,7 @@ Backend::Done Backend::drop_temporary() {
                         in_quotes(text_at(1), '"') + " CASCADE");
     }
     for (const std::string& drop : drops) DLOG_TRY(run_text(*session_, drop));
-    // A ROLLBACK would bring them back.
+    // A ROLLBACK would restore the dropped objects.
     may_have_temporary_ = session_->transaction() != contract::TransactionState::kNone;
     return {};
 }

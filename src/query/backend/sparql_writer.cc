@@ -1,4 +1,4 @@
-// Answers of SPARQL in the formats of the W3C.
+// Writes SPARQL results in the W3C formats.
 #include <cstddef>
 #include <string_view>
 #include <utility>
@@ -12,7 +12,7 @@ namespace dlog::backend {
 
 namespace {
 
-/// Writes a truth, solutions or triples.
+/// Writes a Boolean (ASK) result, solutions or triples.
 class SparqlWriter final : public BodyWriter {
   public:
     explicit SparqlWriter(wire::SparqlFormat format)
@@ -20,7 +20,7 @@ class SparqlWriter final : public BodyWriter {
 
     void begin(std::span<const contract::Column> columns, wire::Output& output) override {
         is_truth_ = columns.size() == 1 && columns[0].type == contract::Type::kBool;
-        // Rows of SQL have a column even if the query has no variable.
+        // An SQL result has at least one column, even if the SPARQL query has no variables.
         DLOG_ASSERT(is_truth_ || columns.size() >= format_.variables.size(), columns.size(),
                     format_.variables.size());
         if (!is_truth_) output.text(writer_->begin(format_.variables));
@@ -30,7 +30,7 @@ class SparqlWriter final : public BodyWriter {
         if (is_truth_) {
             const bool is_true =
                 rows != nullptr && rows->row_count > 0 && rows->columns[0].at<bool>(0);
-            output.text(sparql::truth_text(format_.format, is_true));
+            output.text(sparql::ask_result_text(format_.format, is_true));
             return false;
         }
         if (rows == nullptr) {

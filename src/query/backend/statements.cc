@@ -1,6 +1,5 @@
-// Which statements the engine is asked, and how the others are answered: those about the
-// connection, its parameters, its prepared statements and its cursors.
-#include <charconv>
+// Routes statements to the engine or handles them locally. Local statements concern the connection,
+// its settings, prepared statements and cursors.
 #include <chrono>
 #include <utility>
 
@@ -8,14 +7,14 @@
 #include "backend/dialect.h"
 #include "backend/local_statement.h"
 #include "backend/values.h"
+#include "base/parse_number.h"
 #include "base/result.h"
 #include "base/sql_lexer.h"
 #include "base/sql_normal_form.h"
+#include "base/sqlstate.h"
 #include "base/utf8.h"
 
 namespace dlog::backend {
-
-using Table = LocalStatement::Table;
 
 namespace {
 
@@ -24,10 +23,11 @@ using Values = std::span<const std::optional<std::string>>;
 constexpr std::string_view kReadOnlyDefault = "default_transaction_read_only";
 
 contract::Error no_syntax(std::string message, std::string hint) {
-    return {.sqlstate = "42601", .message = std::move(message), .hint = std::move(hint)};
+    return {
+        .sqlstate = sqlstate::kSyntaxError, .message = std::move(message), .hint = std::move(hint)};
 }
 
-/// Types up to the parenthesis that ends them. DECIMAL(18, 2) has parentheses of its own.
+/// Reads a type list up to its closing parenthesis. Types such as DECIMAL(18, 2) nest parentheses.
 std::vector<std::string_view> read_types(SqlLexer& lexer) {
     std::vector<std::string_view> types;
     const char* start = nullptr;
@@ -44,7 +44,7 @@ std::vector<std::string_view> read_types(SqlLexer& lexer) {
     return types;
 }
 
-/// `query` with a cast at each parameter that has a type.
+/// Returns `query` with a cast around each parameter that has a declared type.
 std::string with_types(std::string_view query, const std::vector<std::string_view>& types) {
     std::string said;
     const char* done = query.data();
@@ -52,8 +52,7 @@ std::string with_types(std::string_view query, const std::vector<std::string_vie
     for (SqlToken token = lexer.next(); token.kind != SqlToken::Kind::kEnd; token = lexer.next()) {
         if (token.kind != SqlToken::Kind::kParameter) continue;
         const char* const end = token.text.data() + token.text.size();
-        std::size_t number = 0;
-        std::from_chars(token.text.data() + 1, end, number);
+        const auto number = parse_prefix<std::size_t>(token.text.substr(1));
         if (number == 0 || number > types.size()) continue;
         said.append(done, token.text.data()).append("CAST(").append(token.text).append(" AS ");
         said.append(types[number - 1]).append(")");
@@ -62,7 +61,7 @@ std::string with_types(std::string_view query, const std::vector<std::string_vie
     return said.append(done, query.data() + query.size());
 }
 
-/// Runs a prepared statement with values that another statement selects.
+/// Runs a prepared statement with arguments computed by a separate SELECT.
 class ExecuteStatement final : public contract::Statement {
   public:
     /// `values` is null if the statement has no parameters.
@@ -89,7 +88,7 @@ class ExecuteStatement final : public contract::Statement {
         const std::span columns = values_->columns();
         ResultRows rows(std::move(selected), columns);
         std::vector<std::optional<std::string>> values;
-        // Reads to the end, so that the SELECT is over when the statement runs.
+        // Read to the end, so that the SELECT has finished before the statement runs.
         for (int count = 0;; ++count, rows.step()) {
             DLOG_TRY_ASSIGN(const bool has_row, rows.has_row());
             if (!has_row && count == 1) return values;
@@ -112,7 +111,7 @@ class ExecuteStatement final : public contract::Statement {
     const std::unique_ptr<contract::Statement> values_;
 };
 
-/// CREATE [OR REPLACE] [LOCAL | GLOBAL] TEMP
+/// Matches CREATE [OR REPLACE] [LOCAL | GLOBAL] TEMP.
 bool creates_temporary(SqlLexer lexer) {
     if (!lexer.next().is("create")) return false;
     SqlToken token = lexer.next();
@@ -137,7 +136,7 @@ Backend::Done Backend::follow_settings() {
 }
 
 contract::Result<Backend::PreparedPtr> Backend::prepare(Turn& turn, std::string_view text,
-                                                      std::span<const std::int32_t> types) {
+                                                        std::span<const std::int32_t> types) {
     auto prepared = std::make_shared<Prepared>();
     prepared->text = text;
     text = prepared->text;
@@ -146,9 +145,10 @@ contract::Result<Backend::PreparedPtr> Backend::prepare(Turn& turn, std::string_
     may_have_temporary_ = may_have_temporary_ || creates_temporary(SqlLexer(text));
     const SqlToken first = SqlLexer(text).next();
     if (first.kind == SqlToken::Kind::kEnd) return prepared;
-    // Statements that never reach the engine need valid literals too.
+    // Validate string literals here, because some statements never reach the engine, which would
+    // check them.
     if (auto normal = normalize_sql(text); !normal)
-        return unexpected(contract::Error{.sqlstate = "42601", .message = std::move(normal).error()});
+        return contract::fail(sqlstate::kSyntaxError, std::move(normal).error());
     if (first.is("copy")) {
         DLOG_TRY_ASSIGN(prepared->copy, parse_copy(text));
         if (prepared->copy && prepared->copy->is_from_client) return prepared;
@@ -162,7 +162,7 @@ contract::Result<Backend::PreparedPtr> Backend::prepare(Turn& turn, std::string_
         detach_rows();
         DLOG_TRY_ASSIGN(prepared->statement, prepare_client_sql(turn.session, text, types));
     }
-    // A cursor got its values when it was declared.
+    // A cursor's parameters were bound when it was declared.
     if (prepared->fetch) return prepared;
     const std::span used = prepared->statement->parameters();
     for (std::size_t at = 0; at < std::max(used.size(), types.size()); ++at) {
@@ -173,7 +173,7 @@ contract::Result<Backend::PreparedPtr> Backend::prepare(Turn& turn, std::string_
     return prepared;
 }
 
-/// Prepares the query of a copy to the client.
+/// Prepares the query of a COPY TO STDOUT.
 Backend::Done Backend::prepare_copy(Turn& turn, Prepared& prepared,
                                     std::span<const std::int32_t> types) {
     detach_rows();
@@ -193,7 +193,7 @@ Backend::Done Backend::prepare_copy(Turn& turn, Prepared& prepared,
     return {};
 }
 
-/// Returns false for a statement of the engine's.
+/// Returns false if the statement needs the engine.
 contract::Result<bool> Backend::prepare_locally(Turn& turn, Prepared& prepared) {
     const std::string_view text = prepared.text;
     SqlLexer lexer(text);
@@ -201,7 +201,8 @@ contract::Result<bool> Backend::prepare_locally(Turn& turn, Prepared& prepared) 
     DLOG_TRY_ASSIGN(prepared.statement, transaction_statement(text));
     if (prepared.statement != nullptr) return true;
     DLOG_TRY_ASSIGN(prepared.statement, node_.prepare(turn.session, first, text));
-    // These belong to transactions, and may run statements of the engine's.
+    // Statements that the node executes, such as LISTEN or GRANT, are transactional and may use the
+    // engine, so they do not count as local.
     if (prepared.statement != nullptr) return false;
     if (first.is("declare")) {
         DLOG_TRY_ASSIGN(prepared.statement, declare_statement(turn, text));
@@ -240,10 +241,9 @@ std::shared_ptr<contract::Statement> Backend::forget_statement(std::string_view 
         } else if (is_all) {
             statements_.clear();
         } else if ((is_close ? portals_.erase(name) : statements_.erase(name)) == 0) {
-            return unexpected(
-                contract::Error{.sqlstate = is_close ? "34000" : "26000",
-                              .message = (is_close ? "cursor \"" : "prepared statement \"") + name +
-                                         "\" does not exist"});
+            return contract::fail(
+                is_close ? sqlstate::kInvalidCursorName : sqlstate::kInvalidStatementName,
+                (is_close ? "cursor \"" : "prepared statement \"") + name + "\" does not exist");
         }
         return {};
     });
@@ -265,7 +265,7 @@ contract::Result<std::shared_ptr<contract::Statement>> Backend::prepare_statemen
     const bool is_other = start.is("declare") || start.is("fetch") || start.is("prepare");
     if (!token.is("as") || start.kind == SqlToken::Kind::kEnd || is_other) {
         return unexpected(
-            no_syntax("PREPARE has no statement that it can keep", "PREPARE name AS SELECT ..."));
+            no_syntax("PREPARE requires a preparable statement", "PREPARE name AS SELECT ..."));
     }
     const std::string_view query(start.text.data(), text.data() + text.size());
     auto prepared = prepare(turn, with_types(query, types), {});
@@ -298,16 +298,16 @@ contract::Result<std::shared_ptr<contract::Statement>> Backend::execute_statemen
     for (SqlToken next = open; next.kind != SqlToken::Kind::kEnd; next = lexer.next()) last = next;
     const bool has_values = open.kind != SqlToken::Kind::kEnd;
     if (has_values && (!open.is_sign('(') || !last.is_sign(')'))) {
-        return unexpected(no_syntax("EXECUTE takes a name, and values between parentheses",
+        return unexpected(no_syntax("EXECUTE requires a name and values in parentheses",
                                     "EXECUTE name (1, 'text')"));
     }
     const auto found = statements_.find(name);
     if (found == statements_.end()) {
-        return unexpected(contract::Error{
-            .sqlstate = "26000", .message = "prepared statement \"" + name + "\" does not exist"});
+        return contract::fail(sqlstate::kInvalidStatementName,
+                              "prepared statement \"" + name + "\" does not exist");
     }
     const Prepared& prepared = *found->second;
-    // An EXECUTE of an EXECUTE could go on without end.
+    // Nested EXECUTE could recurse without limit.
     const bool is_execute = dynamic_cast<ExecuteStatement*>(prepared.statement.get()) != nullptr;
     if (prepared.statement == nullptr || prepared.copy || prepared.fetch || is_execute) {
         return unexpected(
@@ -319,7 +319,7 @@ contract::Result<std::shared_ptr<contract::Statement>> Backend::execute_statemen
         detach_rows();
         auto selection = prepare_client_sql(turn.session, "SELECT " + std::string(list));
         if (!selection) {
-            // The position is one in a text that the client has not seen.
+            // The error position refers to generated SQL that the client has not seen.
             selection.error().position = 0;
             return unexpected(std::move(selection).error());
         }

@@ -39,13 +39,13 @@ using contract::Type;
 struct SharedState {
     std::atomic<bool> is_interrupted = false;
     TransactionState transaction = TransactionState::kNone;
-    /// The values that were inserted, one after the other.
+    /// The inserted values, in order.
     std::vector<std::optional<std::string>> inserted = {};
     std::vector<std::string> prepared = {};
     int open_rows = 0;
 };
 
-/// Numbers, some hundred a chunk.
+/// A number series, with a few hundred rows per chunk.
 class SeriesRows final : public contract::Rows {
   public:
     SeriesRows(std::int64_t end, SharedState& state) : end_(end), state_(state) {
@@ -69,7 +69,7 @@ class SeriesRows final : public contract::Rows {
     Chunk chunk_;
 };
 
-/// One value of each type, and below it nulls.
+/// One row with a value of each type, followed by a row of nulls.
 class TypeRows final : public contract::Rows {
   public:
     [[nodiscard]] static std::vector<Column> columns() {
@@ -119,7 +119,7 @@ class TypeRows final : public contract::Rows {
     Chunk chunk_;
 };
 
-/// A row of texts, or nothing but a number of changed rows.
+/// One row of strings, or only an affected row count.
 class SmallRows final : public contract::Rows {
   public:
     explicit SmallRows(std::uint64_t affected) : affected_(affected) {}
@@ -149,7 +149,7 @@ class SmallRows final : public contract::Rows {
     Chunk chunk_;
 };
 
-/// The pieces of a file.
+/// The chunks of a file.
 class PieceRows final : public contract::Rows {
   public:
     PieceRows(std::vector<std::string> pieces, std::uint64_t row_count)
@@ -227,7 +227,7 @@ class TestStatement final : public contract::Statement {
             std::this_thread::sleep_for(std::chrono::milliseconds(1));
         }
         return unexpected(contract::Error{.sqlstate = "57014",
-                                        .message = "canceling statement due to user request"});
+                                          .message = "canceling statement due to user request"});
     }
 
     SharedState& state_;

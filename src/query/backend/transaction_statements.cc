@@ -1,13 +1,13 @@
-// BEGIN, COMMIT, savepoints and the modes of transactions. The engine runs them. Here the session's
-// settings and cursors follow, and the client is warned of statements that have no effect.
+// BEGIN, COMMIT, savepoints and transaction modes. The engine executes them. This file keeps
+// session settings and cursors in sync, and warns about statements that have no effect.
 #include <algorithm>
-#include <array>
 #include <functional>
 #include <utility>
 
 #include "backend/backend.h"
 #include "base/quotes.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "parser/transactions.h"
 
 namespace dlog::backend {
@@ -22,7 +22,7 @@ constexpr std::string_view kIsolation = "transaction_isolation";
 constexpr std::string_view kReadOnly = "transaction_read_only";
 constexpr std::string_view kDeferrable = "transaction_deferrable";
 
-/// Its tag is known only when it has run: COMMIT of a failed transaction is a ROLLBACK.
+/// The command tag is known only after execution: COMMIT of an aborted transaction is a ROLLBACK.
 class TransactionStatement final : public contract::Statement {
   public:
     using Run = std::function<contract::Result<std::string_view>()>;
@@ -48,11 +48,11 @@ class TransactionStatement final : public contract::Statement {
 };
 
 contract::Error needs_block(std::string_view command) {
-    return {.sqlstate = "25P01",
+    return {.sqlstate = sqlstate::kNoActiveSqlTransaction,
             .message = std::string(command) + " can only be used in transaction blocks"};
 }
 
-/// Sets the modes that are named, as the defaults or for the open transaction.
+/// Stores the specified modes in the settings, as session defaults or for the open transaction.
 Backend::Done show_modes(SessionClient& client, const TransactionModes& modes, bool as_defaults) {
     const auto set = [&](std::string_view name, std::string_view value) {
         return client.set((as_defaults ? "default_" : "") + std::string(name), value, !as_defaults);
@@ -112,8 +112,8 @@ bool Backend::is_in_block() const {
 
 Backend::Done Backend::begin(const TransactionModes& modes) {
     if (is_in_block()) {
-        client_.notice(
-            {.sqlstate = "25001", .message = "there is already a transaction in progress"});
+        client_.notice({.sqlstate = sqlstate::kActiveSqlTransaction,
+                        .message = "there is already a transaction in progress"});
     }
     DLOG_TRY(run_text(*session_, "BEGIN" + modes.text()));
     return show_modes(client_, modes, false);
@@ -127,7 +127,7 @@ Backend::Done Backend::set_modes(const TransactionModes& modes) {
         }
         is_implicit_ = true;
     }
-    // To the engine, a second BEGIN changes the modes of the open transaction.
+    // In the engine, a second BEGIN changes the modes of the open transaction.
     DLOG_TRY(run_text(*session_, "BEGIN" + modes.text()));
     return show_modes(client_, modes, false);
 }
@@ -152,7 +152,8 @@ contract::Result<std::string_view> Backend::finish(const TransactionCommand& com
     if (command.is_chained) text += " AND CHAIN";
     if (!is_in_block()) {
         if (command.is_chained) return unexpected(needs_block(text));
-        client_.notice({.sqlstate = "25P01", .message = "there is no transaction in progress"});
+        client_.notice({.sqlstate = sqlstate::kNoActiveSqlTransaction,
+                        .message = "there is no transaction in progress"});
     }
     const TransactionModes modes = command.is_chained ? shown_modes(client_) : TransactionModes();
     DLOG_TRY_ASSIGN(const auto statement, session_->prepare(text));
@@ -181,7 +182,7 @@ Backend::Done Backend::use_savepoint(const TransactionCommand& command) {
     const auto found =
         std::find_if(savepoints_.rbegin(), savepoints_.rend(),
                      [&](const Savepoint& one) { return one.name == command.savepoint; });
-    // The engine forgets the later ones even if it cannot go back.
+    // The engine discards later savepoints even if the rollback fails.
     if (found != savepoints_.rend()) savepoints_.erase(found.base(), savepoints_.end());
     DLOG_TRY(run_text(*session_, text));
     if (savepoints_.empty()) return {};
@@ -215,9 +216,8 @@ contract::Result<Backend::Savepoint> Backend::new_savepoint(const std::string& n
         savepoint.bytes += sizeof(portal) + portal.size();
     }
     if (savepoint.bytes <= kHeldBytesMax) return savepoint;
-    return unexpected(contract::Error{.sqlstate = "54000",
-                                    .message = "this transaction has too many savepoints",
-                                    .hint = "RELEASE those that are not needed."});
+    return contract::fail(sqlstate::kProgramLimitExceeded,
+                          "this transaction has too many savepoints", "RELEASE unused savepoints.");
 }
 
 }  // namespace dlog::backend

@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/hex.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "pgtypes/arrays.h"
 #include "pgtypes/binary.h"
 #include "pgtypes/calendar.h"
@@ -30,7 +31,7 @@ constexpr std::array<std::string_view, 16> kSqlNames = {
     "BOOLEAN",   "SMALLINT",    "INTEGER", "BIGINT",   "REAL", "DOUBLE", "DATE", "TIME",
     "TIMESTAMP", "TIMESTAMPTZ", "DECIMAL", "INTERVAL", "UUID", "TEXT",   "JSON", "BYTEA"};
 
-/// The type of its values, or of their elements. One that is not known here has the forms of the
+/// Returns the column's type, or its element type for arrays. An unknown OID falls back to the
 /// engine's type.
 const PgType& element_type(const Column& column) {
     const PgType* const named = pgtypes::find_type(column.oid);
@@ -57,7 +58,7 @@ char* print_integer(char* at, T number) {
     return std::to_chars(at, at + pgtypes::kPrintedBytesMax, number).ptr;
 }
 
-/// Prints values that lie in memory as numbers.
+/// Prints a value of a fixed-width type.
 char* print_fixed(char* at, Type type, const contract::Values& values, std::size_t row,
                   const Style& style) {
     switch (type) {
@@ -87,7 +88,7 @@ char* print_fixed(char* at, Type type, const contract::Values& values, std::size
     }
 }
 
-/// Whether the style writes values of the type otherwise than the engine does.
+/// Returns whether `style` formats this type differently from the engine.
 bool differs(const Style& style, Type type) {
     switch (type) {
         case Type::kFloat:
@@ -107,7 +108,7 @@ bool differs(const Style& style, Type type) {
     }
 }
 
-/// Writes a text of the engine in a style that `differs`.
+/// Reformats the engine's text output in a style for which `differs` is true.
 std::string restyled(Type type, std::string_view text, const Style& style) {
     char printed[pgtypes::kPrintedBytesMax];
     const auto print = [&](const auto& value) {
@@ -183,15 +184,15 @@ bool append_text_as_binary(wire::Output& output, const Column& column, std::stri
 }
 
 contract::Error no_binary_form(const Column& column) {
-    return {.sqlstate = "0A000",
-            .message = "column \"" + column.name + "\" has a value that has no binary form",
-            .hint = column.is_list ? "The lists in an array must have the same length."
-                                   : "Ask for it as text."};
+    return {.sqlstate = sqlstate::kFeatureNotSupported,
+            .message = "column \"" + column.name + "\" has a value with no binary representation",
+            .hint = column.is_list ? "Sub-arrays must have the same length."
+                                   : "Request it in text format."};
 }
 
 contract::Result<void> append_value(wire::Output& output, const Column& column,
-                                  const contract::Values& values, std::size_t row, bool is_binary,
-                                  const Style& style) {
+                                    const contract::Values& values, std::size_t row, bool is_binary,
+                                    const Style& style) {
     const bool is_converted = needs_conversion(style.encoding) &&
                               (column.type == Type::kText || column.type == Type::kJson);
     bool fits = true;
@@ -231,9 +232,10 @@ std::optional<Column> type_of(std::int32_t oid) {
 
 std::string sql_name(const Column& column) {
     const PgType& type = element_type(column);
-    // A cast to `bit` would keep one bit.
+    // Use `varbit`, because a cast to `bit` would truncate the value to one bit.
     if (type.form == pgtypes::Form::kBits) return column.is_list ? "varbit[]" : "varbit";
-    const bool has_own_name = type.form != pgtypes::Form::kEngine && type.form != pgtypes::Form::kChar;
+    const bool has_own_name =
+        type.form != pgtypes::Form::kEngine && type.form != pgtypes::Form::kChar;
     return std::string(has_own_name ? type.name
                                     : kSqlNames[static_cast<std::size_t>(column.type)]) +
            (column.is_list ? "[]" : "");
@@ -257,8 +259,8 @@ void append_text(wire::Output& output, const Column& column, const contract::Val
 }
 
 contract::Result<void> append_row(wire::Output& output, std::span<const Column> columns,
-                                const contract::Chunk& chunk, std::size_t row,
-                                const std::vector<bool>& formats, const Style& style) {
+                                  const contract::Chunk& chunk, std::size_t row,
+                                  const std::vector<bool>& formats, const Style& style) {
     const std::size_t start = output.size();
     output.number(static_cast<std::int16_t>(columns.size()));
     for (std::size_t at = 0; at < columns.size(); ++at) {
@@ -271,28 +273,25 @@ contract::Result<void> append_row(wire::Output& output, std::span<const Column> 
         DLOG_TRY(append_value(output, columns[at], values, row, is_binary(formats, at), style));
         output.end_value(value);
         if (output.size() - start > kDataRowBytesMax) {
-            return unexpected(
-                contract::Error{.sqlstate = "54000", .message = "a row is larger than 1 GiB"});
+            return contract::fail(sqlstate::kProgramLimitExceeded, "a row is larger than 1 GiB");
         }
     }
     return {};
 }
 
 contract::Result<std::string> text_of_binary(std::int32_t oid, std::string_view bytes,
-                                           pgtypes::Encoding encoding) {
+                                             pgtypes::Encoding encoding) {
     const PgType* const type = pgtypes::find_type(oid);
     if (type == nullptr) {
-        return unexpected(contract::Error{
-            .sqlstate = "42883",
-            .message = "no binary input function available for type " + std::to_string(oid),
-            .hint = "Send the value as text."});
+        return contract::fail(sqlstate::kUndefinedFunction,
+                              "no binary input function available for type " + std::to_string(oid),
+                              "Send the value as text.");
     }
     auto text = oid == type->oid ? text_of(*type, bytes) : text_of_array(*type, bytes);
     if (!text) {
-        return unexpected(contract::Error{.sqlstate = "22P03",
-                                        .message = "incorrect binary data format for type " +
-                                                   std::string(type->name) +
-                                                   (oid == type->oid ? "" : "[]")});
+        return contract::fail(sqlstate::kInvalidBinaryRepresentation,
+                              "incorrect binary data format for type " + std::string(type->name) +
+                                  (oid == type->oid ? "" : "[]"));
     }
     if (needs_conversion(encoding)) return to_utf8(encoding, *text);
     return *std::move(text);

@@ -1,5 +1,4 @@
-/// The engine's values as clients get them, and the values of their parameters as the engine takes
-/// them.
+/// Converts engine values to PostgreSQL wire formats, and parameter values to the engine's input.
 #pragma once
 
 #include <cstddef>
@@ -16,32 +15,32 @@
 
 namespace dlog::backend {
 
-/// 0: the client leaves it to the server.
+/// The client leaves the parameter type for the server to infer.
 inline constexpr std::int32_t kUnspecifiedOid = 0;
 
-/// As in `pg_type`.
+/// Returns the column's type OID in `pg_type`.
 [[nodiscard]] std::int32_t oid_of(const contract::Column& column);
-/// Bytes of a value in binary; negative where it varies.
+/// Returns the binary size in bytes, or a negative value for variable-length types.
 [[nodiscard]] std::int16_t size_of(const contract::Column& column);
-/// A column of that type, without a name. Returns nothing for a type that the engine does not have.
+/// Returns an unnamed column of this type, or nullopt if the engine does not support the type.
 [[nodiscard]] std::optional<contract::Column> type_of(std::int32_t oid);
-/// In SQL: "BIGINT", "TEXT[]".
+/// Returns the SQL type name, such as "BIGINT" or "TEXT[]".
 [[nodiscard]] std::string sql_name(const contract::Column& column);
 
-/// The text of a value that is not null, in UTF-8.
-void append_text(wire::Output& output, const contract::Column& column, const contract::Values& values,
-                 std::size_t row, const pgtypes::Style& style = {});
+/// Appends a non-null value in text format, as UTF-8.
+void append_text(wire::Output& output, const contract::Column& column,
+                 const contract::Values& values, std::size_t row, const pgtypes::Style& style = {});
 
-/// The number of columns, and each value with its length, as DataRow and a binary COPY have them.
-/// `formats` is as in a Bind. If it fails, a part of the row may have been written.
+/// Appends the column count and the length-prefixed values, as in DataRow and binary COPY.
+/// `formats` follows the Bind convention. On failure, part of the row may have been written.
 [[nodiscard]] contract::Result<void> append_row(wire::Output& output,
-                                              std::span<const contract::Column> columns,
-                                              const contract::Chunk& chunk, std::size_t row,
-                                              const std::vector<bool>& formats,
-                                              const pgtypes::Style& style);
+                                                std::span<const contract::Column> columns,
+                                                const contract::Chunk& chunk, std::size_t row,
+                                                const std::vector<bool>& formats,
+                                                const pgtypes::Style& style);
 
-/// The text, in UTF-8, of a value that came in binary.
+/// Converts a binary-format value to UTF-8 text.
 [[nodiscard]] contract::Result<std::string> text_of_binary(std::int32_t oid, std::string_view bytes,
-                                                         pgtypes::Encoding encoding);
+                                                           pgtypes::Encoding encoding);
 
 }  // namespace dlog::backend

@@ -10,9 +10,9 @@ std::optional<Head> parse_head(ByteView bytes) {
                     .payload_bytes = load_big_endian<std::uint32_t>(bytes.data() + 4),
                     .address = {.session = load_big_endian<std::int64_t>(bytes.data() + 8),
                                 .call = load_big_endian<std::int64_t>(bytes.data() + 16)}};
-    // Each message has its kind and its version.
-    const bool is_one = head.message_bytes >= 2 && head.message_bytes <= kMessageBytesMost &&
-                        head.payload_bytes <= kPayloadBytesMost;
+    // Every message starts with its type and version.
+    const bool is_one = head.message_bytes >= 2 && head.message_bytes <= kMessageBytesMax &&
+                        head.payload_bytes <= kPayloadBytesMax;
     return is_one ? std::optional(head) : std::nullopt;
 }
 

@@ -1,5 +1,5 @@
-/// The frames between a node and the process of its SQL engine: a head of 24 bytes, a message of
-/// schema/, and bytes that nobody parses on the way.
+/// Frames between a node and its SQL engine process: a 24-byte header, a message defined in
+/// schema/, and an opaque payload.
 #pragma once
 
 #include <cstddef>
@@ -21,28 +21,28 @@ namespace dlog::ipc {
 
 /// The messages from the node to the engine.
 using ToEngine = std::variant<Advance, OpenPostgres, OpenStatement, Interrupt, CloseSession,
-                              AskCopies, Failed, Done, Truth, TopicList, RangeList, OffsetList,
+                              CopiesRequest, Failed, Done, Truth, TopicList, RangeList, OffsetList,
                               Batches, CopyPiece, Recall, Appended, LockList, SessionList, RoleList,
-                              RightList, WarningList, AskActivity, OpenRequest>;
+                              PrivilegeList, WarningList, ActivityRequest, OpenRequest>;
 /// The messages from the engine to the node.
 using ToNode =
     std::variant<Piece, Interrupted, Copies, Started, Failed, ListTopics, FindTopic, MayKnow,
-                 FindRanges, FindOffsets, CheckMark, ReadOn, EndRead, CheckWrite, WriteRecords,
+                 FindRanges, FindOffsets, CheckMark, ReadNext, EndRead, CheckWrite, WriteRecords,
                  EndWrite, CreateTopic, DropTopic, AlterTopic, TruncateTopic, FindCopy, ReadCopy,
                  EndCopy, FreeSlot, Returned, TableUsage, ColumnUsage, Charge, TakeLock,
                  ReleaseLock, ReleaseLocks, ListLocks, ListSessions, SignalSession, PrepareToNotify,
-                 SetListening, ListRoles, ListGrants, ListRights, StageAccess, CommitAccess,
+                 SetListening, ListRoles, ListGrants, ListPrivileges, StageAccess, CommitAccess,
                  ActivityList, CheckPrivilege>;
 
 constexpr std::size_t kHeadBytes = 24;
 /// Large enough for every request that a client may send.
-constexpr std::size_t kMessageBytesMost = std::size_t{128} << 20;
-constexpr std::size_t kPayloadBytesMost = std::size_t{1} << 30;
+constexpr std::size_t kMessageBytesMax = std::size_t{128} << 20;
+constexpr std::size_t kPayloadBytesMax = std::size_t{1} << 30;
 
-/// In place of a session's number: the engine reads records to keep its tables up to date.
-constexpr std::int64_t kKeeperSession = -1;
+/// The pseudo session id under which the engine reads records to keep its tables up to date.
+constexpr std::int64_t kMaintenanceSession = -1;
 
-/// The frame's addressee. Answers have the numbers of their questions.
+/// Routes a frame. A response carries the session and call ids of its request.
 struct Address {
     std::int64_t session = 0;
     std::int64_t call = 0;
@@ -54,14 +54,14 @@ struct Head {
     Address address;
 };
 
-/// Returns nothing if no frame begins so. `bytes` are kHeadBytes.
+/// Parses exactly kHeadBytes. Returns nullopt for an invalid header.
 [[nodiscard]] std::optional<Head> parse_head(ByteView bytes);
 
-/// Writes the head over the first kHeadBytes of a frame.
+/// Writes the header into the first kHeadBytes of a frame.
 void write_head(MutableBytes frame, const Head& head);
 
-/// Returns the head and the message, one of a variant, of a frame that carries `payload_bytes`
-/// more. The error: a field of the message is too long.
+/// Encodes the header and message of a frame. The caller sends the `payload_bytes` of payload after
+/// it. Fails if a message field is too long.
 template <class Messages>
 [[nodiscard]] protocol::Result<Buffer> encode_frame(const Address& address, const Messages& message,
                                                     std::size_t payload_bytes) {
@@ -72,7 +72,7 @@ template <class Messages>
     DLOG_TRY(protocol::write_record(writer, message));
     Buffer frame = writer.take();
     const std::size_t message_bytes = frame.size() - kHeadBytes;
-    if (message_bytes > kMessageBytesMost || payload_bytes > kPayloadBytesMost) {
+    if (message_bytes > kMessageBytesMax || payload_bytes > kPayloadBytesMax) {
         return std::unexpected(protocol::Error{.fault = protocol::Fault::kTooLong});
     }
     write_head(frame.mutable_view(), {.message_bytes = static_cast<std::uint32_t>(message_bytes),
@@ -81,7 +81,7 @@ template <class Messages>
     return frame;
 }
 
-/// A frame that came. The message may view `bytes`.
+/// A received frame. `message` may point into `bytes`.
 template <class Messages>
 struct Frame {
     Address address;
@@ -90,7 +90,7 @@ struct Frame {
     Buffer payload;
 };
 
-/// Returns nothing if the bytes, which follow the head, are no message of this direction.
+/// Parses the bytes after the header. Returns nullopt unless they hold one of `Messages`.
 template <class Messages>
 [[nodiscard]] std::optional<Frame<Messages>> parse_frame(const Head& head, Buffer bytes,
                                                          Buffer payload) {

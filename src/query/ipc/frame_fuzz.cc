@@ -1,5 +1,5 @@
-/// Any bytes as what an engine sends: each frame is refused, or the node can look through its
-/// message and send it back as it came.
+/// Fuzzes frames from the engine: each must be rejected, or be safe to inspect and re-encode to the
+/// same message.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -32,7 +32,7 @@ void check(const Head& head, Buffer bytes, const Buffer& payload) {
     }
     if (const auto* const told = std::get_if<ActivityList>(&frame->message)) {
         for (const auto& one : told->sessions) {
-            DLOG_ASSERT(activity_in(one).statement.size() <= contract::Activity::kTextBytesMost);
+            DLOG_ASSERT(activity_in(one).statement.size() <= contract::Activity::kTextBytesMax);
         }
     }
     const auto sent = encode_frame(frame->address, frame->message, payload.size());
@@ -50,7 +50,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     while (rest.size() >= kHeadBytes) {
         const auto head = parse_head(rest.first(kHeadBytes));
         rest = rest.subspan(kHeadBytes);
-        // Without a head the rest is a message.
+        // Without a valid header, treat the rest as a message.
         const std::size_t message =
             std::min<std::size_t>(head ? head->message_bytes : rest.size(), rest.size());
         const std::size_t payload =

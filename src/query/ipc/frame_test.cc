@@ -12,7 +12,7 @@
 namespace dlog::ipc {
 namespace {
 
-/// The frame as the other side reads it.
+/// Returns the frame as the peer decodes it.
 template <class Messages>
 std::optional<Frame<Messages>> pass(const Messages& message, std::string_view payload = {}) {
     const auto sent = encode_frame({.session = 7, .call = 8}, message, payload.size());
@@ -25,7 +25,7 @@ std::optional<Frame<Messages>> pass(const Messages& message, std::string_view pa
 }
 
 TEST_CASE("a frame arrives as it was sent") {
-    const wire::Answer answer{
+    const wire::Response answer{
         .next = wire::Next::kOutput, .is_in_transaction = true, .statement_timeout = seconds(3)};
     const auto frame = pass<ToNode>(to_message(answer), "rows");
     REQUIRE(frame.has_value());
@@ -43,11 +43,11 @@ TEST_CASE("a frame arrives as it was sent") {
 TEST_CASE("what is no frame is refused") {
     std::uint8_t head[kHeadBytes] = {};
     CHECK_FALSE(parse_head(head).has_value());
-    write_head(head, {.message_bytes = kMessageBytesMost + 1});
+    write_head(head, {.message_bytes = kMessageBytesMax + 1});
     CHECK_FALSE(parse_head(head).has_value());
-    write_head(head, {.message_bytes = 2, .payload_bytes = kPayloadBytesMost + 1});
+    write_head(head, {.message_bytes = 2, .payload_bytes = kPayloadBytesMax + 1});
     CHECK_FALSE(parse_head(head).has_value());
-    // A message of the other direction.
+    // A message for the opposite direction.
     const auto sent = encode_frame<ToEngine>({}, Advance(), 0);
     CHECK_FALSE(parse_frame<ToNode>({}, sent->slice(kHeadBytes, sent->size() - kHeadBytes), {})
                     .has_value());
@@ -111,7 +111,7 @@ TEST_CASE("from feature level 12 on, a definition without an author has an unkno
 
 TEST_CASE("the engine's command line says what the node has set") {
     StartOptions options;
-    options.engine.spill_folder = "a folder=1";
+    options.engine.spill_dir = "a folder=1";
     options.engine.threads = 3;
     options.process_bytes = 1 << 30;
     const std::vector<std::string> text = to_arguments(options);

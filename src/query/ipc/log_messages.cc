@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <string>
-#include <utility>
 
 #include "base/bytes.h"
+#include "base/sqlstate.h"
 #include "schema/authors.h"
 #include "schema/columns.h"
 
@@ -34,9 +34,9 @@ Failed to_message(const contract::Error& error) {
 }
 
 contract::Error error_in(const Failed& message) {
-    // Clients compare five characters.
+    // Clients expect a five-character SQLSTATE.
     const bool is_state = message.sqlstate.size() == 5;
-    return {.sqlstate = is_state ? message.sqlstate : "XX000",
+    return {.sqlstate = is_state ? message.sqlstate : sqlstate::kInternalError,
             .message = text_in(message.message),
             .detail = text_in(message.detail),
             .hint = text_in(message.hint),

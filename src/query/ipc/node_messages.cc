@@ -6,7 +6,7 @@ namespace dlog::ipc {
 
 namespace {
 
-/// The year 10000 begins.
+/// The start of the year 10000.
 constexpr std::int64_t kTimeEndUs = 253'402'300'800'000'000;
 
 template <class Data>
@@ -27,8 +27,8 @@ contract::Activity take_activity(const Data& data) {
     const bool is_phase =
         phase >= SessionPhase::kUnknown && phase <= SessionPhase::kInFailedTransaction;
     return {.phase = is_phase ? phase : SessionPhase::kUnknown,
-            .application = data.application.substr(0, contract::Activity::kTextBytesMost),
-            .statement = data.statement.substr(0, contract::Activity::kTextBytesMost),
+            .application = data.application.substr(0, contract::Activity::kTextBytesMax),
+            .statement = data.statement.substr(0, contract::Activity::kTextBytesMax),
             .transaction_start_us = time(data.transaction_start_us),
             .statement_start_us = time(data.statement_start_us),
             .change_us = time(data.change_us)};
@@ -118,23 +118,23 @@ std::vector<contract::Role> roles_in(const RoleList& message) {
     return roles;
 }
 
-RightList to_message(const contract::UserRights& rights) {
-    RightList message;
-    message.may_create = rights.may_create;
-    for (const contract::TableRights& one : rights.tables) {
+PrivilegeList to_message(const contract::UserPrivileges& privileges) {
+    PrivilegeList message;
+    message.may_create = privileges.may_create;
+    for (const contract::TablePrivileges& one : privileges.tables) {
         message.tables.push_back(
             {one.table, one.grantee, one.may_read, one.may_write, one.may_empty});
     }
     return message;
 }
 
-contract::UserRights rights_in(const RightList& message) {
-    contract::UserRights rights{.may_create = message.may_create};
+contract::UserPrivileges privileges_in(const PrivilegeList& message) {
+    contract::UserPrivileges privileges{.may_create = message.may_create};
     for (const auto& one : message.tables) {
-        rights.tables.push_back(
+        privileges.tables.push_back(
             {one.table, one.grantee, one.may_read, one.may_write, one.may_empty});
     }
-    return rights;
+    return privileges;
 }
 
 }  // namespace dlog::ipc

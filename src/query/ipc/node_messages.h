@@ -1,12 +1,12 @@
-/// The types of contract/node.h as messages, and back.
+/// Converts the types of contract/node.h to and from IPC messages.
 #pragma once
 
 #include <cstdint>
 #include <span>
 #include <vector>
 
-#include "ipc/messages/node.h"
 #include "contract/node.h"
+#include "ipc/messages/node.h"
 
 namespace dlog::ipc {
 
@@ -32,13 +32,13 @@ template <class Data>
 
 [[nodiscard]] ActivityList::ActivityData to_message(std::int64_t session,
                                                     const contract::Activity& activity);
-/// Cuts texts that are too long, and drops a phase and times that cannot be.
+/// Truncates overlong strings, and discards an invalid phase or timestamp.
 [[nodiscard]] contract::Activity activity_in(const ActivityList::ActivityData& message);
 
 [[nodiscard]] RoleList to_message(std::span<const contract::Role> roles);
 [[nodiscard]] std::vector<contract::Role> roles_in(const RoleList& message);
 
-[[nodiscard]] RightList to_message(const contract::UserRights& rights);
-[[nodiscard]] contract::UserRights rights_in(const RightList& message);
+[[nodiscard]] PrivilegeList to_message(const contract::UserPrivileges& privileges);
+[[nodiscard]] contract::UserPrivileges privileges_in(const PrivilegeList& message);
 
 }  // namespace dlog::ipc

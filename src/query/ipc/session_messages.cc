@@ -10,18 +10,18 @@ namespace dlog::ipc {
 
 namespace {
 
-// OpenStatement::format: a wire::RowFormat, kNoRows, or kSparql and a sparql::ResultFormat.
+// OpenStatement::format is a wire::RowFormat, kNoRows, or kSparql plus a sparql::ResultFormat.
 constexpr std::int8_t kNoRows = 15;
 constexpr std::int8_t kSparql = 16;
 
-/// Returns nothing if the enumeration ends before `number`.
+/// Returns nullopt if `number` is outside the enum's range.
 template <class Enum>
 std::optional<Enum> value_of(std::int8_t number, Enum last) {
     if (number < 0 || number > static_cast<std::int8_t>(last)) return std::nullopt;
     return static_cast<Enum>(number);
 }
 
-/// The node counts with times. A client cannot set a limit of more than 24 days.
+/// Bounds durations that the node uses in arithmetic. A client's timeout is at most 24 days.
 bool is_time(std::int64_t time_ms) {
     return time_ms >= 0 && time_ms <= INT32_MAX;
 }
@@ -100,7 +100,7 @@ std::optional<wire::HttpStatement> statement_in(const OpenStatement& message, st
     return statement;
 }
 
-Piece to_message(const wire::Answer& answer) {
+Piece to_message(const wire::Response& answer) {
     Piece message;
     message.next = static_cast<std::int8_t>(answer.next);
     message.is_in_transaction = answer.is_in_transaction;
@@ -114,15 +114,15 @@ Piece to_message(const wire::Answer& answer) {
     return message;
 }
 
-std::optional<wire::Answer> answer_in(const Piece& message, Buffer bytes) {
+std::optional<wire::Response> answer_in(const Piece& message, Buffer bytes) {
     const auto next = value_of(message.next, wire::Next::kEnd);
     if (!next || !is_time(message.statement_timeout_ms)) return std::nullopt;
     if (message.http_status < 200 || message.http_status > 599) return std::nullopt;
-    wire::Answer answer{.bytes = std::move(bytes),
-                        .next = *next,
-                        .is_in_transaction = message.is_in_transaction,
-                        .statement_timeout = milliseconds(message.statement_timeout_ms),
-                        .http_status = message.http_status};
+    wire::Response answer{.bytes = std::move(bytes),
+                          .next = *next,
+                          .is_in_transaction = message.is_in_transaction,
+                          .statement_timeout = milliseconds(message.statement_timeout_ms),
+                          .http_status = message.http_status};
     if (message.changed_rows >= 0) {
         answer.changed_rows = static_cast<std::uint64_t>(message.changed_rows);
     }

@@ -1,4 +1,4 @@
-/// Sessions and their answers as messages.
+/// Converts sessions and their responses to and from IPC messages.
 #pragma once
 
 #include <optional>
@@ -12,25 +12,25 @@
 namespace dlog::ipc {
 
 [[nodiscard]] OpenPostgres to_message(std::string user, const wire::PostgresClient& client);
-/// The frame carries the statement's text.
+/// The statement text is sent as the frame payload.
 [[nodiscard]] OpenStatement to_message(std::string user, const wire::HttpStatement& statement);
-/// The message views `request`.
+/// The message points into `request`.
 [[nodiscard]] OpenRequest to_message(std::string user, const api::Request& request);
 
 [[nodiscard]] api::Request request_in(const OpenRequest& message);
 [[nodiscard]] wire::PostgresClient client_in(const OpenPostgres& message);
-/// Returns nothing for a format that does not exist.
+/// Returns nullopt for an unknown format.
 [[nodiscard]] std::optional<wire::HttpStatement> statement_in(const OpenStatement& message,
                                                               std::string text);
 
-/// The frame carries the answer's bytes. An answer with an error is the message Failed.
-[[nodiscard]] Piece to_message(const wire::Answer& answer);
-/// Returns nothing for a `next` that does not exist.
-[[nodiscard]] std::optional<wire::Answer> answer_in(const Piece& message, Buffer bytes);
+/// The response bytes are the frame payload. An error is sent as Failed instead.
+[[nodiscard]] Piece to_message(const wire::Response& answer);
+/// Returns nullopt if `next` or another field is out of range.
+[[nodiscard]] std::optional<wire::Response> answer_in(const Piece& message, Buffer bytes);
 
-/// The frame carries what is unread.
+/// The unread client input is the frame payload.
 [[nodiscard]] Returned to_message(const wire::Returned& returned);
-/// Returns nothing for times that cannot be.
+/// Returns nullopt if a duration is out of range.
 [[nodiscard]] std::optional<wire::Returned> returned_in(const Returned& message, Buffer unread);
 
 [[nodiscard]] std::optional<wire::Interrupt> reason_in(const Interrupt& message);

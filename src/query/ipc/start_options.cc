@@ -1,23 +1,23 @@
 #include "ipc/start_options.h"
 
-#include <charconv>
 #include <concepts>
 #include <string_view>
-#include <system_error>
+
+#include "base/parse_number.h"
 
 namespace dlog::ipc {
 
 namespace {
 
-/// Calls `visit` with the name and the place of each option.
+/// Calls `visit` with each option's name and a reference to its value.
 template <class Options, class Visit>
 void visit_all(Options& options, Visit visit) {
     visit("memory-bytes", options.engine.memory_bytes);
-    visit("spill-folder", options.engine.spill_folder);
-    visit("tables-folder", options.engine.tables_folder);
+    visit("spill-folder", options.engine.spill_dir);
+    visit("tables-folder", options.engine.tables_dir);
     visit("table-tail-records", options.engine.table_tail_records);
     visit("threads", options.engine.threads);
-    visit("columns-folder", options.engine.columns_folder);
+    visit("columns-folder", options.engine.columns_dir);
     visit("columns-bytes", options.engine.columns_bytes);
     visit("serves-always", options.engine.serves_always);
     visit("uses-builder", options.engine.uses_builder);
@@ -40,8 +40,7 @@ bool read(std::string_view text, bool& to) {
 }
 
 bool read(std::string_view text, std::integral auto& to) {
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), to);
-    return error == std::errc() && end == text.data() + text.size();
+    return parse_into(text, to);
 }
 
 }  // namespace
@@ -69,7 +68,7 @@ std::expected<StartOptions, std::string> parse_arguments(std::span<const char* c
             if (sign == std::string_view::npos || name != argument.substr(0, sign)) return;
             is_known = read(argument.substr(sign + 1), value);
         });
-        if (!is_known) return std::unexpected("this makes no sense: " + std::string(argument));
+        if (!is_known) return std::unexpected("invalid argument: " + std::string(argument));
     }
     return options;
 }

@@ -11,18 +11,20 @@
 #include <cstring>
 #include <utility>
 
+#include "base/sqlstate.h"
+
 namespace dlog::remote {
 
 FrameStream::~FrameStream() {
     ::close(socket_);
 }
 
-contract::Result<void> FrameStream::send(const ipc::Address& address,
-                                       const ipc::ToNode& message, const Buffer& payload) {
+contract::Result<void> FrameStream::send(const ipc::Address& address, const ipc::ToNode& message,
+                                         const Buffer& payload) {
     const auto frame = ipc::encode_frame(address, message, payload.size());
     if (!frame) {
-        return std::unexpected(
-            contract::Error{.sqlstate = "54000", .message = "a name or a value is too long"});
+        return contract::fail(sqlstate::kProgramLimitExceeded,
+                              "a name or value is too long to send to the node");
     }
     write(*frame, payload);
     return {};
@@ -54,7 +56,7 @@ void FrameStream::write(const Buffer& frame, const Buffer& payload) {
 bool FrameStream::read_exactly(MutableBytes into) {
     while (!into.empty()) {
         if (unread_.empty()) {
-            // What is larger than the room for reading ahead goes where it belongs at once.
+            // Reads at least as large as the read-ahead buffer go directly to their destination.
             const bool is_large = into.size() >= ahead_.size();
             const MutableBytes room = is_large ? into : ahead_.mutable_view();
             const ssize_t count = ::recv(socket_, room.data(), room.size(), 0);
@@ -77,7 +79,8 @@ bool FrameStream::read_exactly(MutableBytes into) {
 
 std::optional<FromNode> FrameStream::read() {
     if (unread_.empty()) {
-        // A thread that waits in recv() is also woken whenever the node has read a frame.
+        // Use poll(), because a thread blocked in recv() also wakes whenever the node reads a
+        // frame.
         pollfd readable{.fd = socket_, .events = POLLIN, .revents = 0};
         (void)::poll(&readable, 1, -1);
     }

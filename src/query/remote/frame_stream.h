@@ -1,4 +1,4 @@
-/// A stream of frames to one core of the node, for threads that may wait.
+/// A blocking stream of frames to one core of the node.
 #pragma once
 
 #include <mutex>
@@ -6,29 +6,29 @@
 
 #include "base/buffer.h"
 #include "base/bytes.h"
-#include "ipc/frame.h"
 #include "contract/error.h"
+#include "ipc/frame.h"
 
 namespace dlog::remote {
 
 using FromNode = ipc::Frame<ipc::ToEngine>;
 
-/// Any thread may send; one at a time reads.
+/// Any thread may send. Only one thread at a time may read.
 class FrameStream {
   public:
-    /// Takes over the descriptor of a connected socket.
+    /// Takes ownership of a connected socket.
     explicit FrameStream(int socket) : socket_(socket) {}
     FrameStream(const FrameStream&) = delete;
     FrameStream& operator=(const FrameStream&) = delete;
     ~FrameStream();
 
-    /// Returns nothing when the node has gone.
+    /// Returns nullopt when the node has disconnected.
     [[nodiscard]] std::optional<FromNode> read();
 
-    /// Waits while the node is slow to read. If the node has gone, the frame is dropped, and
-    /// `read` says so. The error: a field of the message is too long.
+    /// Blocks while the socket buffer is full. If the node has disconnected, the frame is dropped
+    /// and `read` reports it. Fails only if a message field is too long.
     contract::Result<void> send(const ipc::Address& address, const ipc::ToNode& message,
-                              const Buffer& payload = {});
+                                const Buffer& payload = {});
 
   private:
     void write(const Buffer& frame, const Buffer& payload);
@@ -37,7 +37,7 @@ class FrameStream {
 
     const int socket_;
     std::mutex write_mutex_;
-    // Bytes that were read ahead.
+    // The read-ahead buffer.
     Buffer ahead_ = Buffer::allocate(std::size_t{64} << 10);
     ByteView unread_;
 };

@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "ipc/log_messages.h"
 #include "ipc/shm/layout.h"
 
@@ -16,13 +17,13 @@ NodeLink::~NodeLink() {
     DLOG_ASSERT(calls_.empty(), calls_.size());
 }
 
-contract::Result<NodeLink::Answer> NodeLink::ask(std::int64_t session,
-                                               const ipc::ToNode& question) {
+contract::Result<NodeLink::PendingResponse> NodeLink::ask(std::int64_t session,
+                                                          const ipc::ToNode& question) {
     std::unique_lock lock(mutex_);
     const std::int64_t call = ++last_call_;
     calls_.try_emplace(call);
     lock.unlock();
-    Answer answer(*this, call);
+    PendingResponse answer(*this, call);
     DLOG_TRY(stream_.send({.session = session, .call = call}, question));
     return answer;
 }
@@ -60,7 +61,7 @@ void NodeLink::read_one(std::unique_lock<std::mutex>& lock) {
     }
     const auto found = calls_.find(frame->address.call);
     if (found == calls_.end()) {
-        // Nobody wants it any more.
+        // The call was abandoned, so free its shared memory slot.
         (void)batches_in(*frame);
         return;
     }
@@ -75,7 +76,7 @@ void NodeLink::pass_on() {
     if (next != calls_.end()) next->second.changed.notify_one();
 }
 
-NodeLink::Answer::~Answer() {
+NodeLink::PendingResponse::~PendingResponse() {
     if (link_ == nullptr) return;
     std::unique_lock lock(link_->mutex_);
     const auto call = link_->calls_.extract(call_);
@@ -83,7 +84,7 @@ NodeLink::Answer::~Answer() {
     if (call.mapped().answer) (void)link_->batches_in(*call.mapped().answer);
 }
 
-contract::Result<FromNode> NodeLink::Answer::take() {
+contract::Result<FromNode> NodeLink::PendingResponse::take() {
     std::unique_lock lock(link_->mutex_);
     Call& call = link_->calls_.at(call_);
     call.is_awaited = true;
@@ -97,8 +98,7 @@ contract::Result<FromNode> NodeLink::Answer::take() {
     call.is_awaited = false;
     link_->pass_on();
     if (!call.answer) {
-        return std::unexpected(
-            contract::Error{.sqlstate = "57P01", .message = "the node is stopping"});
+        return contract::fail(sqlstate::kAdminShutdown, "the node is stopping");
     }
     FromNode frame = *std::exchange(call.answer, std::nullopt);
     lock.unlock();

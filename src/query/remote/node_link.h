@@ -1,4 +1,4 @@
-/// Questions to one core of the node, and their answers.
+/// A request/response channel to one core of the node.
 #pragma once
 
 #include <condition_variable>
@@ -9,47 +9,49 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "ipc/frame.h"
 #include "contract/error.h"
+#include "ipc/frame.h"
 #include "remote/frame_stream.h"
 #include "remote/record_batches.h"
 
 namespace dlog::remote {
 
-/// Any thread may ask. Of those that wait, one reads the stream for all: a thread that waits alone
-/// is woken by its answer, and by nothing else.
+/// Thread-safe. One of the waiting threads reads the stream for all of them, so a thread that waits
+/// alone is woken only by its own response.
 class NodeLink {
   public:
-    /// Takes over the descriptor of a connected socket. `records` is the core's part of the shared
-    /// memory, which outlives this (ipc/shm/layout.h); it may be empty.
+    /// Takes ownership of a connected socket. `records` is the core's part of the shared memory
+    /// (ipc/shm/layout.h). It may be empty, and must outlive this object.
     explicit NodeLink(int socket, ByteView records = {}) : stream_(socket), records_(records) {}
     NodeLink(const NodeLink&) = delete;
     NodeLink& operator=(const NodeLink&) = delete;
     ~NodeLink();
 
-    /// An answer that is on its way. For one thread at a time.
-    class Answer {
+    /// A pending response. Not thread-safe.
+    class PendingResponse {
       public:
-        Answer(Answer&& other) noexcept
+        PendingResponse(PendingResponse&& other) noexcept
             : link_(std::exchange(other.link_, nullptr)), call_(other.call_) {}
-        Answer& operator=(Answer&&) = delete;
-        /// Nobody wants the answer any more.
-        ~Answer();
-        /// Waits for it; once. The error: what the node says, or that it has gone.
+        PendingResponse& operator=(PendingResponse&&) = delete;
+        /// Abandons the response.
+        ~PendingResponse();
+        /// Waits for the response. Call it only once. Fails on a node error or a disconnect.
         [[nodiscard]] contract::Result<FromNode> take();
 
       private:
         friend class NodeLink;
-        Answer(NodeLink& link, std::int64_t call) : link_(&link), call_(call) {}
+        PendingResponse(NodeLink& link, std::int64_t call) : link_(&link), call_(call) {}
         NodeLink* link_;
         std::int64_t call_;
     };
 
-    /// Asks in the name of the session's user.
-    [[nodiscard]] contract::Result<Answer> ask(std::int64_t session, const ipc::ToNode& question);
-    /// Sends what has no answer.
+    /// Sends a request on behalf of the session's user.
+    [[nodiscard]] contract::Result<PendingResponse> ask(std::int64_t session,
+                                                        const ipc::ToNode& question);
+    /// Sends a message that has no response.
     void tell(std::int64_t session, const ipc::ToNode& message);
-    /// Returns the batches of an answer. Their slot is free again when nobody holds them any more.
+    /// Returns a response's record batches. Their shared memory slot is freed when the last
+    /// reference is dropped.
     [[nodiscard]] Batches batches_in(const FromNode& answer);
 
   private:
@@ -59,9 +61,9 @@ class NodeLink {
         bool is_awaited = false;
     };
 
-    /// Reads the next answer. Needs the lock, and gives it back meanwhile.
+    /// Reads the next response. Requires the lock, and releases it while reading.
     void read_one(std::unique_lock<std::mutex>& lock);
-    /// Has another thread read, if one waits.
+    /// Passes the reader role to another waiting thread, if there is one.
     void pass_on();
 
     FrameStream stream_;

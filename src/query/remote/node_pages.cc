@@ -11,14 +11,14 @@ namespace dlog::remote {
 
 namespace {
 
-/// The clock of the node's cores.
+/// Reads the same clock that the node's cores use.
 Instant monotonic_now() {
     timespec now{};
     ::clock_gettime(CLOCK_MONOTONIC, &now);
     return Instant{now.tv_nsec} + seconds(now.tv_sec);
 }
 
-/// Reads what `node::id_text` writes; any other text is no topic's id.
+/// Parses the output of `node::id_text`. Any other string yields an id that matches no topic.
 TopicId id_of(const contract::Topic& topic) {
     constexpr std::size_t kDigits = 16;
     TopicId id;
@@ -38,7 +38,7 @@ contract::OffsetRange offsets_of(const shm::Range& range) {
 }  // namespace
 
 std::optional<shm::Range> NodePages::find(const contract::Topic& topic, std::int32_t partition,
-                                           Instant now) const {
+                                          Instant now) const {
     const TopicId id = id_of(topic);
     for (std::size_t core = 0; core < memory_.size() / shm::kCoreBytes; ++core) {
         if (auto range = shm::page_in(memory_, core).read(id, partition, now)) return range;
@@ -48,13 +48,15 @@ std::optional<shm::Range> NodePages::find(const contract::Topic& topic, std::int
 
 std::optional<std::vector<std::vector<contract::OffsetRange>>> NodePages::ranges(
     std::span<const contract::TopicPtr> topics) const {
-    // Writes that were acknowledged after this moment need not be seen.
+    // Read the clock once, before any lookup. The result only has to include writes that were
+    // acknowledged before this instant.
     const Instant now = monotonic_now();
     std::vector<std::vector<contract::OffsetRange>> ranges;
     for (const contract::TopicPtr& topic : topics) {
         if (topic->partition_count != 1) return std::nullopt;
         const std::optional<shm::Range> range = find(*topic, 0, now);
-        // A transaction may have ended in one topic and not yet in the other.
+        // Shared memory may show a transaction as committed in one topic but not yet in another, so
+        // such reads must query the node.
         if (!range || (range->has_transactions && topics.size() > 1)) return std::nullopt;
         ranges.push_back({offsets_of(*range)});
     }
@@ -62,7 +64,7 @@ std::optional<std::vector<std::vector<contract::OffsetRange>>> NodePages::ranges
 }
 
 std::optional<contract::OffsetRange> NodePages::range_of(const contract::Topic& topic,
-                                                       std::int32_t partition) const {
+                                                         std::int32_t partition) const {
     return find(topic, partition, monotonic_now()).transform(offsets_of);
 }
 

@@ -1,4 +1,4 @@
-/// Reads the pages of the node's cores (ipc/shm/page.h) in the engine's process.
+/// Reads, in the engine process, the offsets that the node's cores publish (ipc/shm/page.h).
 #pragma once
 
 #include <cstddef>
@@ -13,27 +13,27 @@
 
 namespace dlog::remote {
 
-/// A view of the node's memory, which outlives it. Any thread may call it.
+/// Points into the node's shared memory, which must outlive it. Thread-safe.
 class NodePages {
   public:
-    /// Without memory it knows no ranges.
+    /// With empty `memory`, every range lookup misses.
     explicit NodePages(ByteView memory = {}) : memory_(memory) {}
 
     [[nodiscard]] std::int64_t topics_version(std::size_t core) const {
         return shm::page_in(memory_, core).topics_version();
     }
-    /// Like `contract::Log::ranges`, but without a look at rights. Returns nothing if the node has to
-    /// be asked.
+    /// Like `contract::Log::ranges`, but without a privilege check. Returns nullopt if the caller
+    /// must query the node instead.
     [[nodiscard]] std::optional<std::vector<std::vector<contract::OffsetRange>>> ranges(
         std::span<const contract::TopicPtr> topics) const;
 
     /// Like `ranges`, for one partition.
     [[nodiscard]] std::optional<contract::OffsetRange> range_of(const contract::Topic& topic,
-                                                              std::int32_t partition) const;
+                                                                std::int32_t partition) const;
 
   private:
     [[nodiscard]] std::optional<shm::Range> find(const contract::Topic& topic,
-                                                  std::int32_t partition, Instant now) const;
+                                                 std::int32_t partition, Instant now) const;
 
     ByteView memory_;
 };

@@ -11,6 +11,7 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "record/batch.h"
 #include "record/error.h"
 
@@ -18,16 +19,16 @@ namespace dlog::remote {
 
 namespace {
 
-/// A megabyte of compressed batches can hold a gigabyte of records.
+/// Limits memory use: a megabyte of compressed batches can expand to a gigabyte.
 constexpr std::size_t kDecompressedBytes = 8 << 20;
 
 std::string_view text_of(const std::optional<ByteView>& bytes) {
     if (!bytes) return {};
-    // An empty value is one, which its address tells.
+    // A non-null data pointer distinguishes an empty value from null.
     return bytes->empty() ? std::string_view("") : as_text(*bytes);
 }
 
-/// Records with the memory that they view.
+/// Records, together with the memory that they point into.
 class BatchRecords final : public contract::Records {
   public:
     explicit BatchRecords(std::shared_ptr<const void> memory) : memory_(std::move(memory)) {}
@@ -48,7 +49,7 @@ class BatchRecords final : public contract::Records {
   private:
     record::Result<void> add(ByteView batch, const contract::Scan& scan,
                              record::ReaderScratch& scratch) {
-        // A fetch for a few records brings many more batches, which need not be decompressed.
+        // A fetch for a few records returns many extra batches. Skip them without decompressing.
         DLOG_TRY_ASSIGN(const record::BatchHeader header, record::read_batch_header(batch));
         if (header.next_offset().value <= scan.range.first) return {};
         if (header.base_offset.value >= scan.range.end) return {};
@@ -67,7 +68,7 @@ class BatchRecords final : public contract::Records {
         }
         if (reader.header().is_compressed()) {
             decompressed_bytes_ += scratch.bytes.size();
-            // The views point there; the next batch gets another block.
+            // The records point into this buffer, so the next batch needs a new one.
             decompressed_.push_back(std::exchange(scratch.bytes, {}));
         }
         return {};
@@ -97,22 +98,21 @@ class BatchRecords final : public contract::Records {
     std::vector<std::vector<std::uint8_t>> decompressed_;
     std::vector<contract::Record> list_;
     std::vector<contract::Header> headers_;
-    std::vector<std::uint32_t> header_counts_;  ///< by record, if they were asked for
+    std::vector<std::uint32_t> header_counts_;  ///< per record, if headers were requested
 };
 
 }  // namespace
 
 contract::Result<contract::RecordsPtr> read_records(Batches& batches, const contract::Scan& scan,
-                                                record::ReaderScratch& scratch) {
+                                                    record::ReaderScratch& scratch) {
     auto records = std::make_shared<BatchRecords>(batches.memory);
     const auto done = records->read(batches.bytes, scan, scratch);
     if (done) return records;
-    return std::unexpected(contract::Error{
-        .sqlstate = "XX001",
-        .message = "the records of " + scan.topic->name + " partition " +
-                   std::to_string(scan.partition) + " behind offset " +
-                   std::to_string(scan.range.first) +
-                   " cannot be read: " + std::string(record::error_text(done.error()))});
+    return contract::fail(sqlstate::kDataCorrupted,
+                          "the records of " + scan.topic->name + " partition " +
+                              std::to_string(scan.partition) + " from offset " +
+                              std::to_string(scan.range.first) +
+                              " cannot be read: " + std::string(record::error_text(done.error())));
 }
 
 }  // namespace dlog::remote

@@ -1,4 +1,4 @@
-/// Records out of the batches that the log keeps them in.
+/// Decodes records from the log's record batches.
 #pragma once
 
 #include <memory>
@@ -9,16 +9,16 @@
 
 namespace dlog::remote {
 
-/// Whole batches that follow one another, and what keeps their bytes where they are.
+/// Consecutive complete batches, and a reference that keeps their memory alive.
 struct Batches {
     ByteView bytes;
     std::shared_ptr<const void> memory;
 };
 
-/// Takes batches off the front, and returns their records that are in the scan's range. It leaves
-/// the rest once it has decompressed some megabytes. The error: damage that no checksum has found.
+/// Consumes batches from the front and returns their records within the scan's range. Stops after
+/// decompressing a few megabytes. Fails on corruption that the checksums did not detect.
 [[nodiscard]] contract::Result<contract::RecordsPtr> read_records(Batches& batches,
-                                                              const contract::Scan& scan,
-                                                              record::ReaderScratch& scratch);
+                                                                  const contract::Scan& scan,
+                                                                  record::ReaderScratch& scratch);
 
 }  // namespace dlog::remote

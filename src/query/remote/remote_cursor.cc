@@ -30,7 +30,7 @@ class RemoteCursor final : public contract::Cursor {
         while (next_ || !unread_.bytes.empty()) {
             if (unread_.bytes.empty()) DLOG_TRY(take_answer());
             DLOG_TRY_ASSIGN(contract::RecordsPtr records, read_records(unread_, scan_, scratch_));
-            // The node has few slots of memory to lend.
+            // Release the shared memory slot early, because the node has few of them.
             if (unread_.bytes.empty()) unread_.memory.reset();
             if (!records->all().empty()) return records;
         }
@@ -39,7 +39,7 @@ class RemoteCursor final : public contract::Cursor {
 
   private:
     contract::Result<void> take_answer() {
-        DLOG_TRY_ASSIGN(NodeLink::Answer asked, *std::exchange(next_, std::nullopt));
+        DLOG_TRY_ASSIGN(NodeLink::PendingResponse asked, *std::exchange(next_, std::nullopt));
         DLOG_TRY_ASSIGN(const FromNode answer, asked.take());
         unread_ = link_.batches_in(answer);
         const auto* const told = std::get_if<ipc::Batches>(&answer.message);
@@ -48,7 +48,7 @@ class RemoteCursor final : public contract::Cursor {
     }
 
     void ask_on() {
-        ipc::ReadOn question;
+        ipc::ReadNext question;
         question.cursor = number_;
         question.topic = scan_.topic->name;
         question.topic_id = scan_.topic->id;
@@ -62,16 +62,16 @@ class RemoteCursor final : public contract::Cursor {
     const std::int64_t session_;
     const std::int64_t number_;
     const contract::Scan scan_;
-    /// The answer that is on its way; nothing at the end of the range.
-    std::optional<contract::Result<NodeLink::Answer>> next_;
-    Batches unread_;  ///< of the last answer
+    /// The pending response. Empty at the end of the range.
+    std::optional<contract::Result<NodeLink::PendingResponse>> next_;
+    Batches unread_;  ///< remainder of the last response
     record::ReaderScratch scratch_;
 };
 
 }  // namespace
 
 std::unique_ptr<contract::Cursor> open_cursor(NodeLink& link, std::int64_t session,
-                                            std::int64_t number, contract::Scan scan) {
+                                              std::int64_t number, contract::Scan scan) {
     return std::make_unique<RemoteCursor>(link, session, number, std::move(scan));
 }
 

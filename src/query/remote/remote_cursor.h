@@ -1,4 +1,4 @@
-/// Reads a range of a partition through the node.
+/// Reads an offset range of a partition through the node.
 #pragma once
 
 #include <cstdint>
@@ -9,8 +9,9 @@
 
 namespace dlog::remote {
 
-/// Asks for records one answer ahead of whoever reads. `number` is new within the session.
+/// The cursor prefetches one response ahead of its reader. `number` must be unique in the session.
 [[nodiscard]] std::unique_ptr<contract::Cursor> open_cursor(NodeLink& link, std::int64_t session,
-                                                          std::int64_t number, contract::Scan scan);
+                                                            std::int64_t number,
+                                                            contract::Scan scan);
 
 }  // namespace dlog::remote

@@ -7,18 +7,18 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "ipc/log_messages.h"
-#include "remote/request.h"
 #include "remote/remote_cursor.h"
 #include "remote/remote_writer.h"
+#include "remote/request.h"
 
 namespace dlog::remote {
 
 namespace {
 
-/// Topics that a session remembers.
-constexpr std::size_t kKnownMost = 1000;
+/// The maximum number of topics cached per session.
+constexpr std::size_t kKnownMax = 1000;
 
-/// Another node's file, piece by piece.
+/// A copy of a table file from another node, streamed in chunks.
 class RemoteCopy final : public contract::TableCopy {
   public:
     RemoteCopy(NodeLink& link, std::int64_t session, std::int64_t number)
@@ -34,7 +34,7 @@ class RemoteCopy final : public contract::TableCopy {
     contract::Result<std::optional<std::string_view>> next() override {
         ipc::ReadCopy question;
         question.copy = number_;
-        DLOG_TRY_ASSIGN(Told<ipc::CopyPiece> told,
+        DLOG_TRY_ASSIGN(Notice<ipc::CopyPiece> told,
                         ask<ipc::CopyPiece>(link_, session_, question));
         if (told.message.is_end) return std::nullopt;
         piece_ = std::move(told.payload);
@@ -48,8 +48,8 @@ class RemoteCopy final : public contract::TableCopy {
     Buffer piece_;
 };
 
-contract::Result<void> ask_create(NodeLink& link, std::int64_t session, const contract::NewTopic& topic,
-                                bool is_check) {
+contract::Result<void> ask_create(NodeLink& link, std::int64_t session,
+                                  const contract::NewTopic& topic, bool is_check) {
     const std::string schema =
         topic.fields.empty() ? std::string() : ipc::schema_text(topic.fields);
     ipc::CreateTopic question;
@@ -62,7 +62,7 @@ contract::Result<void> ask_create(NodeLink& link, std::int64_t session, const co
 }
 
 contract::Result<void> ask_drop(NodeLink& link, std::int64_t session, const contract::Topic& topic,
-                              bool is_check) {
+                                bool is_check) {
     ipc::DropTopic question;
     question.is_check = is_check;
     question.name = topic.name;
@@ -71,7 +71,7 @@ contract::Result<void> ask_drop(NodeLink& link, std::int64_t session, const cont
 }
 
 contract::Result<void> ask_alter(NodeLink& link, std::int64_t session, const contract::Topic& topic,
-                               contract::TopicChange change, bool is_check) {
+                                 contract::TopicChange change, bool is_check) {
     if (change.fields) change.settings["schema"] = ipc::schema_text(*change.fields);
     ipc::AlterTopic question;
     question.is_check = is_check;
@@ -85,8 +85,7 @@ contract::Result<void> ask_alter(NodeLink& link, std::int64_t session, const con
 }  // namespace
 
 contract::Result<std::vector<contract::TopicPtr>> RemoteLog::topics() {
-    DLOG_TRY_ASSIGN(const auto told,
-                    ask<ipc::TopicList>(link_, session_, ipc::ListTopics()));
+    DLOG_TRY_ASSIGN(const auto told, ask<ipc::TopicList>(link_, session_, ipc::ListTopics()));
     is_metered_ = told.message.is_metered;
     std::vector<contract::TopicPtr> topics;
     for (const auto& topic : told.message.topics) topics.push_back(ipc::topic_in(topic));
@@ -109,8 +108,8 @@ contract::Result<contract::TopicPtr> RemoteLog::find(std::string_view name) {
     if (told.message.topics.empty()) return nullptr;
     const contract::TopicPtr topic = ipc::topic_in(told.message.topics.front());
     const std::lock_guard lock(mutex_);
-    // Values can become unreadable without a new version.
-    if (known_.size() >= kKnownMost || !topic->secrecy.empty()) known_.clear();
+    // Do not cache encrypted topics: their values can become unreadable without a version change.
+    if (known_.size() >= kKnownMax || !topic->secrecy.empty()) known_.clear();
     if (topic->secrecy.empty()) {
         known_.insert_or_assign(std::string(name),
                                 KnownTopic{.version = told.message.version,
@@ -128,7 +127,7 @@ contract::Result<bool> RemoteLog::may_know(std::string_view name) {
 }
 
 contract::Result<bool> RemoteLog::is_granted(std::string_view user, contract::Privilege privilege,
-                                           std::string_view topic) {
+                                             std::string_view topic) {
     ipc::CheckPrivilege request;
     request.user = user;
     request.privilege = static_cast<std::int8_t>(privilege);
@@ -147,7 +146,7 @@ bool RemoteLog::has_read(std::span<const contract::TopicPtr> topics) {
 
 void RemoteLog::note_read(std::span<const contract::TopicPtr> topics) {
     const std::lock_guard lock(mutex_);
-    if (read_.size() >= kKnownMost) read_.clear();
+    if (read_.size() >= kKnownMax) read_.clear();
     for (const contract::TopicPtr& topic : topics) read_[topic->id] = trusted_version_;
 }
 
@@ -160,7 +159,7 @@ contract::Result<std::vector<std::vector<contract::OffsetRange>>> RemoteLog::ran
 }
 
 contract::Result<contract::OffsetRange> RemoteLog::range_of(const contract::TopicPtr& topic,
-                                                        std::int32_t partition) {
+                                                            std::int32_t partition) {
     if (has_read({&topic, 1})) {
         if (const auto shown = pages_.range_of(*topic, partition)) return *shown;
     }
@@ -184,7 +183,7 @@ contract::Result<std::vector<std::vector<contract::OffsetRange>>> RemoteLog::ask
     note_read(topics);
     ipc::TopicRanges ranges = ipc::ranges_in(told->message);
     ranges.resize(topics.size());
-    // Since the statement began, the topic may have got more partitions.
+    // The topic may have gained partitions since the statement started.
     for (std::size_t i = 0; i < topics.size(); ++i) {
         ranges[i].resize(static_cast<std::size_t>(topics[i]->partition_count));
     }
@@ -192,7 +191,7 @@ contract::Result<std::vector<std::vector<contract::OffsetRange>>> RemoteLog::ask
 }
 
 contract::Result<std::vector<std::int64_t>> RemoteLog::first_at(const contract::TopicPtr& topic,
-                                                              std::int64_t timestamp_ms) {
+                                                                std::int64_t timestamp_ms) {
     ipc::FindOffsets question;
     question.topic = topic->name;
     question.timestamp_ms = timestamp_ms;
@@ -206,7 +205,7 @@ std::unique_ptr<contract::Cursor> RemoteLog::read(contract::Scan scan) {
 }
 
 contract::Result<bool> RemoteLog::still_has(const contract::TopicPtr& topic, std::int32_t partition,
-                                          const contract::ReadMark& read) {
+                                            const contract::ReadMark& read) {
     if (read.end == 0) return true;
     ipc::CheckMark question;
     question.topic = topic->name;
@@ -218,8 +217,8 @@ contract::Result<bool> RemoteLog::still_has(const contract::TopicPtr& topic, std
 }
 
 std::unique_ptr<contract::TableCopy> RemoteLog::find_copy(const contract::TopicPtr& topic,
-                                                        const std::string& version,
-                                                        std::int64_t least) {
+                                                          const std::string& version,
+                                                          std::int64_t least) {
     const std::int64_t number = ++last_number_;
     ipc::FindCopy question;
     question.copy = number;
@@ -236,7 +235,7 @@ void RemoteLog::charge(std::int64_t bytes) {
     if (!is_metered_) return;
     ipc::Charge question;
     question.bytes = bytes;
-    // If the session has ended, its statement is interrupted too.
+    // Ignore the error: if the session has ended, its statement is interrupted anyway.
     (void)ask<ipc::Done>(link_, session_, question);
 }
 
@@ -267,18 +266,19 @@ contract::Result<void> RemoteLog::check_drop(const contract::TopicPtr& topic) {
     return ask_drop(link_, session_, *topic, true);
 }
 
-contract::Result<void> RemoteLog::alter(const contract::TopicPtr& topic, contract::TopicChange change) {
+contract::Result<void> RemoteLog::alter(const contract::TopicPtr& topic,
+                                        contract::TopicChange change) {
     forget_topics();
     return ask_alter(link_, session_, *topic, std::move(change), false);
 }
 
 contract::Result<void> RemoteLog::check_alter(const contract::TopicPtr& topic,
-                                            contract::TopicChange change) {
+                                              contract::TopicChange change) {
     return ask_alter(link_, session_, *topic, std::move(change), true);
 }
 
 contract::Result<void> RemoteLog::delete_before(const contract::TopicEnds& ends) {
-    // The next ranges come from the leaders, and not from a page that was written before.
+    // Invalidate the cache, so that the next ranges come from the leaders, not stale shared memory.
     forget_topics();
     ipc::TruncateTopic question;
     question.name = ends.topic->name;

@@ -5,8 +5,9 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
-#include "ipc/node_messages.h"
+#include "base/sqlstate.h"
 #include "grants/statement.h"
+#include "ipc/node_messages.h"
 
 namespace dlog::remote {
 
@@ -15,8 +16,8 @@ using contract::SessionPhase;
 
 namespace {
 
-/// No name of a role is longer.
-constexpr std::size_t kRoleBytesMost = 1024;
+/// The maximum length of a role name.
+constexpr std::size_t kRoleBytesMax = 1024;
 
 std::int64_t now_us() {
     const auto now = std::chrono::system_clock::now().time_since_epoch();
@@ -26,7 +27,7 @@ std::int64_t now_us() {
 }  // namespace
 
 template <class Message>
-Result<Message> RemoteNode::ask_alone(const ipc::ToNode& question) {
+Result<Message> RemoteNode::pin_partition(const ipc::ToNode& question) {
     const std::lock_guard lock(question_mutex_);
     DLOG_TRY_ASSIGN(auto told, ask<Message>(link_, session_, question));
     return std::move(told.message);
@@ -37,16 +38,15 @@ Result<bool> RemoteNode::lock(const contract::Lock& lock, bool is_for_transactio
     (is_for_transaction ? has_transaction_locks_ : has_session_locks_) = true;
     auto question = ipc::lock_as<ipc::TakeLock>(lock);
     question.is_for_transaction = is_for_transaction;
-    DLOG_TRY_ASSIGN(const auto at_once, ask_alone<ipc::Truth>(question));
+    DLOG_TRY_ASSIGN(const auto at_once, pin_partition<ipc::Truth>(question));
     if (at_once.is_true || wait_ms <= 0) return at_once.is_true;
     if (!hooks_.begin_wait()) {
-        return std::unexpected(
-            contract::Error{.sqlstate = "53000",  // insufficient_resources
-                          .message = "too many statements wait for advisory locks",
-                          .hint = "Try again later, or ask with pg_try_advisory_lock."});
+        return contract::fail(sqlstate::kInsufficientResources,
+                              "too many statements are waiting for advisory locks",
+                              "Try again later, or use pg_try_advisory_lock.");
     }
     question.wait_ms = static_cast<std::int32_t>(std::min(wait_ms, kNoTimeLimit));
-    const auto later = ask_alone<ipc::Truth>(question);
+    const auto later = pin_partition<ipc::Truth>(question);
     hooks_.end_wait();
     if (!later) return std::unexpected(later.error());
     return later->is_true;
@@ -54,7 +54,7 @@ Result<bool> RemoteNode::lock(const contract::Lock& lock, bool is_for_transactio
 
 Result<bool> RemoteNode::unlock(const contract::Lock& lock) {
     DLOG_TRY_ASSIGN(const auto told,
-                    ask_alone<ipc::Truth>(ipc::lock_as<ipc::ReleaseLock>(lock)));
+                    pin_partition<ipc::Truth>(ipc::lock_as<ipc::ReleaseLock>(lock)));
     return told.is_true;
 }
 
@@ -64,12 +64,12 @@ Result<void> RemoteNode::unlock_all(bool is_for_transaction) {
     has_locks = false;
     ipc::ReleaseLocks question;
     question.is_for_transaction = is_for_transaction;
-    DLOG_TRY(ask_alone<ipc::Done>(question));
+    DLOG_TRY(pin_partition<ipc::Done>(question));
     return {};
 }
 
 Result<std::vector<contract::SessionLock>> RemoteNode::locks() {
-    DLOG_TRY_ASSIGN(const auto told, ask_alone<ipc::LockList>(ipc::ListLocks()));
+    DLOG_TRY_ASSIGN(const auto told, pin_partition<ipc::LockList>(ipc::ListLocks()));
     return ipc::locks_in(told);
 }
 
@@ -77,17 +77,17 @@ void RemoteNode::note_statement(std::string_view text) {
     const std::int64_t now = now_us();
     const std::lock_guard lock(mutex_);
     activity_.phase = SessionPhase::kActive;
-    activity_.statement = text.substr(0, contract::Activity::kTextBytesMost);
+    activity_.statement = text.substr(0, contract::Activity::kTextBytesMax);
     if (activity_.transaction_start_us == 0) activity_.transaction_start_us = now;
     activity_.statement_start_us = now;
     activity_.change_us = now;
 }
 
-void RemoteNode::note_rest(SessionPhase phase, std::string_view application) {
+void RemoteNode::note_idle(SessionPhase phase, std::string_view application) {
     const std::int64_t now = now_us();
     const std::lock_guard lock(mutex_);
     activity_.phase = phase;
-    activity_.application = application.substr(0, contract::Activity::kTextBytesMost);
+    activity_.application = application.substr(0, contract::Activity::kTextBytesMax);
     if (phase == SessionPhase::kIdle) activity_.transaction_start_us = 0;
     activity_.change_us = now;
 }
@@ -101,15 +101,15 @@ contract::Activity RemoteNode::activity() {
 }
 
 Result<std::vector<contract::SessionInfo>> RemoteNode::sessions() {
-    DLOG_TRY_ASSIGN(const auto told, ask_alone<ipc::SessionList>(ipc::ListSessions()));
+    DLOG_TRY_ASSIGN(const auto told, pin_partition<ipc::SessionList>(ipc::ListSessions()));
     return ipc::sessions_in(told);
 }
 
 Result<contract::SessionInfo> RemoteNode::own_session() {
     ipc::ListSessions question;
     question.is_only_own = true;
-    DLOG_TRY_ASSIGN(const auto told, ask_alone<ipc::SessionList>(question));
-    if (told.sessions.size() != 1) return std::unexpected(other_answer());
+    DLOG_TRY_ASSIGN(const auto told, pin_partition<ipc::SessionList>(question));
+    if (told.sessions.size() != 1) return std::unexpected(unexpected_response());
     return ipc::sessions_in(told).front();
 }
 
@@ -117,21 +117,21 @@ Result<bool> RemoteNode::signal(std::int32_t process, bool is_termination) {
     ipc::SignalSession question;
     question.process = process;
     question.is_termination = is_termination;
-    DLOG_TRY_ASSIGN(const auto told, ask_alone<ipc::Truth>(question));
+    DLOG_TRY_ASSIGN(const auto told, pin_partition<ipc::Truth>(question));
     return told.is_true;
 }
 
 Result<void> RemoteNode::prepare_to_notify() {
-    DLOG_TRY(ask_alone<ipc::Done>(ipc::PrepareToNotify()));
+    DLOG_TRY(pin_partition<ipc::Done>(ipc::PrepareToNotify()));
     return {};
 }
 
 Result<void> RemoteNode::set_listening(const std::string& channel, bool is_on) {
-    if (is_on) hooks_.give_connection_back();
+    if (is_on) hooks_.return_socket();
     ipc::SetListening question;
     question.name = channel;
     question.is_on = is_on;
-    DLOG_TRY(ask_alone<ipc::Done>(question));
+    DLOG_TRY(pin_partition<ipc::Done>(question));
     const std::lock_guard lock(mutex_);
     if (is_on) {
         channels_.insert(channel);
@@ -152,29 +152,30 @@ std::vector<std::string> RemoteNode::channels() {
 }
 
 Result<std::vector<contract::Role>> RemoteNode::roles() {
-    DLOG_TRY_ASSIGN(const auto told, ask_alone<ipc::RoleList>(ipc::ListRoles()));
-    if (told.roles.empty()) return std::unexpected(other_answer());
+    DLOG_TRY_ASSIGN(const auto told, pin_partition<ipc::RoleList>(ipc::ListRoles()));
+    if (told.roles.empty()) return std::unexpected(unexpected_response());
     return ipc::roles_in(told);
 }
 
-Result<std::vector<contract::TableRights>> RemoteNode::grants() {
-    DLOG_TRY_ASSIGN(const auto told, ask_alone<ipc::RightList>(ipc::ListGrants()));
-    return ipc::rights_in(told).tables;
+Result<std::vector<contract::TablePrivileges>> RemoteNode::grants() {
+    DLOG_TRY_ASSIGN(const auto told, pin_partition<ipc::PrivilegeList>(ipc::ListGrants()));
+    return ipc::privileges_in(told).tables;
 }
 
-Result<contract::UserRights> RemoteNode::rights_of(const std::string& role) {
-    ipc::ListRights question;
-    question.role = role.substr(0, kRoleBytesMost);
-    DLOG_TRY_ASSIGN(const auto told, ask_alone<ipc::RightList>(question));
-    return ipc::rights_in(told);
+Result<contract::UserPrivileges> RemoteNode::privileges_of(const std::string& role) {
+    ipc::ListPrivileges question;
+    question.role = role.substr(0, kRoleBytesMax);
+    DLOG_TRY_ASSIGN(const auto told, pin_partition<ipc::PrivilegeList>(question));
+    return ipc::privileges_in(told);
 }
 
-Result<std::vector<contract::Error>> RemoteNode::stage_access(const contract::AccessChange& change) {
+Result<std::vector<contract::Error>> RemoteNode::stage_access(
+    const contract::AccessChange& change) {
     ipc::StageAccess question;
     question.text = as_bytes(change.text);
     question.earlier_count = change.earlier_count;
     question.seen_tables = change.seen_tables;
-    DLOG_TRY_ASSIGN(const auto told, ask_alone<ipc::WarningList>(question));
+    DLOG_TRY_ASSIGN(const auto told, pin_partition<ipc::WarningList>(question));
     std::vector<contract::Error> warnings;
     for (const auto& one : told.warnings) {
         warnings.push_back({.sqlstate = one.sqlstate, .message = one.message, .hint = one.hint});
@@ -185,7 +186,7 @@ Result<std::vector<contract::Error>> RemoteNode::stage_access(const contract::Ac
 Result<void> RemoteNode::commit_access(std::int32_t count) {
     ipc::CommitAccess question;
     question.count = count;
-    DLOG_TRY(ask_alone<ipc::Done>(question));
+    DLOG_TRY(pin_partition<ipc::Done>(question));
     return {};
 }
 

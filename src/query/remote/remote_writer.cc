@@ -17,7 +17,7 @@ namespace dlog::remote {
 namespace {
 
 /// The bytes that fit into one batch under Kafka's default for max.message.bytes.
-constexpr std::size_t kBatchMost = 512 << 10;
+constexpr std::size_t kBatchMax = 512 << 10;
 
 std::size_t bytes_in(const contract::NewRecord& record) {
     constexpr std::size_t kFrame = 64;
@@ -40,7 +40,7 @@ class RemoteWriter final : public contract::Writer {
         if (!is_open_) return;
         ipc::EndWrite end;
         end.writer = number_;
-        // Until the transaction has ended, readers see nothing that is written behind it.
+        // Abort now, because an open transaction hides all later records from readers.
         (void)ask<ipc::Done>(link_, session_, end);
     }
 
@@ -49,7 +49,7 @@ class RemoteWriter final : public contract::Writer {
             DLOG_TRY(check(*record.topic));
             held_bytes_ += bytes_in(record);
             held_.push_back(std::move(record));
-            if (held_bytes_ > kBatchMost) DLOG_TRY(send_held(false));
+            if (held_bytes_ > kBatchMax) DLOG_TRY(send_held(false));
         }
         return {};
     }
@@ -66,7 +66,7 @@ class RemoteWriter final : public contract::Writer {
     std::span<const contract::Appended> appended() const override { return appended_; }
 
   private:
-    /// A statement that may not write fails before the transaction is committed.
+    /// Checks write access early, so that the statement fails rather than the commit.
     contract::Result<void> check(const contract::Topic& topic) {
         if (checked_.contains(topic.name)) return {};
         if (hooks_.may_write(topic)) {
@@ -80,7 +80,8 @@ class RemoteWriter final : public contract::Writer {
         return {};
     }
 
-    contract::Result<void> send_held(bool is_commit, std::span<const contract::TopicEnds> read = {}) {
+    contract::Result<void> send_held(bool is_commit,
+                                     std::span<const contract::TopicEnds> read = {}) {
         ipc::WriteRecords message = ipc::to_message(held_);
         message.writer = number_;
         message.is_commit = is_commit;
@@ -91,19 +92,19 @@ class RemoteWriter final : public contract::Writer {
         auto done = send(std::move(message));
         held_.clear();
         held_bytes_ = 0;
-        // The node ends a writer that has committed.
+        // The node closes the writer after a commit.
         if (is_commit) is_open_ = false;
         if (!done) hooks_.has_failed();
         return done;
     }
 
     contract::Result<void> send(ipc::WriteRecords message) {
-        DLOG_TRY_ASSIGN(NodeLink::Answer answer, link_.ask(session_, std::move(message)));
+        DLOG_TRY_ASSIGN(NodeLink::PendingResponse answer, link_.ask(session_, std::move(message)));
         DLOG_TRY_ASSIGN(FromNode frame, answer.take());
         if (std::holds_alternative<ipc::Done>(frame.message)) return {};
         auto* const told = std::get_if<ipc::Appended>(&frame.message);
         if (told == nullptr || held_.empty() || told->timestamps_ms.size() != held_.size()) {
-            return std::unexpected(other_answer());
+            return std::unexpected(unexpected_response());
         }
         appended_.push_back({.topic_id = held_.front().topic->id,
                              .partition = told->partition,
@@ -121,13 +122,13 @@ class RemoteWriter final : public contract::Writer {
     std::vector<contract::NewRecord> held_;
     std::size_t held_bytes_ = 0;
     std::vector<contract::Appended> appended_;
-    bool is_open_ = false;  ///< The node has a writer of this number.
+    bool is_open_ = false;  ///< The node has an open writer with this id.
 };
 
 }  // namespace
 
 std::unique_ptr<contract::Writer> open_writer(NodeLink& link, std::int64_t session,
-                                            std::int64_t number, WriterHooks hooks) {
+                                              std::int64_t number, WriterHooks hooks) {
     return std::make_unique<RemoteWriter>(link, session, number, std::move(hooks));
 }
 

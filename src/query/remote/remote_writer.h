@@ -10,17 +10,17 @@
 
 namespace dlog::remote {
 
-/// The writer's session.
+/// Callbacks into the writer's session.
 struct WriterHooks {
-    /// Whether it is known that the user may write to the topic.
+    /// Returns whether the user is already known to have write access to the topic.
     std::function<bool(const contract::Topic& topic)> may_write;
-    /// The node has refused records, perhaps since their topic has changed.
+    /// Called when the node rejects records, possibly because their topic has changed.
     std::function<void()> has_failed;
 };
 
-/// Sends what fits into one batch at the commit, and larger writes on their way there. `number` is
-/// new within the session.
+/// Opens a writer. It buffers up to one batch of records until the commit; larger writes are sent
+/// to the node earlier. `number` must be unique in the session.
 [[nodiscard]] std::unique_ptr<contract::Writer> open_writer(NodeLink& link, std::int64_t session,
-                                                          std::int64_t number, WriterHooks hooks);
+                                                            std::int64_t number, WriterHooks hooks);
 
 }  // namespace dlog::remote

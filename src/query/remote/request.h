@@ -1,4 +1,4 @@
-/// One question to the node and its answer.
+/// Sends one request to the node and waits for its response.
 #pragma once
 
 #include <cstdint>
@@ -12,33 +12,33 @@
 
 namespace dlog::remote {
 
-/// A message with the bytes that it views, and those that came with it.
+/// A response message, the buffer that it points into, and the frame payload.
 template <class Message>
-struct Told {
+struct Notice {
     Message message;
     Buffer bytes;
     Buffer payload;
 };
 
-[[nodiscard]] inline contract::Error other_answer() {
-    return {.message = "the node has answered another question"};
+[[nodiscard]] inline contract::Error unexpected_response() {
+    return {.message = "unexpected response from the node"};
 }
 
-/// Waits for the answer. The error: what the node says.
+/// Waits for the response. Fails if the node returns an error or a different message type.
 template <class Message>
-[[nodiscard]] contract::Result<Told<Message>> take(NodeLink::Answer& answer) {
+[[nodiscard]] contract::Result<Notice<Message>> take(NodeLink::PendingResponse& answer) {
     DLOG_TRY_ASSIGN(FromNode frame, answer.take());
     auto* const message = std::get_if<Message>(&frame.message);
-    if (message == nullptr) return std::unexpected(other_answer());
-    return Told<Message>{.message = std::move(*message),
-                         .bytes = std::move(frame.bytes),
-                         .payload = std::move(frame.payload)};
+    if (message == nullptr) return std::unexpected(unexpected_response());
+    return Notice<Message>{.message = std::move(*message),
+                           .bytes = std::move(frame.bytes),
+                           .payload = std::move(frame.payload)};
 }
 
 template <class Message>
-[[nodiscard]] contract::Result<Told<Message>> ask(NodeLink& link, std::int64_t session,
-                                                const ipc::ToNode& question) {
-    DLOG_TRY_ASSIGN(NodeLink::Answer answer, link.ask(session, question));
+[[nodiscard]] contract::Result<Notice<Message>> ask(NodeLink& link, std::int64_t session,
+                                                    const ipc::ToNode& question) {
+    DLOG_TRY_ASSIGN(NodeLink::PendingResponse answer, link.ask(session, question));
     return take<Message>(answer);
 }
 

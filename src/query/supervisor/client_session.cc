@@ -6,23 +6,23 @@
 namespace dlog::supervisor {
 
 ClientSession::ClientSession(port::Spawn& home, FindLane find_lane,
-                             std::shared_ptr<EngineLane> lane, Rights rights,
+                             std::shared_ptr<EngineLane> lane, Privileges privileges,
                              wire::SessionKind kind)
     : home_(home), find_lane_(std::move(find_lane)) {
-    held_->session = open_session(lane, rights, kind);
+    held_->session = open_session(lane, privileges, kind);
     if (std::holds_alternative<wire::PostgresClient>(kind)) {
-        opening_.emplace(std::move(rights), std::move(kind));
+        opening_.emplace(std::move(privileges), std::move(kind));
     }
 }
 
-port::Task<wire::Answer> ClientSession::advance(Buffer input) {
-    wire::Answer answer = co_await held_->session->advance(std::move(input));
+port::Task<wire::Response> ClientSession::advance(Buffer input) {
+    wire::Response answer = co_await held_->session->advance(std::move(input));
     const auto opening = std::exchange(opening_, std::nullopt);
     if (!opening || !held_->session->is_lost_unused()) co_return answer;
     auto lane = co_await find_lane_();
     if (!lane) co_return answer;
     const auto old =
-        std::exchange(held_->session, open_session(*lane, opening->rights, opening->kind));
+        std::exchange(held_->session, open_session(*lane, opening->privileges, opening->kind));
     old->watch_end(nullptr);
     held_->session->set_addresses(old->info().addresses);
     held_->session->watch_end(watcher_);
@@ -41,7 +41,7 @@ port::Task<void> ClientSession::interrupt_at_home(port::Spawn* home, std::shared
 }
 
 port::Task<void> ClientSession::close() {
-    // Interrupts that are still on their way find nothing.
+    // Clear the pointer so that in-flight interrupts become no-ops.
     const std::shared_ptr<EngineSession> session = std::exchange(held_->session, nullptr);
     co_await session->close();
 }

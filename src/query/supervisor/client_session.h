@@ -1,4 +1,4 @@
-/// A door's hold on a session of the SQL engine.
+/// A listener's handle to an SQL engine session.
 #pragma once
 
 #include <functional>
@@ -15,16 +15,16 @@
 
 namespace dlog::supervisor {
 
-/// If the engine ends before it has greeted its client, another one does.
+/// If the engine exits before sending the startup response, the session moves to a new engine.
 class ClientSession final : public Session {
   public:
     using FindLane = std::function<port::Task<wire::Result<std::shared_ptr<EngineLane>>>()>;
 
-    /// `home` is that of the lane's core.
+    /// `home` must belong to the same core as `lane`, the connection to the engine process.
     ClientSession(port::Spawn& home, FindLane find_lane, std::shared_ptr<EngineLane> lane,
-                  Rights rights, wire::SessionKind kind);
+                  Privileges privileges, wire::SessionKind kind);
 
-    [[nodiscard]] port::Task<wire::Answer> advance(Buffer input) override;
+    [[nodiscard]] port::Task<wire::Response> advance(Buffer input) override;
     [[nodiscard]] bool lend(port::Connection& connection, const Buffer& input) override {
         opening_.reset();
         return held_->session->lend(connection, input);
@@ -43,7 +43,8 @@ class ClientSession final : public Session {
     [[nodiscard]] bool may_rest() const override { return held_->session->may_rest(); }
 
   private:
-    /// Lives as long as interrupts are on their way. Belongs to the core.
+    /// The session pointer, shared with in-flight interrupts so that they can outlive this object.
+    /// Accessed only on the owning core.
     struct Held {
         std::shared_ptr<EngineSession> session;
     };
@@ -54,9 +55,10 @@ class ClientSession final : public Session {
     port::Spawn& home_;
     const FindLane find_lane_;
     const std::shared_ptr<Held> held_ = std::make_shared<Held>();
-    /// What the session was opened for, until its client was greeted. A statement is not run twice.
+    /// The arguments that opened the session, kept until the startup response is sent so that
+    /// opening can be retried. Statements are never retried.
     struct Opening {
-        Rights rights;
+        Privileges privileges;
         wire::SessionKind kind;
     };
     std::optional<Opening> opening_;

@@ -1,4 +1,4 @@
-/// The metrics of column files, summed over the processes that have told them.
+/// Column file metrics, summed over the engine processes that reported them.
 #pragma once
 
 #include <cstdint>
@@ -8,21 +8,21 @@
 
 namespace dlog::supervisor {
 
-/// Whether an honest engine could have sent these numbers.
+/// Validates the numbers reported by an engine, which is untrusted.
 [[nodiscard]] bool is_possible(const ipc::ColumnUsage& usage);
 
-/// The members are those of `contract::ColumnUsage`.
+/// The members mirror `contract::ColumnUsage`.
 struct ColumnCounts {
     std::uint64_t file_count = 0;
     std::uint64_t bytes = 0;
     std::uint64_t made_rows = 0;
     std::uint64_t merged_rows = 0;
     std::uint64_t copied_files = 0;
-    std::uint64_t damaged_files = 0;
+    std::uint64_t corrupt_files = 0;
     std::uint64_t failed_jobs = 0;
 
     void add_running(const ipc::ColumnUsage& usage);
-    /// Adds the work of a process, but not its files.
+    /// Adds the counters of an exited process, but not its file count and size.
     void add_ended(const ipc::ColumnUsage& usage);
     void measure(node::MetricSums& sums) const;
 };

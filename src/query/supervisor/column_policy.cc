@@ -20,7 +20,7 @@ bool is_table(const node::TopicView& view) {
 
 contract::ColumnPolicy column_policy_of(const node::TopicView& view) {
     const std::string_view setting = trim(setting_of(view, metadata::kColumnsSetting));
-    // The files of a table have its rows, and are replaced when these change.
+    // A table's column files hold its current rows, and are replaced when the rows change.
     const bool may_have = !view.config.encrypts_values && !view.is_internal &&
                           (is_table(view) || !view.config.cleanup_compact);
     if (!may_have || setting == "never") return contract::ColumnPolicy::kNever;

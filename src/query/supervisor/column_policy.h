@@ -1,4 +1,4 @@
-/// Decides from a topic's settings whether it gets column files.
+/// Decides from a topic's settings whether it gets column files (Parquet copies of its records).
 #pragma once
 
 #include "contract/log.h"
@@ -8,7 +8,7 @@ namespace dlog::supervisor {
 
 [[nodiscard]] contract::ColumnPolicy column_policy_of(const node::TopicView& view);
 
-/// Whether the topic gets files although no statement reads it.
+/// Returns whether the topic gets column files even if no statement reads it.
 [[nodiscard]] bool always_has_columns(const node::TopicView& view);
 
 /// Whether the engine publishes the topic as an Iceberg table.

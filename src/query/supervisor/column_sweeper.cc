@@ -18,11 +18,11 @@ namespace dlog::supervisor {
 
 namespace {
 
-/// The logs' starts are checked so often, or as often as retention runs if that is sooner.
+/// How often log start offsets are checked, unless the retention interval is shorter.
 constexpr Duration kSweepInterval = seconds(60);
 constexpr Duration kDiskInterval = seconds(5);
-/// A topic whose leaders take longer is checked by the next sweep.
-constexpr Duration kAnswerMost = seconds(2);
+/// If a topic's leaders take longer to respond, the next sweep checks it.
+constexpr Duration kAnswerMax = seconds(2);
 
 bool may_have_files(const node::TopicView* topic) {
     return topic != nullptr && column_policy_of(*topic) != contract::ColumnPolicy::kNever;
@@ -74,28 +74,28 @@ port::Task<bool> ColumnSweeper::is_disk_full() const {
 }
 
 port::Task<bool> ColumnSweeper::sweep() {
-    Folders folders = co_await node::list_column_folders(&core_.ports.disk, core_.config.data_dir);
-    const auto is_done = [this](const node::ColumnFolder& folder) {
-        return folder.names.empty() || engines_.is_running(folder.rights);
+    Directories dirs = co_await node::list_column_dirs(&core_.ports.disk, core_.config.data_dir);
+    const auto is_done = [this](const node::ColumnDirectory& dir) {
+        return dir.names.empty() || engines_.is_running(dir.privileges);
     };
-    std::erase_if(folders, is_done);
-    if (folders.empty()) co_return false;
+    std::erase_if(dirs, is_done);
+    if (dirs.empty()) co_return false;
     const bool keeps_any = engines_.have_columns && !co_await is_disk_full();
     if (is_stopping_ || core_.view == nullptr) co_return true;
     std::vector<node::TopicViewPtr> topics;
-    if (keeps_any) topics = find_kept(folders);
-    // These files go before anybody is asked, which may take long.
+    if (keeps_any) topics = find_kept(dirs);
+    // Remove the files of all other topics first, because querying the leaders may be slow.
     columnar::LogStarts kept;
     for (const node::TopicViewPtr& topic : topics) kept.try_emplace(id_text(topic->topic->id));
-    co_await remove_leftovers(&folders, std::move(kept));
-    co_await remove_leftovers(&folders, co_await find_starts(std::move(topics)));
-    co_return !std::ranges::all_of(folders, is_done);
+    co_await remove_leftovers(&dirs, std::move(kept));
+    co_await remove_leftovers(&dirs, co_await find_starts(std::move(topics)));
+    co_return !std::ranges::all_of(dirs, is_done);
 }
 
-std::vector<node::TopicViewPtr> ColumnSweeper::find_kept(const Folders& folders) const {
+std::vector<node::TopicViewPtr> ColumnSweeper::find_kept(const Directories& dirs) const {
     std::set<std::string_view> ids;
-    for (const node::ColumnFolder& folder : folders) {
-        for (const std::string& name : folder.names) ids.insert(columnar::topic_id_in(name));
+    for (const node::ColumnDirectory& dir : dirs) {
+        for (const std::string& name : dir.names) ids.insert(columnar::topic_id_in(name));
     }
     std::vector<node::TopicViewPtr> topics;
     for (const auto& [id, topic] : core_.view->topics()) {
@@ -111,13 +111,13 @@ port::Task<columnar::LogStarts> ColumnSweeper::find_starts(std::vector<node::Top
         if (is_stopping_) continue;
         if (client_ == nullptr) {
             client_ =
-                std::make_unique<InnerClient>(core_, access_, access::Caller{.is_owner = true});
+                std::make_unique<InternalClient>(core_, access_, access::Caller{.is_owner = true});
         }
         std::vector<std::int32_t> partitions(topic->topic->partitions.size());
         std::iota(partitions.begin(), partitions.end(), 0);
         const auto listed = co_await client::list_offsets(client_->cluster(), topic->topic->name,
                                                           partitions, client::kEarliestOffset,
-                                                          core_.ports.clock.now() + kAnswerMost);
+                                                          core_.ports.clock.now() + kAnswerMax);
         if (!listed || listed->size() != partitions.size()) continue;
         for (const client::ListedOffset& one : *listed) starts.push_back(one.offset.value);
     }
@@ -126,26 +126,27 @@ port::Task<columnar::LogStarts> ColumnSweeper::find_starts(std::vector<node::Top
     co_return kept;
 }
 
-port::Task<void> ColumnSweeper::remove_leftovers(Folders* folders, columnar::LogStarts kept) {
-    for (node::ColumnFolder& folder : *folders) {
-        if (engines_.is_running(folder.rights)) continue;
-        co_await remove(&folder, columnar::find_leftovers(folder.names, kept));
+port::Task<void> ColumnSweeper::remove_leftovers(Directories* dirs, columnar::LogStarts kept) {
+    for (node::ColumnDirectory& dir : *dirs) {
+        if (engines_.is_running(dir.privileges)) continue;
+        co_await remove(&dir, columnar::find_orphans(dir.names, kept));
     }
 }
 
-port::Task<void> ColumnSweeper::remove(node::ColumnFolder* folder, std::vector<std::string> names) {
+port::Task<void> ColumnSweeper::remove(node::ColumnDirectory* dir, std::vector<std::string> names) {
     const port::Gate::Hold hold = engines_.cleaning.enter();
     std::set<std::string> removed;
     for (std::string& name : names) {
         if (is_stopping_) break;
-        // If the name were a link, the link itself would go.
-        const auto done = co_await core_.ports.disk.remove(folder->path + "/" + name);
+        // If the name is a symbolic link, only the link is removed.
+        const auto done = co_await core_.ports.disk.remove(dir->path + "/" + name);
         if (done) removed.insert(std::move(name));
     }
     if (removed.empty()) co_return;
-    std::erase_if(folder->names, [&](const std::string& name) { return removed.contains(name); });
-    core_.ports.log.info("column files were removed",
-                         {{"rights", shown_rights(folder->rights)}, {"files", removed.size()}});
+    std::erase_if(dir->names, [&](const std::string& name) { return removed.contains(name); });
+    core_.ports.log.info(
+        "removed obsolete column files",
+        {{"rights", shown_privileges(dir->privileges)}, {"files", removed.size()}});
 }
 
 }  // namespace dlog::supervisor

@@ -1,4 +1,5 @@
-/// Removes column files that would outlive their records while their engine does not run.
+/// Removes obsolete column files of engines that are not running, so that the files do not outlive
+/// their records.
 #pragma once
 
 #include <functional>
@@ -15,51 +16,51 @@
 
 namespace dlog::supervisor {
 
-/// An engine that runs removes its files itself. If no other engine has files, the sweeper has no
-/// timer. Belongs to the first core.
+/// A running engine removes its own files. The sweeper uses no timer unless a stopped engine has
+/// files. Belongs to the first core.
 class ColumnSweeper {
   public:
     struct Engines {
-        /// Whether the engine for these rights (`Rights::name`) runs.
-        std::function<bool(const std::string& rights)> is_running;
-        /// No engine starts while this is held.
+        /// Returns whether the engine for these privileges (`Privileges::name`) is running.
+        std::function<bool(const std::string& privileges)> is_running;
+        /// No engine process starts while this gate is held.
         port::Gate& cleaning;
-        /// If it is false, all files go.
+        /// If false, all column files are removed.
         bool have_columns = true;
     };
-    ColumnSweeper(node::Core& core, const InnerAccess& access, Engines engines)
+    ColumnSweeper(node::Core& core, const InternalAccess& access, Engines engines)
         : core_(core), access_(access), engines_(std::move(engines)) {}
 
     /// Returns soon after `interrupt`.
     [[nodiscard]] port::Task<void> run();
     void interrupt();
 
-    /// The arguments are those of `node::View::visit_changes`.
+    /// For the arguments, see `node::MetadataSnapshot::visit_changes`.
     void note_change(const node::TopicView* before, const node::TopicView* after);
-    /// Sweeps soon, since an engine has ended.
+    /// Schedules a sweep, because an engine has exited.
     void wake();
 
   private:
-    using Folders = std::vector<node::ColumnFolder>;
+    using Directories = std::vector<node::ColumnDirectory>;
 
-    /// Returns whether an engine that does not run still has files.
+    /// Returns whether a stopped engine still has files.
     [[nodiscard]] port::Task<bool> sweep();
-    /// Returns when the next sweep is due, which is sooner if the disk fills.
+    /// Waits until the next sweep is due, or until the disk is nearly full.
     [[nodiscard]] port::Task<void> rest(bool has_files);
     [[nodiscard]] port::Task<bool> is_disk_full() const;
-    /// The topics that may keep the files which they have in these folders.
-    [[nodiscard]] std::vector<node::TopicViewPtr> find_kept(const Folders& folders) const;
-    /// A topic is there without offsets if its leaders do not answer.
+    /// Returns the topics whose column files in these directories need not be deleted.
+    [[nodiscard]] std::vector<node::TopicViewPtr> find_kept(const Directories& dirs) const;
+    /// Looks up log start offsets. A topic whose leaders do not respond gets an empty list.
     [[nodiscard]] port::Task<columnar::LogStarts> find_starts(
         std::vector<node::TopicViewPtr> topics);
-    [[nodiscard]] port::Task<void> remove_leftovers(Folders* folders, columnar::LogStarts kept);
-    [[nodiscard]] port::Task<void> remove(node::ColumnFolder* folder,
+    [[nodiscard]] port::Task<void> remove_leftovers(Directories* dirs, columnar::LogStarts kept);
+    [[nodiscard]] port::Task<void> remove(node::ColumnDirectory* dir,
                                           std::vector<std::string> names);
 
     node::Core& core_;
-    const InnerAccess& access_;
+    const InternalAccess& access_;
     const Engines engines_;
-    std::unique_ptr<InnerClient> client_;  ///< during `find_starts`
+    std::unique_ptr<InternalClient> client_;  ///< during `find_starts`
     port::Notifier changed_;
     bool is_due_ = false;
     bool is_stopping_ = false;

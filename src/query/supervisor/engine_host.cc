@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "base/sqlstate.h"
 #include "columnar/build_request.h"
 #include "port/spawn.h"
 #include "supervisor/privileges.h"
@@ -14,17 +15,17 @@ namespace dlog::supervisor {
 
 namespace {
 
-/// An engine that is told to end writes its tables to their files first.
-constexpr Duration kGoodbyeMost = seconds(10);
-/// After so many starts within a minute that came to nothing, the next one waits, longer each time.
-constexpr std::size_t kFailuresMost = 3;
+/// The shutdown timeout. An engine flushes its tables to disk before it exits.
+constexpr Duration kShutdownTimeout = seconds(10);
+/// After this many failed starts within a minute, restarts use exponential backoff.
+constexpr std::size_t kFailuresMax = 3;
 constexpr Duration kFailureMemory = seconds(60);
-constexpr Duration kRestartPauseMax = seconds(30);
-/// The node checks an engine for sessions so many times within `idle_most`.
+constexpr Duration kCrashBackoffMax = seconds(30);
+/// The number of idle checks per `idle_max` period.
 constexpr std::int64_t kIdleChecks = 30;
 
 wire::Error unavailable(std::string message, std::string detail, std::string hint) {
-    return {.sqlstate = "57P03",  // cannot_connect_now
+    return {.sqlstate = sqlstate::kCannotConnectNow,
             .message = std::move(message),
             .detail = std::move(detail),
             .hint = std::move(hint)};
@@ -57,24 +58,24 @@ port::Task<void> EngineHost::settle() {
     while (!is_stopping_ && (is_changing_ || is_ending())) (void)co_await changed_.wait();
 }
 
-port::Task<wire::Result<void>> EngineHost::start(std::string rights, std::string user) {
+port::Task<wire::Result<void>> EngineHost::start(std::string privileges, std::string user) {
     DLOG_ASSERT(!has_process() && !is_stopping_);
     const port::Gate::Hold hold = work_.enter();
-    // An engine for other rights has other files, and may well start.
-    if (rights != rights_) failures_.clear();
-    rights_ = std::move(rights);
+    // An engine with other privileges uses other files, so earlier failures do not apply.
+    if (privileges != privileges_) failures_.clear();
+    privileges_ = std::move(privileges);
     first_user_ = std::move(user);
     if (const Duration pause = pause_before_start(); pause > Duration{}) {
         co_return std::unexpected(
-            unavailable("the SQL engine does not start",
-                        "It starts again in " + std::to_string(pause.ms() / 1000 + 1) + " s.",
-                        "The node's log says why."));
+            unavailable("the SQL engine keeps failing to start",
+                        "The next attempt is in " + std::to_string(pause.ms() / 1000 + 1) + " s.",
+                        "See the node's log for the cause."));
     }
     is_changing_ = true;
     is_ready_ = false;
     const EngineRunner& runner = settings_.runner;
     auto started =
-        runner.start(rights_, std::min(count_sets_of_rights(first()), runner.engines_most));
+        runner.start(privileges_, std::min(count_sets_of_privileges(first()), runner.engines_max));
     wire::Result<void> result;
     if (started) {
         co_await open_lanes(*std::move(started));
@@ -87,7 +88,7 @@ port::Task<wire::Result<void>> EngineHost::start(std::string rights, std::string
     }
     is_changing_ = false;
     changed_.notify_all();
-    // It may have ended already.
+    // The process may already have exited.
     if (ended_ > 0) co_await reap();
     co_return result;
 }
@@ -115,9 +116,9 @@ port::Task<void> EngineHost::open_lanes(port::StartedProcess started) {
 Duration EngineHost::pause_before_start() {
     const Instant now = first().ports.clock.now();
     while (!failures_.empty() && now - failures_.front() > kFailureMemory) failures_.pop_front();
-    if (failures_.size() < kFailuresMost) return {};
-    const auto doubled = std::min<std::size_t>(failures_.size() - kFailuresMost, 5);
-    const Duration pause = std::min(seconds(std::int64_t{1} << doubled), kRestartPauseMax);
+    if (failures_.size() < kFailuresMax) return {};
+    const auto doubled = std::min<std::size_t>(failures_.size() - kFailuresMax, 5);
+    const Duration pause = std::min(seconds(std::int64_t{1} << doubled), kCrashBackoffMax);
     return std::max(failures_.back() + pause - now, Duration{});
 }
 
@@ -128,12 +129,12 @@ port::Task<void> EngineHost::run_lane(EngineHost* self, node::Core* core, LanePa
         parts.sessions->leave();
         parts.questions->leave();
         co_await port::hop(first.ports.spawn, core->id());
-        // A core that is stopping closes the streams, and the engine with them.
+        // A stopping core closes the streams, which makes the engine exit.
         if (!core->ports.net.adopt(*parts.sessions)) parts.sessions->close();
         if (!core->ports.net.adopt(*parts.questions)) parts.questions->close();
     }
     LanePtr lane =
-        std::make_shared<EngineLane>(*core, std::move(parts), self->home_, self->rights_);
+        std::make_shared<EngineLane>(*core, std::move(parts), self->home_, self->privileges_);
     self->lanes_[core->id().value] = lane;
     co_await port::hop(core->ports.spawn, first.id());
     ++self->opened_;
@@ -155,7 +156,7 @@ port::Task<void> EngineHost::run_lane(EngineHost* self, node::Core* core, LanePa
 port::Task<void> EngineHost::reap() {
     if (is_changing_ || !process_.is_there()) co_return;
     is_changing_ = true;
-    // Without one of its streams it is of no use.
+    // The process is unusable once any of its streams is lost.
     process_.kill({});
     co_await end_process({});
     is_changing_ = false;
@@ -167,46 +168,47 @@ port::Task<void> EngineHost::end_process(Duration patience) {
     while (ended_ < settings_.cores.size()) (void)co_await changed_.wait();
     const std::string reason = process_.reset();
     if (is_stopping_) co_return;
-    const std::string_view rights = shown_rights(rights_);
+    const std::string_view privileges = shown_privileges(privileges_);
     const bool is_lost = patience == Duration{};
     if (is_lost && !is_ready_) failures_.push_back(first().ports.clock.now());
-    if (rights_ == columnar::kBuilderName) {
+    if (privileges_ == columnar::kBuilderName) {
         if (is_lost) {
-            first().ports.log.warn("the column builder has ended: the next job starts it again",
-                                   {{"reason", reason}, {"end", how}});
+            first().ports.log.warn(
+                "the process that builds column files exited: the next job restarts it",
+                {{"reason", reason}, {"end", how}});
         }
     } else if (is_lost) {
         ++loss_count_;
         first().ports.log.warn(
-            "the SQL engine has ended, and its sessions with it: the next one starts it again",
-            {{"rights", rights},
-             {"reason", reason.empty() ? "the node has not ended it" : reason},
+            "the SQL engine exited and its sessions were lost: the next session restarts it",
+            {{"rights", privileges},
+             {"reason", reason.empty() ? "not terminated by the node" : reason},
              {"end", how}});
     } else {
-        first().ports.log.info("the SQL engine has no sessions, and ends", {{"rights", rights}});
+        first().ports.log.info("stopped the idle SQL engine", {{"rights", privileges}});
     }
-    co_await first().ports.spawn.offload([this] { settings_.runner.clean_up(rights_); });
+    co_await first().ports.spawn.offload([this] { settings_.runner.clean_up(privileges_); });
     settings_.on_end();
 }
 
 void EngineHost::IdleWatch::fired() {
     if (host_.is_stopping_ || !host_.process_.is_there()) return;
     const port::Ports& ports = host_.first().ports;
-    ports.clock.arm(
-        *this, ports.clock.now() + Duration{host_.settings_.runner.idle_most.ns / kIdleChecks});
+    ports.clock.arm(*this,
+                    ports.clock.now() + Duration{host_.settings_.runner.idle_max.ns / kIdleChecks});
     ports.spawn.spawn(watch(&host_));
 }
 
 port::Task<void> EngineHost::watch(EngineHost* self) {
-    if (self->is_standing_ && self->rights_.empty()) co_return;
-    (void)co_await self->end_if_idle(self->settings_.runner.idle_most);
+    if (self->is_standing_ && self->privileges_.empty()) co_return;
+    (void)co_await self->end_if_idle(self->settings_.runner.idle_max);
 }
 
-port::Task<bool> EngineHost::end_if_idle(Duration idle_least) {
+port::Task<bool> EngineHost::end_if_idle(Duration idle_min) {
     const port::Gate::Hold hold = work_.enter();
     while (is_changing_) (void)co_await changed_.wait();
     if (!process_.is_there()) co_return true;
-    // New sessions wait until this check has ended the process or kept it.
+    // New sessions wait until this check has decided whether to stop the process.
     is_changing_ = true;
     bool is_used = false;
     for (node::Core* const core : settings_.cores) {
@@ -220,8 +222,8 @@ port::Task<bool> EngineHost::end_if_idle(Duration idle_least) {
     }
     const Instant now = first().ports.clock.now();
     if (is_used) used_at_ = now;
-    // The clocks of two cores differ a little.
-    const bool is_to_end = !is_used && std::max(now - used_at_, Duration{}) >= idle_least;
+    // Clamp to zero, because the clocks of two cores differ slightly.
+    const bool is_to_end = !is_used && std::max(now - used_at_, Duration{}) >= idle_min;
     for (node::Core* const core : settings_.cores) {
         co_await port::hop(first().ports.spawn, core->id());
         if (EngineLane* const lane = lanes_[core->id().value].get()) {
@@ -229,7 +231,7 @@ port::Task<bool> EngineHost::end_if_idle(Duration idle_least) {
         }
         co_await port::hop(core->ports.spawn, first().id());
     }
-    if (is_to_end) co_await end_process(kGoodbyeMost);
+    if (is_to_end) co_await end_process(kShutdownTimeout);
     is_changing_ = false;
     changed_.notify_all();
     if (ended_ > 0) co_await reap();

@@ -1,4 +1,4 @@
-/// One process of the SQL engine: started when it is needed, ended when nobody does.
+/// Manages one SQL engine process: starts it on demand and stops it when it is idle.
 #pragma once
 
 #include <atomic>
@@ -26,38 +26,40 @@
 
 namespace dlog::supervisor {
 
-/// Each core has one for sessions and one for what they ask the log, in this order.
+/// The number of streams between each core and the engine: one for sessions, followed by one for
+/// log requests.
 constexpr std::size_t kStreamsOfCore = 2;
 
-/// How a program starts engines, and cleans up after them.
+/// Callbacks and limits for starting engines and cleaning up after them.
 struct EngineRunner {
-    /// Starts an engine for callers with these rights (`Rights::name`), as one of so many engines
-    /// that share the memory for SQL. For each core it has kStreamsOfCore streams, a lender or
-    /// none, and memory as in ipc/shm/layout.h. The first core calls it.
-    std::function<port::StartResult(const std::string& rights, std::size_t sharer_count)> start;
-    /// Removes the temporary files of the engine with these rights, or of all engines if none are
-    /// given. The caller makes sure that these engines are not running. The call may block.
-    std::function<void(const std::optional<std::string>& rights)> clean_up = [](const auto&) {};
-    /// Implements `Service::is_compiling`.
+    /// Starts an engine for callers with these privileges (`Privileges::name`). The SQL memory
+    /// budget is divided among `sharer_count` engines. For each core, the result has kStreamsOfCore
+    /// streams, an optional handoff socket, and shared memory (ipc/shm/layout.h). Called on the
+    /// first core.
+    std::function<port::StartResult(const std::string& privileges, std::size_t sharer_count)> start;
+    /// Removes the temporary files of the engine with these privileges, or of all engines for
+    /// nullopt. The caller ensures that these engines are not running. May block.
+    std::function<void(const std::optional<std::string>& privileges)> clean_up = [](const auto&) {};
+    /// Returns true while the engine binary is still being built; see `Service::is_compiling`.
     std::function<bool()> is_compiling = [] { return false; };
-    /// Processes at a time.
-    std::size_t engines_most = 1;
-    /// An engine without sessions ends after this time.
-    Duration idle_most = seconds(300);
-    /// Engines make column files.
+    /// The maximum number of concurrent engine processes.
+    std::size_t engines_max = 1;
+    /// An engine without sessions is stopped after this time.
+    Duration idle_max = seconds(300);
+    /// Whether engines build column files.
     bool has_columns = true;
 };
 
 /// All engines of a node share these settings, which outlive them.
 struct EngineSettings {
     std::vector<node::Core*> cores;
-    InnerAccess access;
+    InternalAccess access;
     TransactionNames& names;
     SharedServices& services;
     EngineRunner runner;
-    /// The work of the processes that have ended. It belongs to the first core.
+    /// The counters of exited processes. Belongs to the first core.
     ColumnCounts& ended_counts;
-    /// The first core calls it when a process has ended.
+    /// Called on the first core after a process exits.
     std::function<void()> on_end;
 };
 
@@ -69,38 +71,39 @@ class EngineHost {
     explicit EngineHost(const EngineSettings& settings);
     EngineHost(const EngineHost&) = delete;
     EngineHost& operator=(const EngineHost&) = delete;
-    /// After `stop`.
+    /// Requires a prior `stop`.
     ~EngineHost();
 
-    /// The core's way to the process; null if there is none. To be called on that core.
+    /// Returns the core's connection to the process, or null. Must be called on that core.
     [[nodiscard]] const LanePtr& lane(CoreId core) const { return lanes_[core.value]; }
 
-    // All of these run on the first core.
+    // The following methods run on the first core.
 
-    /// The rights for which there is a process, or was (`Rights::name`).
-    [[nodiscard]] const std::string& rights() const { return rights_; }
+    /// The privileges of the current or last process (`Privileges::name`).
+    [[nodiscard]] const std::string& privileges() const { return privileges_; }
     [[nodiscard]] bool has_process() const { return is_changing_ || process_.is_there(); }
-    /// When the last session was seen.
+    /// When the process last had a session.
     [[nodiscard]] Instant used_at() const { return used_at_; }
-    /// The processes that have ended without being asked to.
+    /// The number of unexpected process exits.
     [[nodiscard]] std::uint64_t loss_count() const { return loss_count_; }
-    /// While this is set, a process for all rights makes column files in the name of the node's
-    /// owner, and ends only to make room for another.
+    /// While set, the fully privileged engine keeps running without sessions, to build column files
+    /// as the node's owner. It is stopped only to make room for another engine.
     void set_standing(bool is_standing) { is_standing_ = is_standing; }
     [[nodiscard]] bool is_standing() const { return is_standing_; }
-    /// Starts a process for the user, and others with these rights. There is none so far.
-    [[nodiscard]] port::Task<wire::Result<void>> start(std::string rights, std::string user);
-    /// Returns when the process neither starts nor ends.
+    /// Starts a process for `user` and all other users with the same privileges. This host must not
+    /// have a running process.
+    [[nodiscard]] port::Task<wire::Result<void>> start(std::string privileges, std::string user);
+    /// Waits until the process is neither starting nor stopping.
     [[nodiscard]] port::Task<void> settle();
-    /// Ends the process if it has had no session for so long. Returns whether there is none.
-    [[nodiscard]] port::Task<bool> end_if_idle(Duration idle_least);
-    /// Ends the process, and so all statements. There will be no other.
+    /// Stops the process if it has been idle for `idle_min`. Returns true if no process remains.
+    [[nodiscard]] port::Task<bool> end_if_idle(Duration idle_min);
+    /// Kills the process and all its statements, and prevents restarts.
     void interrupt();
-    /// Waits until nothing is under way.
+    /// Waits until all pending work has finished.
     [[nodiscard]] port::Task<void> stop();
 
   private:
-    /// Looks now and then whether anybody needs the process.
+    /// Periodically checks whether the process is idle.
     class IdleWatch final : public port::Timer {
       public:
         explicit IdleWatch(EngineHost& host) : host_(host) {}
@@ -113,33 +116,34 @@ class EngineHost {
     [[nodiscard]] node::Core& first() const { return *settings_.cores.front(); }
     [[nodiscard]] Duration pause_before_start();
     [[nodiscard]] port::Task<void> open_lanes(port::StartedProcess started);
-    /// Begins there with the streams, and ends there when the process has ended and the core's
-    /// sessions with it.
+    /// Starts on the first core, and returns there after the process and `core`'s sessions have
+    /// ended.
     static port::Task<void> run_lane(EngineHost* self, node::Core* core, LaneParts parts);
-    /// Ends a process that has lost a stream.
+    /// Kills a process that has lost one of its streams.
     [[nodiscard]] port::Task<void> reap();
-    /// Waits for the end of the process; with patience, it is an end that the node has asked for.
+    /// Waits for the process to exit. A nonzero `patience` means that the node requested the exit.
     [[nodiscard]] port::Task<void> end_process(Duration patience);
     static port::Task<void> watch(EngineHost* self);
 
     const EngineSettings& settings_;
-    /// By core, each of which has its own; null without a process.
+    /// One entry per core, accessed only by that core. Null while there is no process.
     std::vector<LanePtr> lanes_;
     EngineProcess process_;
     std::atomic<bool> is_stopping_ = false;
-    std::atomic<bool> is_ready_ = false;  ///< The process has been ready.
+    std::atomic<bool> is_ready_ = false;  ///< The process has reported readiness.
     std::atomic<bool> is_standing_ = false;
     std::string first_user_;
     const EngineHome home_;
 
-    // The rest belongs to the first core.
-    std::string rights_;
+    // The remaining members belong to the first core.
+    std::string privileges_;
     port::Gate work_;
-    bool is_changing_ = false;  ///< The process starts or ends.
+    bool is_changing_ = false;  ///< The process is starting or stopping.
     port::Notifier changed_;
-    std::size_t opened_ = 0;  ///< lanes of the process, and those that have ended again
+    /// Connections (lanes) opened to the process; `ended_` counts the closed ones.
+    std::size_t opened_ = 0;
     std::size_t ended_ = 0;
-    std::deque<Instant> failures_;  ///< the latest ends of processes that were never ready
+    std::deque<Instant> failures_;  ///< times of recent exits during startup
     std::uint64_t loss_count_ = 0;
     Instant used_at_;
     IdleWatch idle_watch_{*this};

@@ -7,10 +7,11 @@
 #include <vector>
 
 #include "base/log.h"
+#include "base/sqlstate.h"
 #include "ipc/log_messages.h"
+#include "ipc/shm/layout.h"
 #include "keyrings/keyrings.h"
 #include "node/cross_core.h"
-#include "ipc/shm/layout.h"
 #include "port/clock.h"
 #include "supervisor/column_counts.h"
 #include "supervisor/engine_session.h"
@@ -20,17 +21,17 @@ namespace dlog::supervisor {
 
 namespace {
 
-/// The engine answers for copies within a fraction of a second.
-constexpr Duration kCopyAnswerMost = seconds(10);
-/// How soon an engine ends that has read what was forgotten.
+/// The engine normally responds to a copy request within a fraction of a second.
+constexpr Duration kCopyAnswerMax = seconds(10);
+/// How often to check whether encrypted values that the engine has read were erased.
 constexpr Duration kSecretInterval = milliseconds(500);
-/// Questions that are being answered, and answers that the engine has not read. A scan has 2 MiB.
-constexpr std::size_t kQuestionBytesMost = std::size_t{512} << 20;
+/// The memory limit for in-flight requests and unread responses. One scan uses 2 MiB.
+constexpr std::size_t kQuestionBytesMax = std::size_t{512} << 20;
 
 }  // namespace
 
 EngineLane::EngineLane(node::Core& core, LaneParts parts, const EngineHome& home,
-                       std::string rights)
+                       std::string privileges)
     : core_(core),
       home_(home),
       link_(core.ports.spawn, std::move(parts.sessions)),
@@ -40,15 +41,15 @@ EngineLane::EngineLane(node::Core& core, LaneParts parts, const EngineHome& home
       records_(shm::slots_in(memory_->bytes(), core.id().value)),
       page_(core, shm::page_in(memory_->bytes(), core.id().value)),
       loans_(std::move(parts.lender), shm::notes_in(notes_->bytes(), core.id().value)),
-      rights_(std::move(rights)),
+      privileges_(std::move(privileges)),
       used_at_(core.ports.clock.now()) {}
 
 port::Task<void> EngineLane::run_questions(EngineLane* self) {
     const port::Gate::Hold hold = self->work_.enter();
     const bool is_honest = co_await self->questions_.run(
         [self](FromEngine frame) { return self->receive_question(std::move(frame)); },
-        kQuestionBytesMost);
-    if (!is_honest) self->kill("it has asked what makes no sense");
+        kQuestionBytesMax);
+    if (!is_honest) self->kill("it sent an invalid request");
     self->link_.close();
 }
 
@@ -56,11 +57,11 @@ port::Task<void> EngineLane::run() {
     core_.ports.spawn.spawn(run_questions(this));
     const bool is_honest =
         co_await link_.run([this](FromEngine frame) { return receive(std::move(frame)); });
-    if (!is_honest) kill("it has sent what makes no sense");
+    if (!is_honest) kill("it sent an invalid message");
     questions_.close();
     keeper_.close();
     if (secret_watch_.is_armed()) core_.ports.clock.disarm(secret_watch_);
-    // A session that hears of it may end, and leave the list.
+    // Iterate over a copy, because a notified session may end and remove itself.
     const auto sessions = sessions_;
     for (const auto& [number, session] : sessions) session->lose_engine();
     changed_.notify_all();
@@ -72,37 +73,39 @@ port::Task<void> EngineLane::finish() {
 
 wire::Error EngineLane::end_error() const {
     if (is_stopping()) {
-        return {.sqlstate = "57P01",
+        return {.sqlstate = sqlstate::kAdminShutdown,
                 .message = "terminating connection due to administrator command"};
     }
     const std::string reason = home_.process.reason();
     if (reason.empty() && !home_.is_ready) {
-        return {.sqlstate = "57P03",  // cannot_connect_now
-                .message = "the SQL engine has ended while it started",
-                .hint = "The node's log says why."};
+        return {.sqlstate = sqlstate::kCannotConnectNow,
+                .message = "the SQL engine exited during startup",
+                .hint = "See the node's log for the cause."};
     }
-    return {.sqlstate = "57P02",  // crash_shutdown
-            .message = "the SQL engine has ended, and with it all of its sessions",
-            .detail = reason.empty() ? "It has run out of memory, has failed, or was killed."
-                                     : "The node has ended it: " + reason + ".",
-            .hint = "Connect again, and repeat what was not committed."};
+    return {.sqlstate = sqlstate::kCrashShutdown,
+            .message = "the SQL engine exited, terminating all its sessions",
+            .detail = reason.empty() ? "It ran out of memory, crashed or was killed."
+                                     : "The node terminated it: " + reason + ".",
+            .hint = "Reconnect and retry any uncommitted work."};
 }
 
 bool EngineLane::receive_start(const ipc::Started& started) {
     if (home_.is_ready.exchange(true)) return false;
-    const std::string_view rights = shown_rights(rights_);
+    const std::string_view privileges = shown_privileges(privileges_);
     if (is_builder()) {
         core_.ports.log.info("the column builder has started");
     } else if (started.has_landlock) {
         core_.ports.log.info("the SQL engine has started",
                              {{"user", home_.first_user},
-                              {"rights", rights},
+                              {"rights", privileges},
                               {"sandbox", "seccomp, Landlock, RLIMIT_DATA"}});
     } else {
         core_.ports.log.warn(
-            "the SQL engine has started on a kernel without Landlock, so it opens no file: tables "
-            "stay in memory, and large statements have to fit there",
-            {{"user", home_.first_user}, {"rights", rights}, {"sandbox", "seccomp, RLIMIT_DATA"}});
+            "the SQL engine has started on a kernel without Landlock, so it cannot open files: "
+            "tables and large statements must fit in memory",
+            {{"user", home_.first_user},
+             {"rights", privileges},
+             {"sandbox", "seccomp, RLIMIT_DATA"}});
     }
     return true;
 }
@@ -131,19 +134,19 @@ bool EngineLane::receive(FromEngine frame) {
         return true;
     }
     const auto found = sessions_.find(number);
-    if (found == sessions_.end()) return true;  // It has just ended.
+    if (found == sessions_.end()) return true;  // The session has just ended.
     const std::shared_ptr<EngineSession> session = found->second;
     return session->receive(std::move(frame));
 }
 
 bool EngineLane::receive_question(FromEngine frame) {
     const std::int64_t number = frame.address.session;
-    const bool is_keeper = number == ipc::kKeeperSession;
+    const bool is_keeper = number == ipc::kMaintenanceSession;
     if (!is_keeper && (number <= 0 || number > last_number_)) return false;
     if (const auto* const free = std::get_if<ipc::FreeSlot>(&frame.message)) {
         return records_.give_back(free->slot);
     }
-    if (const auto* const read = std::get_if<ipc::ReadOn>(&frame.message)) {
+    if (const auto* const read = std::get_if<ipc::ReadNext>(&frame.message)) {
         note_secret(read->topic);
     }
     if (is_keeper) return keeper_.ask(std::move(frame));
@@ -151,9 +154,10 @@ bool EngineLane::receive_question(FromEngine frame) {
         const std::shared_ptr<EngineSession> session = found->second;
         return session->ask(std::move(frame));
     }
-    // The session has just ended. Nobody in the engine may wait for an answer.
+    // The session has just ended. Reply with an error so that no engine thread waits forever.
     if (frame.address.call != 0) {
-        const contract::Error error{.sqlstate = "57P01", .message = "the session has ended"};
+        const contract::Error error{.sqlstate = sqlstate::kAdminShutdown,
+                                    .message = "the session has ended"};
         (void)questions_.send(frame.address, ipc::to_message(error));
     }
     return true;
@@ -172,8 +176,8 @@ void EngineLane::SecretWatch::fired() {
     const auto& keyrings = lane_.core_.part<keyrings::Keyrings>();
     for (const auto& [topic, version] : lane_.secrets_) {
         if (keyrings.version_of(topic) == version) continue;
-        // Their memory goes with the process.
-        return lane_.kill("values that it has read were forgotten");
+        // Killing the process also discards its in-memory copies of the values.
+        return lane_.kill("encrypted values that it read were erased");
     }
     port::Clock& clock = lane_.core_.ports.clock;
     clock.arm(*this, clock.now() + kSecretInterval);
@@ -181,20 +185,20 @@ void EngineLane::SecretWatch::fired() {
 
 void EngineLane::view_changed() {
     page_.show_version();
-    // Many sessions have the same caller.
-    std::vector<Rights> known;
+    // Compute privileges once per caller, because many sessions share one.
+    std::vector<Privileges> known;
     const auto sessions = sessions_;
     for (const auto& [number, session] : sessions) {
         const access::Caller& caller = session->caller();
-        auto now = std::ranges::find(known, caller, &Rights::caller);
+        auto now = std::ranges::find(known, caller, &Privileges::caller);
         if (now == known.end()) now = known.emplace(now, core_, caller);
-        session->check_rights(*now);
+        session->check_privileges(*now);
     }
 }
 
 void EngineLane::show_range(const std::string& topic, std::int32_t partition) {
     const node::TopicView* const known = core_.view->find(std::string_view(topic));
-    // The page cannot tell whether several partitions are as of one moment.
+    // Shared memory cannot provide a consistent snapshot across several partitions.
     if (known == nullptr || (partition < 0 && known->partition_count() != 1)) return;
     partition = std::max(partition, 0);
     if (partition >= std::min<std::int32_t>(known->partition_count(), INT16_MAX) ||
@@ -209,14 +213,15 @@ port::Task<void> EngineLane::show_range_at(EngineLane* self, node::Core* owner, 
     const port::Gate::Hold hold = self->work_.enter();
     co_await node::on(&self->core_, owner, [self, topic, partition](node::Core& there) {
         const std::shared_ptr<EngineLane>& lane = self->home_.lanes[there.id().value];
-        // The next process may be for other rights.
+        // Check that the core is still connected to the same engine process. A newer process may
+        // have different privileges.
         if (lane != nullptr && lane->memory_ == self->memory_)
             lane->page_.show_range(topic, partition);
     });
 }
 
-port::Task<std::optional<FromEngine>> EngineLane::ask_engine(ipc::ToEngine question,
-                                                             Buffer payload, Duration patience) {
+port::Task<std::optional<FromEngine>> EngineLane::ask_engine(ipc::ToEngine question, Buffer payload,
+                                                             Duration patience) {
     const port::Gate::Hold hold = work_.enter();
     const std::int64_t number = next_number();
     calls_[number] = {};
@@ -232,9 +237,9 @@ port::Task<std::optional<FromEngine>> EngineLane::ask_engine(ipc::ToEngine quest
 
 port::Task<std::optional<Buffer>> EngineLane::ask_copies(Buffer question) {
     if (is_builder()) used_at_ = core_.ports.clock.now();
-    auto answer = co_await ask_engine(ipc::AskCopies(), std::move(question), kCopyAnswerMost);
+    auto answer = co_await ask_engine(ipc::CopiesRequest(), std::move(question), kCopyAnswerMax);
     const auto* const copies = answer ? std::get_if<ipc::Copies>(&answer->message) : nullptr;
-    if (copies == nullptr || copies->is_refused) co_return std::nullopt;
+    if (copies == nullptr || copies->is_rejected) co_return std::nullopt;
     co_return std::move(answer->payload);
 }
 

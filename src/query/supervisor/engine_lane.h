@@ -1,4 +1,4 @@
-/// The SQL engine's process as one core of the node reaches it.
+/// One core's connection (lane) to an SQL engine process.
 #pragma once
 
 #include <atomic>
@@ -23,11 +23,11 @@
 #include "supervisor/engine_link.h"
 #include "supervisor/engine_process.h"
 #include "supervisor/internal_client.h"
-#include "supervisor/requests/maintenance_calls.h"
-#include "supervisor/socket_handoffs.h"
-#include "supervisor/shared_memory_writer.h"
 #include "supervisor/record_memory.h"
+#include "supervisor/requests/maintenance_calls.h"
 #include "supervisor/requests/writer.h"
+#include "supervisor/shared_memory_writer.h"
+#include "supervisor/socket_handoffs.h"
 #include "wire/error.h"
 
 namespace dlog::supervisor {
@@ -36,96 +36,98 @@ class EngineLane;
 class EngineSession;
 class SharedServices;
 
-/// The lanes of one engine share this state, which outlives them.
+/// The state shared by all cores' connections (lanes) to one engine process. It outlives them.
 struct EngineHome {
-    const InnerAccess& access;
+    const InternalAccess& access;
     TransactionNames& names;
     SharedServices& services;
     EngineProcess& process;
-    /// By core, each of which touches only its own; null without a process.
+    /// One entry per core, accessed only by that core. Null while there is no process.
     const std::vector<std::shared_ptr<EngineLane>>& lanes;
     const std::atomic<bool>& is_stopping;
-    /// Set when the process says that it is ready.
+    /// Set when the process reports readiness.
     std::atomic<bool>& is_ready;
-    /// As `EngineHost::set_standing`.
+    /// Whether the fully privileged engine keeps running without sessions; see
+    /// `EngineHost::set_standing`.
     const std::atomic<bool>& is_standing;
-    /// For the log: the user whose session has started it. It changes only between two processes.
+    /// For logging: the user whose session started the process. Changes only between processes.
     const std::string& first_user;
 };
 
-/// One core's part of a `port::StartedProcess`.
+/// The streams and shared memory of a `port::StartedProcess` that belong to one core.
 struct LaneParts {
-    /// Sessions have one stream, and what they ask the log another, so that threads of the engine
-    /// find their answers there.
+    /// Sessions and log requests use separate streams, so that engine threads can read their own
+    /// responses directly.
     port::ConnectionPtr sessions;
     port::ConnectionPtr questions;
-    std::unique_ptr<port::Lender> lender;
+    std::unique_ptr<port::SocketHandoff> lender;
     std::shared_ptr<port::SharedMemory> memory;
     std::shared_ptr<port::SharedMemory> notes;
 };
 
-/// Belongs to its core. Has the streams to one process, and the sessions that go over them.
+/// Owns the streams to one process and the sessions that use them. Belongs to its core.
 class EngineLane {
   public:
-    EngineLane(node::Core& core, LaneParts parts, const EngineHome& home, std::string rights);
+    EngineLane(node::Core& core, LaneParts parts, const EngineHome& home, std::string privileges);
     EngineLane(const EngineLane&) = delete;
     EngineLane& operator=(const EngineLane&) = delete;
 
-    /// Brings the engine's frames to their sessions. Returns when the process has gone.
+    /// Dispatches the engine's frames to their sessions. Returns when the process has exited.
     [[nodiscard]] port::Task<void> run();
-    /// Returns when all sessions have ended, after `run`.
+    /// Waits for all sessions to end. Call it after `run`.
     [[nodiscard]] port::Task<void> finish();
-    /// Ends the stream: an idle engine then ends by itself.
+    /// Closes the streams, which makes an idle engine exit.
     void close() {
         link_.close();
         questions_.close();
     }
-    /// While this is set, it is not known yet whether the process is to end.
+    /// While paused, the lane accepts no new sessions, because the process may be about to stop.
     void set_paused(bool is_paused) { is_paused_ = is_paused; }
     [[nodiscard]] bool takes_sessions() const { return !is_paused_ && !has_ended(); }
-    /// Ends the process, and so all sessions on all cores.
+    /// Kills the process, which ends all its sessions on all cores.
     void kill(std::string reason) const { home_.process.kill(std::move(reason)); }
 
-    /// To be called when the core has a new view. Ends the sessions whose users have lost a right.
+    /// Called on a new metadata snapshot. Terminates sessions whose users have lost a privilege.
     void view_changed();
 
-    /// Brings another node's question about the files of tables to the engine.
+    /// Forwards another node's request for a table file to this engine, and returns the response.
     [[nodiscard]] port::Task<std::optional<Buffer>> ask_copies(Buffer question);
-    /// Asks what is for no session. Returns nothing if the engine has not answered in time.
+    /// Sends a request that belongs to no session. Returns nullopt on timeout.
     [[nodiscard]] port::Task<std::optional<FromEngine>> ask_engine(ipc::ToEngine question,
                                                                    Buffer payload,
                                                                    Duration patience);
 
-    /// The rights of all callers whose sessions go over it (`Rights::name`).
-    [[nodiscard]] const std::string& rights() const { return rights_; }
+    /// The privileges shared by all sessions on this lane (`Privileges::name`).
+    [[nodiscard]] const std::string& privileges() const { return privileges_; }
     [[nodiscard]] const std::map<std::int64_t, std::shared_ptr<EngineSession>>& sessions() const {
         return sessions_;
     }
     [[nodiscard]] std::size_t session_count() const { return sessions_.size(); }
-    /// As the engine has told it last. It tells the first core only.
+    /// The usage last reported by the engine, which reports only to the first core.
     [[nodiscard]] const ipc::TableUsage& table_usage() const { return table_usage_; }
     [[nodiscard]] const ipc::ColumnUsage& column_usage() const { return column_usage_; }
-    /// The process makes column files although nobody runs SQL.
-    [[nodiscard]] bool is_standing() const { return home_.is_standing && rights_.empty(); }
-    [[nodiscard]] bool is_builder() const { return rights_ == columnar::kBuilderName; }
-    /// When it was opened, its last session ended, or the column builder got its last call.
+    /// Whether the process keeps running without sessions to build column files.
+    [[nodiscard]] bool is_standing() const { return home_.is_standing && privileges_.empty(); }
+    [[nodiscard]] bool is_builder() const { return privileges_ == columnar::kBuilderName; }
+    /// The latest of these times: the lane was opened, its last session ended, or the column
+    /// builder was called.
     [[nodiscard]] Instant used_at() const { return used_at_; }
-    /// The process has gone, or will at once.
+    /// Whether the process has exited or has been killed.
     [[nodiscard]] bool has_ended() const { return link_.has_ended() || home_.process.is_killed(); }
     [[nodiscard]] bool is_stopping() const { return home_.is_stopping; }
     /// Returns the error that clients get when the process has ended.
     [[nodiscard]] wire::Error end_error() const;
 
-    // For sessions.
+    // The following methods are used by sessions.
     [[nodiscard]] node::Core& core() const { return core_; }
     [[nodiscard]] EngineLink& link() { return link_; }
     [[nodiscard]] EngineLink& questions() { return questions_; }
     [[nodiscard]] RecordMemory& records() { return records_; }
-    [[nodiscard]] KeeperCalls& keeper() { return keeper_; }
-    [[nodiscard]] Loans& loans() { return loans_; }
-    /// Lets the engine find the topic's range on the page from now on, if this node leads it.
+    [[nodiscard]] MaintenanceCalls& keeper() { return keeper_; }
+    [[nodiscard]] SocketHandoffs& loans() { return loans_; }
+    /// Starts publishing the partition's offset range in shared memory, if this node leads it.
     void show_range(const std::string& topic, std::int32_t partition);
-    [[nodiscard]] const InnerAccess& access() const { return home_.access; }
+    [[nodiscard]] const InternalAccess& access() const { return home_.access; }
     [[nodiscard]] TransactionNames& names() const { return home_.names; }
     [[nodiscard]] SharedServices& services() const { return home_.services; }
     [[nodiscard]] port::Gate::Hold enter() { return work_.enter(); }
@@ -134,7 +136,7 @@ class EngineLane {
     void forget(std::int64_t number);
 
   private:
-    /// Ends the engine when values of encrypted topics are forgotten that it has read.
+    /// Kills the engine when encrypted values that it has read are erased.
     class SecretWatch final : public port::Timer {
       public:
         explicit SecretWatch(EngineLane& lane) : lane_(lane) {}
@@ -159,17 +161,18 @@ class EngineLane {
     const std::shared_ptr<port::SharedMemory> memory_;
     const std::shared_ptr<port::SharedMemory> notes_;
     RecordMemory records_;
-    PageWriter page_;
-    Loans loans_;
-    const std::string rights_;
+    SharedMemoryWriter page_;
+    SocketHandoffs loans_;
+    const std::string privileges_;
     Instant used_at_;
     bool is_paused_ = false;
     std::map<std::int64_t, std::shared_ptr<EngineSession>> sessions_;
-    std::map<std::int64_t, std::optional<FromEngine>> calls_;  ///< of `ask_engine`, with answers
-    std::int64_t last_number_ = 0;                             ///< of a session or of a call
-    std::map<TopicId, std::string> secrets_;  ///< the versions of topics whose values it has read
+    std::map<std::int64_t, std::optional<FromEngine>> calls_;  ///< pending `ask_engine` calls
+    std::int64_t last_number_ = 0;                             ///< last session or call id
+    /// The keyring version of each encrypted topic that the engine has read.
+    std::map<TopicId, std::string> secrets_;
     SecretWatch secret_watch_{*this};
-    KeeperCalls keeper_{*this};
+    MaintenanceCalls keeper_{*this};
     ipc::TableUsage table_usage_;
     ipc::ColumnUsage column_usage_;
     port::Notifier changed_;

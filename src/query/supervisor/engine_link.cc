@@ -11,7 +11,7 @@ namespace dlog::supervisor {
 
 namespace {
 
-/// The memory that a frame takes beside its bytes, roughly.
+/// The approximate memory overhead per frame.
 constexpr std::size_t kFrameCost = 512;
 
 }  // namespace
@@ -37,13 +37,13 @@ port::Task<std::optional<FromEngine>> EngineLink::read() {
     co_return ipc::parse_frame<ipc::ToNode>(*head, std::move(message), std::move(payload));
 }
 
-port::Task<bool> EngineLink::run(Receive receive, std::size_t held_bytes_most) {
+port::Task<bool> EngineLink::run(Receive receive, std::size_t held_bytes_max) {
     bool is_honest = true;
     while (!has_ended_ && is_honest) {
         std::optional<FromEngine> frame = co_await read();
         if (has_ended_) break;
         is_honest =
-            frame && held_bytes_ + waiting_bytes_ <= held_bytes_most && receive(*std::move(frame));
+            frame && held_bytes_ + waiting_bytes_ <= held_bytes_max && receive(*std::move(frame));
     }
     close();
     while (writing_.held() > 0) co_await writing_.left().wait();
@@ -74,7 +74,7 @@ port::Task<void> EngineLink::write_waiting(EngineLink* self) {
     const port::Gate::Hold hold = self->writing_.enter();
     while (!self->waiting_.empty()) {
         self->waiting_bytes_ = 0;
-        // Without a reader the stream ends, which `run` notices.
+        // If the peer has closed the stream, `run` detects it.
         if (!co_await self->connection_->write(std::exchange(self->waiting_, {}))) co_return;
     }
 }

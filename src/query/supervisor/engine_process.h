@@ -1,4 +1,4 @@
-/// The process of the SQL engine, which any core may end.
+/// A handle to the SQL engine process, which any core may kill.
 #pragma once
 
 #include <atomic>
@@ -13,7 +13,7 @@
 
 namespace dlog::supervisor {
 
-/// Belongs to the first core, but for `kill`.
+/// Belongs to the first core, except for the methods marked thread-safe.
 class EngineProcess {
   public:
     [[nodiscard]] bool is_there() const { return process_ != nullptr; }
@@ -22,9 +22,9 @@ class EngineProcess {
         process_ = std::move(process);
         is_killed_ = false;
     }
-    /// Any core. It may take a while to end.
+    /// Thread-safe. A killed process may take a while to exit.
     [[nodiscard]] bool is_killed() const { return is_killed_; }
-    /// Any core. The first reason counts; without one it is no news.
+    /// Thread-safe. The first non-empty `reason` is recorded.
     void kill(std::string reason) {
         const std::lock_guard lock(mutex_);
         if (process_ == nullptr) return;
@@ -32,16 +32,16 @@ class EngineProcess {
         is_killed_ = true;
         process_->kill();
     }
-    /// Any core. Why it was killed; empty if it was not, or for no reason.
+    /// Thread-safe. Returns the kill reason, or an empty string if none was recorded.
     [[nodiscard]] std::string reason() {
         const std::lock_guard lock(mutex_);
         return reason_;
     }
-    /// As `port::Process::ended`.
+    /// See `port::Process::ended`.
     [[nodiscard]] port::Task<std::string> ended(Duration patience) {
         return process_->ended(patience);
     }
-    /// After `ended`. Returns why it was killed.
+    /// Call it after `ended`. Returns the kill reason.
     std::string reset() {
         const std::lock_guard lock(mutex_);
         process_.reset();

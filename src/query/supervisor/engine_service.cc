@@ -5,8 +5,9 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "ipc/messages/copies.h"
+#include "base/sqlstate.h"
 #include "columnar/build_request.h"
+#include "ipc/messages/copies.h"
 #include "node/cross_core.h"
 #include "port/clock.h"
 #include "port/spawn.h"
@@ -19,24 +20,24 @@ namespace dlog::supervisor {
 
 namespace {
 
-/// A new session waits so long for others to leave an engine.
-constexpr Duration kRoomMost = seconds(3);
+/// How long a new session waits for an engine to become free.
+constexpr Duration kRoomMax = seconds(3);
 constexpr Duration kRoomInterval = milliseconds(50);
-/// While topics need the engine for all rights, the node checks so often that it runs.
+/// How often the node checks that the fully privileged engine runs while topics need it.
 constexpr Duration kStandingInterval = seconds(1);
-/// The pause between two of its starts doubles while it ends soon after them.
-constexpr Duration kRestartPauseLeast = milliseconds(500);
-constexpr Duration kRestartPauseMost = seconds(60);
+/// The restart backoff, which doubles while that engine exits soon after starting.
+constexpr Duration kRestartPauseMin = milliseconds(500);
+constexpr Duration kRestartPauseMax = seconds(60);
 
 wire::Error no_room() {
-    return {.sqlstate = "53300",  // too_many_connections
-            .message = "all SQL engines of this node are in use by users with other rights",
+    return {.sqlstate = sqlstate::kTooManyConnections,
+            .message = "all SQL engines of this node are in use by users with other privileges",
             .hint = "Try again later, or raise sql.engines.max."};
 }
 
 }  // namespace
 
-EngineService::EngineService(std::vector<node::Core*> cores, InnerAccess access,
+EngineService::EngineService(std::vector<node::Core*> cores, InternalAccess access,
                              EngineRunner runner)
     : names_(cores.front()->config.node_id),
       settings_{.cores = std::move(cores),
@@ -49,16 +50,17 @@ EngineService::EngineService(std::vector<node::Core*> cores, InnerAccess access,
       services_(settings_.cores, settings_.access, [this](CoreId core) { return lanes_of(core); }),
       sweeper_(
           first(), settings_.access,
-          {.is_running = [this](const std::string& rights) { return find_host(rights) != nullptr; },
-           .cleaning = cleaning_folders_,
+          {.is_running =
+               [this](const std::string& privileges) { return find_host(privileges) != nullptr; },
+           .cleaning = cleaning_dirs_,
            .have_columns = settings_.runner.has_columns}),
       views_(first(), settings_.access, *this) {
-    for (std::size_t i = 0; i <= settings_.runner.engines_most; ++i) {
+    for (std::size_t i = 0; i <= settings_.runner.engines_max; ++i) {
         hosts_.push_back(std::make_unique<EngineHost>(settings_));
     }
 }
 
-InnerAccess EngineService::with_own_engines(InnerAccess access) {
+InternalAccess EngineService::with_own_engines(InternalAccess access) {
     access.ask_here = [this](CoreId core, Buffer question) {
         return answer(settings_.cores.at(core.value)->ports.spawn, std::move(question));
     };
@@ -69,21 +71,22 @@ port::Task<wire::Result<std::unique_ptr<Session>>> EngineService::connect(port::
                                                                           access::Caller caller,
                                                                           wire::SessionKind kind) {
     node::Core& core = *settings_.cores.at(home.core().value);
-    Rights rights(core, std::move(caller));
-    ClientSession::FindLane find = [this, core = &core, name = rights.name(),
-                                    user = rights.caller().principal.text()] {
+    Privileges privileges(core, std::move(caller));
+    ClientSession::FindLane find = [this, core = &core, name = privileges.name(),
+                                    user = privileges.caller().principal.text()] {
         return lane_of(core, name, user);
     };
     auto lane = co_await find();
     if (!lane) co_return std::unexpected(std::move(lane).error());
     co_return std::make_unique<ClientSession>(core.ports.spawn, std::move(find), *std::move(lane),
-                                              std::move(rights), std::move(kind));
+                                              std::move(privileges), std::move(kind));
 }
 
-EngineService::LanePtr EngineService::find_lane(CoreId core, const std::string& rights) const {
+EngineService::LanePtr EngineService::find_lane(CoreId core, const std::string& privileges) const {
     for (const auto& host : hosts_) {
         const LanePtr& lane = host->lane(core);
-        if (lane != nullptr && lane->rights() == rights && lane->takes_sessions()) return lane;
+        if (lane != nullptr && lane->privileges() == privileges && lane->takes_sessions())
+            return lane;
     }
     return nullptr;
 }
@@ -97,60 +100,61 @@ std::vector<EngineService::LanePtr> EngineService::lanes_of(CoreId core) const {
 }
 
 port::Task<wire::Result<EngineService::LanePtr>> EngineService::lane_of(node::Core* core,
-                                                                        std::string rights,
+                                                                        std::string privileges,
                                                                         std::string user) {
-    const Instant deadline = core->ports.clock.now() + kRoomMost;
+    const Instant deadline = core->ports.clock.now() + kRoomMax;
     for (;;) {
-        if (LanePtr lane = find_lane(core->id(), rights)) co_return lane;
+        if (LanePtr lane = find_lane(core->id(), privileges)) co_return lane;
         co_await port::hop(core->ports.spawn, first().id());
-        // The end of a lane may still be on its way there.
+        // Yield, because a lane's exit notification may still be in flight to the first core.
         co_await port::yield(first().ports.spawn);
-        auto provided = co_await provide(rights, user, deadline);
+        auto provided = co_await provide(privileges, user, deadline);
         co_await port::hop(first().ports.spawn, core->id());
         if (!provided) co_return std::unexpected(std::move(provided).error());
     }
 }
 
-port::Task<wire::Result<void>> EngineService::provide(std::string rights, std::string user,
+port::Task<wire::Result<void>> EngineService::provide(std::string privileges, std::string user,
                                                       Instant deadline) {
     const port::Gate::Hold hold = work_.enter();
     for (;;) {
-        co_await clean_folders();
+        co_await clean_dirs();
         if (is_stopping_) {
-            co_return std::unexpected(
-                wire::Error{.sqlstate = "57P01", .message = "the node is stopping"});
+            co_return std::unexpected(wire::Error{.sqlstate = sqlstate::kAdminShutdown,
+                                                  .message = "the node is stopping"});
         }
-        // Two processes with the same rights would have the same files.
-        if (EngineHost* const same = find_host(rights)) {
+        // Two processes with the same privileges would use the same files.
+        if (EngineHost* const same = find_host(privileges)) {
             co_await same->settle();
             co_return wire::Result<void>();
         }
         if (is_compiling()) {
             co_return std::unexpected(wire::Error{
-                .sqlstate = "57P03",  // cannot_connect_now
+                .sqlstate = sqlstate::kCannotConnectNow,
                 .message = "the SQL engine is still compiling; try again in a few minutes"});
         }
-        const std::vector<EngineHost*> hosts = hosts_for(rights);
+        const std::vector<EngineHost*> hosts = hosts_for(privileges);
         const auto free = std::ranges::find(hosts, false, &EngineHost::has_process);
-        if (free != hosts.end()) co_return co_await (*free)->start(rights, user);
+        if (free != hosts.end()) co_return co_await (*free)->start(privileges, user);
         if (co_await make_room(hosts)) continue;
         if (first().ports.clock.now() >= deadline) co_return std::unexpected(no_room());
         co_await port::sleep_for(first().ports.clock, kRoomInterval);
     }
 }
 
-EngineHost* EngineService::find_host(const std::string& rights) const {
+EngineHost* EngineService::find_host(const std::string& privileges) const {
     for (const auto& host : hosts_) {
-        if (host->has_process() && host->rights() == rights) return host.get();
+        if (host->has_process() && host->privileges() == privileges) return host.get();
     }
     return nullptr;
 }
 
-std::vector<EngineHost*> EngineService::hosts_for(const std::string& rights) const {
-    if (rights == columnar::kBuilderName) return {hosts_.back().get()};
-    const std::size_t count = settings_.runner.engines_most;
-    // The first is kept for those who may do everything, so that nobody can lock the owner out.
-    if (rights.empty() || count == 1) return {hosts_.front().get()};
+std::vector<EngineHost*> EngineService::hosts_for(const std::string& privileges) const {
+    if (privileges == columnar::kBuilderName) return {hosts_.back().get()};
+    const std::size_t count = settings_.runner.engines_max;
+    // The first `EngineHost` is reserved for fully privileged users, so that other users cannot
+    // lock the node's owner out of SQL.
+    if (privileges.empty() || count == 1) return {hosts_.front().get()};
     std::vector<EngineHost*> hosts;
     for (std::size_t i = 1; i < count; ++i) hosts.push_back(hosts_[i].get());
     return hosts;
@@ -159,7 +163,7 @@ std::vector<EngineHost*> EngineService::hosts_for(const std::string& rights) con
 port::Task<bool> EngineService::make_room(std::vector<EngineHost*> hosts) {
     std::ranges::sort(hosts, {}, &EngineHost::used_at);
     for (EngineHost* const host : hosts) {
-        // A process that has only just started is about to get its first session.
+        // Require some idle time, because a new process is about to get its first session.
         if (co_await host->end_if_idle(kRoomInterval)) co_return true;
     }
     co_return false;
@@ -173,12 +177,13 @@ port::Task<std::optional<Buffer>> EngineService::answer(port::Spawn& home, Buffe
     }
     const auto wrapped = replicas::decode_body<ipc::EngineCall>(question.view());
     if (!wrapped) co_return std::nullopt;
-    if (wrapped->rights == columnar::kBuilderName) {
+    if (wrapped->privileges == columnar::kBuilderName) {
         co_return co_await call_builder(settings_.cores.at(home.core().value),
                                         question.slice_of(wrapped->call));
     }
-    LanePtr lane = find_lane(home.core(), wrapped->rights);
-    // Users who may do everything could change the topic itself, so their engine can be trusted.
+    LanePtr lane = find_lane(home.core(), wrapped->privileges);
+    // Fall back to the fully privileged engine. Its files can be trusted, because its users could
+    // modify the topic itself anyway.
     if (lane == nullptr) lane = find_lane(home.core(), {});
     if (lane == nullptr) co_return std::nullopt;
     co_return co_await lane->ask_copies(question.slice_of(wrapped->call));
@@ -186,7 +191,8 @@ port::Task<std::optional<Buffer>> EngineService::answer(port::Spawn& home, Buffe
 
 port::Task<std::optional<Buffer>> EngineService::call_builder(node::Core* core, Buffer call) {
     LanePtr lane = hosts_.back()->lane(core->id());
-    // Later calls start nothing, so a job that crashes the builder fails and its topic backs off.
+    // Only the first RPC of a build job starts the builder process. A job that crashes the builder
+    // therefore fails, and is retried for its topic with backoff.
     if (replicas::decode_body<ipc::TablePositionCall>(call.view())) {
         lane =
             (co_await lane_of(core, columnar::kBuilderName, "the node itself")).value_or(nullptr);
@@ -211,9 +217,9 @@ void EngineService::keep_topics() {
 }
 
 void EngineService::follow_topics() {
-    const node::ViewPtr view = first().view;
+    const node::MetadataPtr view = first().view;
     if (view == nullptr || is_stopping_) return;
-    const node::ViewPtr previous = std::exchange(seen_, view);
+    const node::MetadataPtr previous = std::exchange(seen_, view);
     view->visit_changes(previous.get(),
                         [this](const node::TopicView* before, const node::TopicView* after) {
                             if (before != nullptr && always_has_columns(*before)) --always_count_;
@@ -231,22 +237,21 @@ port::Task<void> EngineService::keep_standing() {
     const port::Gate::Hold hold = work_.enter();
     port::Clock& clock = first().ports.clock;
     EngineHost& host = *hosts_.front();
-    Duration pause = kRestartPauseLeast;
+    Duration pause = kRestartPauseMin;
     Instant next_start = clock.now();
     while (!is_stopping_) {
         if (!host.is_standing()) {
             co_await changed_.wait();
             continue;
         }
-        co_await clean_folders();
+        co_await clean_dirs();
         if (is_stopping_) break;
-        // If the one place is taken by an engine for other rights, that engine ends when it is
-        // idle.
+        // If an engine with other privileges occupies the only host, wait until it stops when idle.
         if (!host.has_process() && clock.now() >= next_start && !is_compiling()) {
-            const bool has_lived = clock.now() - next_start > kRestartPauseMost;
-            pause = has_lived ? kRestartPauseLeast : std::min(pause + pause, kRestartPauseMost);
+            const bool has_lived = clock.now() - next_start > kRestartPauseMax;
+            pause = has_lived ? kRestartPauseMin : std::min(pause + pause, kRestartPauseMax);
             next_start = clock.now() + pause;
-            // The host logs why it fails.
+            // The host logs any failure.
             (void)co_await host.start({}, "the node itself");
         } else {
             (void)co_await changed_.wait_until(clock, clock.now() + kStandingInterval);
@@ -284,35 +289,34 @@ void EngineService::measure(CoreId core, node::MetricSums& sums) const {
             tail_bytes += static_cast<std::uint64_t>(lane->table_usage().tail_bytes);
         }
     }
-    sums.gauge("dlog_sql_engines", "Processes that run SQL statements.", engines);
+    sums.gauge("dlog_sql_engines", "Running SQL engine processes.", engines);
     sums.counter("dlog_sql_engines_lost_total",
-                 "Processes of SQL that were killed or ended by themselves.", losses);
-    sums.gauge("dlog_sql_sessions", "Sessions of SQL that are open.", sessions);
-    sums.gauge("dlog_sql_connections_lent", "Connections on which an engine answers directly.",
-               lent);
-    sums.gauge("dlog_sql_index_bytes", "Memory of indexes, which statements take if they need it.",
+                 "SQL engine processes that were killed or exited unexpectedly.", losses);
+    sums.gauge("dlog_sql_sessions", "Open SQL sessions.", sessions);
+    sums.gauge("dlog_sql_connections_lent", "Client sockets handed off to an SQL engine.", lent);
+    sums.gauge("dlog_sql_index_bytes", "Memory used by indexes. Statements may reclaim it.",
                index_bytes);
-    sums.gauge("dlog_sql_tail_bytes", "Memory of records that are not in their table's file yet.",
+    sums.gauge("dlog_sql_tail_bytes", "Memory used by records not yet flushed to table files.",
                tail_bytes);
     columns.measure(sums);
     if (is_first) views_.measure(sums);
 }
 
-port::Task<void> EngineService::clean_folders() {
-    if (!std::exchange(has_cleaned_folders_, true)) {
-        const port::Gate::Hold hold = cleaning_folders_.enter();
+port::Task<void> EngineService::clean_dirs() {
+    if (!std::exchange(has_cleaned_dirs_, true)) {
+        const port::Gate::Hold hold = cleaning_dirs_.enter();
         co_await first().ports.spawn.offload([this] { settings_.runner.clean_up(std::nullopt); });
     }
-    while (cleaning_folders_.held() > 0) co_await cleaning_folders_.left().wait();
+    while (cleaning_dirs_.held() > 0) co_await cleaning_dirs_.left().wait();
 }
 
 port::Task<void> EngineService::clean_up() {
     const port::Gate::Hold hold = work_.enter();
-    co_await clean_folders();
+    co_await clean_dirs();
     if (is_stopping_) co_return;
-    cleaner_ =
-        std::make_unique<InnerClient>(first(), settings_.access, access::Caller{.is_owner = true});
-    co_await end_left_transactions(cleaner_.get(), &names_);
+    cleaner_ = std::make_unique<InternalClient>(first(), settings_.access,
+                                                access::Caller{.is_owner = true});
+    co_await abort_orphaned_transactions(cleaner_.get(), &names_);
     co_await cleaner_->close();
     cleaner_.reset();
 }

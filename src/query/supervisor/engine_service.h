@@ -1,5 +1,5 @@
-/// The SQL service of a node. Its engine runs in processes of their own, one for each set of
-/// rights: a process cannot give away what it never had.
+/// A node's SQL service. It runs a separate engine process for each set of privileges, so that a
+/// compromised process cannot leak data that its users may not read.
 #pragma once
 
 #include <cstdint>
@@ -14,17 +14,17 @@
 #include "supervisor/column_sweeper.h"
 #include "supervisor/engine_host.h"
 #include "supervisor/internal_client.h"
+#include "supervisor/requests/writer.h"
 #include "supervisor/service.h"
 #include "supervisor/shared_services.h"
 #include "supervisor/view_refresher.h"
-#include "supervisor/requests/writer.h"
 
 namespace dlog::supervisor {
 
 /// Lives as long as the node's cores. An engine starts with the first session that needs it.
 class EngineService final : public Service {
   public:
-    EngineService(std::vector<node::Core*> cores, InnerAccess access, EngineRunner runner);
+    EngineService(std::vector<node::Core*> cores, InternalAccess access, EngineRunner runner);
 
     [[nodiscard]] port::Task<wire::Result<std::unique_ptr<Session>>> connect(
         port::Spawn& home, access::Caller caller, wire::SessionKind kind) override;
@@ -34,53 +34,57 @@ class EngineService final : public Service {
     void view_changed(CoreId core) override;
     void measure(CoreId core, node::MetricSums& sums) const override;
 
-    /// Removes the files and ends the transactions that the node has left when it was killed. Runs
-    /// on the first core once clients are served.
+    /// Removes the files and aborts the transactions left over from a node crash. Runs on the first
+    /// core once the node serves clients.
     [[nodiscard]] port::Task<void> clean_up();
 
-    /// From now on the engine for all rights runs while a topic always has column files, no such
-    /// file outlives its records, and live views are refreshed. To be called once, on the first
-    /// core, when clients are served.
+    /// Starts background maintenance: keeps the fully privileged engine running while any topic
+    /// needs column files even without queries, deletes obsolete column files, and refreshes live
+    /// views. Call it once, on the first core, when the node is serving clients.
     void keep_topics();
 
-    /// Ends the engines, and so all statements. To be called on the first core.
+    /// Kills all engines and their statements. Must be called on the first core.
     void interrupt();
-    /// Waits until nothing of SQL is under way; sessions are gone then, and the cores still run.
+    /// Waits until all SQL work has finished and all sessions are closed. The cores must still run.
     [[nodiscard]] port::Task<void> stop();
 
   private:
     using LanePtr = EngineHost::LanePtr;
 
     [[nodiscard]] node::Core& first() const { return *settings_.cores.front(); }
-    /// Runs on the core. Null if no process for these rights takes sessions there.
-    [[nodiscard]] LanePtr find_lane(CoreId core, const std::string& rights) const;
-    /// Runs on the core.
+    /// Returns `core`'s connection to the engine with these privileges, or null if no such engine
+    /// accepts sessions. Runs on `core`.
+    [[nodiscard]] LanePtr find_lane(CoreId core, const std::string& privileges) const;
+    /// Returns `core`'s connections to all engine processes. Runs on `core`.
     [[nodiscard]] std::vector<LanePtr> lanes_of(CoreId core) const;
-    /// Adds the way to this node's own engines.
-    [[nodiscard]] InnerAccess with_own_engines(InnerAccess access);
+    /// Sets `ask_here`, the callback that reaches this node's own engines.
+    [[nodiscard]] InternalAccess with_own_engines(InternalAccess access);
     /// Like `find_lane`, but starts a process if there is none.
-    [[nodiscard]] port::Task<wire::Result<LanePtr>> lane_of(node::Core* core, std::string rights,
+    [[nodiscard]] port::Task<wire::Result<LanePtr>> lane_of(node::Core* core,
+                                                            std::string privileges,
                                                             std::string user);
-    /// Passes a call to the column builder. The first call of a job starts it.
+    /// Forwards an RPC to the column builder, the process that writes column files. The first RPC
+    /// of a build job starts that process.
     [[nodiscard]] port::Task<std::optional<Buffer>> call_builder(node::Core* core, Buffer call);
 
-    // These run on the first core.
+    // The following methods run on the first core.
 
-    /// Returns when there may be a process for these rights. The error: it does not start, or all
-    /// engines are in use by others until `deadline`.
-    [[nodiscard]] port::Task<wire::Result<void>> provide(std::string rights, std::string user,
+    /// Starts or waits for a process with these privileges; the caller must recheck. Fails if it
+    /// cannot start, or if all engines stay busy with other privileges until `deadline`.
+    [[nodiscard]] port::Task<wire::Result<void>> provide(std::string privileges, std::string user,
                                                          Instant deadline);
-    /// The hosts that may have an engine for these rights.
-    [[nodiscard]] std::vector<EngineHost*> hosts_for(const std::string& rights) const;
-    /// Ends the engine that has had no session for longest. Returns false if all have some.
+    /// Returns the hosts that may run an engine with these privileges.
+    [[nodiscard]] std::vector<EngineHost*> hosts_for(const std::string& privileges) const;
+    /// Stops the engine that has been idle longest. Returns false if all have sessions.
     [[nodiscard]] static port::Task<bool> make_room(std::vector<EngineHost*> hosts);
-    /// Does its work once, before the first engine starts. Returns when no folder is being cleaned.
-    [[nodiscard]] port::Task<void> clean_folders();
-    /// Null if no process for these rights runs.
-    [[nodiscard]] EngineHost* find_host(const std::string& rights) const;
-    /// Takes in what has changed since `seen_`.
+    /// Cleans up once, before the first engine starts, and waits for any cleanup in progress.
+    [[nodiscard]] port::Task<void> clean_dirs();
+    /// Returns null if no process with these privileges is running.
+    [[nodiscard]] EngineHost* find_host(const std::string& privileges) const;
+    /// Applies the metadata changes since `seen_`.
     void follow_topics();
-    /// Starts the engine for all rights whenever topics need it and there is room for it.
+    /// Starts the fully privileged engine whenever topics need column files and no other engine
+    /// occupies its `EngineHost`.
     [[nodiscard]] port::Task<void> keep_standing();
     [[nodiscard]] port::Task<void> sweep_columns();
     [[nodiscard]] port::Task<void> keep_views();
@@ -89,20 +93,21 @@ class EngineService final : public Service {
     ColumnCounts ended_counts_;
     const EngineSettings settings_;
     SharedServices services_;
-    /// One for each engine, and a last one for the column builder.
+    /// One host for each SQL engine process, followed by one for the process that builds column
+    /// files.
     std::vector<std::unique_ptr<EngineHost>> hosts_;
 
     // These belong to the first core.
-    std::unique_ptr<InnerClient> cleaner_;
+    std::unique_ptr<InternalClient> cleaner_;
     port::Gate work_;
-    port::Gate cleaning_folders_;
+    port::Gate cleaning_dirs_;
     ColumnSweeper sweeper_;
-    ViewKeeper views_;
-    node::ViewPtr seen_;  ///< null before `keep_topics`
-    /// The topics that always have column files.
+    ViewRefresher views_;
+    node::MetadataPtr seen_;  ///< null before `keep_topics`
+    /// The number of topics that get column files even if no statement reads them.
     std::int64_t always_count_ = 0;
     port::Notifier changed_;
-    bool has_cleaned_folders_ = false;
+    bool has_cleaned_dirs_ = false;
     bool is_stopping_ = false;
 };
 

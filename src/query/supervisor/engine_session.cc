@@ -7,12 +7,13 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "base/sqlstate.h"
+#include "grants/roles.h"
 #include "ipc/log_messages.h"
 #include "ipc/session_messages.h"
-#include "grants/roles.h"
 #include "port/clock.h"
 #include "port/spawn.h"
-#include "supervisor/pauses.h"
+#include "supervisor/idle_waits.h"
 #include "supervisor/shared_services.h"
 #include "wire/messages.h"
 #include "wire/output.h"
@@ -22,10 +23,10 @@ namespace dlog::supervisor {
 
 namespace {
 
-/// An interrupt is sent again after this time: a statement that begins forgets what came before.
+/// The interval for resending an interrupt, because a starting statement clears earlier ones.
 constexpr Duration kInterruptAgain = milliseconds(100);
-/// An engine reads less of a client at a time.
-constexpr std::size_t kUnreadBytesMost = 64 << 10;
+/// The limit on unread input returned by the engine, which reads less than this at a time.
+constexpr std::size_t kUnreadBytesMax = 64 << 10;
 
 std::vector<Buffer> payload_of(Buffer bytes) {
     std::vector<Buffer> payload;
@@ -39,7 +40,7 @@ bool is_made(const ipc::ToNode& question) {
     return change != nullptr && !change->is_check;
 }
 
-/// Whether the question changes something that the end of its session does not take back.
+/// Returns whether the request makes a change that ending the session does not roll back.
 bool is_lasting(const ipc::ToNode& question) {
     const auto* const write = std::get_if<ipc::WriteRecords>(&question);
     const auto* const access = std::get_if<ipc::CommitAccess>(&question);
@@ -50,21 +51,21 @@ bool is_lasting(const ipc::ToNode& question) {
 }
 
 wire::Error unknown_commit() {
-    return {.sqlstate = "08007",  // transaction_resolution_unknown
-            .message = "the SQL engine has ended before it could say whether a change was made",
-            .hint = "Look whether the rows or tables are there before you run it again."};
+    return {.sqlstate = sqlstate::kTransactionResolutionUnknown,
+            .message = "the SQL engine exited before reporting whether a change was committed",
+            .hint = "Check whether the rows or tables exist before you retry."};
 }
 
 }  // namespace
 
-EngineSession::EngineSession(std::shared_ptr<EngineLane> lane, std::int64_t number, Rights rights,
-                             const wire::PostgresClient* client)
+EngineSession::EngineSession(std::shared_ptr<EngineLane> lane, std::int64_t number,
+                             Privileges privileges, const wire::PostgresClient* client)
     : lane_(std::move(lane)),
       hold_(lane_->enter()),
       number_(number),
       is_postgres_(client != nullptr),
-      log_(lane_->core(), lane_->access(), std::move(rights), lane_->names(), lane_->questions(),
-           lane_->records(), number),
+      log_(lane_->core(), lane_->access(), std::move(privileges), lane_->names(),
+           lane_->questions(), lane_->records(), number),
       info_{.process =
                 is_postgres_ ? client->cancel_key.process : lane_->services().take_process_number(),
             .user = caller().principal.name,
@@ -78,7 +79,7 @@ EngineSession::EngineSession(std::shared_ptr<EngineLane> lane, std::int64_t numb
     });
 }
 
-wire::Answer EngineSession::last_answer() const {
+wire::Response EngineSession::last_answer() const {
     if (!is_postgres_) return {.error = loss_};
     if (is_half_written_) return {};
     wire::Output output;
@@ -101,24 +102,24 @@ void EngineSession::limit_time(Duration limit) {
     deadline_ = lane_->core().ports.clock.now() + limit;
 }
 
-port::Task<wire::Answer> EngineSession::advance(Buffer input) {
+port::Task<wire::Response> EngineSession::advance(Buffer input) {
     const std::shared_ptr<EngineSession> self = shared_from_this();
     for (;;) {
         if (pause_) {
             const auto is_cut = [this] { return !pause_ || loss_.has_value(); };
-            co_await wait_out(*pause_, &log_.log(), &changed_, is_cut);
+            co_await wait_for_input(*pause_, &log_.log(), &changed_, is_cut);
         }
         pause_.reset();
-        wire::Answer answer = co_await next_piece(std::exchange(input, {}));
+        wire::Response answer = co_await next_piece(std::exchange(input, {}));
         const bool is_paused = answer.pause.has_value();
         if (!interrupt_) pause_ = std::move(answer.pause);
         if (!is_paused || !answer.bytes.empty()) co_return answer;
     }
 }
 
-port::Task<wire::Answer> EngineSession::next_piece(Buffer input) {
+port::Task<wire::Response> EngineSession::next_piece(Buffer input) {
     DLOG_ASSERT(!loan_ && (!is_advancing_ || input.empty()), input.size());
-    // It may have been opened behind the end.
+    // The session may have been opened after the engine exited.
     if (lane_->link().has_ended()) lose_engine();
     if (!is_advancing_ && !loss_) begin(std::move(input));
     const auto is_owed = [this] { return is_advancing_ && !answer_ && !has_lost_engine_; };
@@ -130,16 +131,16 @@ port::Task<wire::Answer> EngineSession::next_piece(Buffer input) {
     }
     while (is_owed()) (void)co_await changed_.wait();
     is_advancing_ = false;
-    if (!answer_ || (loss_ && !has_untold_commit_)) co_return last_answer();
-    // The client has to learn what became of its commit, whatever else has happened.
+    if (!answer_ || (loss_ && !has_unreported_commit_)) co_return last_answer();
+    // The client must receive the outcome of its commit, even if the session has been lost.
     is_half_written_ = false;
-    if (wire::ends_ready(answer_->bytes.view())) has_untold_commit_ = false;
-    wire::Answer answer = *std::exchange(answer_, std::nullopt);
+    if (wire::ends_ready(answer_->bytes.view())) has_unreported_commit_ = false;
+    wire::Response answer = *std::exchange(answer_, std::nullopt);
     if (node_.is_listening()) co_await add_notifications(&answer);
     co_return answer;
 }
 
-port::Task<void> EngineSession::add_notifications(wire::Answer* answer) {
+port::Task<void> EngineSession::add_notifications(wire::Response* answer) {
     const ByteView bytes = answer->bytes.view();
     if (bytes.empty()) co_return;
     is_at_rest_ = false;
@@ -164,16 +165,16 @@ Buffer EngineSession::take_notifications() {
 void EngineSession::notifications_changed() {
     const std::shared_ptr<EngineSession> self = shared_from_this();
     if (node_.has_lost_notifications()) {
-        return end(
-            {.sqlstate = "54000",
-             .message = "the session has ended, since too many notifications wait for it",
-             .hint = "Read them as they come, and keep the transactions of a listener short."});
+        return end({.sqlstate = sqlstate::kProgramLimitExceeded,
+                    .message = "terminating session: too many pending notifications",
+                    .hint = "Read notifications promptly, and keep a listening session's "
+                            "transactions short."});
     }
     if (watcher_ != nullptr) watcher_->notify_all();
 }
 
 bool EngineSession::lend(port::Connection& connection, const Buffer& input) {
-    // The node writes to a listener by itself.
+    // No handoff during LISTEN, because the node writes notifications to the socket itself.
     if (loss_ || lane_->has_ended() || node_.is_listening()) return false;
     loan_ = lane_->loans().lend(connection);
     if (loan_) begin(input);
@@ -190,10 +191,10 @@ port::Task<wire::Returned> EngineSession::take_back(Instant latest) {
     co_return *std::exchange(returned_, std::nullopt);
 }
 
-void EngineSession::end_loan(wire::Returned returned) {
+void EngineSession::end_handoff(wire::Returned returned) {
     const shm::Note& note = lane_->loans().note(*loan_);
     is_half_written_ = note.is_writing();
-    if (note.answer_count() != answers_before_commit_) has_untold_commit_ = false;
+    if (note.answer_count() != answers_before_commit_) has_unreported_commit_ = false;
     lane_->loans().end(*std::exchange(loan_, std::nullopt));
     is_advancing_ = returned.is_answering;
     returned_ = std::move(returned);
@@ -202,7 +203,7 @@ void EngineSession::end_loan(wire::Returned returned) {
 bool EngineSession::ask(FromEngine question) {
     has_asked_ = true;
     if (is_lasting(question.message)) {
-        has_untold_commit_ = true;
+        has_unreported_commit_ = true;
         if (loan_) answers_before_commit_ = lane_->loans().note(*loan_).answer_count();
     }
     if (NodeCalls::takes(question.message)) return node_.ask(std::move(question));
@@ -216,8 +217,8 @@ bool EngineSession::receive(FromEngine frame) {
     }
     if (const auto* const told = std::get_if<ipc::Returned>(&frame.message)) {
         auto returned = ipc::returned_in(*told, std::move(frame.payload));
-        if (!loan_ || !returned || returned->unread.size() > kUnreadBytesMost) return false;
-        end_loan(*std::move(returned));
+        if (!loan_ || !returned || returned->unread.size() > kUnreadBytesMax) return false;
+        end_handoff(*std::move(returned));
         changed_.notify_all();
         return true;
     }
@@ -225,37 +226,39 @@ bool EngineSession::receive(FromEngine frame) {
     if (const auto* const piece = std::get_if<ipc::Piece>(&frame.message)) {
         answer_ = ipc::answer_in(*piece, std::move(frame.payload));
     } else if (const auto* const failed = std::get_if<ipc::Failed>(&frame.message)) {
-        // Bytes are all that a client of PostgreSQL understands.
-        if (!is_postgres_) answer_ = wire::Answer{.error = ipc::error_in(*failed)};
+        // For PostgreSQL clients, errors must arrive as protocol bytes, so Failed is invalid.
+        if (!is_postgres_) answer_ = wire::Response{.error = ipc::error_in(*failed)};
     }
     const bool is_answer = answer_.has_value();
-    // Whoever waits takes the answer at once.
+    // The waiting coroutine moves `answer_` out during this call, so `is_answer` had to be computed
+    // first.
     changed_.notify_all();
     return is_answer;
 }
 
 void EngineSession::lose_engine() {
     has_lost_engine_ = true;
-    if (loan_) end_loan({.is_answering = true});
-    if (has_untold_commit_) loss_ = unknown_commit();
+    if (loan_) end_handoff({.is_answering = true});
+    if (has_unreported_commit_) loss_ = unknown_commit();
     if (!loss_) loss_ = lane_->end_error();
     if (lane_->is_stopping()) log_.end();
     changed_.notify_all();
     if (watcher_ != nullptr) watcher_->notify_all();
 }
 
-void EngineSession::check_rights(const Rights& now) {
-    if (loss_ || now.includes(log_.rights())) return;
-    end({.sqlstate = "57P01",
-         .message = "the session has ended, since its user has lost a right",
-         .hint = "Connect again to go on with the rights that are left."});
+void EngineSession::check_privileges(const Privileges& now) {
+    if (loss_ || now.includes(log_.privileges())) return;
+    end({.sqlstate = sqlstate::kAdminShutdown,
+         .message = "terminating session: its user has lost a privilege",
+         .hint = "Reconnect to continue with the remaining privileges."});
 }
 
 void EngineSession::end(wire::Error reason) {
     if (loss_) return;
     loss_ = std::move(reason);
     interrupt(wire::Interrupt::kUnwanted);
-    // A client that does not read may keep its connection for long, but not its locks.
+    // A client that stops reading may keep its connection for a long time, so release its locks
+    // now.
     if (!is_advancing_ && node_.holds_locks())
         lane_->core().ports.spawn.spawn(release(shared_from_this()));
     if (watcher_ != nullptr) watcher_->notify_all();
@@ -267,7 +270,7 @@ port::Task<void> EngineSession::release(std::shared_ptr<EngineSession> self) {
     self->log_.set_interrupted(true);
     co_await self->node_.close();
     co_await self->log_.close();
-    // Whoever gets a lock next sees all that was committed under it.
+    // Release locks last, so that the next holder sees everything committed under them.
     co_await self->node_.release_locks();
 }
 
@@ -295,10 +298,10 @@ port::Task<void> EngineSession::enforce(std::shared_ptr<EngineSession> self) {
         const Instant again = core.ports.clock.now() + kInterruptAgain;
         if (co_await self->changed_.wait_until(core.ports.clock, again)) continue;
         if (!goes_on()) break;
-        // A commit cannot be taken back, and ends by its own deadlines.
+        // A commit cannot be cancelled and has its own timeouts, so do not kill the engine for it.
         if (self->log_.is_committing() || self->node_.is_committing())
             self->interrupted_at_ = core.ports.clock.now();
-        if (core.ports.clock.now() - self->interrupted_at_ >= kInterruptMost) {
+        if (core.ports.clock.now() - self->interrupted_at_ >= kInterruptMax) {
             self->lane_->kill("a statement of " + self->caller().principal.text() +
                               " could not be cancelled");
             break;
@@ -319,11 +322,12 @@ port::Task<void> EngineSession::close() {
 }
 
 std::shared_ptr<EngineSession> open_session(const std::shared_ptr<EngineLane>& lane,
-                                            const Rights& rights, const wire::SessionKind& kind) {
+                                            const Privileges& privileges,
+                                            const wire::SessionKind& kind) {
     EngineLink& link = lane->link();
     const std::int64_t number = lane->next_number();
     const ipc::Address address{.session = number};
-    const std::string& user = rights.caller().principal.name;
+    const std::string& user = privileges.caller().principal.name;
     const auto* const client = std::get_if<wire::PostgresClient>(&kind);
     const auto* const asked = std::get_if<wire::ApiRequest>(&kind);
     if (client != nullptr) {
@@ -335,12 +339,12 @@ std::shared_ptr<EngineSession> open_session(const std::shared_ptr<EngineLane>& l
         (void)link.send(address, ipc::to_message(user, statement),
                         payload_of(Buffer::copy_of(as_bytes(statement.text))));
     }
-    const auto session = std::make_shared<EngineSession>(lane, number, rights, client);
+    const auto session = std::make_shared<EngineSession>(lane, number, privileges, client);
     if (asked != nullptr) session->limit_time(asked->time_limit);
     lane->add(number, session);
-    lane->keeper().offer(rights);
-    // The rules may have changed while the engine started.
-    session->check_rights(Rights(lane->core(), rights.caller()));
+    lane->keeper().offer(privileges);
+    // The ACLs may have changed while the engine was starting.
+    session->check_privileges(Privileges(lane->core(), privileges.caller()));
     return session;
 }
 

@@ -1,4 +1,4 @@
-/// A client's session in the process of the SQL engine.
+/// The node's side of a client session in an SQL engine process.
 #pragma once
 
 #include <cstdint>
@@ -14,27 +14,27 @@
 #include "port/sync.h"
 #include "port/task.h"
 #include "supervisor/engine_lane.h"
+#include "supervisor/privileges.h"
 #include "supervisor/requests/log_calls.h"
 #include "supervisor/requests/node_calls.h"
-#include "supervisor/privileges.h"
 #include "wire/frames.h"
 
 namespace dlog::supervisor {
 
-/// Belongs to its core, where the lane has it until `close`.
+/// Belongs to its core. Its `EngineLane` holds a reference to it until `close`.
 class EngineSession : public std::enable_shared_from_this<EngineSession> {
   public:
-    /// An interrupt that does not end its statement within this time ends the engine.
-    static constexpr Duration kInterruptMost = seconds(2);
+    /// If an interrupt does not stop its statement within this time, the engine is killed.
+    static constexpr Duration kInterruptMax = seconds(2);
 
-    /// `client` is null for a statement that came by HTTP.
-    EngineSession(std::shared_ptr<EngineLane> lane, std::int64_t number, Rights rights,
+    /// `client` is null for a statement received over HTTP.
+    EngineSession(std::shared_ptr<EngineLane> lane, std::int64_t number, Privileges privileges,
                   const wire::PostgresClient* client);
     EngineSession(const EngineSession&) = delete;
     EngineSession& operator=(const EngineSession&) = delete;
 
-    // These are as in `Session`.
-    [[nodiscard]] port::Task<wire::Answer> advance(Buffer input);
+    // See `Session` for these methods.
+    [[nodiscard]] port::Task<wire::Response> advance(Buffer input);
     [[nodiscard]] bool lend(port::Connection& connection, const Buffer& input);
     [[nodiscard]] port::Task<wire::Returned> take_back(Instant latest);
     void interrupt(wire::Interrupt reason);
@@ -43,43 +43,45 @@ class EngineSession : public std::enable_shared_from_this<EngineSession> {
     [[nodiscard]] Buffer take_notifications();
     [[nodiscard]] bool may_rest() const { return node_.is_listening() || node_.holds_locks(); }
     void set_addresses(contract::Addresses addresses) { info_.addresses = std::move(addresses); }
-    /// Interrupts the first piece of the answer if it is not there after this time.
+    /// Sets a timeout for the first response chunk, after which the session is interrupted.
     void limit_time(Duration limit);
-    /// The engine has gone before it did anything for the session, so that another one may begin.
+    /// Whether the engine exited before doing any work for the session, so a retry is safe.
     [[nodiscard]] bool is_lost_unused() const {
         return has_lost_engine_ && !has_asked_ && !interrupt_ && !lane_->is_stopping();
     }
     [[nodiscard]] bool has_ended() const { return loss_.has_value() && !is_advancing_; }
 
-    // These return false for what no honest engine sends.
+    // These return false if the engine violates the protocol.
 
     [[nodiscard]] bool receive(FromEngine frame);
     [[nodiscard]] bool ask(FromEngine question);
 
-    [[nodiscard]] const access::Caller& caller() const { return log_.rights().caller(); }
-    [[nodiscard]] const Rights& rights() const { return log_.rights(); }
-    /// Without the activity, which its engine has.
+    [[nodiscard]] const access::Caller& caller() const { return log_.privileges().caller(); }
+    [[nodiscard]] const Privileges& privileges() const { return log_.privileges(); }
+    /// Excludes the current activity, which only the engine knows.
     [[nodiscard]] const contract::SessionInfo& info() const { return info_; }
-    /// Ends the session with the statement that runs. The client is told the reason.
+    /// Terminates the session and its running statement, and sends `reason` to the client.
     void end(wire::Error reason);
-    /// The engine has gone.
+    /// Called when the engine has exited.
     void lose_engine();
-    /// Ends the session if its caller has lost a right. `now` are the caller's present rights.
-    void check_rights(const Rights& now);
+    /// Terminates the session if its caller has lost a privilege. `now` holds the current ones.
+    void check_privileges(const Privileges& now);
 
   private:
     static port::Task<void> enforce(std::shared_ptr<EngineSession> self);
-    /// Like `advance`, but the piece may be empty and ask for a pause.
-    [[nodiscard]] port::Task<wire::Answer> next_piece(Buffer input);
-    /// Asks the engine for the next piece; with a loan, for all that the client wants.
+    /// Like `advance`, but the chunk may be empty and request a pause.
+    [[nodiscard]] port::Task<wire::Response> next_piece(Buffer input);
+    /// Requests the next response chunk. If the client socket was handed off to the engine, the
+    /// engine also reads and serves the client's later messages.
     void begin(Buffer input);
-    /// The engine writes to the client no more. Its note says what the client has got.
-    void end_loan(wire::Returned returned);
-    [[nodiscard]] wire::Answer last_answer() const;
-    /// Puts the notifications that are due before the end of an answer, as PostgreSQL does.
-    [[nodiscard]] port::Task<void> add_notifications(wire::Answer* answer);
+    /// Takes the client socket back from the engine. The `Note` in shared memory records what the
+    /// client has received.
+    void end_handoff(wire::Returned returned);
+    [[nodiscard]] wire::Response last_answer() const;
+    /// Inserts pending notifications before ReadyForQuery, as PostgreSQL does.
+    [[nodiscard]] port::Task<void> add_notifications(wire::Response* answer);
     void notifications_changed();
-    /// Gives up all that the session has at the node. It may be called twice.
+    /// Releases all of the session's resources on the node. Idempotent.
     static port::Task<void> release(std::shared_ptr<EngineSession> self);
 
     const std::shared_ptr<EngineLane> lane_;
@@ -92,37 +94,37 @@ class EngineSession : public std::enable_shared_from_this<EngineSession> {
 
     port::Notifier changed_;
     port::Notifier* watcher_ = nullptr;
-    std::optional<wire::Answer> answer_;
-    Instant deadline_ = kNever;  ///< of `limit_time`
-    /// The engine owes a piece, or has the connection.
+    std::optional<wire::Response> answer_;
+    Instant deadline_ = kNever;  ///< set by `limit_time`
+    /// A response chunk is pending, or the engine holds the client socket.
     bool is_advancing_ = false;
-    /// The last piece has asked for it. An interrupt ends it.
+    /// The pause requested by the last chunk. An interrupt cancels it.
     std::optional<contract::Pause> pause_;
     std::optional<std::int32_t> loan_;
     std::optional<wire::Returned> returned_;
-    /// The client may have got a part of a message, so that it would not understand an error.
+    /// The client may have received a partial message, so it could not parse an error message.
     bool is_half_written_ = false;
-    /// A commit or a change of a topic has begun, and the client has no answer since.
-    bool has_untold_commit_ = false;
-    std::uint32_t answers_before_commit_ = 0;  ///< by the note of the loan
-    /// The last answer has ended outside of a transaction, so notifications may follow it.
+    /// A commit or topic change has started, and its outcome has not been sent to the client.
+    bool has_unreported_commit_ = false;
+    /// The number of responses sent before the commit, from the socket handoff's `Note`.
+    std::uint32_t answers_before_commit_ = 0;
+    /// The last response ended outside a transaction, so notifications may be sent.
     bool is_at_rest_ = false;
     port::Gate releasing_;
     bool has_lost_engine_ = false;
-    bool has_asked_ = false;  ///< The log was asked for it.
-    /// Why the statement that runs is to end.
+    bool has_asked_ = false;  ///< The engine has sent a request for this session.
+    /// The reason for the pending interrupt.
     std::optional<wire::Interrupt> interrupt_;
     bool is_enforcing_ = false;
-    /// When the interrupt came, or the last time at which the statement was still waiting for its
-    /// turn.
+    /// When the interrupt was issued, or when the statement was last reported as still queued.
     Instant interrupted_at_;
-    /// Why the session has ended, or will with the statement that runs.
+    /// Why the session has ended, or will end after the running statement.
     std::optional<wire::Error> loss_;
 };
 
-/// Opens a session on the lane's core, which has it until it is closed.
+/// Opens a session on the lane's core. The lane holds it until it is closed.
 [[nodiscard]] std::shared_ptr<EngineSession> open_session(const std::shared_ptr<EngineLane>& lane,
-                                                          const Rights& rights,
+                                                          const Privileges& privileges,
                                                           const wire::SessionKind& kind);
 
 }  // namespace dlog::supervisor

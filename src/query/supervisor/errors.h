@@ -1,4 +1,4 @@
-/// The errors of the log's clients as errors of SQL.
+/// Converts Kafka client errors to SQL errors.
 #pragma once
 
 #include <string>
@@ -13,7 +13,7 @@ namespace dlog::supervisor {
 [[nodiscard]] contract::Error no_such_topic(const std::string& name);
 /// Returns the error 40001 for a table that was dropped while a transaction used it.
 [[nodiscard]] contract::Error was_dropped(const std::string& name);
-/// `action` as in "read".
+/// `action` is a verb such as "read".
 [[nodiscard]] contract::Error not_allowed(const std::string& action, const std::string& topic);
 
 }  // namespace dlog::supervisor

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/sqlstate.h"
 #include "port/clock.h"
 #include "supervisor/errors.h"
 
@@ -9,15 +10,16 @@ namespace dlog::supervisor {
 
 namespace {
 
-/// The time in which the client ends after an interrupt.
+/// The maximum delay between an interrupt and the client's shutdown.
 constexpr Duration kInterruptPollInterval = milliseconds(50);
-/// The longest pause of a call that is tried again and again, which then returns.
-constexpr Duration kBackoffMost = milliseconds(250);
+/// The maximum retry backoff. A retrying call notices a shutdown within this time.
+constexpr Duration kBackoffMax = milliseconds(250);
 
 }  // namespace
 
-InnerClient::InnerClient(node::Core& core, const InnerAccess& access, access::Caller caller,
-                         std::shared_ptr<const std::atomic<bool>> is_interrupted)
+InternalClient::InternalClient(node::Core& core, const InternalAccess& access,
+                               access::Caller caller,
+                               std::shared_ptr<const std::atomic<bool>> is_interrupted)
     : core_(core),
       is_interrupted_(std::move(is_interrupted)),
       net_(access.connect(core.id(), std::move(caller))),
@@ -29,18 +31,18 @@ InnerClient::InnerClient(node::Core& core, const InnerAccess& access, access::Ca
              .log = core.ports.log},
       cluster_(ports_, {.bootstrap = {access.own_address},
                         .connection = {.client_id = std::string(kClientId)},
-                        .backoff_max = kBackoffMost}) {}
+                        .backoff_max = kBackoffMax}) {}
 
-void InnerClient::end() {
+void InternalClient::end() {
     is_ended_ = true;
     cluster_.close();
 }
 
-contract::Error InnerClient::error_of(const client::Error& error) const {
+contract::Error InternalClient::error_of(const client::Error& error) const {
     if (!is_ended_) return engine_error(error);
-    return {.sqlstate = "57014",  // query_canceled
+    return {.sqlstate = sqlstate::kQueryCanceled,
             .message = "canceling statement due to user request",
-            .detail = "It waited for this to change: " + error.text()};
+            .detail = "It was waiting to retry after: " + error.text()};
 }
 
 void EndAtInterrupt::fired() {
@@ -52,10 +54,10 @@ void EndAtInterrupt::fired() {
     }
 }
 
-port::Task<void> InnerClient::close() {
+port::Task<void> InternalClient::close() {
     cluster_.close();
     while (users_.held() > 0) co_await users_.left().wait();
-    // Connections that were closed above end by themselves on this core.
+    // Yield so that the connections closed above can finish on this core.
     co_await port::yield(core_.ports.spawn);
 }
 

@@ -1,5 +1,5 @@
-/// A Kafka client on one core of the node, through which a session reaches topics wherever their
-/// leaders are.
+/// A Kafka client that runs on one core of the node. Sessions use it to reach partition leaders on
+/// any node.
 #pragma once
 
 #include <atomic>
@@ -26,43 +26,41 @@
 
 namespace dlog::supervisor {
 
-/// Makes a net by which a client of the core speaks for a caller, and names the node's own address
-/// on it.
-struct InnerAccess {
+/// `connect` creates an in-process network on which a client acts as the given caller.
+/// `own_address` is this node's address on that network.
+struct InternalAccess {
     std::function<std::unique_ptr<port::Net>(CoreId, access::Caller)> connect;
     port::Endpoint own_address;
-    /// Asks the SQL service of another node, on the core that is named; returns nothing if it
-    /// refuses or does not live.
+    /// Sends an RPC from the given core to another node's SQL service. Returns nullopt if that node
+    /// rejects it or is down.
     std::function<port::Task<std::optional<Buffer>>(CoreId, NodeId, Buffer question,
                                                     Instant deadline)>
         ask = {};
-    /// Like `ask`, for the SQL service of this node, which sets it.
+    /// Like `ask`, but calls this node's SQL service, which sets this callback.
     std::function<port::Task<std::optional<Buffer>>(CoreId, Buffer question)> ask_here = {};
-    /// Appends a batch without a client, from the core that is named.
-    std::function<port::Task<node::InnerAppended>(CoreId, node::InnerAppend*)> append;
-    /// Books bytes as fetched by the caller, on the core that is named. Returns how long the caller
-    /// has to wait for its quota.
+    /// Appends a batch directly from the given core, without a Kafka client.
+    std::function<port::Task<node::InternalAppended>(CoreId, node::InternalAppend*)> append;
+    /// Charges `bytes` to the caller's fetch quota on the given core. Returns the throttle time.
     std::function<Duration(CoreId, const access::Caller&, std::size_t bytes)> charge = {};
-    /// Notes in the audit that the caller was refused a change of rights, on the core that is
-    /// named.
-    std::function<void(CoreId, const access::Caller&, std::string_view action)> note_refusal = {};
+    /// Records in the audit log, on the given core, that the caller was denied a privilege change.
+    std::function<void(CoreId, const access::Caller&, std::string_view action)> note_rejection = {};
 };
 
-/// Quotas and the audit know the node's SQL by this client id.
+/// The client id of the node's SQL service in quotas and in the audit log.
 inline constexpr std::string_view kClientId = "dlog-sql";
 
-/// Made, used and destroyed on its core. Each user of it holds `users`.
-class InnerClient {
+/// Created, used and destroyed on its core. Code that uses it must hold the `users` gate.
+class InternalClient {
   public:
-    /// `is_interrupted` says whether the session's statement is to end; see EndAtInterrupt.
-    InnerClient(node::Core& core, const InnerAccess& access, access::Caller caller,
-                std::shared_ptr<const std::atomic<bool>> is_interrupted = nullptr);
-    InnerClient(const InnerClient&) = delete;
-    InnerClient& operator=(const InnerClient&) = delete;
-    /// After `close`, or if nobody has used it.
-    ~InnerClient() { DLOG_ASSERT(users_.held() == 0, users_.held()); }
+    /// `is_interrupted` is the session's statement cancellation flag; see EndAtInterrupt.
+    InternalClient(node::Core& core, const InternalAccess& access, access::Caller caller,
+                   std::shared_ptr<const std::atomic<bool>> is_interrupted = nullptr);
+    InternalClient(const InternalClient&) = delete;
+    InternalClient& operator=(const InternalClient&) = delete;
+    /// Requires a prior `close`, unless the client was never used.
+    ~InternalClient() { DLOG_ASSERT(users_.held() == 0, users_.held()); }
 
-    /// Returns when nobody uses it any more.
+    /// Waits until the client is no longer in use.
     [[nodiscard]] port::Task<void> close();
 
     [[nodiscard]] node::Core& core() { return core_; }
@@ -71,12 +69,12 @@ class InnerClient {
     [[nodiscard]] bool is_interrupted() const {
         return is_interrupted_ != nullptr && *is_interrupted_;
     }
-    /// From now on every call fails.
+    /// Makes all further calls fail.
     void end();
-    /// Any thread.
+    /// Thread-safe.
     [[nodiscard]] bool is_ended() const { return is_ended_; }
-    /// The error of a statement to which a call returned `error`. If an interrupt has ended the
-    /// client, it says for what the statement had waited. Any thread.
+    /// Converts `error` to an SQL error. After an interrupt, the result is a cancellation that
+    /// names what the statement was waiting for. Thread-safe.
     [[nodiscard]] contract::Error error_of(const client::Error& error) const;
 
   private:
@@ -89,15 +87,15 @@ class InnerClient {
     port::Gate users_;
 };
 
-/// While it lives, an interrupt of the statement ends the client, and so what waits for a leader or
-/// an answer.
+/// While this object exists, a statement interrupt shuts the client down, which cancels any wait
+/// for a leader or a response.
 class EndAtInterrupt final : public port::Timer {
   public:
-    explicit EndAtInterrupt(InnerClient& client) : client_(client) { fired(); }
+    explicit EndAtInterrupt(InternalClient& client) : client_(client) { fired(); }
     void fired() override;
 
   private:
-    InnerClient& client_;
+    InternalClient& client_;
 };
 
 }  // namespace dlog::supervisor

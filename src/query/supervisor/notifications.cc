@@ -1,17 +1,18 @@
 #include "supervisor/notifications.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 #include <vector>
 
 #include "base/bytes.h"
 #include "base/log.h"
+#include "base/parse_number.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "base/utf8.h"
 #include "client/admin/admin.h"
 #include "contract/node.h"
-#include "partition/decoding.h"
+#include "partition/decode_offload.h"
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "port/time_slice.h"
@@ -23,12 +24,12 @@ namespace dlog::supervisor {
 
 namespace {
 
-/// The memory that a waiting message takes beside its bytes, roughly.
+/// The approximate memory overhead per queued message.
 constexpr std::size_t kMessageCost = 64;
 constexpr std::size_t kTakenBytes = 1 << 20;
-constexpr Duration kCatchUpMost = milliseconds(250);
+constexpr Duration kCatchUpMax = milliseconds(250);
 constexpr Duration kRetryPause = milliseconds(100);
-/// The broker holds a fetch for so long. New records end it at once.
+/// The fetch long-poll time. New records complete the fetch immediately.
 constexpr Duration kFetchWait = seconds(5);
 
 const std::string& topic_name() {
@@ -36,9 +37,9 @@ const std::string& topic_name() {
     return name;
 }
 
-/// Other clients may write what NOTIFY would refuse.
+/// Validates a payload, because Kafka clients can write values that NOTIFY would reject.
 bool is_payload(std::string_view text) {
-    if (text.size() > contract::kPayloadBytesMost) return false;
+    if (text.size() > contract::kPayloadBytesMax) return false;
     while (!text.empty()) {
         const char32_t code = take_character(text).code;
         if (code == 0 || code == kNoCharacter) return false;
@@ -51,14 +52,13 @@ std::int32_t sender_of(record::RecordHeaders headers) {
     while (headers.count() > 0) {
         const record::RecordHeader header = headers.next();
         if (as_text(header.key) != contract::kSenderHeader || !header.value) continue;
-        const std::string_view digits = as_text(*header.value);
-        std::from_chars(digits.data(), digits.data() + digits.size(), process);
+        process = parse_prefix(as_text(*header.value), process);
     }
     return process;
 }
 
-/// Where the committed records end.
-port::Task<client::Result<std::int64_t>> find_end(InnerClient* client, Instant deadline) {
+/// Returns the topic's last stable offset.
+port::Task<client::Result<std::int64_t>> find_end(InternalClient* client, Instant deadline) {
     const port::Gate::Hold hold = client->users().enter();
     std::vector<std::int32_t> partitions = {0};
     DLOG_CO_TRY_ASSIGN(const auto ends,
@@ -70,9 +70,9 @@ port::Task<client::Result<std::int64_t>> find_end(InnerClient* client, Instant d
 
 }  // namespace
 
-port::Task<contract::Result<void>> provide_notifications_topic(InnerClient* client) {
+port::Task<contract::Result<void>> provide_notifications_topic(InternalClient* client) {
     std::vector<client::NewTopic> topics;
-    // Only Kafka's clients read old notifications.
+    // Retention is short, because only Kafka clients can read old notifications.
     topics.push_back({.name = topic_name(),
                       .partition_count = 1,
                       .configs = {{"retention.ms", "3600000"}, {"segment.ms", "3600000"}}});
@@ -91,13 +91,12 @@ std::string Notifications::topic_id() const {
 }
 
 port::Task<contract::Result<void>> Notifications::listen(ListenerPtr listener, std::string channel,
-                                                       InnerClient* client) {
+                                                         InternalClient* client) {
     if (listener->channels.contains(channel)) co_return {};
-    if (listener->channels.size() >= kChannelsMost) {
-        co_return std::unexpected(contract::Error{
-            .sqlstate = "54000",
-            .message =
-                "a session listens to at most " + std::to_string(kChannelsMost) + " channels"});
+    if (listener->channels.size() >= kChannelsMax) {
+        co_return contract::fail(
+            sqlstate::kProgramLimitExceeded,
+            "a session can listen on at most " + std::to_string(kChannelsMax) + " channels");
     }
     const EndAtInterrupt watch(*client);
     const auto end = co_await find_end(client, client->cluster().default_deadline());
@@ -119,7 +118,7 @@ void Notifications::unlisten(const ListenerPtr& listener, const std::string& cha
     if (found == by_channel_.end() || found->second.erase(listener) == 0) return;
     if (found->second.empty()) by_channel_.erase(found);
     listener->channels.erase(channel);
-    // The name of the channel follows the type, the length and the sender.
+    // The channel name starts at byte 9, after the message type, length and sender.
     const std::string name = channel + '\0';
     std::erase_if(listener->waiting, [&](const Buffer& message) {
         if (!as_text(message.view()).substr(9).starts_with(name)) return false;
@@ -138,9 +137,9 @@ void Notifications::remove(const ListenerPtr& listener) {
         unlisten(listener, std::string(listener->channels.begin()->first));
 }
 
-port::Task<void> Notifications::catch_up(InnerClient* client) {
+port::Task<void> Notifications::catch_up(InternalClient* client) {
     port::Clock& clock = core_.ports.clock;
-    const Instant deadline = clock.now() + kCatchUpMost;
+    const Instant deadline = clock.now() + kCatchUpMax;
     if (topic_id().empty()) co_return;
     const auto end = co_await find_end(client, deadline);
     while (end && follower_ != nullptr && follower_->position < *end &&
@@ -165,7 +164,7 @@ port::Task<void> Notifications::follow(std::shared_ptr<Follower> follower) {
     while (!follower->client.is_ended()) {
         const std::string id = topic_id();
         if (!id.empty() && std::exchange(follower->topic_id, id) != id) {
-            // The topic was deleted and made again, so all of its records are new.
+            // The topic was deleted and recreated, so all its records are new.
             follower->client.cluster().forget_topic(topic_name());
             follower->position = 0;
             for (const ListenerPtr& listener : listeners_) {
@@ -200,7 +199,7 @@ port::Task<void> Notifications::fetch(Follower* follower) {
         }
         follower->position = std::max(fetched.next_offset, fetched.from).value;
         if (fetched.error) {
-            // Retention has passed the position, or the log has lost its end.
+            // Retention has deleted the fetch position, or the log has been truncated.
             if (fetched.log_start_offset > fetched.from)
                 follower->position = fetched.log_start_offset.value;
             break;
@@ -224,7 +223,7 @@ void Notifications::deliver(ByteView batch, Offset from) {
         if (record.offset >= from) deliver(record, changed);
     }
     for (const ListenerPtr& listener : changed) {
-        // The session may end in the call, and let go of the function.
+        // Copy the callback, because the session may end during the call and reset it.
         if (const std::function<void()> tell = listener->on_change) tell();
     }
 }
@@ -247,9 +246,9 @@ void Notifications::deliver(const record::Record& record, std::set<ListenerPtr>&
         listener->waiting_bytes += message.size() + kMessageCost;
         waiting_bytes_ += message.size() + kMessageCost;
         changed.insert(listener);
-        if (listener->waiting_bytes > kListenerBytesMost) overflow(*listener);
+        if (listener->waiting_bytes > kListenerBytesMax) overflow(*listener);
     }
-    while (waiting_bytes_ > kCoreBytesMost) {
+    while (waiting_bytes_ > kCoreBytesMax) {
         const ListenerPtr& slowest =
             *std::ranges::max_element(listeners_, {}, &Listener::waiting_bytes);
         overflow(*slowest);

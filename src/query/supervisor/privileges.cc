@@ -18,7 +18,7 @@ using access::ResourceType;
 
 namespace {
 
-/// Begins with the length of the name, so that no name can pass for a second rule.
+/// Prefixes the name's length, so that a crafted name cannot be mistaken for a second ACL.
 std::string text_of(const access::Rule& rule) {
     return std::to_string(rule.resource_name.size()) + " " + rule.text() + "\n";
 }
@@ -30,7 +30,7 @@ bool comes_before(const access::Rule& one, const access::Rule& other) {
     return key(one) < key(other);
 }
 
-/// Whether the first rule's pattern fits the name in the second one's.
+/// Returns whether the first ACL's pattern matches the resource name of the second.
 bool covers(const access::Rule& one, const access::Rule& other) {
     if (one.pattern_type == access::PatternType::kPrefixed) {
         return other.resource_name.starts_with(one.resource_name);
@@ -39,7 +39,8 @@ bool covers(const access::Rule& one, const access::Rule& other) {
 }
 
 bool overlaps(const access::Rule& denying, const access::Rule& allowing) {
-    // Other operations include these two.
+    // Allowing another operation implies Describe or DescribeConfigs, so denying these two may
+    // overlap any allow ACL.
     const bool is_included = denying.operation == Operation::kDescribe ||
                              denying.operation == Operation::kDescribeConfigs;
     const bool has_operation = is_included || denying.operation == allowing.operation ||
@@ -49,8 +50,8 @@ bool overlaps(const access::Rule& denying, const access::Rule& allowing) {
            (covers(denying, allowing) || covers(allowing, denying));
 }
 
-/// Of the rules about the cluster, SQL uses those to create topics, to change rules, and all that
-/// include the right to describe them.
+/// Of the cluster ACLs, SQL uses only those for creating topics and altering ACLs, and those that
+/// imply permission to describe ACLs.
 bool counts_in_sql(const access::Rule& rule) {
     if (rule.resource_type != ResourceType::kCluster) {
         return rule.resource_type == ResourceType::kTopic;
@@ -63,9 +64,9 @@ bool counts_in_sql(const access::Rule& rule) {
 
 }  // namespace
 
-Rights::Rights(const node::Core& core, access::Caller caller)
+Privileges::Privileges(const node::Core& core, access::Caller caller)
     : policy_(&core.config.access), caller_(std::move(caller)) {
-    // Before a node knows its rules, it allows nothing.
+    // Deny everything until the node has loaded its ACLs.
     if (core.view == nullptr) return;
     rules_ = core.view->state().rules();
     may_all_ = rules_.without_rules(*policy_, caller_) != access::Reason::kNoRule;
@@ -81,7 +82,7 @@ Rights::Rights(const node::Core& core, access::Caller caller)
     }
 }
 
-void Rights::add_rules_of(const std::string& principal) {
+void Privileges::add_rules_of(const std::string& principal) {
     const std::string host = access::normal_host(caller_.host);
     for (access::Rule& rule : rules_.matching({.principal = principal})) {
         const bool is_here = rule.host == access::kWildcard || rule.host == host;
@@ -93,12 +94,12 @@ void Rights::add_rules_of(const std::string& principal) {
     }
 }
 
-bool Rights::is_limited_by(const access::Rule& denying) const {
+bool Privileges::is_limited_by(const access::Rule& denying) const {
     return std::ranges::any_of(allowing_,
                                [&](const access::Rule& rule) { return overlaps(denying, rule); });
 }
 
-std::string Rights::name() const {
+std::string Privileges::name() const {
     if (may_all_) return {};
     std::string all;
     for (const access::Rule& rule : allowing_) all += text_of(rule);
@@ -109,35 +110,35 @@ std::string Rights::name() const {
     return hex(ByteView(sum).first(16));
 }
 
-bool Rights::may(Operation operation, std::string_view topic) const {
+bool Privileges::may(Operation operation, std::string_view topic) const {
     if (may_all_ || allowing_.empty()) return may_all_;
     return rules_.may(*policy_, caller_, operation, ResourceType::kTopic, topic) ||
            (operation == Operation::kCreate &&
             rules_.may(*policy_, caller_, operation, ResourceType::kCluster, access::kClusterName));
 }
 
-bool Rights::may_at_cluster(Operation operation) const {
+bool Privileges::may_at_cluster(Operation operation) const {
     if (may_all_ || allowing_.empty()) return may_all_;
     return rules_.may(*policy_, caller_, operation, ResourceType::kCluster, access::kClusterName);
 }
 
-bool Rights::may_create_some() const {
+bool Privileges::may_create_some() const {
     return may_at_cluster(Operation::kCreate) ||
            (!allowing_.empty() &&
             rules_.may_any(*policy_, caller_, Operation::kCreate, ResourceType::kTopic));
 }
 
-bool Rights::oversees(const Rights& other) const {
-    const auto is_above_rules = [](const Rights& rights) {
-        const access::Reason reason = rights.rules_.without_rules(*rights.policy_, rights.caller_);
-        return reason == access::Reason::kOwner || reason == access::Reason::kSuperUser;
+bool Privileges::oversees(const Privileges& other) const {
+    const auto is_above_rules = [](const Privileges& privileges) {
+        return access::is_super_user(
+            privileges.rules_.without_rules(*privileges.policy_, privileges.caller_));
     };
     if (is_above_rules(*this) || is_above_rules(other)) return is_above_rules(*this);
     return may_at_cluster(Operation::kAlter) ||
            (caller_.principal == other.caller_.principal && includes(other));
 }
 
-bool Rights::includes(const Rights& earlier) const {
+bool Privileges::includes(const Privileges& earlier) const {
     if (may_all_ || earlier.may_all_) return may_all_;
     const auto takes_away = [&](const access::Rule& rule) {
         return !std::ranges::binary_search(earlier.denying_, rule, comes_before) &&
@@ -147,7 +148,7 @@ bool Rights::includes(const Rights& earlier) const {
            std::ranges::none_of(denying_, takes_away);
 }
 
-std::size_t count_sets_of_rights(const node::Core& core) {
+std::size_t count_sets_of_privileges(const node::Core& core) {
     if (core.view == nullptr) return 1;
     std::set<std::string> principals;
     for (access::Rule& rule : core.view->state().rules().matching({})) {

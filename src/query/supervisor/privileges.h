@@ -1,4 +1,4 @@
-/// The rights of an SQL session. Sessions with equal rights share a process of the engine.
+/// The privileges of an SQL session. Sessions with equal privileges share an engine process.
 #pragma once
 
 #include <cstddef>
@@ -13,51 +13,51 @@
 
 namespace dlog::supervisor {
 
-/// A caller's rights to topics and to the rules, as they were at one moment. Made on a core, which
-/// outlives it.
-class Rights {
+/// A snapshot of a caller's privileges on topics and ACLs. The core must outlive it.
+class Privileges {
   public:
-    Rights(const node::Core& core, access::Caller caller);
+    Privileges(const node::Core& core, access::Caller caller);
 
     [[nodiscard]] const access::Caller& caller() const { return caller_; }
-    /// Returns a hash of the rules that apply, as 32 hexadecimal digits. Returns an empty text if
-    /// the caller may do everything.
+    /// Returns a hash of the applicable ACLs as 32 hexadecimal digits, or an empty string if the
+    /// caller has full privileges.
     [[nodiscard]] std::string name() const;
-    /// Whether the rules allowed it at that moment.
+    /// Returns whether the ACLs in this snapshot allow the operation.
     [[nodiscard]] bool may(access::Operation operation, std::string_view topic) const;
     [[nodiscard]] bool may_at_cluster(access::Operation operation) const;
-    /// Whether there is a name with which the caller might create a topic.
+    /// Returns whether the caller may create a topic under at least one name.
     [[nodiscard]] bool may_create_some() const;
-    /// Whether this session may see the other one's statements, and end them. The owner and
-    /// `super.users` oversee all, and those who may alter the cluster oversee all but these.
-    /// Anybody else oversees the same user's sessions that have no further rights: an engine that
-    /// was taken over can ask in the name of each of its users.
-    [[nodiscard]] bool oversees(const Rights& other) const;
-    /// False if a rule of `earlier` that allowed something is gone, or a new rule denies some of
-    /// it.
-    [[nodiscard]] bool includes(const Rights& earlier) const;
+    /// Returns whether this session may view and cancel the other's statements. The node's owner
+    /// and `super.users` may do so for all sessions. Users with ALTER on the cluster may do so for
+    /// all sessions except those of the owner and super users. Other users may do so only for their
+    /// own sessions that have no additional privileges, because a compromised engine can send
+    /// requests as any of its users.
+    [[nodiscard]] bool oversees(const Privileges& other) const;
+    /// Returns false if a privilege of `earlier` has been lost: one of its allow ACLs was removed,
+    /// or a new deny ACL restricts one.
+    [[nodiscard]] bool includes(const Privileges& earlier) const;
 
   private:
     void add_rules_of(const std::string& principal);
-    /// Whether the rule, which denies, takes something away from those that allow.
+    /// Returns whether the deny ACL overlaps any of the allow ACLs.
     [[nodiscard]] bool is_limited_by(const access::Rule& denying) const;
 
     const access::Policy* policy_;
     access::Caller caller_;
     access::Rules rules_;
     bool may_all_ = false;
-    /// The rules that apply, without their principals and hosts: in order, each once.
+    /// The applicable ACLs, without principals and hosts, sorted and deduplicated.
     std::vector<access::Rule> allowing_;
     std::vector<access::Rule> denying_;
 };
 
-/// Returns a `Rights::name` as the node's log shows it.
-[[nodiscard]] inline std::string_view shown_rights(std::string_view name) {
+/// Formats a `Privileges::name` for the node's log.
+[[nodiscard]] inline std::string_view shown_privileges(std::string_view name) {
     return name.empty() ? "all" : name;
 }
 
-/// Estimates how many sets of rights the callers of this node have: one for each user or role that
-/// is allowed something with topics, and one for those who may do everything.
-[[nodiscard]] std::size_t count_sets_of_rights(const node::Core& core);
+/// Estimates the number of distinct privilege sets: one per user or role with an allow ACL on
+/// topics, plus one for fully privileged callers.
+[[nodiscard]] std::size_t count_sets_of_privileges(const node::Core& core);
 
 }  // namespace dlog::supervisor

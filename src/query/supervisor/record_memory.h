@@ -1,4 +1,4 @@
-/// The node's side of the memory in which it shows records to its engine.
+/// The node's side of the shared memory through which it passes records to its engine.
 #pragma once
 
 #include <cstddef>
@@ -11,17 +11,18 @@
 
 namespace dlog::supervisor {
 
-/// One core's part. Nothing is read back from it, since the engine might not keep its hands off.
+/// Manages one core's slots, the shared memory buffers for records. The node never reads their
+/// contents back, because the engine is untrusted.
 class RecordMemory {
   public:
-    /// `bytes` are the core's slots, or none: then there is never a free one.
+    /// `bytes` holds the core's slots. If it is empty, `take` always fails.
     explicit RecordMemory(MutableBytes bytes) : bytes_(bytes) {
         for (std::size_t i = bytes.size() / shm::kSlotBytes; i > 0; --i) {
             free_.push_back(static_cast<std::int32_t>(i) - 1);
         }
         is_taken_.resize(free_.size());
     }
-    /// The slot that was free for the shortest time: its memory is at hand.
+    /// Takes the most recently freed slot, whose memory is most likely still cached.
     [[nodiscard]] std::optional<std::int32_t> take() {
         if (free_.empty()) return std::nullopt;
         const std::int32_t slot = free_.back();
@@ -32,7 +33,7 @@ class RecordMemory {
     [[nodiscard]] MutableBytes view(std::int32_t slot) const {
         return bytes_.subspan(static_cast<std::size_t>(slot) * shm::kSlotBytes, shm::kSlotBytes);
     }
-    /// False for a slot that is free, or does not exist.
+    /// Returns false if the slot is already free or does not exist.
     [[nodiscard]] bool give_back(std::int32_t slot) {
         const auto index = static_cast<std::size_t>(slot);
         if (slot < 0 || index >= is_taken_.size() || !is_taken_[index]) return false;

@@ -1,5 +1,5 @@
-/// SQL for the doors that clients come in by: sessions that take bytes and answer in bytes. The
-/// engine works behind them, in a process of its own, so that no core waits for a query.
+/// The SQL interface for listeners: sessions that take request bytes and return response bytes. The
+/// engine runs in a separate process, so that no core blocks on a query.
 #pragma once
 
 #include <memory>
@@ -18,57 +18,59 @@
 
 namespace dlog::supervisor {
 
-/// One client's session. Belongs to the core that opened it, but for `interrupt`.
+/// One client's session. Except for `interrupt`, it belongs to the core that opened it.
 class Session {
   public:
     virtual ~Session() = default;
-    /// Returns the next piece of the answer. `input` has what the last answer asked for
-    /// (`wire::Next`), and is empty at first. So a session never holds more input than one call has
-    /// brought, nor more output than one returns. One call at a time, and none after the end. If
-    /// too many statements run, it waits for its turn.
-    [[nodiscard]] virtual port::Task<wire::Answer> advance(Buffer input) = 0;
-    /// Like `advance` with input, but the engine answers on `connection`, and goes on with what the
-    /// client sends there. Returns false if it cannot have this connection. Otherwise `take_back`
-    /// is the next call, and the connection has left its core until then.
+    /// Returns the next response chunk. `input` holds the client data that the previous response
+    /// requested (`wire::Next`), and is empty at first. A session therefore buffers at most one
+    /// call's input and output. Calls must not overlap or follow `kEnd`. If too many statements are
+    /// running, the call is queued.
+    [[nodiscard]] virtual port::Task<wire::Response> advance(Buffer input) = 0;
+    /// Like `advance` with input, but hands the socket off: the engine responds on `connection` and
+    /// serves further input from it. Returns false if a handoff is not possible. Otherwise the next
+    /// call must be `take_back`, and the connection is detached from its core until then.
     [[nodiscard]] virtual bool lend(port::Connection& /*connection*/, const Buffer& /*input*/) {
         return false;
     }
-    /// Returns when the engine has given the connection back, which it is asked to at `latest`. If
-    /// it `is_answering`, the next `advance` takes no input, and returns that piece.
+    /// Waits until the engine returns the client socket, and demands it back at the time `latest`.
+    /// If the result has `is_answering`, the next `advance` takes no input and returns the pending
+    /// chunk.
     [[nodiscard]] virtual port::Task<wire::Returned> take_back(Instant /*latest*/) { co_return {}; }
-    /// Any thread: the statement that runs fails soon with 57014. A later one does not, unless the
-    /// reason is kUnwanted.
+    /// Thread-safe. Makes the running statement fail promptly with 57014. Later statements are not
+    /// affected, unless the reason is kUnwanted.
     virtual void interrupt(wire::Interrupt reason) = 0;
-    /// The session may end by itself, with the engine: then `advance` says why. `changed` is
-    /// notified when that happens; null: nobody is any more.
+    /// Registers `changed` to be notified if the session ends unexpectedly, as when the engine
+    /// exits. `advance` then returns the reason. Null unregisters.
     virtual void watch_end(port::Notifier* /*changed*/) {}
     [[nodiscard]] virtual bool has_ended() const { return false; }
-    /// Says where the client has connected from and to, for `pg_stat_activity`.
+    /// Sets the client and server addresses shown in `pg_stat_activity`.
     virtual void set_addresses(const port::Endpoint& /*client*/, const port::Endpoint& /*server*/) {
     }
-    /// Returns messages that the client is to get while the session needs input: notifications.
-    /// The notifier of `watch_end` tells when there may be some.
+    /// Returns the notifications to send while the session awaits input. The `watch_end` notifier
+    /// signals when some may be available.
     [[nodiscard]] virtual Buffer take_notifications() { return {}; }
-    /// The session listens or holds a lock, so its client may be silent for any time.
+    /// Whether the session has run LISTEN or holds an advisory lock, in which case its client may
+    /// stay idle indefinitely.
     [[nodiscard]] virtual bool may_rest() const { return false; }
-    /// Ends what the client has begun. It must be the last call.
+    /// Rolls back the client's unfinished work and releases the session. Must be the last call.
     [[nodiscard]] virtual port::Task<void> close() = 0;
 };
 
 class Service {
   public:
     virtual ~Service() = default;
-    /// Opens the engine if nobody has asked before. `home` is of the calling core.
+    /// Opens a session, starting the engine if necessary. `home` belongs to the calling core.
     [[nodiscard]] virtual port::Task<wire::Result<std::unique_ptr<Session>>> connect(
         port::Spawn& home, access::Caller caller, wire::SessionKind kind) = 0;
     /// True while `./run` is still building the engine. `connect` then fails with 57P03, and
     /// background work should wait instead of recording a failure. Any core may call it.
     [[nodiscard]] virtual bool is_compiling() const { return false; }
-    /// The calling core has a new view of the topics and rules.
+    /// Called when the calling core has a new metadata snapshot of topics and ACLs.
     virtual void view_changed(CoreId /*core*/) {}
-    /// Adds the numbers of the calling core.
+    /// Adds the calling core's metrics.
     virtual void measure(CoreId /*core*/, node::MetricSums& /*sums*/) const {}
-    /// Answers the SQL service of another node; returns nothing to refuse.
+    /// Handles an RPC from another node's SQL service. Returns nullopt to reject it.
     [[nodiscard]] virtual port::Task<std::optional<Buffer>> answer(port::Spawn& /*home*/,
                                                                    Buffer /*question*/) {
         co_return std::nullopt;

@@ -1,4 +1,4 @@
-/// The SQL service as a part of each core.
+/// Registers the SQL service with each core.
 #pragma once
 
 #include <utility>
@@ -13,7 +13,7 @@
 
 namespace dlog::supervisor {
 
-/// Answers what the SQL services of other nodes ask, and tells the service of changes.
+/// Forwards RPCs from other nodes' SQL services, and metadata changes, to the service.
 class ServicePart final : public node::Part {
   public:
     ServicePart(node::Core& core, Service& service) : core_(core), service_(service) {}

@@ -6,6 +6,7 @@
 #include <utility>
 #include <variant>
 
+#include "base/sqlstate.h"
 #include "ipc/node_messages.h"
 #include "node/cross_core.h"
 #include "supervisor/engine_lane.h"
@@ -18,17 +19,17 @@ using contract::SessionInfo;
 
 namespace {
 
-/// No statement runs on the engine's thread that answers.
-constexpr Duration kActivityMost = seconds(1);
+/// A short timeout suffices, because the engine thread that responds runs no statements.
+constexpr Duration kActivityMax = seconds(1);
 
 /// Adds the sessions of one engine on its core.
-port::Task<void> add_sessions(std::shared_ptr<EngineLane> lane, const Rights* viewer,
+port::Task<void> add_sessions(std::shared_ptr<EngineLane> lane, const Privileges* viewer,
                               std::vector<SessionInfo>* all) {
     std::map<std::int64_t, std::size_t> places;
-    ipc::AskActivity question;
+    ipc::ActivityRequest question;
     for (const auto& [number, session] : lane->sessions()) {
         const SessionInfo& info = session->info();
-        if (viewer->oversees(session->rights())) {
+        if (viewer->oversees(session->privileges())) {
             places.emplace(number, all->size());
             question.sessions.push_back(number);
             all->push_back(info);
@@ -38,45 +39,44 @@ port::Task<void> add_sessions(std::shared_ptr<EngineLane> lane, const Rights* vi
                             .user_oid = info.user_oid,
                             .is_hidden = true});
         } else {
-            // Not even a failed sign-in tells which users exist.
+            // Hide the user name: even a failed authentication does not reveal which users exist.
             all->push_back({.process = info.process, .is_hidden = true});
         }
     }
     if (places.empty()) co_return;
-    const auto answer = co_await lane->ask_engine(std::move(question), {}, kActivityMost);
-    const auto* const told =
-        answer ? std::get_if<ipc::ActivityList>(&answer->message) : nullptr;
+    const auto answer = co_await lane->ask_engine(std::move(question), {}, kActivityMax);
+    const auto* const told = answer ? std::get_if<ipc::ActivityList>(&answer->message) : nullptr;
     if (told == nullptr) co_return;
     for (const auto& one : told->sessions) {
-        // An engine speaks only for its own sessions.
+        // An engine may report only on its own sessions.
         const auto place = places.find(one.session);
         if (place != places.end()) (*all)[place->second].activity = ipc::activity_in(one);
     }
 }
 
-port::Task<void> add_sessions_of_core(SharedServices* services, CoreId core, const Rights* viewer,
-                                      std::vector<SessionInfo>* all) {
+port::Task<void> add_sessions_of_core(SharedServices* services, CoreId core,
+                                      const Privileges* viewer, std::vector<SessionInfo>* all) {
     const auto lanes = services->lanes(core);
-    // The lanes last as long as these holds.
+    // These gate holds keep the engine connections (lanes) alive.
     std::vector<port::Gate::Hold> holds;
     for (const auto& lane : lanes) holds.push_back(lane->enter());
     for (const auto& lane : lanes) co_await add_sessions(lane, viewer, all);
 }
 
-contract::Result<bool> signal_at(SharedServices& services, CoreId core, const Rights* sender,
-                               const Signal& signal) {
+contract::Result<bool> signal_at(SharedServices& services, CoreId core, const Privileges* sender,
+                                 const Signal& signal) {
     for (const auto& lane : services.lanes(core)) {
         const auto found = std::ranges::find(lane->sessions(), signal.process, [](const auto& one) {
             return one.second->info().process;
         });
         if (found == lane->sessions().end()) continue;
         const std::shared_ptr<EngineSession> session = found->second;
-        if (sender != nullptr && !sender->oversees(session->rights())) {
+        if (sender != nullptr && !sender->oversees(session->privileges())) {
             return std::unexpected(contract::Error{
-                .sqlstate = "42501",
+                .sqlstate = sqlstate::kInsufficientPrivilege,
                 .message = std::string("permission denied to ") +
                            (signal.end ? "terminate process" : "cancel query"),
-                .detail = "Only its own user and administrators may do that to a session."});
+                .detail = "Only the session's user and administrators may do this."});
         }
         if (signal.end) {
             session->end(*signal.end);
@@ -91,7 +91,7 @@ contract::Result<bool> signal_at(SharedServices& services, CoreId core, const Ri
 }  // namespace
 
 port::Task<std::vector<SessionInfo>> list_sessions(SharedServices* services, node::Core* home,
-                                                   const Rights* viewer) {
+                                                   const Privileges* viewer) {
     std::vector<SessionInfo> all;
     for (node::Core* const core : home->shared.cores) {
         co_await node::on(home, core, [&](node::Core& there) {
@@ -112,7 +112,7 @@ port::Task<std::vector<SessionInfo>> list_sessions(SharedServices* services, nod
 }
 
 port::Task<contract::Result<bool>> signal_session(SharedServices* services, node::Core* home,
-                                                const Rights* sender, Signal signal) {
+                                                  const Privileges* sender, Signal signal) {
     for (node::Core* const core : home->shared.cores) {
         auto found = co_await node::on(home, core, [&](node::Core& there) {
             return signal_at(*services, there.id(), sender, signal);

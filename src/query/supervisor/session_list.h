@@ -1,4 +1,4 @@
-/// The sessions of all engines of a node, as one of them may see and end them.
+/// Lists and signals the sessions of all engines on a node, on behalf of one session.
 #pragma once
 
 #include <cstdint>
@@ -15,22 +15,22 @@ namespace dlog::supervisor {
 
 class SharedServices;
 
-/// Asks the engines what the sessions do that `viewer` oversees (`Rights::oversees`). The others
-/// are hidden.
-[[nodiscard]] port::Task<std::vector<contract::SessionInfo>> list_sessions(SharedServices* services,
-                                                                         node::Core* home,
-                                                                         const Rights* viewer);
+/// Queries the engines for the activity of the sessions that `viewer` may see
+/// (`Privileges::oversees`). Other sessions are marked hidden.
+[[nodiscard]] port::Task<std::vector<contract::SessionInfo>> list_sessions(
+    SharedServices* services, node::Core* home, const Privileges* viewer);
 
 struct Signal {
     std::int32_t process = 0;
-    /// The session ends with this error. Without one, only its statement does.
+    /// If set, the session is terminated with this error. Otherwise its statement is cancelled.
     std::optional<contract::Error> end = {};
 };
 
-/// Returns false if the node has no such session. `sender` is null for the node itself. The error:
-/// the sender does not oversee the session.
+/// Cancels a session's statement or terminates the session. Returns false if the node has no such
+/// session. `sender` is null for the node itself. Fails unless `Privileges::oversees` allows it.
 [[nodiscard]] port::Task<contract::Result<bool>> signal_session(SharedServices* services,
-                                                              node::Core* home,
-                                                              const Rights* sender, Signal signal);
+                                                                node::Core* home,
+                                                                const Privileges* sender,
+                                                                Signal signal);
 
 }  // namespace dlog::supervisor

@@ -6,12 +6,12 @@
 
 namespace dlog::supervisor {
 
-void PageWriter::show_version() {
+void SharedMemoryWriter::show_version() {
     if (core_.view == nullptr) return;
     page_.set_topics_version(static_cast<std::int64_t>(core_.view->version()));
 }
 
-void PageWriter::show_range(TopicId topic, std::int16_t number) {
+void SharedMemoryWriter::show_range(TopicId topic, std::int16_t number) {
     const partition::PartitionPtr partition = core_.shard.find(topic, PartitionId(number));
     if (partition == nullptr) return;
     const std::size_t place = shm::Page::place_of(topic, number);
@@ -20,22 +20,23 @@ void PageWriter::show_range(TopicId topic, std::int16_t number) {
     followers_.try_emplace(place, page_, partition).first->second.write();
 }
 
-PageWriter::Follower::Follower(shm::Page& page, const partition::PartitionPtr& partition)
+SharedMemoryWriter::Follower::Follower(shm::Page& page, const partition::PartitionPtr& partition)
     : page_(page),
       unknown_{.topic = partition->key().topic_id,
                .partition = static_cast<std::int16_t>(partition->key().partition.value),
                .until = {}},
       partition_(partition) {}
 
-PageWriter::Follower::~Follower() {
+SharedMemoryWriter::Follower::~Follower() {
     page_.write(unknown_);
 }
 
-void PageWriter::Follower::write() {
+void SharedMemoryWriter::Follower::write() {
     const partition::PartitionPtr partition = partition_.lock();
     const Instant until = partition == nullptr ? Instant{} : partition->promise_reads();
     if (until == Instant{}) {
-        // The engine asks now. If this node leads again, that brings the range back.
+        // This node has no leader lease. The engine now requests the range from the node instead,
+        // and such a request republishes it if this node becomes leader again.
         stop_listening();
         return page_.write(unknown_);
     }

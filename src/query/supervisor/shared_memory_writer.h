@@ -1,4 +1,4 @@
-/// Keeps a core's page up to date, from which the engine reads where partitions end.
+/// Publishes a core's partition end offsets in shared memory for the engine to read.
 #pragma once
 
 #include <cstddef>
@@ -6,24 +6,27 @@
 #include <memory>
 
 #include "base/ids.h"
-#include "node/core.h"
 #include "ipc/shm/page.h"
+#include "node/core.h"
 #include "partition/partition.h"
 #include "port/sync.h"
 
 namespace dlog::supervisor {
 
-/// Belongs to its core. `page` outlives it.
-class PageWriter {
+/// Belongs to its core. `page` must outlive this object.
+class SharedMemoryWriter {
   public:
-    PageWriter(node::Core& core, shm::Page& page) : core_(core), page_(page) { show_version(); }
-    PageWriter(const PageWriter&) = delete;
-    PageWriter& operator=(const PageWriter&) = delete;
+    SharedMemoryWriter(node::Core& core, shm::Page& page) : core_(core), page_(page) {
+        show_version();
+    }
+    SharedMemoryWriter(const SharedMemoryWriter&) = delete;
+    SharedMemoryWriter& operator=(const SharedMemoryWriter&) = delete;
 
-    /// To be called when the core has a new view.
+    /// Call it when the core has a new metadata snapshot.
     void show_version();
-    /// Shows the range of the partition from now on, if this core has it. It writes
-    /// the leader's lease anew, which grows without a notice.
+    /// Starts publishing the partition's offset range, if this core owns the partition. Also
+    /// republishes the expiry of the leader lease, because a lease extension triggers no
+    /// notification.
     void show_range(TopicId topic, std::int16_t number);
 
   private:
@@ -31,7 +34,7 @@ class PageWriter {
     class Follower final : public port::Notifier::Listener {
       public:
         Follower(shm::Page& page, const partition::PartitionPtr& partition);
-        /// The page says no more what it has written.
+        /// Invalidates the published range.
         ~Follower();
         [[nodiscard]] bool follows(const partition::PartitionPtr& partition) const {
             return partition_.lock() == partition;
@@ -42,14 +45,15 @@ class PageWriter {
         void notified() override { write(); }
 
         shm::Page& page_;
-        /// Names the partition, and counts for no time.
+        /// An entry whose lease has already expired. Writing it invalidates the partition's
+        /// published range.
         const shm::Range unknown_;
         const std::weak_ptr<partition::Partition> partition_;
     };
 
     node::Core& core_;
     shm::Page& page_;
-    /// By their places on the page.
+    /// Keyed by `shm::Page::place_of`.
     std::map<std::size_t, Follower> followers_;
 };
 

@@ -3,36 +3,37 @@
 #include <utility>
 
 #include "base/log.h"
+#include "base/sqlstate.h"
 #include "supervisor/backend_pids.h"
 #include "supervisor/session_list.h"
 
 namespace dlog::supervisor {
 
-SharedServices::SharedServices(const std::vector<node::Core*>& cores, const InnerAccess& access,
+SharedServices::SharedServices(const std::vector<node::Core*>& cores, const InternalAccess& access,
                                FindLanes find_lanes)
     : first_(*cores.front()),
       find_lanes_(std::move(find_lanes)),
       locks_(first_, access, [this](std::int32_t process) { return end_lock_holder(process); }),
-      last_serial_(kClientSerialsMost) {
+      last_serial_(kClientSerialsMax) {
     for (node::Core* const core : cores) {
         notifications_.push_back(std::make_unique<Notifications>(*core, access));
     }
 }
 
 port::Task<void> SharedServices::end_lock_holder(std::int32_t process) {
-    first_.ports.log.warn("a session of SQL ends, since too few nodes confirm its advisory lock",
+    first_.ports.log.warn("terminating an SQL session: too few nodes confirm its advisory lock",
                           {{"pid", process}});
     Signal signal{.process = process};
-    signal.end = {.sqlstate = "57P01",
-                  .message = "the session has ended, since it has lost an advisory lock",
-                  .detail = "This node does not reach a majority of the cluster."};
+    signal.end = {.sqlstate = sqlstate::kAdminShutdown,
+                  .message = "terminating session: it has lost an advisory lock",
+                  .detail = "This node cannot reach a majority of the cluster."};
     (void)co_await signal_session(this, &first_, nullptr, std::move(signal));
 }
 
 std::int32_t SharedServices::take_process_number() {
     const std::lock_guard lock(mutex_);
     for (;;) {
-        last_serial_ = last_serial_ == kSerialsMost ? kClientSerialsMost + 1 : last_serial_ + 1;
+        last_serial_ = last_serial_ == kSerialsMax ? kClientSerialsMax + 1 : last_serial_ + 1;
         const std::int32_t process = process_number(first_.config.node_id, last_serial_);
         if (processes_.insert(process).second) return process;
     }

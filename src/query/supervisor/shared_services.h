@@ -11,8 +11,8 @@
 #include "base/ids.h"
 #include "node/core.h"
 #include "port/task.h"
-#include "supervisor/locks/advisory_locks.h"
 #include "supervisor/internal_client.h"
+#include "supervisor/locks/advisory_locks.h"
 #include "supervisor/notifications.h"
 
 namespace dlog::supervisor {
@@ -22,11 +22,11 @@ class EngineLane;
 /// Outlives all sessions.
 class SharedServices {
   public:
-    /// Returns the lanes of a core, on that core.
+    /// Returns a core's lanes. Must be called on that core.
     using FindLanes = std::function<std::vector<std::shared_ptr<EngineLane>>(CoreId)>;
 
-    /// `access` outlives it.
-    SharedServices(const std::vector<node::Core*>& cores, const InnerAccess& access,
+    /// `access` must outlive this object.
+    SharedServices(const std::vector<node::Core*>& cores, const InternalAccess& access,
                    FindLanes find_lanes);
     SharedServices(const SharedServices&) = delete;
     SharedServices& operator=(const SharedServices&) = delete;
@@ -39,7 +39,7 @@ class SharedServices {
         return find_lanes_(core);
     }
 
-    /// Any core: a process number for a session of HTTP, until it is given back.
+    /// Thread-safe. Reserves a process id for an HTTP session until `give_back`.
     [[nodiscard]] std::int32_t take_process_number();
     void give_back(std::int32_t process);
 

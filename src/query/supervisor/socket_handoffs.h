@@ -1,4 +1,4 @@
-/// The connections that one core has lent to its SQL engine.
+/// Tracks the client sockets that one core has handed off to its SQL engine.
 #pragma once
 
 #include <cstddef>
@@ -15,14 +15,16 @@
 
 namespace dlog::supervisor {
 
-/// Belongs to its core. A loan is the number of the note in which the engine says how far it is.
-class Loans {
+/// Belongs to its core. A handoff (`loan`) is identified by the index of the `shm::Note` in which
+/// the engine records its write progress.
+class SocketHandoffs {
   public:
-    /// Without a lender nothing is lent. `notes` outlive it.
-    Loans(std::unique_ptr<port::Lender> lender, std::span<shm::Note> notes)
+    /// A null `lender` disables handoffs. `notes` must outlive this object.
+    SocketHandoffs(std::unique_ptr<port::SocketHandoff> lender, std::span<shm::Note> notes)
         : lender_(std::move(lender)), notes_(notes) {}
 
-    /// Returns nothing if the connection cannot be lent (`port::Lender`), or too many are.
+    /// Returns nullopt if the socket cannot be handed off (`port::SocketHandoff`), or the limit is
+    /// reached.
     [[nodiscard]] std::optional<std::int32_t> lend(port::Connection& connection) {
         if (lender_ == nullptr || count() == notes_.size()) return std::nullopt;
         if (!lender_->lend(connection)) return std::nullopt;
@@ -42,9 +44,9 @@ class Loans {
     }
 
   private:
-    const std::unique_ptr<port::Lender> lender_;
+    const std::unique_ptr<port::SocketHandoff> lender_;
     const std::span<shm::Note> notes_;
-    std::int32_t used_ = 0;  ///< The notes from here on were never used.
+    std::int32_t used_ = 0;  ///< Notes from this index on have never been used.
     std::vector<std::int32_t> free_;
 };
 

@@ -19,8 +19,8 @@ class TestServiceSession final : public Session {
           session_(state),
           conversation_(backend::make_conversation(std::move(kind))) {}
 
-    [[nodiscard]] port::Task<wire::Answer> advance(Buffer input) override {
-        wire::Answer answer;
+    [[nodiscard]] port::Task<wire::Response> advance(Buffer input) override {
+        wire::Response answer;
         co_await home_.offload(
             [&] { answer = conversation_->advance(session_, std::move(input)); });
         co_return answer;

@@ -1,4 +1,4 @@
-/// The settings of a topic that SQL reads as text.
+/// Access to the topic settings that SQL reads as strings.
 #pragma once
 
 #include <string_view>
@@ -7,10 +7,10 @@
 
 namespace dlog::supervisor {
 
-/// The setting with the SELECT of a topic that is a view.
+/// The setting that holds a view's SELECT.
 inline constexpr std::string_view kViewSetting = "view";
 
-/// Returns the setting as it was written, or an empty text if the topic has none.
+/// Returns the setting's raw value, or an empty string if it is not set.
 [[nodiscard]] inline std::string_view setting_of(const node::TopicView& view,
                                                  std::string_view name) {
     const auto found = view.topic->configs.find(name);

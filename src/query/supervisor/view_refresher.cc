@@ -7,96 +7,98 @@
 #include "base/log.h"
 #include "base/quotes.h"
 #include "base/split.h"
+#include "base/sqlstate.h"
 #include "base/text.h"
 #include "client/admin/admin.h"
 #include "client/admin/transaction_admin.h"
 #include "live/definition.h"
 #include "live/progress.h"
 #include "metadata/config_definition.h"
-#include "node/first_leader.h"
+#include "node/singleton_leader.h"
 #include "port/clock.h"
 #include "schema/live.h"
-#include "supervisor/topic_settings.h"
 #include "supervisor/requests/writer.h"
+#include "supervisor/topic_settings.h"
 
 namespace dlog::supervisor {
 
 namespace {
 
-/// In a cluster the keeper looks so often which views its node leads.
+/// How often a node in a cluster checks which views' partitions it leads.
 constexpr Duration kLeadInterval = milliseconds(100);
-/// The pause between two attempts doubles while they fail.
-constexpr Duration kRetryLeast = milliseconds(100);
-constexpr Duration kRetryMost = seconds(30);
-/// An error that may pass by itself is shown after the view has stood still for so long.
+/// The retry backoff, which doubles after each failed attempt.
+constexpr Duration kRetryMin = milliseconds(100);
+constexpr Duration kRetryMax = seconds(30);
+/// A transient error is reported only after the view has stalled for this long.
 constexpr Duration kTransientErrorGrace = seconds(5);
-constexpr std::size_t kReasonBytesMost = 500;
-/// `dlog view` finds it in the metadata of the group's offsets, until the next report replaces
-/// that.
+constexpr std::size_t kReasonBytesMax = 500;
+/// `dlog view` reads this marker from the group's offset metadata until the next commit replaces
+/// it.
 constexpr std::string_view kWaitingNote = ";waiting=engine";
 
 bool is_live(const node::TopicView* topic) {
     return topic != nullptr && !setting_of(*topic, schema::kLiveQuerySetting).empty();
 }
 
-/// Lost connections, conflicts, failovers and the end of an engine.
+/// Returns whether the error is transient: a lost connection, conflict, failover or engine exit.
 bool may_pass(const wire::Error& error) {
     const std::string_view group = std::string_view(error.sqlstate).substr(0, 2);
     return group == "08" || group == "40" || group == "53" || group == "57" || group == "XX" ||
-           error.sqlstate == "55006";
+           error.sqlstate == sqlstate::kObjectInUse;
 }
 
-/// The view's readers get this text, and they may have no right to its inputs. So it repeats no
-/// message that could quote a value.
+/// The view's readers see this text but may lack access to its inputs, so it omits any message that
+/// could quote a value.
 std::string reason_of(const wire::Error& error) {
     const std::string_view group = std::string_view(error.sqlstate).substr(0, 2);
     const bool names_no_value = group == "42" || group == "53" || group == "54" || group == "55" ||
                                 group == "57" || group == "08" || group == "0A";
-    const std::string text = names_no_value ? printable(error.message.substr(0, kReasonBytesMost))
+    const std::string text = names_no_value ? printable(error.message.substr(0, kReasonBytesMax))
                                             : "its query fails; REFRESH shows its owner the error";
-    // The reason of a view that this one reads has its code already.
+    // An error propagated from an input view already includes its SQLSTATE.
     if (text.contains(" (SQLSTATE ")) return text;
     return text + " (SQLSTATE " + printable(error.sqlstate.substr(0, 5)) + ')';
 }
 
 }  // namespace
 
-void ViewKeeper::note_change(const node::TopicView* before, const node::TopicView* after) {
+void ViewRefresher::note_change(const node::TopicView* before, const node::TopicView* after) {
     if (is_live(before)) views_.erase(before->topic->id);
-    // A copy gets its rows from the node that keeps the original.
+    // A mirrored or restored view gets its rows from the node that refreshes the original.
     if (is_live(after) && !after->config.is_copy) views_.insert(after->topic->id);
 }
 
-void ViewKeeper::wake() {
+void ViewRefresher::wake() {
     changed_.notify_all();
 }
 
-bool ViewKeeper::leads(TopicId view) const {
+bool ViewRefresher::leads(TopicId view) const {
     return views_.contains(view) && node::first_leader(core_, view) == core_.config.node_id;
 }
 
-std::string_view ViewKeeper::setting(const Kept& kept, std::string_view name) const {
-    // The node forgets its topics when it stops, and an engine's last answer may come later.
+std::string_view ViewRefresher::setting(const Kept& kept, std::string_view name) const {
+    // A stopping node drops its metadata, and an engine's last response may arrive after that.
     const node::TopicView* const topic =
         core_.view == nullptr ? nullptr : core_.view->find(kept.id);
     return topic == nullptr ? std::string_view() : setting_of(*topic, name);
 }
 
-void ViewKeeper::let_go(Kept& kept) {
+void ViewRefresher::let_go(Kept& kept) {
     if (std::exchange(kept.is_wanted, false) && kept.session != nullptr) {
         kept.session->interrupt(wire::Interrupt::kUnwanted);
     }
 }
 
-client::Cluster& ViewKeeper::cluster() {
+client::Cluster& ViewRefresher::cluster() {
     if (client_ == nullptr) {
-        client_ = std::make_unique<InnerClient>(core_, access_, access::Caller{.is_owner = true});
+        client_ =
+            std::make_unique<InternalClient>(core_, access_, access::Caller{.is_owner = true});
         if (is_stopping_) client_->end();
     }
     return client_->cluster();
 }
 
-port::Task<void> ViewKeeper::run() {
+port::Task<void> ViewRefresher::run() {
     port::Clock& clock = core_.ports.clock;
     while (!is_stopping_) {
         std::erase_if(kept_, [this](const auto& entry) {
@@ -109,7 +111,8 @@ port::Task<void> ViewKeeper::run() {
             kept_[id] = std::make_shared<Kept>(id, topic->topic->name);
             core_.ports.spawn.spawn(keep(kept_[id]));
         }
-        // Somebody else may have set an error. A view that rests would not notice for a minute.
+        // Clear errors that another node or client has stored on a working view. An idle view would
+        // not notice them for a minute.
         for (const auto& [id, kept] : kept_) {
             const bool runs = kept->session != nullptr && kept->has_refreshed;
             if (runs && !setting(*kept, schema::kLiveErrorSetting).empty())
@@ -123,17 +126,17 @@ port::Task<void> ViewKeeper::run() {
     client_.reset();
 }
 
-void ViewKeeper::interrupt() {
+void ViewRefresher::interrupt() {
     is_stopping_ = true;
     for (const auto& [id, kept] : kept_) let_go(*kept);
     if (client_ != nullptr) client_->end();
     changed_.notify_all();
 }
 
-port::Task<void> ViewKeeper::keep(KeptPtr kept) {
+port::Task<void> ViewRefresher::keep(KeptPtr kept) {
     const port::Gate::Hold hold = work_.enter();
     port::Clock& clock = core_.ports.clock;
-    Duration pause = kRetryLeast;
+    Duration pause = kRetryMin;
     co_await retain_tombstones(kept);
     for (bool is_shown = false; kept->is_wanted && service_.is_compiling();) {
         if (!is_shown) is_shown = co_await show_waiting(kept);
@@ -143,25 +146,25 @@ port::Task<void> ViewKeeper::keep(KeptPtr kept) {
     while (kept->is_wanted) {
         const wire::Error error = co_await attempt(kept);
         if (kept->has_refreshed) stands_since = clock.now();
-        pause = kept->has_refreshed ? kRetryLeast : std::min(pause + pause, kRetryMost);
+        pause = kept->has_refreshed ? kRetryMin : std::min(pause + pause, kRetryMax);
         if (!kept->is_wanted || !views_.contains(kept->id)) break;
-        if (error.sqlstate == "55006") co_await end_transactions(kept->name);
+        if (error.sqlstate == sqlstate::kObjectInUse) co_await end_transactions(kept->name);
         if (!may_pass(error) || clock.now() - stands_since >= kTransientErrorGrace) {
             co_await show_error(kept, reason_of(error));
         } else {
             pause = std::min(pause, seconds(1));
         }
-        if (!is_stopping_) co_await port::sleep_for(clock, kRetryLeast);
+        if (!is_stopping_) co_await port::sleep_for(clock, kRetryMin);
         if (kept->is_wanted) (void)co_await changed_.wait_until(clock, clock.now() + pause);
     }
     if (is_stopping_ || views_.contains(kept->id)) co_return;
     while (kept->is_telling) co_await work_.left().wait();
-    // If this fails, the group expires.
+    // If the deletion fails, the consumer group expires eventually.
     (void)co_await client::delete_group(cluster(), schema::lag_group_of(kept->name),
                                         cluster().default_deadline());
 }
 
-port::Task<void> ViewKeeper::retain_tombstones(KeptPtr kept) {
+port::Task<void> ViewRefresher::retain_tombstones(KeptPtr kept) {
     const auto definition = live::read_definition(setting(*kept, schema::kLiveQuerySetting));
     if (!definition || !definition->closes_windows() ||
         !setting(*kept, live::kTombstoneRetentionSetting).empty())
@@ -177,11 +180,12 @@ port::Task<void> ViewKeeper::retain_tombstones(KeptPtr kept) {
                              {{"view", kept->name}});
 }
 
-port::Task<bool> ViewKeeper::show_waiting(KeptPtr kept) {
+port::Task<bool> ViewRefresher::show_waiting(KeptPtr kept) {
     const std::string group = schema::lag_group_of(kept->name);
     const Instant deadline = cluster().default_deadline();
     auto offsets = co_await client::committed_offsets(cluster(), group, deadline);
-    // A view without offsets is listed as filling.
+    // A view without committed offsets is already listed as "filling", so it needs no waiting
+    // marker.
     if (!offsets || offsets->empty() || !kept->is_wanted) co_return offsets.has_value();
     for (client::CommittedOffset& one : *offsets)
         if (!one.metadata.ends_with(kWaitingNote)) one.metadata += kWaitingNote;
@@ -190,10 +194,12 @@ port::Task<bool> ViewKeeper::show_waiting(KeptPtr kept) {
     co_return committed.has_value();
 }
 
-port::Task<wire::Error> ViewKeeper::attempt(KeptPtr kept) {
+port::Task<wire::Error> ViewRefresher::attempt(KeptPtr kept) {
     kept->has_refreshed = false;
     auto owner = access::parse_caller(setting(*kept, schema::kLiveOwnerSetting));
-    if (!owner) co_return wire::Error{.sqlstate = "42501", .message = "it has no owner"};
+    if (!owner)
+        co_return wire::Error{.sqlstate = sqlstate::kInsufficientPrivilege,
+                              .message = "it has no owner"};
     wire::HttpStatement statement{.text = "REFRESH MATERIALIZED VIEW " +
                                           in_quotes(kept->name, '"') +
                                           std::string(schema::kKeepingEnding),
@@ -202,7 +208,7 @@ port::Task<wire::Error> ViewKeeper::attempt(KeptPtr kept) {
         co_await service_.connect(core_.ports.spawn, *std::move(owner), std::move(statement));
     if (!session) co_return std::move(session).error();
     kept->session = session->get();
-    wire::Answer answer{.next = wire::Next::kOutput};
+    wire::Response answer{.next = wire::Next::kOutput};
     while (kept->is_wanted && answer.next == wire::Next::kOutput) {
         answer = co_await (*session)->advance({});
         note_progress(kept, as_text(answer.bytes.view()));
@@ -210,11 +216,12 @@ port::Task<wire::Error> ViewKeeper::attempt(KeptPtr kept) {
     }
     kept->session = nullptr;
     co_await (*session)->close();
-    co_return answer.error.value_or(wire::Error{.sqlstate = "57014", .message = "it was stopped"});
+    co_return answer.error.value_or(
+        wire::Error{.sqlstate = sqlstate::kQueryCanceled, .message = "it was stopped"});
 }
 
 /// The lines are CSV without quotes: topic, partition, offset, and a note.
-void ViewKeeper::note_progress(const KeptPtr& kept, std::string_view lines) {
+void ViewRefresher::note_progress(const KeptPtr& kept, std::string_view lines) {
     const auto inputs = schema::parse_inputs(setting(*kept, schema::kLiveInputsSetting));
     std::vector<client::CommittedOffset> offsets;
     for (const std::string_view line : split_at(lines, '\n')) {
@@ -224,7 +231,7 @@ void ViewKeeper::note_progress(const KeptPtr& kept, std::string_view lines) {
         const auto offset = metadata::parse_integer(cells[2]);
         if (!partition || !offset) continue;
         kept->has_refreshed = true;
-        // The node's owner commits these, so the engine must not name other topics.
+        // These offsets are committed as the node's owner, so ignore topics that are not inputs.
         if (std::ranges::count(inputs, cells[0], &schema::LiveInput::topic) == 0) continue;
         offsets.push_back({.topic = std::string(cells[0]),
                            .partition = static_cast<std::int32_t>(*partition),
@@ -233,13 +240,13 @@ void ViewKeeper::note_progress(const KeptPtr& kept, std::string_view lines) {
     }
     if (offsets.empty()) return;
     kept->untold = std::move(offsets);
-    if (!std::exchange(kept->is_telling, true)) core_.ports.spawn.spawn(tell_progress(kept));
+    if (!std::exchange(kept->is_telling, true)) core_.ports.spawn.spawn(commit_progress(kept));
 }
 
-port::Task<void> ViewKeeper::tell_progress(KeptPtr kept) {
+port::Task<void> ViewRefresher::commit_progress(KeptPtr kept) {
     const port::Gate::Hold hold = work_.enter();
     while (kept->is_wanted && !kept->untold.empty()) {
-        // If this fails, the group shows too much lag until the next one.
+        // If this fails, the group overstates its lag until the next commit.
         (void)co_await client::commit_offsets(cluster(), schema::lag_group_of(kept->name), {},
                                               std::exchange(kept->untold, {}),
                                               cluster().default_deadline());
@@ -247,16 +254,17 @@ port::Task<void> ViewKeeper::tell_progress(KeptPtr kept) {
     kept->is_telling = false;
 }
 
-port::Task<void> ViewKeeper::show_error(KeptPtr kept, std::string reason) {
+port::Task<void> ViewRefresher::show_error(KeptPtr kept, std::string reason) {
     if (!kept->is_wanted || setting(*kept, schema::kLiveErrorSetting) == reason) co_return;
     if (reason.empty() && std::exchange(kept->is_clearing, true)) co_return;
     const port::Gate::Hold hold = work_.enter();
     std::vector<client::SettingChange> changes;
     changes.push_back({.name = std::string(schema::kLiveErrorSetting), .value = std::nullopt});
     if (reason.empty()) {
-        core_.ports.log.info("a live view goes on", {{"view", kept->name}});
+        core_.ports.log.info("a live view has resumed", {{"view", kept->name}});
     } else {
-        core_.ports.log.warn("a live view has stopped", {{"view", kept->name}, {"reason", reason}});
+        core_.ports.log.warn("a live view has stopped refreshing",
+                             {{"view", kept->name}, {"reason", reason}});
         changes.back().value = std::move(reason);
     }
     // If this fails, the next attempt or report sets it again.
@@ -266,7 +274,7 @@ port::Task<void> ViewKeeper::show_error(KeptPtr kept, std::string reason) {
     kept->is_clearing = false;
 }
 
-port::Task<void> ViewKeeper::end_transactions(std::string view) {
+port::Task<void> ViewRefresher::end_transactions(std::string view) {
     const Instant deadline = cluster().default_deadline();
     const auto open = co_await client::open_transactions(cluster(), std::move(view), deadline);
     if (!open || open->empty()) co_return;
@@ -281,12 +289,12 @@ port::Task<void> ViewKeeper::end_transactions(std::string view) {
     }
 }
 
-void ViewKeeper::measure(node::MetricSums& sums) const {
+void ViewRefresher::measure(node::MetricSums& sums) const {
     const auto is_broken = [this](const auto& entry) {
         return !setting(*entry.second, schema::kLiveErrorSetting).empty();
     };
     sums.gauge("dlog_live_views", "Live views that this node keeps up to date.", kept_.size());
-    sums.gauge("dlog_live_views_broken", "Those of them that have stopped for an error.",
+    sums.gauge("dlog_live_views_broken", "Live views on this node that have stopped with an error.",
                static_cast<std::uint64_t>(std::ranges::count_if(kept_, is_broken)));
 }
 

@@ -1,11 +1,10 @@
-/// Keeps live views up to date. The node that leads a view's partition has a session in the name of
-/// the view's owner, in which one statement refreshes the view without end.
+/// Keeps live views up to date. The leader of a view's partition opens a session as the view's
+/// owner, in which one long-running statement refreshes the view continuously.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -23,18 +22,19 @@
 
 namespace dlog::supervisor {
 
-/// Two nodes may keep the same view during a failover. That is safe, because the log refuses an
-/// outdated refresh. Belongs to the first core. Its arguments outlive it.
-class ViewKeeper {
+/// Two nodes may refresh the same view during a failover. That is safe, because a refresh is a
+/// conditional write that fails if it is outdated. Belongs to the first core. The constructor
+/// arguments must outlive it.
+class ViewRefresher {
   public:
-    ViewKeeper(node::Core& first, const InnerAccess& access, Service& service)
+    ViewRefresher(node::Core& first, const InternalAccess& access, Service& service)
         : core_(first), access_(access), service_(service) {}
-    ViewKeeper(const ViewKeeper&) = delete;
-    ViewKeeper& operator=(const ViewKeeper&) = delete;
+    ViewRefresher(const ViewRefresher&) = delete;
+    ViewRefresher& operator=(const ViewRefresher&) = delete;
 
-    /// One of the two is null for a topic that was created or deleted.
+    /// `before` is null for a created topic, and `after` for a deleted one.
     void note_change(const node::TopicView* before, const node::TopicView* after);
-    /// Topics or rules have changed, so a broken view may work again.
+    /// Called when topics or ACLs change, because a broken view may then work again.
     void wake();
     /// Returns after `interrupt`, when all sessions are closed.
     [[nodiscard]] port::Task<void> run();
@@ -47,12 +47,14 @@ class ViewKeeper {
         std::string name;
         Session* session = nullptr;  ///< null between two attempts
         bool is_wanted = true;
-        /// The present attempt has refreshed the view.
+        /// The current attempt has refreshed the view.
         bool has_refreshed = false;
-        /// For the group that shows the lag. The newest wait here while others are sent.
+        /// The latest input offsets, still to be committed to the consumer group that tracks the
+        /// view's lag. They wait here while another commit is in flight.
         std::vector<client::CommittedOffset> untold = {};
         bool is_telling = false;
-        bool is_clearing = false;  ///< The setting with its error is being removed.
+        /// The topic setting that holds the view's last error is being removed.
+        bool is_clearing = false;
     };
     using KeptPtr = std::shared_ptr<Kept>;
 
@@ -62,26 +64,28 @@ class ViewKeeper {
     [[nodiscard]] client::Cluster& cluster();
 
     [[nodiscard]] port::Task<void> keep(KeptPtr kept);
-    /// Adds the setting that views of earlier versions lack.
+    /// Sets the tombstone retention, which views created by earlier versions lack.
     [[nodiscard]] port::Task<void> retain_tombstones(KeptPtr kept);
-    /// Notes in the view's group that it waits for the engine. Returns false if that has failed.
+    /// Records that the view is waiting for the engine, in the offset metadata of the consumer
+    /// group that tracks its lag. Returns false on failure.
     [[nodiscard]] port::Task<bool> show_waiting(KeptPtr kept);
     /// Runs one session, and returns why it has ended.
     [[nodiscard]] port::Task<wire::Error> attempt(KeptPtr kept);
-    /// Takes the lines in which the statement says how far it is.
+    /// Parses the statement's progress output.
     void note_progress(const KeptPtr& kept, std::string_view lines);
-    [[nodiscard]] port::Task<void> tell_progress(KeptPtr kept);
-    /// An empty reason removes the setting.
+    [[nodiscard]] port::Task<void> commit_progress(KeptPtr kept);
+    /// Stores `reason` in the topic setting that holds the view's last error. An empty reason
+    /// removes the setting.
     [[nodiscard]] port::Task<void> show_error(KeptPtr kept, std::string reason);
     /// Aborts the transactions that other nodes have left open in the view.
     [[nodiscard]] port::Task<void> end_transactions(std::string view);
 
     node::Core& core_;
-    const InnerAccess& access_;
+    const InternalAccess& access_;
     Service& service_;
-    std::set<TopicId> views_;  ///< of the whole cluster
+    std::set<TopicId> views_;  ///< all live views in the cluster
     std::map<TopicId, KeptPtr> kept_;
-    std::unique_ptr<InnerClient> client_;  ///< made when first needed
+    std::unique_ptr<InternalClient> client_;  ///< created lazily
     port::Gate work_;
     port::Notifier changed_;
     bool is_stopping_ = false;

@@ -1,4 +1,4 @@
-/// The errors of statements, for the doors: they speak with clients, and never with the engine.
+/// Statement errors for the listeners, which talk to clients but never directly to the engine.
 #pragma once
 
 #include "contract/error.h"

@@ -1,5 +1,5 @@
-/// The frames in which a node's doors and the SQL engine exchange the bytes of clients. They are
-/// plain data, so that the engine can run in a process of its own.
+/// The types in which a node's listeners and the SQL engine exchange client bytes. They are plain
+/// data, so that the engine can run in a separate process.
 #pragma once
 
 #include <cstdint>
@@ -19,102 +19,102 @@
 
 namespace dlog::wire {
 
-/// A client that speaks PostgreSQL's protocol, and has signed in. Its messages are the input of the
-/// session, which greets it first.
+/// An authenticated PostgreSQL client. Its messages are the session's input. The session first
+/// sends the startup response.
 struct PostgresClient {
-    /// The parameters of its first message, which `Settings::start` has accepted.
+    /// The startup parameters, already validated by `Settings::start`.
     std::vector<std::pair<std::string, std::string>> parameters;
-    /// The client is told this key, by which another connection can cancel its statements.
+    /// Sent to the client as BackendKeyData, so that another connection can cancel its statements.
     CancelRequest cancel_key;
 };
 
 enum class RowFormat : std::uint8_t {
     kJson,       ///< an array with an object for each row
-    kJsonLines,  ///< an object a line
+    kJsonLines,  ///< one object per line
     kCsv,
     kParquet,
-    kArrow,  ///< a stream of Arrow's IPC format
-    /// A line with the columns, an array for each row, and a line that says how the statement
-    /// ended.
+    kArrow,  ///< an Arrow IPC stream
+    /// One line with the columns, one array per row, and a final line with the statement's status.
     kRows,
-    kEvents,  ///< server-sent events, each with an object for a row
+    kEvents,  ///< server-sent events, one object per row
 };
 
-/// One of SPARQL's formats for results.
+/// A SPARQL result format.
 struct SparqlFormat {
     sparql::ResultFormat format = sparql::ResultFormat::kJson;
-    /// The names of the columns. Those of SQL may be others, since it takes ?x and ?X for the same.
+    /// The result variables. The SQL column names may differ, because SQL treats ?x and ?X as
+    /// equal.
     std::vector<std::string> variables = {};
 };
 
-/// The response needs no rows, only `Answer::changed_rows`.
+/// The response needs no rows, only `Response::changed_rows`.
 struct NoRows {};
 
-/// A statement that came by HTTP, whose rows are the body of the response. It takes no input.
+/// A statement received over HTTP. Its rows form the response body. It takes no input.
 struct HttpStatement {
     std::string text;
     std::variant<RowFormat, SparqlFormat, NoRows> format;
-    /// The statement reads all tables as they were at this time, and changes nothing.
+    /// If set, the statement is read-only and sees all tables as of this time.
     Timestamp at = kNoTimestamp;
 };
 
-/// A request to the API of another product. The answer is its response. It takes no input.
+/// A Prometheus, Jaeger or Loki API request. The session returns its response and takes no input.
 struct ApiRequest {
     api::Request request;
-    /// The node interrupts the request if its response is not made by then.
+    /// The node interrupts the request if the response is not ready within this time.
     Duration time_limit;
 };
 
 /// The client, the statement or the request that a session is opened for.
 using SessionKind = std::variant<PostgresClient, HttpStatement, ApiRequest>;
 
-/// The next step of a session after a piece of its answer.
+/// The state of a session after a response chunk.
 enum class Next : std::uint8_t {
-    kInput,   ///< It needs whole messages of its client.
-    kOutput,  ///< It has more of the answer, and needs no input.
+    kInput,   ///< It needs complete client messages.
+    kOutput,  ///< It has more output, and needs no input.
     kEnd,     ///< It has ended.
 };
 
-/// A piece of a session's answer, with what the node has to know of the session.
-struct Answer {
-    /// The client gets these bytes as they are. They are not empty if more of the answer follows.
+/// One chunk of a session's response, with the session state that the node needs.
+struct Response {
+    /// Sent to the client unchanged. Not empty if more of the response follows.
     Buffer bytes = {};
     Next next = Next::kEnd;
-    /// A transaction is open after these bytes. A COMMIT that is under way has no mark here: the
-    /// node knows of it, since it carries it out for `contract::Writer`.
+    /// Whether a transaction is open after these bytes. A COMMIT in progress is not flagged here:
+    /// the node executes commits itself (`contract::Writer`), so it already knows about them.
     bool is_in_transaction = false;
-    /// The most time that the next answer may take. Zero means no limit.
+    /// The timeout for the next response. Zero means no limit.
     Duration statement_timeout = {};
-    /// The error of an HttpStatement, which comes without bytes: the door makes a response of it. A
-    /// PostgresClient finds its errors in the bytes.
+    /// The error of an HttpStatement, sent without bytes. The listener turns it into an HTTP
+    /// response. A PostgresClient receives its errors in `bytes`.
     std::optional<Error> error = {};
-    /// The number of rows that a statement with the format NoRows has changed. It is missing if the
-    /// statement returns rows, as a SELECT does.
+    /// The number of rows affected by a statement with the format NoRows. Empty if the statement
+    /// returns rows, as a SELECT does.
     std::optional<std::uint64_t> changed_rows = {};
-    /// The next piece is due after this wait. `bytes` may be empty then. No door sees it: the
-    /// session waits.
+    /// The wait before the next chunk. `bytes` may then be empty. The session handles the wait, so
+    /// listeners never see it.
     std::optional<contract::Pause> pause = {};
-    /// The status of the response to an ApiRequest.
+    /// The HTTP status for an ApiRequest.
     int http_status = 200;
 };
 
-/// The state in which the engine gives back a connection that it was lent.
+/// The session state when the engine returns a handed-off socket.
 struct Returned {
-    /// Bytes of the client that the session has not taken.
+    /// Client input that the session has read but not consumed.
     Buffer unread = {};
-    /// The session owes a piece of an answer. Otherwise it needs input.
+    /// A response chunk is pending. If false, the session needs input.
     bool is_answering = false;
-    /// How long it has worked on that piece.
+    /// The time spent on the pending chunk so far.
     Duration worked = {};
-    /// As in the last `Answer`.
+    /// The value from the last `Response`.
     Duration statement_timeout = {};
 };
 
 /// Why a statement is interrupted.
 enum class Interrupt : std::uint8_t {
     kRequested,
-    kTimedOut,  ///< Its client is told that it has taken too long.
-    kUnwanted,  ///< Its client has gone, so the session begins nothing more.
+    kTimedOut,  ///< The client receives a timeout error.
+    kUnwanted,  ///< The client has disconnected, so the session starts no more work.
 };
 
 }  // namespace dlog::wire

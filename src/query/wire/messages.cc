@@ -8,11 +8,11 @@ namespace dlog::wire {
 
 namespace {
 
-constexpr std::string_view kTooShort = "it ends too early";
-constexpr std::string_view kTooLong = "it has more bytes than it says";
+constexpr std::string_view kTooShort = "it is truncated";
+constexpr std::string_view kTooLong = "it has trailing bytes";
 constexpr std::string_view kClientTypes = "QPBDECSHXFdcfp";
 
-/// Reads a message from its start to its end.
+/// Reads the fields of a message sequentially.
 class Reader {
   public:
     explicit Reader(ByteView bytes) : bytes_(bytes) {}
@@ -27,7 +27,7 @@ class Reader {
     [[nodiscard]] Parsed<std::string_view> c_string() {
         const std::string_view all = as_text(bytes_);
         const std::size_t end = all.find('\0');
-        if (end == std::string_view::npos) return unexpected("a text in it has no end");
+        if (end == std::string_view::npos) return unexpected("unterminated string");
         bytes_ = bytes_.subspan(end + 1);
         return all.substr(0, end);
     }
@@ -35,17 +35,17 @@ class Reader {
     [[nodiscard]] Parsed<std::optional<std::string_view>> value() {
         DLOG_TRY_ASSIGN(const std::int32_t length, number<std::int32_t>());
         if (length == -1) return std::nullopt;
-        if (length < 0) return unexpected("a value in it has an impossible length");
+        if (length < 0) return unexpected("invalid value length");
         const auto size = static_cast<std::size_t>(length);
         if (bytes_.size() < size) return unexpected(kTooShort);
         const std::string_view value = as_text(bytes_.first(size));
         bytes_ = bytes_.subspan(size);
         return value;
     }
-    /// A number of things, each of which has `size_least` bytes or more.
-    [[nodiscard]] Parsed<std::size_t> count(std::size_t size_least) {
+    /// Reads an element count, and checks that there are at least `size_min` bytes per element.
+    [[nodiscard]] Parsed<std::size_t> count(std::size_t size_min) {
         DLOG_TRY_ASSIGN(const std::uint16_t count, number<std::uint16_t>());
-        if (count * size_least > bytes_.size()) return unexpected(kTooShort);
+        if (count * size_min > bytes_.size()) return unexpected(kTooShort);
         return count;
     }
     [[nodiscard]] Parsed<std::vector<bool>> formats() {
@@ -53,7 +53,7 @@ class Reader {
         std::vector<bool> formats(count);
         for (std::size_t at = 0; at < count; ++at) {
             DLOG_TRY_ASSIGN(const std::int16_t format, number<std::int16_t>());
-            if (format != 0 && format != 1) return unexpected("a format in it is unknown");
+            if (format != 0 && format != 1) return unexpected("unknown format code");
             formats[at] = format == 1;
         }
         return formats;
@@ -88,7 +88,7 @@ Parsed<Startup> parse_startup(ByteView body) {
     Startup startup;
     DLOG_TRY_ASSIGN(startup.major, reader.number<std::uint16_t>());
     DLOG_TRY_ASSIGN(startup.minor, reader.number<std::uint16_t>());
-    // The fields behind the number are unknown in other versions.
+    // In other protocol versions, the fields after the version number are unknown.
     if (startup.major != 3) return startup;
     while (true) {
         DLOG_TRY_ASSIGN(const std::string_view name, reader.c_string());
@@ -111,10 +111,10 @@ Parsed<Startup> parse_startup(ByteView body) {
 Parsed<std::optional<Message>> first_message(ByteView bytes) {
     if (bytes.empty()) return std::nullopt;
     const char type = static_cast<char>(bytes[0]);
-    if (!kClientTypes.contains(type)) return unexpected("no client sends such a type");
+    if (!kClientTypes.contains(type)) return unexpected("unknown message type");
     if (bytes.size() < kHeadBytes) return std::nullopt;
     const auto length = load_big_endian<std::uint32_t>(bytes.data() + 1);
-    if (length < sizeof(length)) return unexpected("its length is impossible");
+    if (length < sizeof(length)) return unexpected("invalid message length");
     if (length > kMessageBytesMax) return unexpected("it is longer than 64 MiB");
     if (bytes.size() < length + 1) return std::nullopt;
     return Message{.type = type, .body = bytes.subspan(kHeadBytes, length - sizeof(length))};
@@ -132,7 +132,7 @@ ByteView whole_messages(ByteView bytes) {
 
 bool ends_ready(ByteView answer) {
     constexpr std::string_view kHead("Z\0\0\0\5", kHeadBytes);
-    // The state of the transaction follows.
+    // The last byte is the transaction status.
     return answer.size() > kHeadBytes && as_text(answer.last(kHeadBytes + 1)).starts_with(kHead);
 }
 
@@ -182,7 +182,7 @@ Parsed<Execute> parse_execute(ByteView body) {
     DLOG_TRY_ASSIGN(execute.portal, reader.c_string());
     DLOG_TRY_ASSIGN(const std::int32_t count, reader.number<std::int32_t>());
     DLOG_TRY(reader.finish());
-    // Like PostgreSQL: any number below 1 is for all rows.
+    // As in PostgreSQL, a limit below 1 means all rows.
     execute.row_count_max = static_cast<std::uint32_t>(std::max(count, 0));
     return execute;
 }

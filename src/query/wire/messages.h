@@ -1,5 +1,5 @@
-/// Parses the messages of clients (PostgreSQL's documentation, chapter 55.7, protocol 3.0). All
-/// views point into the bytes that were given.
+/// Parses client messages (PostgreSQL documentation, chapter 55.7, protocol 3.0). All string views
+/// point into the input bytes.
 #pragma once
 
 #include <cstddef>
@@ -14,25 +14,25 @@
 
 namespace dlog::wire {
 
-/// The fault of a message: "it ends too early".
+/// The error describes why a message is malformed, such as "it is truncated".
 template <class T>
 using Parsed = std::expected<T, std::string_view>;
 
-/// The most bytes of a connection's first message, which has no type. Longer ones stay unread.
+/// The size limit for the startup message, which has no type byte. Longer ones are not read.
 inline constexpr std::size_t kStartupBytesMax = 10'000;
-/// A type and a length.
+/// A message header: the type byte and the length.
 inline constexpr std::size_t kHeadBytes = 5;
-/// Longer messages are refused unread.
+/// Longer messages are rejected without being read.
 inline constexpr std::size_t kMessageBytesMax = std::size_t{64} << 20;
 
-/// The first messages of a connection, by the number in them.
+/// The request codes that can replace the protocol version in a connection's first message.
 enum class Opening : std::int32_t {
     kCancel = 80877102,
     kTls = 80877103,
     kGss = 80877104,
 };
 
-/// Asks to end what another connection does.
+/// A request to cancel another connection's statement.
 struct CancelRequest {
     std::int32_t process = 0;
     std::int32_t secret = 0;
@@ -43,18 +43,18 @@ struct Startup {
     std::uint16_t minor = 0;
     std::string_view user;
     std::string_view database;
-    /// All other parameters, in their order.
+    /// All other parameters, in the order received.
     std::vector<std::pair<std::string_view, std::string_view>> parameters;
-    /// Names that begin with "_pq_.": extensions of the protocol.
+    /// Protocol extensions: parameter names that start with "_pq_.".
     std::vector<std::string_view> extensions;
 };
 
-/// The number behind the length of the first message.
+/// Returns the protocol version or request code that follows the first message's length.
 [[nodiscard]] Parsed<std::int32_t> parse_opening(ByteView body);
 [[nodiscard]] Parsed<CancelRequest> parse_cancel(ByteView body);
 [[nodiscard]] Parsed<Startup> parse_startup(ByteView body);
 
-/// Types of clients' messages.
+/// Client message types.
 namespace from_client {
 inline constexpr char kQuery = 'Q';
 inline constexpr char kParse = 'P';
@@ -77,20 +77,20 @@ struct Message {
     ByteView body;
 };
 
-/// The message that `bytes` begin with; nothing when it has not come whole. Refuses a type that no
-/// client sends, and a length that is impossible or above the most.
+/// Returns the first message in `bytes`, or nullopt if it is incomplete. Rejects unknown types, and
+/// lengths that are invalid or exceed `kMessageBytesMax`.
 [[nodiscard]] Parsed<std::optional<Message>> first_message(ByteView bytes);
-/// All whole messages that `bytes` begin with. If one of them is refused, these are all bytes: it
-/// is not known where the next one begins.
+/// Returns the prefix of `bytes` that holds complete messages. If a message is malformed, returns
+/// all bytes, because the next message boundary is unknown.
 [[nodiscard]] ByteView whole_messages(ByteView bytes);
-/// Whether these bytes of a server end with ReadyForQuery: then the client knows what became of
-/// all that it has asked before.
+/// Returns whether the server output ends with ReadyForQuery, after which the client knows the
+/// outcome of all its earlier requests.
 [[nodiscard]] bool ends_ready(ByteView answer);
 
 struct Parse {
     std::string_view name;
     std::string_view text;
-    /// OIDs of the first parameters; 0 where the server is to find out.
+    /// Type OIDs of the leading parameters. 0 means that the server infers the type.
     std::vector<std::int32_t> types;
 };
 [[nodiscard]] Parsed<Parse> parse_parse(ByteView body);
@@ -98,7 +98,7 @@ struct Parse {
 struct Bind {
     std::string_view portal;
     std::string_view statement;
-    /// Whether each is binary: none: all are text; one: it is for all.
+    /// True means binary. An empty list means all text, and a single entry applies to all values.
     std::vector<bool> parameter_formats;
     std::vector<std::optional<std::string_view>> values;
     std::vector<bool> result_formats;
@@ -114,12 +114,12 @@ struct Target {
 
 struct Execute {
     std::string_view portal;
-    /// 0: all.
+    /// 0 means no limit.
     std::uint32_t row_count_max = 0;
 };
 [[nodiscard]] Parsed<Execute> parse_execute(ByteView body);
 
-/// Parses Query, CopyFail and a password, which are nothing but a text.
+/// Parses a message that holds a single string: Query, CopyFail or PasswordMessage.
 [[nodiscard]] Parsed<std::string_view> parse_text(ByteView body);
 
 struct SaslInitialResponse {

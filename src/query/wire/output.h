@@ -1,4 +1,4 @@
-/// The messages of the server, one after the other.
+/// A buffer for server messages.
 #pragma once
 
 #include <cstddef>
@@ -11,16 +11,17 @@
 
 namespace dlog::wire {
 
-/// Bytes that grow. `begin` and `end` enclose a message (PostgreSQL's documentation, chapter 55.7).
+/// A growable byte buffer. `begin` and `end` frame a message (PostgreSQL documentation, chapter
+/// 55.7).
 class Output {
   public:
     [[nodiscard]] std::size_t size() const { return size_; }
     [[nodiscard]] bool empty() const { return size_ == 0; }
     [[nodiscard]] ByteView view() const { return buffer_.view().first(size_); }
-    /// Takes all messages so far, and leaves none here.
+    /// Returns all buffered messages and empties the buffer.
     [[nodiscard]] Buffer take();
 
-    /// Room for `count` bytes, of which `advance` keeps those that were written.
+    /// Reserves `count` bytes. Call `advance` with the number of bytes actually written.
     [[nodiscard]] std::uint8_t* room(std::size_t count) {
         if (buffer_.size() - size_ < count) grow(count);
         return buffer_.mutable_data() + size_;
@@ -33,7 +34,8 @@ class Output {
     }
     void end() { end_length(); }
 
-    /// A length of four bytes that counts itself, and what follows until `end_length`.
+    /// Starts a four-byte length field. Its value counts the field itself and all bytes written
+    /// until `end_length` is called.
     void begin_length() {
         DLOG_ASSERT(length_at_ == kNone);
         length_at_ = size_;
@@ -56,10 +58,11 @@ class Output {
     }
     void bytes(ByteView bytes);
     void text(std::string_view text) { bytes(as_bytes(text)); }
-    /// With a zero byte behind it, and up to the first that it holds.
+    /// Writes a NUL-terminated string, truncated at any embedded NUL.
     void c_string(std::string_view text);
 
-    /// A value: `begin_value` returns where its length stands, which `end_value` fills in.
+    /// Starts a length-prefixed value. Pass the returned offset to `end_value` to fill in the
+    /// length.
     [[nodiscard]] std::size_t begin_value() {
         const std::size_t at = size_;
         number(std::int32_t{0});
@@ -72,7 +75,7 @@ class Output {
     void patch(std::size_t at, std::int32_t value) {
         store_big_endian(buffer_.mutable_data() + at, value);
     }
-    /// Takes back what was said after the first `size` bytes.
+    /// Truncates the buffer to `size` bytes.
     void cut(std::size_t size) {
         DLOG_ASSERT(size <= size_, size, size_);
         size_ = size;

@@ -2,6 +2,8 @@
 
 #include <string>
 
+#include "base/sqlstate.h"
+
 namespace dlog::wire {
 
 namespace {
@@ -20,7 +22,7 @@ std::string_view name_of(Severity severity) {
     return "ERROR";
 }
 
-/// The name in quotes behind the last `word` of a message; empty if there is none.
+/// Returns the quoted name after the last `word` in `message`, or an empty string.
 std::string_view name_after(std::string_view message, std::string_view word) {
     const std::size_t found = message.rfind(std::string(word) + " \"");
     if (found == std::string_view::npos) return {};
@@ -30,7 +32,8 @@ std::string_view name_after(std::string_view message, std::string_view word) {
 
 }  // namespace
 
-void write_report(Output& output, Severity severity, const Error& error, pgtypes::Encoding encoding) {
+void write_report(Output& output, Severity severity, const Error& error,
+                  pgtypes::Encoding encoding) {
     const auto write_field = [&](char type, std::string_view text) {
         if (text.empty()) return;
         output.byte(static_cast<std::uint8_t>(type));
@@ -44,7 +47,7 @@ void write_report(Output& output, Severity severity, const Error& error, pgtypes
     write_field('D', error.detail);
     write_field('H', error.hint);
     if (error.position > 0) write_field('P', std::to_string(error.position));
-    // Frameworks look for the names of a violated constraint in fields of their own.
+    // Frameworks expect the names for a constraint violation in separate error fields.
     if (error.sqlstate.starts_with("23")) {
         std::string_view table = name_after(error.message, "relation");
         if (table.empty()) table = name_after(error.message, "table");
@@ -53,17 +56,18 @@ void write_report(Output& output, Severity severity, const Error& error, pgtypes
         write_field('c', name_after(error.message, "column"));
         write_field('n', name_after(error.message, "constraint"));
     }
-    // Java's driver, asyncpg and others prepare a statement anew if this function has refused it.
-    const bool is_stale = error.sqlstate == "0A000" && error.message.starts_with("cached plan");
+    // JDBC, asyncpg and other drivers prepare a statement again if the error names this routine.
+    const bool is_stale = error.sqlstate == sqlstate::kFeatureNotSupported &&
+                          error.message.starts_with("cached plan");
     if (is_stale) write_field('R', "RevalidateCachedQuery");
     output.byte(0);
     output.end();
 }
 
 Error protocol_violation(std::string_view message_name, std::string_view fault) {
-    return {.sqlstate = "08P01",
-            .message =
-                "a message is malformed: " + std::string(message_name) + ", " + std::string(fault)};
+    return {
+        .sqlstate = sqlstate::kProtocolViolation,
+        .message = "malformed message: " + std::string(message_name) + ", " + std::string(fault)};
 }
 
 }  // namespace dlog::wire

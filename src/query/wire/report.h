@@ -1,4 +1,4 @@
-/// ErrorResponse and NoticeResponse: what a client of PostgreSQL is told when something is wrong.
+/// Writes PostgreSQL's ErrorResponse and NoticeResponse messages.
 #pragma once
 
 #include <cstdint>
@@ -12,11 +12,11 @@ namespace dlog::wire {
 
 enum class Severity : std::uint8_t { kNotice, kWarning, kError, kFatal };
 
-/// After a fatal one the connection ends.
+/// The connection is closed after a report with `Severity::kFatal`.
 void write_report(Output& output, Severity severity, const Error& error,
                   pgtypes::Encoding encoding = pgtypes::Encoding::kUtf8);
 
-/// The error of a client that breaks the protocol.
+/// Returns the error for a malformed client message.
 [[nodiscard]] Error protocol_violation(std::string_view message_name, std::string_view fault);
 
 }  // namespace dlog::wire

@@ -13,6 +13,7 @@
 #include "base/ascii.h"
 #include "base/quotes.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "base/trim.h"
 #include "pgtypes/encoding.h"
 #include "pgtypes/fields.h"
@@ -20,11 +21,12 @@
 
 namespace dlog::wire {
 
-using pgtypes::SettingFacts;
+using pgtypes::SettingInfo;
 
 namespace {
 
-/// Other values would change what statements mean, and the engine has only this one.
+/// Settings fixed at their defaults. Other values would change semantics that the engine cannot
+/// vary.
 constexpr std::array<std::string_view, 4> kFixed = {
     "array_nulls", "role", "standard_conforming_strings", "transform_null_equals"};
 
@@ -32,31 +34,31 @@ struct Unit {
     std::string_view name;
     double size;
 };
-/// From the largest on.
+/// Units in descending order of size.
 constexpr Unit kTimes[] = {{"d", 86'400e6}, {"h", 3'600e6}, {"min", 60e6},
                            {"s", 1e6},      {"ms", 1e3},    {"us", 1}};
 constexpr Unit kSizes[] = {
     {"TB", 0x1p40}, {"GB", 0x1p30}, {"MB", 0x1p20}, {"kB", 0x1p10}, {"B", 1}};
 
-std::span<const Unit> units_of(const SettingFacts& setting) {
+std::span<const Unit> units_of(const SettingInfo& setting) {
     if (setting.unit.empty()) return {};
     if (setting.unit.ends_with('B')) return kSizes;
     return kTimes;
 }
 
-/// Returns 0 for a unit that the setting cannot have.
-double size_of(const SettingFacts& setting, std::string_view unit) {
+/// Returns 0 if the unit is not valid for the setting.
+double size_of(const SettingInfo& setting, std::string_view unit) {
     const std::span units = units_of(setting);
     const auto found = std::ranges::find(units, unit, &Unit::name);
     return found == units.end() ? 0 : found->size;
 }
 
-double own_unit_size(const SettingFacts& setting) {
+double own_unit_size(const SettingInfo& setting) {
     return setting.unit == "8kB" ? 0x1p13 : size_of(setting, setting.unit);
 }
 
-contract::Error invalid(const SettingFacts& setting, std::string_view value, std::string hint = {}) {
-    return {.sqlstate = "22023",
+contract::Error invalid(const SettingInfo& setting, std::string_view value, std::string hint = {}) {
+    return {.sqlstate = sqlstate::kInvalidParameterValue,
             .message = "invalid value for parameter \"" + std::string(setting.name) + "\": \"" +
                        std::string(value) + '"',
             .hint = std::move(hint)};
@@ -68,7 +70,7 @@ std::string number_text(double number) {
             std::to_chars(text, text + sizeof(text), number, std::chars_format::general, 6).ptr};
 }
 
-/// "on" or "off"; nothing for a word that says neither.
+/// Normalizes a Boolean to "on" or "off". Returns nullopt for any other value.
 std::optional<std::string_view> boolean_in(std::string_view value) {
     const std::string word = lower_ascii(value);
     const auto begins = [&](std::string_view whole) {
@@ -80,8 +82,8 @@ std::optional<std::string_view> boolean_in(std::string_view value) {
     return std::nullopt;
 }
 
-/// "1500", "90 s" or "4MB"
-contract::Result<std::string> checked_number(const SettingFacts& setting, std::string_view value) {
+/// Parses a number with an optional unit, such as "1500", "90 s" or "4MB".
+contract::Result<std::string> checked_number(const SettingInfo& setting, std::string_view value) {
     const std::string_view text = trim(value, " +");
     double number = 0;
     const auto read = std::from_chars(text.data(), text.data() + text.size(), number);
@@ -91,7 +93,7 @@ contract::Result<std::string> checked_number(const SettingFacts& setting, std::s
         if (size_of(setting, unit) == 0) {
             std::string hint;
             for (const Unit& each : units_of(setting)) {
-                hint += (hint.empty() ? "Its units are " : ", ") + std::string(each.name);
+                hint += (hint.empty() ? "Valid units are " : ", ") + std::string(each.name);
             }
             return unexpected(invalid(setting, value, hint.empty() ? hint : hint + '.'));
         }
@@ -101,16 +103,15 @@ contract::Result<std::string> checked_number(const SettingFacts& setting, std::s
     if (is_integer) number = std::round(number);
     if (number < pgtypes::number_in<double>(setting.least) ||
         number > pgtypes::number_in<double>(setting.most)) {
-        return unexpected(contract::Error{
-            .sqlstate = "22023",
-            .message = std::string(value) + " is outside the valid range for parameter \"" +
-                       std::string(setting.name) + "\" (" + std::string(setting.least) + " .. " +
-                       std::string(setting.most) + ')'});
+        return contract::fail(sqlstate::kInvalidParameterValue,
+                              std::string(value) + " is outside the valid range for parameter \"" +
+                                  std::string(setting.name) + "\" (" + std::string(setting.least) +
+                                  " .. " + std::string(setting.most) + ')');
     }
     return is_integer ? std::to_string(static_cast<std::int64_t>(number)) : number_text(number);
 }
 
-contract::Result<std::string> checked_choice(const SettingFacts& setting, std::string_view value) {
+contract::Result<std::string> checked_choice(const SettingInfo& setting, std::string_view value) {
     const std::string word = lower_ascii(value);
     const std::vector<std::string> choices = setting.row().choices;
     const auto has = [&](std::string_view choice) {
@@ -119,7 +120,8 @@ contract::Result<std::string> checked_choice(const SettingFacts& setting, std::s
     for (const std::string& choice : choices) {
         if (equal_ignoring_case(choice, word)) return choice;
     }
-    // PostgreSQL takes these without listing them.
+    // PostgreSQL also accepts Boolean spellings for such enum settings, although it does not list
+    // them.
     if (const auto boolean = boolean_in(word); boolean && has(*boolean))
         return std::string(*boolean);
     if (has("debug2") && word == "debug") return "debug2";
@@ -128,7 +130,7 @@ contract::Result<std::string> checked_choice(const SettingFacts& setting, std::s
         invalid(setting, value, "Available values: " + std::string(setting.choices) + '.'));
 }
 
-/// The parts between commas, in lower case unless they are in quotes.
+/// Splits a comma-separated list, and lowercases unquoted names.
 std::vector<std::string> names_in(std::string_view list) {
     std::vector<std::string> names;
     pgtypes::Scanner scanner(list);
@@ -142,8 +144,8 @@ std::vector<std::string> names_in(std::string_view list) {
     return names;
 }
 
-contract::Result<std::string> checked_date_style(const SettingFacts& setting, std::string_view value,
-                                               std::string_view present) {
+contract::Result<std::string> checked_date_style(const SettingInfo& setting, std::string_view value,
+                                                 std::string_view present) {
     std::string_view style = present.substr(0, present.find(','));
     std::string_view order;
     for (const std::string& word : names_in(value)) {
@@ -167,9 +169,9 @@ contract::Result<std::string> checked_date_style(const SettingFacts& setting, st
     return std::string(style) + ", " + std::string(order);
 }
 
-/// All topics are in one schema. As in PostgreSQL, a path may name others that do not exist. But a
-/// client that leaves out `public` for one of them would find and change tables that it does not
-/// mean.
+/// All topics are in one schema. As in PostgreSQL, a path may name schemas that do not exist. Such
+/// a path must also include `public`, or the client would read and modify tables that it did not
+/// intend.
 contract::Result<std::string> checked_path(std::string_view value) {
     constexpr std::array kSchemas = {"",           "public",  "$user",
                                      "pg_catalog", "pg_temp", "information_schema"};
@@ -178,9 +180,9 @@ contract::Result<std::string> checked_path(std::string_view value) {
     std::string path;
     for (const std::string& name : names) {
         if (!has_public && std::ranges::find(kSchemas, name) == kSchemas.end()) {
-            return unexpected(contract::Error{.sqlstate = "3F000",
-                                            .message = "schema \"" + name + "\" does not exist",
-                                            .hint = "All topics are in the schema \"public\"."});
+            return contract::fail(sqlstate::kInvalidSchemaName,
+                                  "schema \"" + name + "\" does not exist",
+                                  "All topics are in the schema \"public\".");
         }
         const bool is_plain =
             !name.empty() &&
@@ -191,38 +193,37 @@ contract::Result<std::string> checked_path(std::string_view value) {
     return path;
 }
 
-contract::Result<std::string> checked_by_type(const SettingFacts& setting, std::string_view value,
-                                            std::string_view present) {
+contract::Result<std::string> checked_by_type(const SettingInfo& setting, std::string_view value,
+                                              std::string_view present) {
     if (setting.type == "bool") {
         if (const auto boolean = boolean_in(value)) return std::string(*boolean);
-        return unexpected(contract::Error{
-            .sqlstate = "22023",
-            .message = "parameter \"" + std::string(setting.name) + "\" requires a Boolean value"});
+        return contract::fail(
+            sqlstate::kInvalidParameterValue,
+            "parameter \"" + std::string(setting.name) + "\" requires a Boolean value");
     }
     if (setting.type == "enum") return checked_choice(setting, value);
     if (setting.type != "string") return checked_number(setting, value);
     if (setting.name == "DateStyle") return checked_date_style(setting, value, present);
     if (setting.name == "search_path") return checked_path(value);
     if (setting.name != "client_encoding") return std::string(value);
-    if (const auto encoding = pgtypes::encoding_named(value)) return std::string(name_of(*encoding));
-    return unexpected(
-        invalid(setting, value, "There are UTF8, LATIN1, LATIN9, WIN1252 and SQL_ASCII."));
+    if (const auto encoding = pgtypes::encoding_named(value))
+        return std::string(name_of(*encoding));
+    return unexpected(invalid(setting, value, "Use UTF8, LATIN1, LATIN9, WIN1252 or SQL_ASCII."));
 }
 
 }  // namespace
 
-contract::Result<std::string> checked_value(const SettingFacts& setting, std::string_view value,
-                                          std::string_view present) {
+contract::Result<std::string> checked_value(const SettingInfo& setting, std::string_view value,
+                                            std::string_view present) {
     DLOG_TRY_ASSIGN(std::string checked, checked_by_type(setting, value, present));
     const bool is_fixed = std::ranges::find(kFixed, setting.name) != kFixed.end();
     if (!is_fixed || equal_ignoring_case(checked, setting.value)) return checked;
-    return unexpected(contract::Error{
-        .sqlstate = "55P02",
-        .message = "parameter \"" + std::string(setting.name) + "\" cannot be changed",
-        .hint = "It is always " + std::string(setting.value) + " here."});
+    return contract::fail(sqlstate::kCantChangeRuntimeParam,
+                          "parameter \"" + std::string(setting.name) + "\" cannot be changed",
+                          "It is always " + std::string(setting.value) + " here.");
 }
 
-std::string shown_value(const SettingFacts& setting, std::string_view value) {
+std::string shown_value(const SettingInfo& setting, std::string_view value) {
     const double number = setting.unit.empty() ? 0 : pgtypes::number_in<double>(value).value_or(0);
     if (number <= 0) return std::string(value);
     const double amount = number * own_unit_size(setting);

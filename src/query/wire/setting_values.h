@@ -1,5 +1,4 @@
-/// Which values a setting takes, and how they are shown (PostgreSQL's documentation,
-/// chapter 20.1.1).
+/// Validates and formats setting values (PostgreSQL documentation, chapter 20.1.1).
 #pragma once
 
 #include <string>
@@ -10,13 +9,13 @@
 
 namespace dlog::wire {
 
-/// Returns the value as `pg_settings` has it. Refuses one that would promise another behaviour than
-/// the server has. `present` is the value so far, of which a DateStyle may change a part.
-[[nodiscard]] contract::Result<std::string> checked_value(const pgtypes::SettingFacts& setting,
-                                                        std::string_view value,
-                                                        std::string_view present);
+/// Returns the value in its `pg_settings` form. Rejects values whose behaviour the server does not
+/// implement. `present` is the current value, because DateStyle can be changed in part.
+[[nodiscard]] contract::Result<std::string> checked_value(const pgtypes::SettingInfo& setting,
+                                                          std::string_view value,
+                                                          std::string_view present);
 
-/// Returns what SHOW gives for such a value: a number has the largest unit that fits.
-[[nodiscard]] std::string shown_value(const pgtypes::SettingFacts& setting, std::string_view value);
+/// Formats a value for SHOW. Numbers use the largest unit that represents them exactly.
+[[nodiscard]] std::string shown_value(const pgtypes::SettingInfo& setting, std::string_view value);
 
 }  // namespace dlog::wire

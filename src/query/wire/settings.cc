@@ -1,10 +1,10 @@
 #include "wire/settings.h"
 
-#include <algorithm>
 #include <array>
 
 #include "base/ascii.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "pgtypes/fields.h"
 #include "pgtypes/setting_facts.h"
 #include "wire/output.h"
@@ -13,16 +13,16 @@
 
 namespace dlog::wire {
 
-using pgtypes::SettingFacts;
+using pgtypes::SettingInfo;
 
 namespace {
 
-/// Room for the claims of a token, which some applications keep in a setting.
+/// Large enough for a token's claims, which some applications store in a setting.
 constexpr std::size_t kValueBytesMax = 8 << 10;
 constexpr std::size_t kNameBytesMax = 200;
 constexpr std::size_t kOwnSettingsMax = 500;
 
-/// Clients are told whenever one of these changes (chapter 55.2.7).
+/// Changes to these settings are reported to the client with ParameterStatus (chapter 55.2.7).
 constexpr std::array<std::string_view, 12> kReported = {"application_name",
                                                         "client_encoding",
                                                         "DateStyle",
@@ -41,17 +41,16 @@ bool is_own_name(std::string_view name) {
            name.size() <= kNameBytesMax;
 }
 
-contract::Result<void> check_context(const SettingFacts& setting) {
+contract::Result<void> check_context(const SettingInfo& setting) {
     if (setting.context == "user" || setting.context == "superuser") return {};
-    return unexpected(contract::Error{
-        .sqlstate = "55P02",
-        .message = "parameter \"" + std::string(setting.name) + "\" cannot be changed"});
+    return contract::fail(sqlstate::kCantChangeRuntimeParam,
+                          "parameter \"" + std::string(setting.name) + "\" cannot be changed");
 }
 
 }  // namespace
 
 contract::Error no_such_setting(std::string_view name) {
-    return {.sqlstate = "42704",
+    return {.sqlstate = sqlstate::kUndefinedObject,
             .message = "unrecognized configuration parameter \"" + std::string(name) + '"'};
 }
 
@@ -59,13 +58,13 @@ const std::string* Settings::given(std::string_view key) const {
     for (const auto* const values : {&changes_.of_transaction, &changes_.of_session, &at_start_}) {
         if (const auto found = values->find(key); found != values->end()) return &found->second;
     }
-    // A transaction has the session's defaults unless it names its own modes.
+    // A transaction uses the session's defaults unless it sets its own modes.
     return key.starts_with("transaction_") ? given("default_" + std::string(key)) : nullptr;
 }
 
 std::optional<std::string> Settings::find(std::string_view name) const {
     const std::string* const value = given(lower_ascii(name));
-    if (const SettingFacts* const setting = pgtypes::find_setting(name)) {
+    if (const SettingInfo* const setting = pgtypes::find_setting(name)) {
         return shown_value(*setting, value != nullptr ? *value : setting->value);
     }
     return value == nullptr ? std::nullopt : std::optional(*value);
@@ -77,14 +76,13 @@ void Settings::will_change() {
 }
 
 contract::Result<void> Settings::set(std::string_view name, std::optional<std::string_view> value,
-                                   bool is_local) {
+                                     bool is_local) {
     const std::string key = lower_ascii(name);
-    const SettingFacts* const setting = pgtypes::find_setting(name);
+    const SettingInfo* const setting = pgtypes::find_setting(name);
     if (setting == nullptr && !is_own_name(name)) return unexpected(no_such_setting(name));
     if (value && value->size() > kValueBytesMax) {
-        return unexpected(contract::Error{.sqlstate = "22023",
-                                        .message = "the value is too long",
-                                        .hint = "Use at most 8192 bytes."});
+        return contract::fail(sqlstate::kInvalidParameterValue, "the setting's value is too long",
+                              "Use at most 8192 bytes.");
     }
     std::string checked(value.value_or(setting != nullptr ? setting->value : ""));
     if (setting != nullptr) {
@@ -92,10 +90,10 @@ contract::Result<void> Settings::set(std::string_view name, std::optional<std::s
         DLOG_TRY_ASSIGN(checked, checked_value(*setting, checked, *find(key)));
     } else if (!at_start_.contains(key)) {
         if (at_start_.size() >= kOwnSettingsMax) {
-            return unexpected(contract::Error{.sqlstate = "54000",
-                                            .message = "this session has too many settings"});
+            return contract::fail(sqlstate::kProgramLimitExceeded,
+                                  "this session has too many settings");
         }
-        // As in PostgreSQL, it is empty and no longer unknown once the change is undone.
+        // As in PostgreSQL, a custom setting stays defined, but empty, after the change is undone.
         at_start_.emplace(key, "");
     }
     if (!value && at_start_.contains(key)) checked = at_start_[key];
@@ -128,7 +126,7 @@ void Settings::end_transaction(bool is_committed) {
 
 std::vector<contract::Setting> Settings::rows() const {
     std::vector<contract::Setting> rows;
-    for (const SettingFacts& setting : pgtypes::all_settings()) {
+    for (const SettingInfo& setting : pgtypes::all_settings()) {
         if (setting.category.empty()) continue;
         contract::Setting& row = rows.emplace_back(setting.row());
         const std::string key = lower_ascii(setting.name);

@@ -1,5 +1,4 @@
-/// The settings of a session (PostgreSQL's documentation, chapter 20). It keeps only those that
-/// differ from their defaults.
+/// A session's settings (PostgreSQL documentation, chapter 20). Only non-default values are stored.
 #pragma once
 
 #include <cstdint>
@@ -18,58 +17,58 @@ namespace dlog::wire {
 
 class Output;
 
-/// The parameters of a client's first message.
+/// The parameters of a client's startup message.
 using StartupParameters = std::vector<std::pair<std::string_view, std::string_view>>;
 
-/// The error for a name that no setting has.
+/// Returns the error for an unknown setting name.
 [[nodiscard]] contract::Error no_such_setting(std::string_view name);
 
-/// Names are in any case. One with a point in it is the client's own, and takes any text.
+/// Names are case-insensitive. A name with a dot is a custom setting and accepts any string.
 class Settings {
   public:
-    /// What SET has done, by names in lower case.
+    /// The values changed by SET, keyed by lowercase name.
     struct Changes {
         using Values = std::map<std::string, std::string, std::less<>>;
         Values of_session;
         Values of_transaction;
     };
 
-    /// The value as SHOW gives it. Returns nothing if there is no such setting.
+    /// Returns the value as SHOW formats it, or nullopt if there is no such setting.
     [[nodiscard]] std::optional<std::string> find(std::string_view name) const;
-    /// Without a value it is reset. With `is_local` it lasts until the transaction ends.
+    /// An empty `value` resets the setting. With `is_local`, the change lasts for the transaction.
     [[nodiscard]] contract::Result<void> set(std::string_view name,
-                                           std::optional<std::string_view> value,
-                                           bool is_local = false);
+                                             std::optional<std::string_view> value,
+                                             bool is_local = false);
     void reset_all();
     /// The rows of `pg_settings`.
     [[nodiscard]] std::vector<contract::Setting> rows() const;
-    /// Zero: there is none.
+    /// Zero means no timeout.
     [[nodiscard]] Duration statement_timeout() const;
-    /// Grows whenever a value may have changed.
+    /// Incremented whenever a value may have changed.
     [[nodiscard]] std::uint64_t version() const { return version_; }
 
-    /// Keeps or undoes what was set since the last call.
+    /// Commits or rolls back the changes made since the last call.
     void end_transaction(bool is_committed);
     /// These two are for savepoints.
     [[nodiscard]] const Changes& changes() const { return changes_; }
     void restore(Changes changes);
 
-    /// Sets what a client's first message asks for, also in its `options`.
+    /// Applies the startup parameters, including those in `options`.
     [[nodiscard]] contract::Result<void> start(const StartupParameters& parameters);
-    /// The present values become those that RESET goes back to.
+    /// Makes the current values the ones that RESET restores.
     void remember();
 
-    /// Tells the client those that it follows and that have changed since the last time.
+    /// Writes ParameterStatus for each reported setting that changed since the last call.
     void report(Output& output);
 
   private:
-    /// The value that the client has given a setting. Returns null if it has its default.
+    /// Returns the value set by the client, or null if the setting has its default.
     [[nodiscard]] const std::string* given(std::string_view key) const;
     void will_change();
 
     Changes::Values at_start_;
     Changes changes_;
-    /// As they were before the first change of the open transaction.
+    /// The values before the open transaction's first change.
     std::optional<Changes> before_;
     std::vector<std::optional<std::string>> reported_;
     std::uint64_t version_ = 1;

@@ -4,6 +4,7 @@
 #include <cstddef>
 
 #include "base/result.h"
+#include "base/sqlstate.h"
 
 namespace dlog::wire {
 
@@ -11,13 +12,13 @@ namespace {
 
 using Options = std::vector<std::pair<std::string, std::string>>;
 
-constexpr std::string_view kBlanks = " \t\n\v\f\r";
+constexpr std::string_view kWhitespace = " \t\n\v\f\r";
 
 std::vector<std::string> split_words(std::string_view text) {
     std::vector<std::string> words;
     bool is_within = false;
     for (std::size_t at = 0; at < text.size(); ++at) {
-        if (kBlanks.contains(text[at])) {
+        if (kWhitespace.contains(text[at])) {
             is_within = false;
             continue;
         }
@@ -29,7 +30,7 @@ std::vector<std::string> split_words(std::string_view text) {
 }
 
 contract::Error wrong_option(const std::string& word) {
-    return {.sqlstate = "42601",
+    return {.sqlstate = sqlstate::kSyntaxError,
             .message = "invalid command-line argument for server process: " + word,
             .hint = "Write options as -c name=value."};
 }

@@ -1,5 +1,5 @@
-/// The parameter `options` of a client's first message: what a command line could have set
-/// (PostgreSQL's documentation, chapter 20.1.4; libpq's `options`).
+/// Parses the `options` startup parameter, which holds command-line settings (PostgreSQL
+/// documentation, chapter 20.1.4; libpq's `options`).
 #pragma once
 
 #include <string>
@@ -11,8 +11,8 @@
 
 namespace dlog::wire {
 
-/// Reads `-c name=value`, `-cname=value` and `--name=value` between blanks. A backslash takes the
-/// next character as it is, also a blank.
+/// Parses whitespace-separated `-c name=value`, `-cname=value` and `--name=value`. A backslash
+/// escapes the next character, including whitespace.
 [[nodiscard]] contract::Result<std::vector<std::pair<std::string, std::string>>> parse_options(
     std::string_view text);
 

@@ -26,7 +26,7 @@ TEST_CASE("options are written as for a command line") {
     }
 }
 
-/// Tells a client's first message; the value of a parameter then, or the error's code.
+/// Applies startup parameters, and returns the value of `name` or the error code.
 std::string shown(const StartupParameters& parameters, std::string_view name) {
     Settings settings;
     const auto started = settings.start(parameters);
@@ -36,7 +36,7 @@ std::string shown(const StartupParameters& parameters, std::string_view name) {
 TEST_CASE("a first message sets what SET would, and is refused for what SET refuses") {
     CHECK(shown({{"options", "-c statement_timeout=300"}}, "statement_timeout") == "300ms");
     CHECK(shown({{"options", "--statement-timeout=1h"}}, "statement_timeout") == "1h");
-    // The message's own parameters count, in whatever order they come.
+    // Explicit startup parameters override `options`, regardless of order.
     CHECK(shown({{"application_name", "a"}, {"options", "-c application_name=b"}},
                 "application_name") == "a");
     CHECK(shown({{"Statement_Timeout", "90s"}}, "statement_timeout") == "90s");

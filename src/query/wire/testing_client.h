@@ -1,4 +1,4 @@
-/// For tests: a client that writes messages, and reads the server's as lines.
+/// For tests: a client that writes messages and formats the server's messages as lines.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -92,8 +92,8 @@ class Says {
     Output output_;
 };
 
-/// One message of the server as its type and what matters in it, parted by blanks: values of a row
-/// with '|' between them, and of an error its code.
+/// Formats a server message as its type and key fields, separated by spaces. Row values are joined
+/// with '|', and errors show their code.
 inline std::string line_of(char type, ByteView body) {
     std::string line(1, type);
     const auto take_number = [&](auto example) {
@@ -146,7 +146,7 @@ inline std::string line_of(char type, ByteView body) {
     return line;
 }
 
-/// The messages at the start of `bytes`, which they are taken from.
+/// Consumes and formats the messages at the start of `bytes`.
 inline std::vector<std::string> lines_of(ByteView& bytes) {
     std::vector<std::string> lines;
     while (bytes.size() >= 5) {

@@ -1,28 +1,29 @@
-/// Settings that show a client its own identity and rights: the names that DescribeConfigs returns
-/// for kCaller (metadata/alter_configs.h), and their values.
+/// The settings that report a client's own identity and privileges: the names that DescribeConfigs
+/// returns for kCaller (metadata/alter_configs.h), and their values.
 #pragma once
 
 #include <string_view>
 
 namespace dlog::access {
 
-/// Written like `User:ann`.
+/// The client's principal, such as `User:ann`.
 inline constexpr std::string_view kCallerPrincipal = "principal";
-/// `SCRAM-SHA-256`, for example; empty for a client that has not signed in.
-inline constexpr std::string_view kCallerProof = "signed.in.by";
+/// The authentication mechanism, such as `SCRAM-SHA-256`. Empty for an unauthenticated client.
+inline constexpr std::string_view kCallerMechanism = "signed.in.by";
 inline constexpr std::string_view kCallerHost = "host";
-/// One group or role a line.
+/// The value lists one group or role per line.
 inline constexpr std::string_view kCallerGroups = "groups";
 inline constexpr std::string_view kCallerRoles = "roles";
-/// The reason for the client's rights: one of the four values below.
-inline constexpr std::string_view kCallerRights = "rights";
-inline constexpr std::string_view kRightsOfOwner = "owner";
-inline constexpr std::string_view kRightsOfSuperUser = "super user";
-inline constexpr std::string_view kRightsOfAll = "no rules";
-inline constexpr std::string_view kRightsByRules = "rules";
+/// The setting that reports why the client has its privileges. Its value is one of the four
+/// constants below.
+inline constexpr std::string_view kCallerPrivileges = "rights";
+inline constexpr std::string_view kPrivilegesOfOwner = "owner";
+inline constexpr std::string_view kPrivilegesOfSuperUser = "super user";
+inline constexpr std::string_view kPrivilegesOfAll = "no rules";
+inline constexpr std::string_view kPrivilegesByRules = "rules";
 
-/// The only setting where the resource's name is a question, as `write topic orders`: whether the
-/// client may do that.
+/// Reports whether the client is authorized for the operation that the resource name describes,
+/// such as `write topic orders`. It is the only setting returned for such a name.
 inline constexpr std::string_view kCallerMay = "may";
 
 }  // namespace dlog::access

@@ -1,4 +1,4 @@
-/// A caller as text, for work that goes on in a user's name after the user has gone.
+/// Serializes a caller, for background work that runs on behalf of a user who has disconnected.
 #pragma once
 
 #include <optional>
@@ -11,7 +11,7 @@ namespace dlog::access {
 
 /// `User:ann host=10.0.0.7 group=sales`. Spaces, newlines and percent signs are escaped as in URLs.
 [[nodiscard]] std::string caller_text(const Caller& caller);
-/// Returns nothing for a text that `caller_text` does not write.
+/// Returns nullopt if `text` is not in the format of `caller_text`.
 [[nodiscard]] std::optional<Caller> parse_caller(std::string_view text);
 
 }  // namespace dlog::access

@@ -17,7 +17,7 @@ void skip_space(std::string_view& text) {
     text.remove_prefix(std::min(text.find_first_not_of(kSpace), text.size()));
 }
 
-/// Takes the text up to the next slash without a backslash before it, and the slash.
+/// Consumes the input through the next unescaped slash, and returns the part before the slash.
 std::optional<std::string_view> take_part(std::string_view& rest) {
     for (std::size_t at = 0; at < rest.size(); ++at) {
         if (rest[at] == '\\') {
@@ -38,7 +38,7 @@ std::expected<CertificateNames::Rule, std::string> CertificateNames::parse_rule(
     rest.remove_prefix(kRule.size());
     const auto pattern = take_part(rest);
     const auto replacement = pattern ? take_part(rest) : std::nullopt;
-    if (!replacement) return std::unexpected("it is not RULE:PATTERN/REPLACEMENT/");
+    if (!replacement) return std::unexpected("expected RULE:PATTERN/REPLACEMENT/");
     Rule rule;
     if (rest.starts_with('L')) rule.letters = Case::kLower;
     if (rest.starts_with('U')) rule.letters = Case::kUpper;
@@ -50,7 +50,7 @@ std::expected<CertificateNames::Rule, std::string> CertificateNames::parse_rule(
 std::expected<CertificateNames, std::string> CertificateNames::parse(std::string_view rules) {
     CertificateNames names;
     const auto fail = [](std::string_view text, const std::string& why) {
-        return std::unexpected("the rule \"" + std::string(text) + "\" cannot be used: " + why);
+        return std::unexpected("the rule \"" + std::string(text) + "\" is invalid: " + why);
     };
     while (true) {
         skip_space(rules);
@@ -66,7 +66,7 @@ std::expected<CertificateNames, std::string> CertificateNames::parse(std::string
         }
         skip_space(rules);
         if (!rules.empty() && rules.front() != ',') {
-            return fail(whole, "\"" + std::string(rules) + "\" is no part of one");
+            return fail(whole, "\"" + std::string(rules) + "\" is unexpected");
         }
         if (!rules.empty()) rules.remove_prefix(1);
     }

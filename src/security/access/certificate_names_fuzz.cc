@@ -1,5 +1,5 @@
-/// Any subject under a rule, and any text as rules: no crash, and only names that the rule can
-/// make.
+/// Fuzzes subjects and mapping rules. Nothing may crash, and a rule may yield only names that it
+/// can produce.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>

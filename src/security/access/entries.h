@@ -1,4 +1,4 @@
-/// The users, roles and rules of a cluster as lists, and their JSON.
+/// Lists of a cluster's users, roles and ACLs, and their JSON encoding.
 #pragma once
 
 #include <string>
@@ -10,13 +10,13 @@ namespace dlog::access {
 
 struct Membership {
     std::string role;
-    std::string member;  ///< as `User:ann`
+    std::string member;  ///< such as `User:ann`
 
     bool operator==(const Membership&) const = default;
 };
 
 struct Entries {
-    std::vector<std::string> users = {};  ///< who have a password at the cluster
+    std::vector<std::string> users = {};  ///< users with a password stored in the cluster
     std::vector<std::string> roles = {};
     std::vector<Membership> members = {};
     std::vector<Rule> rules = {};
@@ -24,7 +24,8 @@ struct Entries {
     bool operator==(const Entries&) const = default;
 };
 
-/// The effect of one request. The audit has it, so that earlier rights can be worked out.
+/// The effect of one request. The audit log records it, so that earlier privileges can be
+/// reconstructed.
 struct Change {
     Entries added = {};
     Entries removed = {};
@@ -32,10 +33,10 @@ struct Change {
     bool operator==(const Change&) const = default;
 };
 
-/// As `dlog acl list --json` prints it.
+/// Encodes an ACL in the format of `dlog acl list --json`.
 [[nodiscard]] std::string rule_json(const Rule& rule);
-/// {"added":{"users":[…],"roles":[…],"members":[…],"rules":[…]},"removed":{…}}, without the lists
-/// that are empty.
+/// Returns {"added":{"users":[…],"roles":[…],"members":[…],"rules":[…]},"removed":{…}}. Empty lists
+/// are omitted.
 [[nodiscard]] std::string change_json(const Change& change);
 
 }  // namespace dlog::access

@@ -10,14 +10,16 @@
 #include <system_error>
 #include <utility>
 
+#include "base/parse_number.h"
+
 namespace dlog::access {
 
 namespace {
 
-/// The eight numbers of an IPv6 address (RFC 4291 §2.2).
+/// The eight 16-bit groups of an IPv6 address (RFC 4291 §2.2).
 using Groups = std::array<std::uint16_t, 8>;
 
-/// The two groups that an IPv4 address at the end of an IPv6 one stands for.
+/// Parses an IPv4 address into the two groups that it represents at the end of an IPv6 address.
 std::optional<std::pair<std::uint16_t, std::uint16_t>> parse_ipv4(std::string_view text) {
     std::uint32_t address = 0;
     for (int part = 0; part < 4; ++part) {
@@ -35,7 +37,7 @@ std::optional<std::pair<std::uint16_t, std::uint16_t>> parse_ipv4(std::string_vi
                      static_cast<std::uint16_t>(address & 0xffffU)};
 }
 
-/// The groups on one side of the "::", or all of them. Nothing when the text is no such list.
+/// Parses the groups on one side of "::", or of a whole address. Returns nullopt if malformed.
 std::optional<std::pair<Groups, std::size_t>> parse_groups(std::string_view text, bool is_end) {
     Groups groups{};
     std::size_t count = 0;
@@ -50,9 +52,7 @@ std::optional<std::pair<Groups, std::size_t>> parse_groups(std::string_view text
             groups[count++] = pair->second;
             break;
         }
-        const char* const end = part.data() + part.size();
-        const auto read = std::from_chars(part.data(), end, groups[count], 16);
-        if (part.size() > 4 || read.ec != std::errc() || read.ptr != end) return std::nullopt;
+        if (part.size() > 4 || !parse_into(part, groups[count], 16)) return std::nullopt;
         ++count;
         if (colon == std::string_view::npos) break;
         text.remove_prefix(colon + 1);
@@ -108,7 +108,7 @@ std::string normal_host(std::string_view host) {
 bool is_normal_address(std::string_view text) {
     if (text.contains(':')) return parse_ipv6(text) && normal_host(text) == text;
     const auto pair = parse_ipv4(text);
-    // Not with zeros in front, which some read as octal.
+    // Reject leading zeros, which some parsers treat as octal.
     return pair && text_of({0, 0, 0, 0, 0, 0xffff, pair->first, pair->second}) == text;
 }
 

@@ -1,4 +1,4 @@
-/// The addresses that clients call from, as rules compare them.
+/// Normalizes client addresses for comparison with the hosts of ACLs.
 #pragma once
 
 #include <string>
@@ -6,11 +6,11 @@
 
 namespace dlog::access {
 
-/// An address in one spelling, which is Java's and so the one of Kafka's rules: IPv6 as
-/// `fe80:0:0:0:0:0:0:1`, IPv4 inside IPv6 as IPv4. Other text is left as it is.
+/// Returns an address in Java's notation, which Kafka's ACLs use: IPv6 as `fe80:0:0:0:0:0:0:1`, and
+/// IPv4-mapped IPv6 as IPv4. Any other string is returned unchanged.
 [[nodiscard]] std::string normal_host(std::string_view host);
 
-/// Returns true for an IPv4 or IPv6 address in the spelling of `normal_host`.
+/// Returns true for an IPv4 or IPv6 address in the notation of `normal_host`.
 [[nodiscard]] bool is_normal_address(std::string_view text);
 
 }  // namespace dlog::access

@@ -1,5 +1,5 @@
-/// An ordered map from names to values whose copies are cheap and independent: a change copies only
-/// the way to its name. It also finds every name that a longer one begins with.
+/// An ordered map with string keys and cheap, independent copies: an update copies only the path to
+/// its key. It can also find all keys that are prefixes of a given string.
 #pragma once
 
 #include <algorithm>
@@ -13,14 +13,16 @@
 
 namespace dlog::access {
 
-/// A radix tree over bytes. As deep as its longest name has bytes at most, and walked by recursion:
-/// whoever fills it bounds the names. Its nodes never change, so copies may be read on any thread.
+/// A radix tree over bytes. Traversal is recursive and the depth can reach the length of the
+/// longest key, so callers must limit key length. Nodes are immutable, so any thread may read a
+/// copy.
 template <class Value>
 class PrefixMap {
   public:
     [[nodiscard]] bool is_empty() const { return root_ == nullptr; }
 
-    /// Null when the name has no value. The value lives as long as some copy that has it.
+    /// Returns null if `name` is absent. The pointer is valid while any copy of the map has the
+    /// value.
     [[nodiscard]] const Value* find(std::string_view name) const {
         const Value* found = nullptr;
         visit_prefixes(name, [&](std::size_t size_bytes, const Value& value) {
@@ -29,8 +31,8 @@ class PrefixMap {
         return found;
     }
 
-    /// Calls `visit(size_bytes, value)` for every name in the map that `name` begins with, itself
-    /// included, the shortest first.
+    /// Calls `visit(size_bytes, value)` for every key that is a prefix of `name` or equal to it,
+    /// shortest first.
     template <class Visit>
     void visit_prefixes(std::string_view name, Visit visit) const {
         const Node* node = root_.get();
@@ -42,8 +44,8 @@ class PrefixMap {
         }
     }
 
-    /// Calls `visit(name, value)` for every name, in the order of its bytes, until `visit` returns
-    /// false. Returns whether it never did.
+    /// Calls `visit(name, value)` for every key in byte order. Stops and returns false as soon as
+    /// `visit` returns false.
     template <class Visit>
     bool visit_all(Visit visit) const {
         std::string name;
@@ -54,7 +56,7 @@ class PrefixMap {
         root_ = with(root_.get(), name, std::move(value));
     }
 
-    /// Does nothing if the name has no value.
+    /// Does nothing if `name` is absent.
     void remove(std::string_view name) {
         if (find(name) != nullptr) root_ = without(*root_, name);
     }
@@ -64,7 +66,8 @@ class PrefixMap {
     using NodePtr = std::shared_ptr<const Node>;
 
     struct Node {
-        /// The bytes between the parent's name and this one's. Only the root's label may be empty.
+        /// The bytes that this node appends to its parent's key. Only the root's label may be
+        /// empty.
         std::string label;
         std::optional<Value> value = {};
         /// The first bytes of the children's labels, ascending.
@@ -78,8 +81,8 @@ class PrefixMap {
             const auto place = std::lower_bound(heads.begin(), heads.end(), head, is_less);
             return static_cast<std::size_t>(place - heads.begin());
         }
-        // These two are most of what a search costs. The strings are a few bytes long as a rule,
-        // for which a call of memchr or memcmp takes longer than a loop.
+        // `child` and `begins` dominate the cost of a lookup. Their strings are usually a few bytes
+        // long, so a loop is faster than a call to memchr or memcmp.
         [[nodiscard]] const Node* child(char head) const {
             const std::size_t count = heads.size();
             const char* const bytes = heads.data();
@@ -88,7 +91,7 @@ class PrefixMap {
             }
             return nullptr;
         }
-        /// Returns true if `name` continues with the label from `at` on.
+        /// Returns true if the label occurs in `name` at index `at`.
         [[nodiscard]] bool begins(std::string_view name, std::size_t at) const {
             if (name.size() - at < label.size()) return false;
             const char* const bytes = label.data();
@@ -132,7 +135,7 @@ class PrefixMap {
         Node changed;
         if (common == label.size()) {
             changed = *node;
-        } else {  // The common part becomes the parent of both.
+        } else {  // Split the node: the common prefix becomes the parent.
             changed.label = label.substr(0, common);
             Node lower = *node;
             lower.label = label.substr(common);
@@ -146,7 +149,7 @@ class PrefixMap {
         return std::make_shared<const Node>(std::move(changed));
     }
 
-    /// `name` has a value. Returns null if the node is empty without it.
+    /// `name` must be present. Returns null if removing it leaves the subtree empty.
     static NodePtr without(const Node& node, std::string_view name) {
         Node changed = node;
         name.remove_prefix(node.label.size());
@@ -167,7 +170,7 @@ class PrefixMap {
             return std::make_shared<const Node>(std::move(changed));
         }
         if (changed.children.empty()) return nullptr;
-        // A node without a value and with one child is joined with the child.
+        // Merge a node that has no value with its only child.
         Node joined = *changed.children.front();
         joined.label.insert(0, changed.label);
         return std::make_shared<const Node>(std::move(joined));

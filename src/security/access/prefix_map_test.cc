@@ -14,7 +14,7 @@ namespace {
 
 using Map = std::map<std::string, int>;
 
-/// Short, of few letters and of any byte, so that names begin with each other.
+/// Returns a short name from a small alphabet, so that names are often prefixes of each other.
 std::string random_name(Random& random) {
     static constexpr char kLetters[] = {'a', 'b', '\0', '\xff'};
     std::string name;
@@ -25,7 +25,7 @@ std::string random_name(Random& random) {
 Map all_of(const PrefixMap<int>& map) {
     Map all;
     map.visit_all([&](std::string_view name, int value) {
-        // In order, so that the place at the end is the right one.
+        // The keys arrive in order, so the end is the correct insertion hint.
         all.emplace_hint(all.end(), name, value);
         CHECK(all.rbegin()->first == name);
         return true;

@@ -1,4 +1,4 @@
-/// The identity of a client, however it connected.
+/// The identity of a client, independent of protocol and authentication mechanism.
 #pragma once
 
 #include <optional>
@@ -11,32 +11,34 @@ namespace dlog::access {
 inline constexpr std::string_view kUserType = "User";
 inline constexpr std::string_view kAnonymousName = "ANONYMOUS";
 
-/// A type and a name, in the words of Kafka's rules.
+/// A principal type and name, as in Kafka's ACLs.
 struct Principal {
     std::string type = std::string(kUserType);
     std::string name = std::string(kAnonymousName);
 
-    /// Returns the spelling that Kafka prints: `User:ann`.
+    /// Returns Kafka's notation: `User:ann`.
     [[nodiscard]] std::string text() const { return type + ":" + name; }
     [[nodiscard]] bool is_anonymous() const { return type == kUserType && name == kAnonymousName; }
 
     bool operator==(const Principal&) const = default;
 };
 
-/// Splits `User:ann` into type and name; a name may hold colons of its own. Returns nothing if
-/// there is no type or no name.
+/// Splits `User:ann` at the first colon, so the name may contain colons. Returns nullopt if the
+/// type or the name is missing.
 [[nodiscard]] std::optional<Principal> parse_principal(std::string_view text);
 
-/// Everything about a client that decides what it may do.
+/// All attributes of a client that affect authorization.
 struct Caller {
     Principal principal;
-    /// The principal's groups, from its token or directory; roles may have them as members.
+    /// The principal's groups, from its token or from LDAP. A group can be a member of a role.
     std::vector<std::string> groups = {};
-    /// The address it calls from, without the port.
+    /// The client's address, without the port.
     std::string host = {};
-    /// The client came through the socket in the node's data folder: the owner, who may do all.
+    /// The client connected through the Unix socket in the data directory. It is therefore the
+    /// node's owner, a super user.
     bool is_owner = false;
-    /// The client signed in with a delegation token, so it may not ask for others (KIP-48).
+    /// The client authenticated with a delegation token, so it may not request more tokens
+    /// (KIP-48).
     bool has_token = false;
 
     bool operator==(const Caller&) const = default;

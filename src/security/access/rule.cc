@@ -15,7 +15,7 @@ namespace {
 
 using enum Operation;
 
-/// A name at the place of its number, less that of the first.
+/// Each name table is indexed by the enum value minus kFirstNumber.
 constexpr std::string_view kResourceTypes[] = {
     "any", "topic", "group", "cluster", "transactional-id", "delegation-token", "user"};
 constexpr std::string_view kPatternTypes[] = {"any", "match", "literal", "prefixed"};
@@ -34,7 +34,7 @@ constexpr std::string_view kOperations[] = {"any",
                                             "create-tokens",
                                             "describe-tokens"};
 constexpr std::string_view kPermissions[] = {"any", "deny", "allow"};
-/// kAny, with which each of these begins.
+/// The value of kAny, the first member of each enum.
 constexpr std::int8_t kFirstNumber = 1;
 
 static_assert(std::size(kResourceTypes) == static_cast<std::size_t>(ResourceType::kUser));
@@ -64,7 +64,7 @@ std::optional<Number> read_number(std::int8_t number, Number last) {
     return static_cast<Number>(number);
 }
 
-/// Lower case, without what parts words: `DescribeConfigs` and `describe-configs` are one name.
+/// Lowercases and drops separators, so that `DescribeConfigs` equals `describe-configs`.
 std::string plain(std::string_view name) {
     std::string text;
     for (const char c : name) {
@@ -77,7 +77,7 @@ std::string plain(std::string_view name) {
 template <class Number, std::size_t kCount>
 std::optional<Number> parse_name(const std::string_view (&names)[kCount], std::string_view name) {
     const std::string wanted = plain(name);
-    for (std::size_t place = 1; place < kCount; ++place) {  // kAny is no name of one.
+    for (std::size_t place = 1; place < kCount; ++place) {  // Index 0 is kAny: skip it.
         if (plain(names[place]) == wanted) {
             return static_cast<Number>(static_cast<std::int8_t>(place) + kFirstNumber);
         }
@@ -100,8 +100,7 @@ std::expected<Named, std::string> put_numbers(Named named, RuleNumbers numbers) 
     const auto operation = read_number(numbers.operation, kDescribeTokens);
     const auto permission = read_number(numbers.permission, Permission::kAllow);
     const auto unknown = [](const char* what, std::int8_t number) {
-        return std::unexpected("There is no " + std::string(what) + " " + std::to_string(number) +
-                               ".");
+        return std::unexpected("Unknown " + std::string(what) + " " + std::to_string(number) + ".");
     };
     if (!type) return unknown("resource type", numbers.resource_type);
     if (!pattern) return unknown("pattern type", numbers.pattern_type);
@@ -143,25 +142,25 @@ bool RuleFilter::matches(const Rule& rule) const {
 }
 
 std::expected<void, std::string> check_rule(const Rule& rule) {
-    const auto refuse = [](std::string_view text) { return std::unexpected(std::string(text)); };
+    const auto reject = [](std::string_view text) { return std::unexpected(std::string(text)); };
     if (rule.resource_type == ResourceType::kAny || rule.operation == Operation::kAny ||
         rule.permission == Permission::kAny) {
-        return refuse("A rule names one resource type, one operation, and allows or denies it.");
+        return reject("An ACL's resource type, operation and permission must not be ANY.");
     }
     if (rule.pattern_type != PatternType::kLiteral && rule.pattern_type != PatternType::kPrefixed) {
-        return refuse("The pattern of a rule is literal or prefixed.");
+        return reject("An ACL's pattern type must be literal or prefixed.");
     }
-    if (rule.resource_name.empty()) return refuse("The name of a rule's resource is empty.");
+    if (rule.resource_name.empty()) return reject("An ACL's resource name must not be empty.");
     if (rule.resource_type == ResourceType::kCluster && rule.resource_name != kClusterName) {
-        return refuse("The only resource of the type cluster is kafka-cluster.");
+        return reject("The cluster resource must be named kafka-cluster.");
     }
     if (!parse_principal(rule.principal)) {
-        return refuse("A rule's principal has a type and a name, as User:ann.");
+        return reject("An ACL's principal must be TYPE:NAME, such as User:ann.");
     }
-    if (rule.host.empty()) return refuse("A rule's host is an address, or * for all.");
+    if (rule.host.empty()) return reject("An ACL's host must be an address or *.");
     for (const std::string* name : {&rule.resource_name, &rule.principal, &rule.host}) {
         if (name->size() <= kNameBytesMax) continue;
-        return refuse("The names in a rule have at most " + std::to_string(kNameBytesMax) +
+        return reject("Names in an ACL are limited to " + std::to_string(kNameBytesMax) +
                       " bytes each.");
     }
     return {};

@@ -1,5 +1,5 @@
-/// One rule: somebody may, or may not, do something to some resources. As Kafka's ACLs (KIP-11,
-/// KIP-290); every number is the one of Kafka's messages.
+/// An ACL allows or denies a principal an operation on a resource pattern, as in Kafka (KIP-11,
+/// KIP-290). All enum values are those of the Kafka protocol.
 #pragma once
 
 #include <cstddef>
@@ -12,7 +12,7 @@
 
 namespace dlog::access {
 
-/// kAny stands only in filters.
+/// kAny is valid only in filters.
 enum class ResourceType : std::int8_t {
     kAny = 1,
     kTopic = 2,
@@ -23,15 +23,15 @@ enum class ResourceType : std::int8_t {
     kUser = 7,
 };
 
-/// kAny and kMatch stand only in filters.
+/// kAny and kMatch are valid only in filters.
 enum class PatternType : std::int8_t {
     kAny = 1,
-    kMatch = 2,  ///< Every pattern that the name of a resource matches.
+    kMatch = 2,  ///< Selects every pattern that matches the given resource name.
     kLiteral = 3,
     kPrefixed = 4,
 };
 
-/// kAny stands only in filters.
+/// kAny is valid only in filters.
 enum class Operation : std::int8_t {
     kAny = 1,
     kAll = 2,
@@ -49,31 +49,31 @@ enum class Operation : std::int8_t {
     kDescribeTokens = 14,
 };
 
-/// kAny stands only in filters.
+/// kAny is valid only in filters.
 enum class Permission : std::int8_t { kAny = 1, kDeny = 2, kAllow = 3 };
 
-/// Every resource, every principal of the type User, every host.
+/// Wildcards: kWildcard matches any resource or host, kEveryUser any User principal.
 inline constexpr std::string_view kWildcard = "*";
 inline constexpr std::string_view kEveryUser = "User:*";
 /// The only resource of the type kCluster.
 inline constexpr std::string_view kClusterName = "kafka-cluster";
-/// The most bytes of each name in a rule.
+/// The maximum length of an ACL's resource name, principal and host.
 inline constexpr std::size_t kNameBytesMax = 1'024;
 
 struct Rule {
     ResourceType resource_type = ResourceType::kTopic;
     PatternType pattern_type = PatternType::kLiteral;
-    /// A name, the beginning of one, or kWildcard.
+    /// A resource name, a name prefix, or kWildcard.
     std::string resource_name;
-    /// Written like `User:ann` or `Role:analyst`.
+    /// For example `User:ann` or `Role:analyst`.
     std::string principal = std::string(kEveryUser);
-    /// The address that a client calls from (`normal_host`), or kWildcard.
+    /// A client address (see `normal_host`), or kWildcard.
     std::string host = std::string(kWildcard);
     Operation operation = Operation::kAll;
     Permission permission = Permission::kAllow;
 
     bool operator==(const Rule&) const = default;
-    /// "allow read on topics that begin with 'orders' to User:ann from 10.0.0.1".
+    /// For example "allow read on topics that begin with 'orders' to User:ann from 10.0.0.1".
     [[nodiscard]] std::string text() const;
 };
 
@@ -90,7 +90,7 @@ struct RuleFilter {
     [[nodiscard]] bool matches(const Rule& rule) const;
 };
 
-/// The numbers of a rule or filter as a client sent them.
+/// The unvalidated enum codes of an ACL or filter in a request.
 struct RuleNumbers {
     std::int8_t resource_type = 0;
     std::int8_t pattern_type = 0;
@@ -98,9 +98,9 @@ struct RuleNumbers {
     std::int8_t permission = 0;
 };
 
-/// Returns an error message if the rule may not be added.
+/// Returns an error message if the ACL is invalid.
 [[nodiscard]] std::expected<void, std::string> check_rule(const Rule& rule);
-/// Joins the names with the numbers; the error says which number is unknown.
+/// Returns `names` with its enum fields set from `numbers`. The error names the unknown code.
 [[nodiscard]] std::expected<Rule, std::string> make_rule(Rule names, RuleNumbers numbers);
 [[nodiscard]] std::expected<RuleFilter, std::string> make_filter(RuleFilter names,
                                                                  RuleNumbers numbers);
@@ -108,8 +108,8 @@ struct RuleNumbers {
 /// The operations that can be allowed on a resource of this type, without kAll.
 [[nodiscard]] std::span<const Operation> operations_on(ResourceType type);
 
-/// In the words of the `dlog` command, such as `transactional-id` and `describe-configs`; Kafka's
-/// spellings (`TRANSACTIONAL_ID`, `DescribeConfigs`) are read too.
+/// Convert to and from the names that the `dlog` command uses, such as `transactional-id` and
+/// `describe-configs`. The parsers also accept Kafka's (`TRANSACTIONAL_ID`, `DescribeConfigs`).
 [[nodiscard]] std::string_view name_of(ResourceType type);
 [[nodiscard]] std::string_view name_of(PatternType type);
 [[nodiscard]] std::string_view name_of(Operation operation);

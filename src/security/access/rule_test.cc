@@ -100,22 +100,22 @@ TEST_CASE("each field of a filter sorts out rules") {
 TEST_CASE("a rule to add says one thing about one resource") {
     Rule good = rule_on(PatternType::kLiteral, "orders");
     CHECK(check_rule(good));
-    const auto is_refused = [&](auto change) {
+    const auto is_rejected = [&](auto change) {
         Rule bad = good;
         change(bad);
         return !check_rule(bad).has_value();
     };
-    CHECK(is_refused([](Rule& rule) { rule.resource_type = ResourceType::kAny; }));
-    CHECK(is_refused([](Rule& rule) { rule.pattern_type = PatternType::kAny; }));
-    CHECK(is_refused([](Rule& rule) { rule.pattern_type = PatternType::kMatch; }));
-    CHECK(is_refused([](Rule& rule) { rule.operation = Operation::kAny; }));
-    CHECK(is_refused([](Rule& rule) { rule.permission = Permission::kAny; }));
-    CHECK(is_refused([](Rule& rule) { rule.resource_name.clear(); }));
-    CHECK(is_refused([](Rule& rule) { rule.resource_name.assign(kNameBytesMax + 1, 'a'); }));
-    CHECK(!is_refused([](Rule& rule) { rule.resource_name.assign(kNameBytesMax, 'a'); }));
-    CHECK(is_refused([](Rule& rule) { rule.principal = "ann"; }));
-    CHECK(is_refused([](Rule& rule) { rule.host.clear(); }));
-    CHECK(is_refused([](Rule& rule) { rule.resource_type = ResourceType::kCluster; }));
+    CHECK(is_rejected([](Rule& rule) { rule.resource_type = ResourceType::kAny; }));
+    CHECK(is_rejected([](Rule& rule) { rule.pattern_type = PatternType::kAny; }));
+    CHECK(is_rejected([](Rule& rule) { rule.pattern_type = PatternType::kMatch; }));
+    CHECK(is_rejected([](Rule& rule) { rule.operation = Operation::kAny; }));
+    CHECK(is_rejected([](Rule& rule) { rule.permission = Permission::kAny; }));
+    CHECK(is_rejected([](Rule& rule) { rule.resource_name.clear(); }));
+    CHECK(is_rejected([](Rule& rule) { rule.resource_name.assign(kNameBytesMax + 1, 'a'); }));
+    CHECK(!is_rejected([](Rule& rule) { rule.resource_name.assign(kNameBytesMax, 'a'); }));
+    CHECK(is_rejected([](Rule& rule) { rule.principal = "ann"; }));
+    CHECK(is_rejected([](Rule& rule) { rule.host.clear(); }));
+    CHECK(is_rejected([](Rule& rule) { rule.resource_type = ResourceType::kCluster; }));
     good.resource_type = ResourceType::kCluster;
     good.resource_name = kClusterName;
     CHECK(check_rule(good));

@@ -35,7 +35,7 @@ constexpr Operation kEach[] = {kAll,
                                kCreateTokens,
                                kDescribeTokens};
 
-/// The operations that include `operation`: a rule that allows one of them allows it too.
+/// Returns the operations that imply `operation`: allowing any of them also allows it.
 std::span<const Operation> including(Operation operation) {
     static constexpr Operation kDescribes[] = {kRead, kWrite, kDelete, kAlter};
     static constexpr Operation kDescribesConfigs[] = {kAlterConfigs};
@@ -52,7 +52,7 @@ std::string principal_of(std::string_view type, std::string_view name) {
 
 }  // namespace
 
-// ---- what was granted ----
+// ---- Grants: the allowed and denied operations of one pattern ----
 
 void Rules::Grant::operator|=(const Grant& other) {
     allowed |= other.allowed;
@@ -83,7 +83,7 @@ Rules::Grant Rules::Grants::at(std::string_view host) const {
     return grant;
 }
 
-// ---- changing ----
+// ---- Adding and removing ACLs and roles ----
 
 std::size_t Rules::place_of(ResourceType type) {
     const auto place =
@@ -205,7 +205,7 @@ std::vector<std::string> Rules::roles_of(const Caller& caller) const {
     return {names.begin(), names.end()};
 }
 
-// ---- listing ----
+// ---- Listing ACLs and roles ----
 
 std::vector<Rule> Rules::matching(const RuleFilter& filter) const {
     std::vector<Rule> rules;
@@ -248,7 +248,7 @@ std::vector<Rule> Rules::matching(const RuleFilter& filter) const {
     return rules;
 }
 
-// ---- asking ----
+// ---- Authorizing requests ----
 
 template <class Visit>
 void Rules::visit_principals(const Caller& caller, ResourceType type, Visit visit) const {
@@ -286,11 +286,12 @@ void Rules::visit_grants(const Caller& caller, ResourceType type, std::string_vi
 
 namespace {
 
-/// Decides about the topics that no rule can open. Returns nothing for other resources.
+/// Authorizes access to reserved topics, which no ACL can grant. Returns nullopt for other
+/// resources.
 std::optional<bool> may_use_reserved(Reason reason, Operation operation, ResourceType type,
                                      std::string_view name) {
     if (type != ResourceType::kTopic || !name.starts_with("__")) return std::nullopt;
-    const bool is_super = reason == Reason::kOwner || reason == Reason::kSuperUser;
+    const bool is_super = is_super_user(reason);
     if (name == "__audit" || name == "__cluster_metadata")
         return is_super && operation != Operation::kWrite && operation != Operation::kDelete;
     if (name == "__pending_spans")
@@ -349,7 +350,7 @@ Verdict Rules::verdict(const Policy& policy, const Caller& caller, Operation ope
                            std::string_view pattern, std::string_view host, const Grant& grant) {
         const std::optional<Operation> denied = grant.denying(operation);
         const std::optional<Operation> decides = denied ? denied : grant.allowing(operation);
-        // Any rule that denies decides; without one, any that allows.
+        // A DENY ACL takes precedence over any ALLOW ACL.
         if (!decides || (verdict.reason == Reason::kRule && !verdict.is_allowed)) return;
         verdict = {.is_allowed = !denied,
                    .reason = Reason::kRule,

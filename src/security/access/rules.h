@@ -1,4 +1,4 @@
-/// All access rules and roles of a cluster. Every request is checked against them.
+/// All ACLs and roles of a cluster. Every request is authorized against them.
 #pragma once
 
 #include <array>
@@ -19,62 +19,66 @@ namespace dlog::access {
 inline constexpr std::string_view kRoleType = "Role";
 inline constexpr std::string_view kGroupType = "Group";
 
-/// The settings of a node that add to the rules.
+/// The node settings that affect authorization in addition to the ACLs.
 struct Policy {
-    /// These principals may do everything, whatever the rules say.
+    /// These principals bypass the ACLs.
     std::vector<Principal> super_users = {};
-    /// While there is no rule, everybody may do everything. From the first rule on, what no rule
-    /// allows is refused.
+    /// If true, everything is allowed while the cluster has no ACLs. Once an ACL exists, whatever
+    /// no ACL allows is denied.
     bool is_open_without_rules = false;
 };
 
-/// The reason why a request is allowed or refused.
+/// The reason why a request is allowed or denied.
 enum class Reason : std::uint8_t {
     kRule,
-    kNoRule,        ///< No rule says anything, so it is refused.
-    kOwner,         ///< The node's owner may do everything.
-    kSuperUser,     ///< A super user may do everything.
+    kNoRule,        ///< No ACL matches, so the request is denied.
+    kOwner,         ///< The node's owner bypasses the ACLs.
+    kSuperUser,     ///< A super user bypasses the ACLs.
     kNoRulesAtAll,  ///< Policy::is_open_without_rules.
 };
+
+/// The node's owner counts as a super user.
+[[nodiscard]] constexpr bool is_super_user(Reason reason) {
+    return reason == Reason::kOwner || reason == Reason::kSuperUser;
+}
 
 struct Verdict {
     bool is_allowed = false;
     Reason reason = Reason::kNoRule;
-    /// The rule that decided, if the reason is kRule.
+    /// The deciding ACL, if the reason is kRule.
     std::optional<Rule> rule = {};
 };
 
-/// The names in a set; the values say nothing.
+/// A set of names. The map's values are unused.
 using NameSet = PrefixMap<std::monostate>;
 
-/// A value: a copy costs a few pointers and shares what neither changes, so that every version of
-/// the cluster's metadata has its own. Copies may be asked on any thread.
+/// A value type. Copies cost a few pointers and share unchanged data, so every version of the
+/// cluster metadata has its own. Any thread may query a copy.
 ///
-/// As in Kafka (KIP-11, KIP-290) a rule that denies beats all that allow; to read, write, delete or
-/// alter something includes describing it, and to alter its configuration includes reading that.
-/// The rules of a role, whose principal is `Role:NAME`, are also those of its members.
+/// As in Kafka (KIP-11, KIP-290), DENY overrides ALLOW. Read, Write, Delete and Alter imply
+/// Describe, and AlterConfigs implies DescribeConfigs. The ACLs of a role (principal `Role:NAME`)
+/// also apply to its members.
 class Rules {
   public:
-    /// `rule` has passed `check_rule`. Does nothing if the rule exists already.
+    /// `rule` must have passed `check_rule`. Does nothing if the ACL already exists.
     void add(const Rule& rule);
     void remove(const Rule& rule);
     [[nodiscard]] bool contains(const Rule& rule) const;
     [[nodiscard]] std::size_t size() const { return size_; }
-    /// In the order of resource type, principal, resource and host.
+    /// The result is ordered by resource type, principal, resource and host.
     [[nodiscard]] std::vector<Rule> matching(const RuleFilter& filter) const;
 
     void add_role(std::string_view role);
-    /// Removes the role with its rules and members.
+    /// Removes the role with its ACLs and memberships.
     void remove_role(std::string_view role);
-    /// `member` is a principal of the type User or Group. Does nothing for a role that is not
-    /// there.
+    /// `member` is a User or Group principal. Does nothing if the role does not exist.
     void add_member(std::string_view role, std::string_view member);
     void remove_member(std::string_view role, std::string_view member);
     /// The roles by name, with their members.
     [[nodiscard]] const PrefixMap<NameSet>& roles() const { return roles_; }
-    /// The names of the caller's roles, its own and those of its groups, each once and in order.
+    /// Returns the roles that the caller has directly or through groups, sorted and deduplicated.
     [[nodiscard]] std::vector<std::string> roles_of(const Caller& caller) const;
-    /// Returns why the caller may do everything, or kNoRule if its rights come from rules.
+    /// Returns why the caller bypasses the ACLs, or kNoRule if it is subject to them.
     [[nodiscard]] Reason without_rules(const Policy& policy, const Caller& caller) const;
 
     [[nodiscard]] bool may(const Policy& policy, const Caller& caller, Operation operation,
@@ -82,23 +86,24 @@ class Rules {
     /// Like `may`, but also returns the reason. Slower.
     [[nodiscard]] Verdict verdict(const Policy& policy, const Caller& caller, Operation operation,
                                   ResourceType type, std::string_view name) const;
-    /// Returns true if the caller may do this to some possible resource of the type (KIP-679).
+    /// Returns true if the caller is authorized for the operation on at least one possible resource
+    /// of the type (KIP-679).
     [[nodiscard]] bool may_any(const Policy& policy, const Caller& caller, Operation operation,
                                ResourceType type) const;
-    /// One bit for each operation that is allowed, at the place of its number (KIP-430).
+    /// Returns a bit mask of the allowed operations, indexed by operation code (KIP-430).
     [[nodiscard]] std::int32_t authorized_operations(const Policy& policy, const Caller& caller,
                                                      ResourceType type,
                                                      std::string_view name) const;
 
   private:
-    /// A bit for each operation, at the place of its number.
+    /// A bit mask indexed by operation code.
     using Operations = std::uint16_t;
     struct Grant {
         Operations allowed = 0;
         Operations denied = 0;
         void operator|=(const Grant& other);
         bool operator==(const Grant&) const = default;
-        /// The operation of the rule that allows this one, or denies it.
+        /// Return the operation of the ACL that allows or denies `operation`, if there is one.
         [[nodiscard]] std::optional<Operation> allowing(Operation operation) const;
         [[nodiscard]] std::optional<Operation> denying(Operation operation) const;
     };
@@ -106,12 +111,12 @@ class Rules {
         Grant everywhere;
         PrefixMap<Grant> by_host;
         [[nodiscard]] bool is_empty() const { return everywhere == Grant() && by_host.is_empty(); }
-        /// Adds the rule's effect, or removes it if it is there.
+        /// Toggles the ACL: adds it if absent, and removes it if present.
         void change(const Rule& rule);
-        /// The rules for every host and for this one, joined.
+        /// Returns the union of the ACLs for `host` and for the wildcard host.
         [[nodiscard]] Grant at(std::string_view host) const;
     };
-    /// The rules for one principal and one resource name or prefix.
+    /// The ACLs for one principal and one resource name or prefix.
     struct Patterns {
         Grants literal;
         Grants prefixed;
@@ -125,21 +130,22 @@ class Rules {
 
     [[nodiscard]] static std::size_t place_of(ResourceType type);
     void change(const Rule& rule, bool is_added);
-    /// Calls `visit(principal, names)` for each principal whose rules apply to the caller: itself,
-    /// every user, its roles.
+    /// Calls `visit(principal, names)` for each principal whose ACLs apply to the caller: its own,
+    /// `User:*`, and its roles.
     template <class Visit>
     void visit_principals(const Caller& caller, ResourceType type, Visit visit) const;
-    /// Calls `visit(principal, pattern type, pattern, grants)` for each pattern that fits `name`.
+    /// Calls `visit(principal, pattern type, pattern, grants)` for each pattern that matches
+    /// `name`.
     template <class Visit>
     void visit_grants(const Caller& caller, ResourceType type, std::string_view name,
                       Visit visit) const;
     [[nodiscard]] Grant grant_on(const Caller& caller, ResourceType type,
                                  std::string_view name) const;
-    /// Returns true if some rule denies everything that the pattern matches.
+    /// Returns true if one ACL denies every resource that the pattern matches.
     [[nodiscard]] bool is_denied(const Caller& caller, Operation operation, ResourceType type,
                                  PatternType pattern, std::string_view name) const;
 
-    /// By resource type, then by principal.
+    /// Indexed by resource type, then by principal.
     std::array<PrefixMap<ByName>, kTypes> by_type_;
     std::size_t size_ = 0;
     PrefixMap<NameSet> roles_;

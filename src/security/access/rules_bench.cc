@@ -1,4 +1,4 @@
-/// The cost of a decision for a produce, and of one more rule for the controller.
+/// Benchmarks authorizing a produce request, and adding an ACL on the controller.
 #include <cstdio>
 #include <cstdlib>
 #include <string>
@@ -27,7 +27,7 @@ std::string numbered(const char* name, int number) {
     return text;
 }
 
-/// `rule_of(number)` for each number; asks about the topics and users that `number` stands for.
+/// Adds `rule_of(number)` for each number, then authorizes the corresponding topics and users.
 template <class MakeRule>
 void measure(const char* what, MakeRule rule_of) {
     Rules rules;

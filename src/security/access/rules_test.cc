@@ -28,7 +28,7 @@ Caller user(std::string name, std::string host = "10.0.0.1") {
     return {.principal = {.name = std::move(name)}, .host = std::move(host)};
 }
 
-/// Short for the rules of Kafka's own tests.
+/// A shorthand for the ACLs in Kafka's own tests.
 Rule rule(ResourceType type, std::string name, PatternType pattern, std::string principal,
           Operation operation, Permission permission) {
     return {.resource_type = type,
@@ -185,7 +185,7 @@ TEST_CASE("whether some resource is allowed follows Kafka's tests of KIP-679") {
     CHECK(any({on("a", kLiteral, kAllow), on("a", kLiteral, kDeny, "User:bob")}));
     CHECK(any({on("a", kLiteral, kAllow), on("a", kLiteral, kDeny, "User:ann", "10.0.0.2")}));
     CHECK(any({on("a", kPrefixed, kAllow), on("a", kLiteral, kDeny)}));
-    // A prefix is denied by those that it begins with, and by itself.
+    // A prefix is denied by a DENY on itself or on a shorter prefix of it.
     CHECK(any({on("abc", kPrefixed, kAllow), on("abcd", kPrefixed, kDeny)}));
     CHECK(!any({on("abc", kPrefixed, kAllow), on("abc", kPrefixed, kDeny)}));
     CHECK(!any(
@@ -215,7 +215,7 @@ TEST_CASE("members of a role have its rules, by name and by group") {
     CHECK(!reads(user("carl")));
     CHECK(rules.verdict(kStrict, bob, kRead, kTopic, "sales.2026").rule->principal ==
           "Role:analyst");
-    // A role's refusals hold whatever its members are allowed.
+    // A role's DENY overrides the ALLOW ACLs of its members.
     rules.add(rule(kTopic, "*", kLiteral, "User:ann", kAll, kAllow));
     CHECK(reads(user("ann"), "other"));
     CHECK(!reads(user("ann"), "sales.secret"));
@@ -225,15 +225,15 @@ TEST_CASE("members of a role have its rules, by name and by group") {
     rules.remove_role("analyst");
     CHECK(!reads(bob));
     CHECK(rules.size() == 1);
-    // A new role of the same name begins without members and rules.
+    // A recreated role starts without members and ACLs.
     rules.add_role("analyst");
     CHECK(rules.roles().find("analyst")->is_empty());
     CHECK(!reads(bob));
 }
 
-// ---- against Kafka's rules, read aloud ----
+// ---- comparison with a naive model of Kafka's ACL semantics ----
 
-/// Few names, so that they meet.
+/// Draws from few names, so that they collide often.
 struct Dice {
     Random random;
     template <class Each>
@@ -273,7 +273,7 @@ bool denies(const Rule& rule, Operation operation) {
     return rule.permission == kDeny && (rule.operation == kAll || rule.operation == operation);
 }
 
-/// Rules with their list. Neither has a rule that was removed.
+/// The ACLs under test, and the same ACLs as a plain list.
 struct Known {
     Rules rules;
     std::vector<Rule> all;
@@ -296,7 +296,7 @@ struct Known {
         CHECK(rules.size() == all.size());
     }
 
-    /// Asks in every way; returns whether it is allowed.
+    /// Checks every authorization method, and returns whether the operation is allowed.
     [[nodiscard]] bool ask(const Caller& caller, Operation operation, ResourceType type,
                            const std::string& name) const {
         std::vector<Rule> relevant = all;

@@ -7,7 +7,7 @@ namespace dlog::ldap {
 namespace {
 
 constexpr std::uint8_t kLongLength = 0x80;
-/// A tag of several bytes, which LDAP has none of.
+/// Marks a multi-byte tag, which LDAP does not use.
 constexpr std::uint8_t kLongTag = 0x1f;
 constexpr std::size_t kLengthBytesMax = 4;
 
@@ -15,7 +15,7 @@ std::uint8_t byte_at(std::string_view bytes, std::size_t at) {
     return static_cast<std::uint8_t>(bytes[at]);
 }
 
-/// The least big-endian bytes of a number.
+/// Returns the shortest big-endian encoding of `value`.
 std::string bytes_of(std::size_t value) {
     std::string bytes;
     for (; value > 0; value >>= 8U) bytes.insert(bytes.begin(), static_cast<char>(value & 0xffU));
@@ -39,7 +39,7 @@ std::string element(std::uint8_t tag, std::string_view content) {
 std::string number(std::uint8_t tag, std::int32_t value) {
     DLOG_ASSERT(value >= 0, value);
     std::string bytes = bytes_of(static_cast<std::size_t>(value));
-    // The first bit is the sign.
+    // The top bit is the sign bit, so pad with a zero byte if it is set.
     if (bytes.empty() || (byte_at(bytes, 0) & 0x80U) != 0) bytes.insert(bytes.begin(), '\0');
     return element(tag, bytes);
 }

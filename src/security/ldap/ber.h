@@ -1,4 +1,4 @@
-/// The part of BER that LDAP is made of (X.690, RFC 4511 §5.1): elements whose lengths are known.
+/// The subset of BER that LDAP uses (X.690, RFC 4511 §5.1): definite-length elements.
 #pragma once
 
 #include <cstddef>
@@ -9,7 +9,7 @@
 
 namespace dlog::ldap {
 
-// Tags.
+// Universal BER tags.
 inline constexpr std::uint8_t kBoolean = 0x01;
 inline constexpr std::uint8_t kInteger = 0x02;
 inline constexpr std::uint8_t kOctets = 0x04;
@@ -18,7 +18,7 @@ inline constexpr std::uint8_t kSequence = 0x30;
 inline constexpr std::uint8_t kSet = 0x31;
 
 [[nodiscard]] std::string element(std::uint8_t tag, std::string_view content);
-/// `value` is not negative.
+/// `value` must not be negative.
 [[nodiscard]] std::string number(std::uint8_t tag, std::int32_t value);
 
 struct Element {
@@ -26,7 +26,7 @@ struct Element {
     std::string_view content;
 };
 
-/// How many bytes an element takes, seen by its first ones.
+/// The size of an element, decoded from its header.
 struct Extent {
     enum class Kind : std::uint8_t { kKnown, kNeedsMore, kMalformed };
     Kind kind = Kind::kMalformed;
@@ -35,13 +35,13 @@ struct Extent {
 };
 [[nodiscard]] Extent extent_of(std::string_view bytes);
 
-/// One element after another.
+/// Iterates over consecutive BER elements.
 class Elements {
   public:
     explicit Elements(std::string_view bytes) : left_(bytes) {}
-    /// Returns nothing at the end, and where the bytes are malformed.
+    /// Returns nullopt at the end of the input, or if the input is malformed.
     [[nodiscard]] std::optional<Element> next();
-    /// Also returns nothing if the next element has another tag.
+    /// Also returns nullopt if the next element has a different tag.
     [[nodiscard]] std::optional<std::string_view> next(std::uint8_t tag);
     [[nodiscard]] bool is_at_end() const { return left_.empty(); }
 
@@ -49,7 +49,7 @@ class Elements {
     std::string_view left_;
 };
 
-/// The number in an integer or an enumeration; nothing for one that does not fit.
+/// Decodes an INTEGER or ENUMERATED value. Returns nullopt if it does not fit in 32 bits.
 [[nodiscard]] std::optional<std::int32_t> number_in(std::string_view content);
 
 }  // namespace dlog::ldap

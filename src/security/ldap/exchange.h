@@ -1,4 +1,4 @@
-/// One user's sign-in at a directory: the questions in their order, and what comes of the answers.
+/// The state machine that authenticates one user against an LDAP server and fetches its groups.
 #pragma once
 
 #include <cstdint>
@@ -14,44 +14,46 @@ namespace dlog::ldap {
 
 inline constexpr std::size_t kGroupsMax = 1'000;
 
-/// How users are found, and their groups. `{user}` stands for the user's name, `{dn}` for the
-/// distinguished name that was found.
+/// Configures the lookup of users and groups. In the templates, `{user}` is the user name and
+/// `{dn}` is the user's distinguished name (DN).
 struct Plan {
-    /// The name of the account that searches; empty: the user itself, or an anonymous one.
+    /// The DN of the service account for searches. If empty, searches run anonymously or as the
+    /// user.
     std::string service_name = {};
     std::string service_password = {};
-    /// Of users, as in `uid={user},ou=people,dc=example`. Empty: they are searched for.
+    /// The user DN template, such as `uid={user},ou=people,dc=example`. If empty, the DN is found
+    /// by a search.
     std::string user_name = {};
     std::string user_base = {};
     std::string user_filter = {};
-    /// Empty: groups are not asked for.
+    /// If empty, groups are not looked up.
     std::string group_base = {};
     std::string group_filter = {};
     std::string group_attribute = {};
 
-    /// Returns what is wrong with its templates, in a sentence; nothing if all is well.
+    /// Validates the templates. The error is a message for the operator.
     [[nodiscard]] std::expected<void, std::string> check() const;
 };
 
 struct Outcome {
     enum class Kind : std::uint8_t {
-        kGood,     ///< The password is the user's.
-        kRefused,  ///< It is not, or there is no such user.
-        kFault,    ///< The directory does not say: it, or what it is asked, is wrong.
+        kGood,     ///< The password is correct.
+        kRefused,  ///< The password is wrong, or the user does not exist.
+        kFault,    ///< No verdict: the LDAP server failed or the request is misconfigured.
     };
     Kind kind = Kind::kFault;
     std::vector<std::string> groups = {};
-    std::string reason = {};  ///< For the log; of a good one empty.
+    std::string reason = {};  ///< For the log. Empty for kGood.
 };
 
-/// `plan` has passed its check and outlives this.
-class Dialogue {
+/// `plan` must have passed `Plan::check` and must outlive the exchange.
+class Exchange {
   public:
-    /// Neither is empty.
-    Dialogue(const Plan& plan, std::string user, std::string password);
+    /// `user` and `password` must not be empty.
+    Exchange(const Plan& plan, std::string user, std::string password);
 
     struct Step {
-        std::string message = {};  ///< To be sent; empty: there is more to come first.
+        std::string message = {};  ///< The request to send. Empty: wait for more responses.
         std::optional<Outcome> outcome = {};
     };
     [[nodiscard]] Step begin();
@@ -74,7 +76,7 @@ class Dialogue {
     const std::string password_;
     Stage stage_ = Stage::kService;
     std::int32_t id_ = 0;
-    std::vector<std::string> names_;  ///< Distinguished, that were found.
+    std::vector<std::string> names_;  ///< The user DNs found so far.
     std::vector<std::string> groups_;
 };
 

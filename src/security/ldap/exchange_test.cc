@@ -34,7 +34,7 @@ Response done(std::int32_t id, ResultCode code = ResultCode::kSuccess) {
     return {.id = id, .kind = Kind::kSearchDone, .code = code};
 }
 
-/// Everything that is sent, and how it ends.
+/// The requests sent by an exchange, and its outcome.
 struct Played {
     std::vector<std::string> sent;
     std::optional<Outcome> outcome;
@@ -42,9 +42,9 @@ struct Played {
 
 Played play(const Plan& plan, const std::vector<Response>& responses) {
     CHECK(plan.check().has_value());
-    Dialogue dialogue(plan, "ann", "pw");
+    Exchange dialogue(plan, "ann", "pw");
     Played played;
-    Dialogue::Step step = dialogue.begin();
+    Exchange::Step step = dialogue.begin();
     for (std::size_t next = 0;; ++next) {
         if (!step.message.empty()) played.sent.push_back(step.message);
         played.outcome = step.outcome;
@@ -73,6 +73,20 @@ TEST_CASE("a user is found by an account that searches, proves the password, and
                                                         .size_limit = kGroupsMax})});
 }
 
+TEST_CASE("a user whose groups cannot all be listed is rejected") {
+    const auto outcome_of = [](Response groups, Response last) {
+        return play(searching(),
+                    {bound(1), entry(2, "uid=ann"), done(2), bound(3), bound(4), groups, last})
+            .outcome->kind;
+    };
+    CHECK(outcome_of(entry(5, "cn=bi", {"bi"}), done(5, ResultCode::kSizeLimitExceeded)) ==
+          OutcomeKind::kRefused);
+    std::vector<std::string> names;
+    for (std::size_t i = 0; i < kGroupsMax; ++i) names.push_back(std::to_string(i));
+    CHECK(outcome_of(entry(5, "cn=a", names), done(5)) == OutcomeKind::kGood);
+    CHECK(outcome_of(entry(5, "cn=a", names), entry(5, "cn=bi", {"bi"})) == OutcomeKind::kRefused);
+}
+
 TEST_CASE("with the name of users known, one question is enough") {
     const Plan plan{.user_name = "uid={user},ou=people"};
     const Played good = play(plan, {bound(1)});
@@ -80,7 +94,7 @@ TEST_CASE("with the name of users known, one question is enough") {
     CHECK(good.sent == std::vector{bind_request(1, "uid=ann,ou=people", "pw")});
     const Played wrong = play(plan, {bound(1, ResultCode::kInvalidCredentials)});
     CHECK(wrong.outcome->kind == OutcomeKind::kRefused);
-    // It is overloaded, which says nothing of the password.
+    // Result 51 means that the server is busy, not that the password is wrong.
     CHECK(play(plan, {bound(1, ResultCode{51})}).outcome->kind == OutcomeKind::kFault);
 }
 
@@ -94,7 +108,7 @@ TEST_CASE("nobody comes in whom a search does not find, or finds several times")
     CHECK(
         outcome_of({entry(2, "a"), entry(2, "b"), done(2, ResultCode::kSizeLimitExceeded)})->kind ==
         OutcomeKind::kRefused);
-    // A bind without a name would be anonymous, and would go well.
+    // A bind with an empty DN would succeed as an anonymous bind.
     CHECK(outcome_of({entry(2, ""), done(2)})->kind == OutcomeKind::kFault);
     CHECK(outcome_of({done(2, ResultCode::kNoSuchObject)})->kind == OutcomeKind::kFault);
 }
@@ -113,10 +127,10 @@ TEST_CASE("a plan whose templates cannot work is refused") {
         return check ? std::string() : check.error();
     };
     CHECK(fault_of({.user_name = "uid=ann"}).contains("no {user}"));
-    CHECK(fault_of({.user_name = "uid={name}"}).contains("no place {name}"));
+    CHECK(fault_of({.user_name = "uid={name}"}).contains("unknown placeholder {name}"));
     CHECK(fault_of({.user_base = "o", .user_filter = "(uid=*)"}).contains("no {user}"));
     CHECK(fault_of({.user_name = "uid={user}", .group_base = "o", .group_filter = "x"})
-              .contains("filter for groups"));
+              .contains("group filter"));
 }
 
 }  // namespace

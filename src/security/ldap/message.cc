@@ -10,10 +10,9 @@ namespace dlog::ldap {
 namespace {
 
 constexpr std::uint8_t kBindRequest = 0x60;
-constexpr std::uint8_t kUnbindRequest = 0x42;
 constexpr std::uint8_t kSearchRequest = 0x63;
 constexpr std::uint8_t kExtendedRequest = 0x77;
-/// Both the password of a simple bind and the name of an extended request.
+/// The tag of both the password in a simple bind and the name in an extended request.
 constexpr std::uint8_t kFirstChoice = 0x80;
 constexpr std::int32_t kVersion = 3;
 constexpr std::int32_t kWholeSubtree = 2;
@@ -76,10 +75,6 @@ std::string start_tls_request(std::int32_t id) {
     return message(id, kExtendedRequest, element(kFirstChoice, kStartTls));
 }
 
-std::string unbind_request(std::int32_t id) {
-    return message(id, kUnbindRequest, {});
-}
-
 std::string search_request(std::int32_t id, const Search& search) {
     const std::string_view attribute = search.attribute.empty() ? kNoAttributes : search.attribute;
     return message(id, kSearchRequest,
@@ -93,12 +88,12 @@ std::string search_request(std::int32_t id, const Search& search) {
 std::expected<Response, std::string> parse_response(std::string_view message) {
     Elements whole(message);
     const auto content = whole.next(kSequence);
-    if (!content || !whole.is_at_end()) return std::unexpected("it is no message");
+    if (!content || !whole.is_at_end()) return std::unexpected("it is not an LDAP message");
     Elements parts(*content);
     const auto id_bytes = parts.next(kInteger);
     const auto id = id_bytes ? number_in(*id_bytes) : std::nullopt;
     const auto operation = parts.next();
-    if (!id || !operation) return std::unexpected("it has no id or no operation");
+    if (!id || !operation) return std::unexpected("it lacks an ID or an operation");
     Response response{.id = *id, .kind = static_cast<Kind>(operation->tag)};
     switch (response.kind) {
         case Kind::kEntry:
@@ -110,7 +105,7 @@ std::expected<Response, std::string> parse_response(std::string_view message) {
         case Kind::kExtended:
             return read_result(std::move(response), operation->content);
     }
-    return std::unexpected("it is of an unknown kind");
+    return std::unexpected("its type is unknown");
 }
 
 }  // namespace dlog::ldap

@@ -1,4 +1,4 @@
-/// The few messages of LDAP v3 that a sign-in takes (RFC 4511 §4).
+/// The LDAP v3 messages that authentication needs (RFC 4511 §4).
 #pragma once
 
 #include <cstddef>
@@ -10,26 +10,24 @@
 
 namespace dlog::ldap {
 
-/// A longer one is a fault of the directory.
+/// A longer response is treated as an LDAP server error.
 inline constexpr std::size_t kMessageBytesMax = 4 << 20;
 
-/// Neither `name` nor `password` is empty.
+/// `name` and `password` must not be empty.
 [[nodiscard]] std::string bind_request(std::int32_t id, std::string_view name,
                                        std::string_view password);
-/// TLS begins behind the answer (§4.14).
+/// The TLS handshake begins after the response (RFC 4511 §4.14).
 [[nodiscard]] std::string start_tls_request(std::int32_t id);
-/// The connection ends; there is no answer.
-[[nodiscard]] std::string unbind_request(std::int32_t id);
 
 struct Search {
     std::string base;
     std::string filter;     ///< From `encode_filter`.
-    std::string attribute;  ///< The only one that is wanted; empty: none.
+    std::string attribute;  ///< The only attribute to return. Empty: none.
     std::int32_t size_limit = 0;
 };
 [[nodiscard]] std::string search_request(std::int32_t id, const Search& search);
 
-/// The tags of what directories answer with.
+/// The BER tags of the response types.
 enum class Kind : std::uint8_t {
     kBound = 0x61,
     kEntry = 0x64,
@@ -38,7 +36,7 @@ enum class Kind : std::uint8_t {
     kExtended = 0x78,
 };
 
-/// The codes that decide something here (RFC 4511 appendix A).
+/// The result codes that this module distinguishes (RFC 4511 appendix A).
 enum class ResultCode : std::int32_t {
     kSuccess = 0,
     kSizeLimitExceeded = 4,
@@ -53,12 +51,14 @@ enum class ResultCode : std::int32_t {
 struct Response {
     std::int32_t id = 0;
     Kind kind{};
-    ResultCode code = ResultCode::kSuccess;  ///< Any number; not of entries and references.
+    /// May be a code that the enum lacks. Unset in search entries and references.
+    ResultCode code = ResultCode::kSuccess;
     std::string diagnostic = {};
-    std::string name = {};                 ///< of an entry
-    std::vector<std::string> values = {};  ///< of an entry, all attributes together
+    std::string name = {};                 ///< The entry's DN.
+    std::vector<std::string> values = {};  ///< The values of all the entry's attributes.
 };
-/// `message` is one whole element. The error says what is wrong, as in "it has no id".
+/// `message` must be one complete BER element. The error is a clause such as "its entry is
+/// malformed".
 [[nodiscard]] std::expected<Response, std::string> parse_response(std::string_view message);
 
 }  // namespace dlog::ldap

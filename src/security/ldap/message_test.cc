@@ -24,11 +24,10 @@ TEST_CASE("requests have the bytes that RFC 4511 gives them") {
     CHECK(bind_request(1, "cn=a", "pw") ==
           "\x30\x12\x02\x01\x01\x60\x0d\x02\x01\x03\x04\x04"
           "cn=a\x80\x02pw"sv);
-    CHECK(unbind_request(3) == "\x30\x05\x02\x01\x03\x42\x00"sv);
     CHECK(start_tls_request(1) ==
           "\x30\x1d\x02\x01\x01\x77\x18\x80\x16"
           "1.3.6.1.4.1.1466.20037"sv);
-    // §4.5.1, with no attribute wanted.
+    // RFC 4511 §4.5.1, with no attribute requested.
     CHECK(search_request(2, {.base = "o", .filter = "\x87\x01u", .size_limit = 200}) ==
           "\x30\x22\x02\x01\x02\x63\x1d\x04\x01o\x0a\x01\x02\x0a\x01\x00"
           "\x02\x02\x00\xc8\x02\x01\x05\x01\x01\x00\x87\x01u\x30\x05\x04\x03"

@@ -1,5 +1,4 @@
-// A directory's answers, in any bytes: nothing is read beyond them, and a dialogue can use what was
-// read.
+// Fuzzes LDAP responses. Parsing must stay in bounds, and an exchange must handle the result.
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
@@ -16,7 +15,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
                             .group_filter = "(member={dn})",
                             .group_attribute = "cn"};
     std::string_view bytes(reinterpret_cast<const char*>(data), size);
-    Dialogue dialogue(kPlan, "ann", "pw");
+    Exchange dialogue(kPlan, "ann", "pw");
     if (dialogue.begin().outcome) return 0;
     while (true) {
         const Extent extent = extent_of(bytes);

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <vector>
 
+#include "base/ascii.h"
 #include "base/hex.h"
 #include "base/result.h"
 #include "ldap/ber.h"
@@ -21,11 +21,11 @@ constexpr std::uint8_t kNot = 0xa2;
 constexpr std::uint8_t kEqual = 0xa3;
 constexpr std::uint8_t kSubstrings = 0xa4;
 constexpr std::uint8_t kAtLeast = 0xa5;
-constexpr std::uint8_t kAtMost = 0xa6;
+constexpr std::uint8_t kLessOrEqual = 0xa6;
 constexpr std::uint8_t kPresent = 0x87;
-constexpr std::uint8_t kAlike = 0xa8;
+constexpr std::uint8_t kApproxMatch = 0xa8;
 constexpr std::uint8_t kExtensible = 0xa9;
-// Pieces of a substring filter, and parts of an extensible one.
+// BER tags of the parts of a substring filter and of an extensible match filter.
 constexpr std::uint8_t kInitial = 0x80;
 constexpr std::uint8_t kAny = 0x81;
 constexpr std::uint8_t kFinal = 0x82;
@@ -35,14 +35,14 @@ constexpr std::uint8_t kMatchedValue = 0x83;
 
 constexpr int kDepthMax = 20;
 
-/// Takes `{name}` off the front of `text` and returns what stands for it.
+/// Consumes `{name}` from the front of `text` and returns the placeholder's value.
 std::expected<std::string_view, std::string> take_place(std::string_view& text,
                                                         const Places& places) {
     const std::size_t end = text.find('}');
     const std::string_view name = text.substr(1, end == text.npos ? end : end - 1);
     const auto found = places.find(name);
     if (end == text.npos || found == places.end()) {
-        return unexpected("it has no place {" + std::string(name) + "}");
+        return unexpected("unknown placeholder {" + std::string(name) + "}");
     }
     text.remove_prefix(end + 1);
     return found->second;
@@ -54,7 +54,7 @@ class FilterReader {
 
     Text read() {
         DLOG_TRY_ASSIGN(std::string filter, read_filter(0));
-        if (!text_.empty()) return unexpected<std::string>("something follows its end");
+        if (!text_.empty()) return unexpected<std::string>("trailing characters");
         return filter;
     }
 
@@ -66,13 +66,13 @@ class FilterReader {
     }
 
     Text read_filter(int depth) {
-        if (depth > kDepthMax) return unexpected<std::string>("it is too deep");
-        if (!take('(')) return unexpected<std::string>("a filter begins with a parenthesis");
+        if (depth > kDepthMax) return unexpected<std::string>("it is nested too deeply");
+        if (!take('(')) return unexpected<std::string>("expected '('");
         Text filter = take('&')   ? read_list(kAnd, depth)
                       : take('|') ? read_list(kOr, depth)
                       : take('!') ? read_not(depth)
                                   : read_item();
-        if (filter && !take(')')) return unexpected<std::string>("a parenthesis is not closed");
+        if (filter && !take(')')) return unexpected<std::string>("expected ')'");
         return filter;
     }
 
@@ -95,7 +95,7 @@ class FilterReader {
         text_.remove_prefix(item.size());
         const std::size_t equals = item.find('=');
         if (equals == item.npos || equals == 0) {
-            return unexpected<std::string>("a part of it compares nothing");
+            return unexpected<std::string>("expected ATTRIBUTE=VALUE");
         }
         std::string_view type = item.substr(0, equals);
         const std::string_view value = item.substr(equals + 1);
@@ -104,7 +104,8 @@ class FilterReader {
         if (!signs.contains(sign)) return read_equality(type, value);
         type.remove_suffix(1);
         if (sign == ':') return read_extensible(type, value);
-        return comparison(sign == '>' ? kAtLeast : (sign == '<' ? kAtMost : kAlike), type, value);
+        return comparison(sign == '>' ? kAtLeast : (sign == '<' ? kLessOrEqual : kApproxMatch),
+                          type, value);
     }
 
     Text comparison(std::uint8_t tag, std::string_view type, std::string_view value) const {
@@ -127,7 +128,7 @@ class FilterReader {
         return element(kSubstrings, element(kOctets, type) + element(kSequence, pieces));
     }
 
-    /// `type:rule:=value`, as Active Directory searches for groups in groups.
+    /// Parses `type:rule:=value`, which Active Directory uses to search nested groups.
     Text read_extensible(std::string_view type, std::string_view value) const {
         const std::size_t colon = std::min(type.find(':'), type.size());
         std::string parts;
@@ -137,7 +138,7 @@ class FilterReader {
         return element(kExtensible, parts + element(kMatchedValue, bytes));
     }
 
-    /// Without escapes, and with what stands in its places.
+    /// Decodes escapes and substitutes placeholders.
     Text value_of(std::string_view text) const {
         std::string value;
         while (!text.empty()) {
@@ -162,10 +163,9 @@ class FilterReader {
     const Places& places_;
 };
 
-/// Letters, digits and what no rule of RFC 4514 §2.4 names stay; all others are escaped.
+/// Returns true for alphanumerics and other characters that need no escaping (RFC 4514 §2.4).
 bool is_plain(char c) {
-    const bool is_letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
-    return is_letter || (c >= '0' && c <= '9') || static_cast<unsigned char>(c) >= 0x80 ||
+    return is_alphanumeric(c) || static_cast<unsigned char>(c) >= 0x80 ||
            std::string_view("-._@").contains(c);
 }
 

@@ -1,5 +1,5 @@
-/// Filters and distinguished names with places for a user's name, as operators write them:
-/// `(&(objectClass=person)(uid={user}))`, `uid={user},ou=people,dc=example`.
+/// Expands the placeholders in configured search filters and distinguished names, such as
+/// `(&(objectClass=person)(uid={user}))` and `uid={user},ou=people,dc=example`.
 #pragma once
 
 #include <expected>
@@ -10,15 +10,15 @@
 
 namespace dlog::ldap {
 
-/// The texts that replace parts of a template such as `{user}`, by the name between the braces.
+/// Placeholder values, keyed by the name between the braces: `user` for `{user}`.
 using Places = std::map<std::string, std::string, std::less<>>;
 
-/// The filter (RFC 4515) as a search has it. A text that is put into it is a value and no more,
-/// whatever characters it has. The error is a sentence for the operator.
+/// Encodes a filter (RFC 4515) for a search request. Substituted values are always literals, so
+/// they cannot inject filter syntax. The error is a message for the operator.
 [[nodiscard]] std::expected<std::string, std::string> encode_filter(std::string_view text,
                                                                     const Places& places);
 
-/// The distinguished name (RFC 4514), with what is put into it escaped.
+/// Expands a distinguished name template, and escapes the substituted values (RFC 4514).
 [[nodiscard]] std::expected<std::string, std::string> fill_name(std::string_view text,
                                                                 const Places& places);
 

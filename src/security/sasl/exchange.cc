@@ -25,10 +25,9 @@ std::optional<Mechanism> mechanism_of(std::string_view name) {
     return std::nullopt;
 }
 
-ScramCredential find_or_disguise(const Users& users, ScramMechanism mechanism,
-                                 std::string_view name) {
-    // Made for known users too, so that both take as long.
-    ScramCredential credential = disguise(mechanism, name, users.disguise_key(), {});
+ScramCredential find_or_mock(const Users& users, ScramMechanism mechanism, std::string_view name) {
+    // Compute the mock credential for known users too, to avoid a timing difference.
+    ScramCredential credential = disguise(mechanism, name, users.mock_key(), {});
     if (auto known = users.find(mechanism, name)) credential = *std::move(known);
     return credential;
 }

@@ -1,5 +1,5 @@
-/// The interface of both sides of a sign-in, for every mechanism. Each side takes the other's
-/// message and returns its own (RFC 4422 §3). The client begins.
+/// The client and server interfaces of all SASL mechanisms. The client sends first, then each side
+/// consumes the peer's message and returns its own (RFC 4422 §3).
 #pragma once
 
 #include <cstddef>
@@ -24,10 +24,11 @@ inline constexpr Mechanism kMechanisms[] = {Mechanism::kPlain, Mechanism::kScram
 [[nodiscard]] std::string_view name_of(Mechanism mechanism);
 [[nodiscard]] std::optional<Mechanism> mechanism_of(std::string_view name);
 
-/// Longer messages are refused unread. Tokens with many groups are the longest.
+/// Longer messages are rejected without parsing. The longest valid ones are tokens with many
+/// groups.
 inline constexpr std::size_t kMessageBytesMax = 64 << 10;
 
-/// The user that the client has proved to be.
+/// An authenticated user.
 struct Identity {
     std::string name;
     /// The user's groups, from the token.
@@ -40,53 +41,53 @@ struct Identity {
 
 struct Reply {
     std::string message;
-    /// Set once: the client is known, and `message` is the last one.
+    /// Set when authentication has succeeded. `message` is then the final message.
     std::optional<Identity> identity = {};
-    /// The token was signed with a key that is not in the key set. If a newer set can be had, give
-    /// the same message to a new exchange that has it.
+    /// The token's signing key is not in the key set. If the set can be refreshed, pass the same
+    /// message to a new exchange that uses the new set.
     bool needs_newer_keys = false;
 };
 
-struct SignInFailure {
+struct AuthFailure {
     /// Sent to the client. It is the same for an unknown user and a wrong password.
     std::string answer;
-    /// The reason, for the server's log. Holds no secret.
+    /// The reason, for the server log. Contains no secrets.
     std::string reason;
-    /// The user that the client claims to be; empty if the client has not said it yet.
+    /// The user name that the client claims. Empty if the client has not sent it yet.
     std::string claimed_name = {};
 };
 
-/// The server's side of one sign-in. After an identity or a refusal it takes no more messages.
+/// The server side of one authentication. Do not call `step` after it has succeeded or failed.
 class ServerExchange {
   public:
     virtual ~ServerExchange() = default;
-    [[nodiscard]] virtual std::expected<Reply, SignInFailure> step(ByteView message) = 0;
+    [[nodiscard]] virtual std::expected<Reply, AuthFailure> step(ByteView message) = 0;
 };
 
-/// The client's side of one sign-in. Errors are sentences for the client's user.
+/// The client side of one authentication. Errors are user-facing messages.
 class ClientExchange {
   public:
     virtual ~ClientExchange() = default;
     /// Returns the client's first message.
     [[nodiscard]] virtual std::string begin() = 0;
-    /// Returns the next message, or nothing if the sign-in has succeeded.
+    /// Returns the next message, or nullopt if authentication has succeeded.
     [[nodiscard]] virtual std::expected<std::optional<std::string>, std::string> step(
         ByteView message) = 0;
 };
 
-/// Gives the server's side the stored credentials of users.
+/// Provides the stored user credentials to a server exchange.
 class Users {
   public:
     virtual ~Users() = default;
     [[nodiscard]] virtual std::optional<ScramCredential> find(ScramMechanism mechanism,
                                                               std::string_view name) const = 0;
-    /// A lasting secret of the server. The false credentials of unknown users are derived from it.
-    [[nodiscard]] virtual ByteView disguise_key() const = 0;
+    /// A persistent server secret from which the mock credentials of unknown users are derived.
+    [[nodiscard]] virtual ByteView mock_key() const = 0;
 };
 
-/// Returns the user's credential. For an unknown user it returns a false one that looks real, stays
-/// the same, and fits no password.
-[[nodiscard]] ScramCredential find_or_disguise(const Users& users, ScramMechanism mechanism,
-                                               std::string_view name);
+/// Returns the user's credential. For an unknown user, returns a realistic, stable mock credential
+/// that matches no password.
+[[nodiscard]] ScramCredential find_or_mock(const Users& users, ScramMechanism mechanism,
+                                           std::string_view name);
 
 }  // namespace dlog::sasl

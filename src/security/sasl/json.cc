@@ -12,7 +12,7 @@ struct Json::Value {
 
 namespace {
 
-/// Null if there is none.
+/// Returns null if `path` does not exist.
 const json* find(const json& object, std::string_view path) {
     if (!object.is_object()) return nullptr;
     if (const auto found = object.find(path); found != object.end()) return &*found;

@@ -1,4 +1,4 @@
-/// Reads JSON from outside (RFC 8259) by path. Only json.cc uses the library that parses it.
+/// Reads untrusted JSON (RFC 8259) by path. Only json.cc includes the JSON library.
 #pragma once
 
 #include <cstddef>
@@ -10,21 +10,22 @@
 
 namespace dlog::sasl {
 
-/// One JSON object. If several members have the same name, the last one counts.
+/// A JSON object. If several members have the same name, the last one wins.
 class Json {
   public:
-    /// Returns nothing if the text is no JSON object, or is longer than `kBytesMax`.
+    /// Returns nullopt if `text` is not a JSON object, or is longer than `kBytesMax`.
     [[nodiscard]] static std::optional<Json> parse(std::string_view text);
     static constexpr std::size_t kBytesMax = 1 << 20;
 
-    /// These functions read a member, or one of an inner object as in `realm_access.roles`; a
-    /// member whose own name has the dots goes first. Nothing if it is absent or of another type.
+    /// A path names a member, or a nested member as in `realm_access.roles`. A member whose own
+    /// name contains the dots takes precedence. The getters return nullopt if the member is absent
+    /// or has another type.
     [[nodiscard]] bool has(std::string_view path) const;
     [[nodiscard]] std::optional<std::string> text(std::string_view path) const;
     [[nodiscard]] std::optional<double> number(std::string_view path) const;
-    /// A list of strings, or one string.
+    /// Accepts an array of strings or a single string.
     [[nodiscard]] std::optional<std::vector<std::string>> texts(std::string_view path) const;
-    /// Returns the objects of a list and skips its other elements.
+    /// Returns the objects in an array, and skips its other elements.
     [[nodiscard]] std::vector<Json> objects(std::string_view path) const;
 
   private:

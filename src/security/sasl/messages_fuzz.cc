@@ -1,9 +1,8 @@
-/// Any messages to both sides of every mechanism: no crash, no identity, and names that survive
-/// being written.
+/// Fuzzes both sides of every mechanism. Nothing may crash or authenticate, and names must survive
+/// escaping.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <memory>
 #include <string>
 
 #include "base/assert.h"
@@ -16,7 +15,7 @@ using namespace dlog::sasl;
 
 namespace {
 
-/// Hashing a password for each input would take all the time.
+/// Has no users, because hashing a password for each input would be too slow.
 class NoUsers final : public Users {
   public:
     [[nodiscard]] std::optional<ScramCredential> find(ScramMechanism /*mechanism*/,
@@ -26,7 +25,7 @@ class NoUsers final : public Users {
                                .server_key = dlog::digest::Bytes(32, 8),
                                .iterations = 1};
     }
-    [[nodiscard]] dlog::ByteView disguise_key() const override { return {}; }
+    [[nodiscard]] dlog::ByteView mock_key() const override { return {}; }
 };
 
 void converse(ServerExchange& server, std::string_view first, std::string_view second) {
@@ -39,7 +38,7 @@ void converse(ServerExchange& server, std::string_view first, std::string_view s
 
 }  // namespace
 
-/// The first byte says how long the first of the two messages is.
+/// The first byte is the length of the first of two messages.
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     if (size < 1) return 0;
     static const NoUsers users;

@@ -1,5 +1,5 @@
-/// False credentials for users and tokens that do not exist. They look like those that do, so that
-/// nobody learns from a sign-in that fails which names there are.
+/// Mock credentials for nonexistent users and tokens. They look real, so a failed authentication
+/// does not reveal which names exist.
 #pragma once
 
 #include <cstddef>
@@ -11,21 +11,21 @@
 
 namespace dlog::sasl {
 
-/// The length of the salts that dlog makes for users, and for delegation tokens.
+/// The lengths of the salts that dlog generates for users and for delegation tokens.
 inline constexpr std::size_t kSaltBytes = 32;
 inline constexpr std::size_t kTokenSaltBytes = 16;
 
-/// Returns a credential that fits no password. It has a salt of the same kind and as many
-/// iterations as one of `examples`, which are those of users; without any it is as dlog makes them.
-/// `key` is a secret of the cluster: with it a name always gets the same credential. If an example
-/// is added, most names keep theirs.
+/// Returns a credential that matches no password. Its salt format and iteration count imitate one
+/// of `examples` (real user credentials), or dlog's defaults if there are none. `key` is a cluster
+/// secret that makes the result stable for each name. Adding an example changes the result for few
+/// names.
 [[nodiscard]] ScramCredential disguise(ScramMechanism mechanism, std::string_view name,
                                        ByteView key,
                                        std::span<const ScramCredential* const> examples);
 
-/// The false credential of a delegation token. It takes as long as a real one, which is made anew
-/// at each sign-in.
-[[nodiscard]] ScramCredential disguise_token(ScramMechanism mechanism, std::string_view id,
-                                             ByteView key);
+/// Returns the mock credential of a delegation token. This takes as long as for a real token, whose
+/// credential is derived at each authentication.
+[[nodiscard]] ScramCredential mock_token(ScramMechanism mechanism, std::string_view id,
+                                         ByteView key);
 
 }  // namespace dlog::sasl

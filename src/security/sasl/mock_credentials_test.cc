@@ -31,7 +31,7 @@ bool is_of_letters(const digest::Bytes& salt) {
 }
 
 TEST_CASE("the credential of a name that nobody has looks like a user's, whoever made that") {
-    // As dlog, librdkafka and Kafka's tools make them; the last salt is longer than any hash.
+    // The salt formats of dlog, librdkafka and Kafka's tools. The last is longer than any hash.
     const std::pair<std::string, std::uint32_t> kinds[] = {
         {std::string(32, '\xf1'), 4'096},
         {std::string(64, '\xf1'), 10'000},
@@ -85,10 +85,10 @@ TEST_CASE("without users a name looks like one that dlog has made") {
 
 TEST_CASE("each token that does not exist has a salt of its own") {
     const ByteView key = as_bytes("a secret");
-    const ScramCredential one = disguise_token(ScramMechanism::kSha256, "1", key);
+    const ScramCredential one = mock_token(ScramMechanism::kSha256, "1", key);
     CHECK(one.salt.size() == kTokenSaltBytes);
-    CHECK(one == disguise_token(ScramMechanism::kSha256, "1", key));
-    CHECK(one.salt != disguise_token(ScramMechanism::kSha256, "2", key).salt);
+    CHECK(one == mock_token(ScramMechanism::kSha256, "1", key));
+    CHECK(one.salt != mock_token(ScramMechanism::kSha256, "2", key).salt);
 }
 
 }  // namespace

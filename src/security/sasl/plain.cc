@@ -8,14 +8,14 @@ namespace dlog::sasl {
 
 namespace {
 
-SignInFailure malformed(std::string_view what) {
-    std::string sentence = "The message of PLAIN is malformed: " + std::string(what) + ".";
+AuthFailure malformed(std::string_view what) {
+    std::string sentence = "The PLAIN message is malformed: " + std::string(what) + ".";
     return {.answer = sentence, .reason = sentence};
 }
 
 }  // namespace
 
-std::expected<PlainMessage, SignInFailure> parse_plain_message(ByteView message) {
+std::expected<PlainMessage, AuthFailure> parse_plain_message(ByteView message) {
     const std::string_view text = as_text(message);
     if (text.size() > kMessageBytesMax) return std::unexpected(malformed("it is too long"));
     const std::size_t first = text.find('\0');
@@ -26,39 +26,39 @@ std::expected<PlainMessage, SignInFailure> parse_plain_message(ByteView message)
     const PlainMessage parts{.acts_as = text.substr(0, first),
                              .name = text.substr(first + 1, second - first - 1),
                              .password = text.substr(second + 1)};
-    if (parts.name.empty()) return std::unexpected(malformed("it names no user"));
+    if (parts.name.empty()) return std::unexpected(malformed("it has no user name"));
     if (parts.password.empty()) return std::unexpected(malformed("it has no password"));
-    if (!is_utf8(parts.name)) return std::unexpected(malformed("the user's name is not UTF-8"));
+    if (!is_utf8(parts.name)) return std::unexpected(malformed("the user name is not UTF-8"));
     return parts;
 }
 
-std::optional<SignInFailure> refuse_other_user(const PlainMessage& message) {
+std::optional<AuthFailure> reject_other_user(const PlainMessage& message) {
     if (message.acts_as.empty() || message.acts_as == message.name) return std::nullopt;
-    return SignInFailure{.answer = "A user cannot sign in as another one.",
-                         .reason = "it asked to act as another user",
-                         .claimed_name = std::string(message.name)};
+    return AuthFailure{.answer = "Cannot authenticate as another user.",
+                       .reason = "it tried to act as another user",
+                       .claimed_name = std::string(message.name)};
 }
 
-SignInFailure refuse_password(std::string_view name, std::string reason) {
+AuthFailure reject_password(std::string_view name, std::string reason) {
     return {.answer = "The user name or the password is wrong.",
             .reason = std::move(reason),
             .claimed_name = std::string(name)};
 }
 
-std::expected<Reply, SignInFailure> PlainServer::step(ByteView message) {
+std::expected<Reply, AuthFailure> PlainServer::step(ByteView message) {
     const auto parts = parse_plain_message(message);
     if (!parts) return std::unexpected(parts.error());
-    // Both are checked for every user, so that the time does not tell which ones there are.
+    // Always check both mechanisms, so that timing does not reveal which credentials exist.
     bool is_good = false;
     for (const ScramMechanism mechanism : {ScramMechanism::kSha256, ScramMechanism::kSha512}) {
-        const ScramCredential credential = find_or_disguise(users_, mechanism, parts->name);
+        const ScramCredential credential = find_or_mock(users_, mechanism, parts->name);
         is_good |= is_password(mechanism, credential, as_bytes(parts->password));
     }
     if (!is_good) {
         return std::unexpected(
-            refuse_password(parts->name, "the user name or the password is wrong"));
+            reject_password(parts->name, "the user name or the password is wrong"));
     }
-    if (auto refusal = refuse_other_user(*parts)) return std::unexpected(*std::move(refusal));
+    if (auto rejection = reject_other_user(*parts)) return std::unexpected(*std::move(rejection));
     return Reply{.message = {}, .identity = Identity{.name = std::string(parts->name)}};
 }
 

@@ -1,6 +1,7 @@
-/// PostgreSQL clients apply SASLprep (RFC 4013) to a password, and Kafka clients do not. If that
-/// changes the password, its SCRAM-SHA-256 credential is *dual*: it has one salt, and each key is
-/// the key of the original form followed by that of the prepared form.
+/// PostgreSQL clients normalize a password with SASLprep (RFC 4013), and Kafka clients do not. If
+/// normalization changes the password, its SCRAM-SHA-256 credential is *dual* and accepts both
+/// forms. It has one salt, and each key field holds the key for the original password followed by
+/// the key for the normalized one.
 #pragma once
 
 #include <array>
@@ -21,7 +22,7 @@ inline constexpr std::size_t kDualKeyBytes = 64;
 /// Returns the password unchanged if SASLprep prohibits it, as libpq does.
 [[nodiscard]] std::string saslprep(std::string_view password);
 
-/// `salted_passwords` has `kDualKeyBytes`.
+/// `salted_passwords` must be `kDualKeyBytes` long.
 [[nodiscard]] ScramCredential make_dual_credential(ByteView salted_passwords, ByteView salt,
                                                    std::uint32_t iterations);
 
@@ -30,8 +31,9 @@ struct ScramKeys {
     ByteView server_key;
 };
 
-/// The keys of both forms. They are equal unless the credential is dual. Callers check both in any
-/// case, so that timing does not reveal which users have such a password.
+/// Returns the keys for the original password and for its SASLprep form. They are equal unless the
+/// credential is dual. Callers always check both, so that timing does not reveal which users have
+/// such a password.
 [[nodiscard]] std::array<ScramKeys, 2> key_forms(ScramMechanism mechanism,
                                                  const ScramCredential& credential);
 

@@ -12,8 +12,8 @@ namespace dlog::sasl {
 
 namespace {
 
-/// A client would spend this many iterations for a server that it does not know yet. Other servers
-/// than Kafka go further than its maximum.
+/// Limits the iterations that a client computes for a server that is not yet authenticated. Some
+/// servers exceed Kafka's maximum.
 constexpr std::uint32_t kClientIterationsMax = 1'000'000;
 constexpr std::string_view kNoBinding = "n,,";
 
@@ -30,20 +30,20 @@ std::string make_nonce(ByteView random) {
     return digest::to_base64url(random);
 }
 
-bool shows_token(ByteView message) {
+bool presents_token(ByteView message) {
     if (message.size() > kMessageBytesMax) return false;
     const auto first = parse_client_first(as_text(message));
     return first && first->is_token;
 }
 
-std::expected<Reply, SignInFailure> ScramServer::step(ByteView message) {
+std::expected<Reply, AuthFailure> ScramServer::step(ByteView message) {
     const State state = std::exchange(state_, State::kDone);
     DLOG_ASSERT(state != State::kDone);
     if (message.size() > kMessageBytesMax) return std::unexpected(malformed("it is too long"));
     return state == State::kFirst ? greet(as_text(message)) : check(as_text(message));
 }
 
-std::expected<Reply, SignInFailure> ScramServer::greet(std::string_view message) {
+std::expected<Reply, AuthFailure> ScramServer::greet(std::string_view message) {
     auto first = parse_client_first(message);
     if (!first) return std::unexpected(malformed(first.error()));
     if (!claimed_name_.empty()) {
@@ -52,24 +52,24 @@ std::expected<Reply, SignInFailure> ScramServer::greet(std::string_view message)
     }
     if (first->name.empty()) return std::unexpected(malformed("the name is empty"));
     if (first->is_token && !find_token_) {
-        return std::unexpected(SignInFailure{.answer = "This server has no delegation tokens.",
-                                             .reason = "it showed a delegation token",
-                                             .claimed_name = std::move(first->name)});
+        return std::unexpected(AuthFailure{.answer = "Delegation tokens are disabled.",
+                                           .reason = "it used a delegation token",
+                                           .claimed_name = std::move(first->name)});
     }
     if (!first->acts_as.empty() && first->acts_as != first->name) {
-        return std::unexpected(SignInFailure{.answer = "A user cannot sign in as another one.",
-                                             .reason = "it asked to act as another user",
-                                             .claimed_name = std::move(first->name)});
+        return std::unexpected(AuthFailure{.answer = "Cannot authenticate as another user.",
+                                           .reason = "it tried to act as another user",
+                                           .claimed_name = std::move(first->name)});
     }
     name_ = std::move(first->name);
     identity_ = {.name = name_};
     if (first->is_token) {
         auto holder = find_token_(mechanism_, name_);
         credential_ = holder ? std::move(holder->credential)
-                             : disguise_token(mechanism_, name_, users_.disguise_key());
+                             : mock_token(mechanism_, name_, users_.mock_key());
         if (holder) identity_ = std::move(holder->identity);
     } else {
-        credential_ = find_or_disguise(users_, mechanism_, name_);
+        credential_ = find_or_mock(users_, mechanism_, name_);
     }
     header_ = first->header;
     nonce_.insert(0, first->nonce);
@@ -80,15 +80,15 @@ std::expected<Reply, SignInFailure> ScramServer::greet(std::string_view message)
     return Reply{.message = std::move(answer)};
 }
 
-std::expected<Reply, SignInFailure> ScramServer::check(std::string_view message) {
+std::expected<Reply, AuthFailure> ScramServer::check(std::string_view message) {
     const auto final = parse_client_final(message);
     if (!final) return std::unexpected(malformed(final.error()));
     if (as_text(final->header) != header_) {
-        return std::unexpected(malformed("it repeats another header"));
+        return std::unexpected(malformed("the header does not match"));
     }
-    // librdkafka before 2.2 says its own part twice, and Kafka takes no offence.
+    // librdkafka before 2.2 sends its part of the nonce twice, and Kafka accepts that.
     if (!final->nonce.ends_with(nonce_)) {
-        return std::unexpected(malformed("it repeats another nonce"));
+        return std::unexpected(malformed("the nonce does not match"));
     }
 
     const digest::Hash hash = hash_of(mechanism_);
@@ -103,17 +103,17 @@ std::expected<Reply, SignInFailure> ScramServer::check(std::string_view message)
             server_key = keys.server_key;
     }
     if (!server_key) {
-        return std::unexpected(SignInFailure{.answer = "The user name or the password is wrong.",
-                                             .reason = "the user name or the password is wrong",
-                                             .claimed_name = name_});
+        return std::unexpected(AuthFailure{.answer = "The user name or the password is wrong.",
+                                           .reason = "the user name or the password is wrong",
+                                           .claimed_name = name_});
     }
     const digest::Bytes proof = digest::hmac(hash, *server_key, as_bytes(signed_));
     return Reply{.message = "v=" + digest::to_base64(proof), .identity = identity_};
 }
 
-SignInFailure ScramServer::malformed(const std::string& what) const {
+AuthFailure ScramServer::malformed(const std::string& what) const {
     std::string sentence =
-        "A message of " + std::string(name_of(mechanism_)) + " is malformed: " + what + ".";
+        "The " + std::string(name_of(mechanism_)) + " message is malformed: " + what + ".";
     return {.answer = sentence, .reason = sentence, .claimed_name = name_};
 }
 
@@ -132,15 +132,14 @@ std::expected<std::optional<std::string>, std::string> ScramClient::step(ByteVie
 ScramClient::Step ScramClient::prove(std::string_view message) {
     const auto first = parse_server_first(message);
     if (!first) {
-        return std::unexpected("The server's answer to the sign-in is malformed: " + first.error() +
-                               ".");
+        return std::unexpected("The server's SCRAM message is malformed: " + first.error() + ".");
     }
     if (!first->nonce.starts_with(nonce_) || first->nonce.size() == nonce_.size()) {
-        return std::unexpected("The server answered somebody else's sign-in.");
+        return std::unexpected("The server's SCRAM nonce does not match the client's.");
     }
-    // Fewer would let a false server guess the password from the proof.
+    // With fewer iterations, a malicious server could brute-force the password from the proof.
     if (first->iterations < kScramIterationsMin || first->iterations > kClientIterationsMax) {
-        return std::unexpected("The server asks for " + std::to_string(first->iterations) +
+        return std::unexpected("The server requires " + std::to_string(first->iterations) +
                                " iterations; " + std::to_string(kScramIterationsMin) + " to " +
                                std::to_string(kClientIterationsMax) + " are safe.");
     }
@@ -162,11 +161,12 @@ ScramClient::Step ScramClient::prove(std::string_view message) {
 ScramClient::Step ScramClient::check(std::string_view message) const {
     const auto final = parse_server_final(message);
     if (final && !final->error.empty()) {
-        return std::unexpected("The server refused the sign-in: " + std::string(final->error) +
+        return std::unexpected("The server rejected authentication: " + std::string(final->error) +
                                ".");
     }
     if (!final || !digest::equal_in_constant_time(final->signature, expected_signature_)) {
-        return std::unexpected("The server does not know the password: it may be a false one.");
+        return std::unexpected(
+            "The server sent an invalid SCRAM signature: it may be an impostor.");
     }
     return std::nullopt;
 }

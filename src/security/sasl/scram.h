@@ -1,5 +1,5 @@
-/// SCRAM-SHA-256 and SCRAM-SHA-512 (RFC 5802, RFC 7677): each side proves to the other that it
-/// knows the password, and neither says it.
+/// SCRAM-SHA-256 and SCRAM-SHA-512 (RFC 5802, RFC 7677): each side proves that it knows the
+/// password without sending it.
 #pragma once
 
 #include <cstdint>
@@ -13,25 +13,25 @@
 
 namespace dlog::sasl {
 
-/// A nonce from random bytes, 16 or more.
+/// Encodes at least 16 random bytes as a nonce.
 [[nodiscard]] std::string make_nonce(ByteView random);
 
-/// The user whom a delegation token signs in (KIP-48), and the credential that proves the token.
+/// The user that a delegation token authenticates (KIP-48), and the token's SCRAM credential.
 struct TokenHolder {
     Identity identity;
     ScramCredential credential;
 };
-/// Finds a valid token by its id. It may take some milliseconds of CPU.
+/// Looks up a valid token by its ID. This may take a few milliseconds of CPU time.
 using FindToken =
     std::function<std::optional<TokenHolder>(ScramMechanism mechanism, std::string_view id)>;
 
-/// Returns true if `message` is a client's first message and shows a delegation token.
-[[nodiscard]] bool shows_token(ByteView message);
+/// Returns true if `message` is a client-first message that presents a delegation token.
+[[nodiscard]] bool presents_token(ByteView message);
 
 class ScramServer final : public ServerExchange {
   public:
-    /// `users` outlive it. `nonce` is new for each sign-in. Without `find_token` no token is good.
-    /// The client is to be `claimed_name`, whatever its messages say, unless that is empty.
+    /// `users` must outlive this object, and `nonce` must be unique. Without `find_token`, all
+    /// tokens are rejected. A non-empty `claimed_name` overrides the user name in the messages.
     ScramServer(ScramMechanism mechanism, const Users& users, std::string nonce,
                 FindToken find_token = {}, std::string claimed_name = {})
         : mechanism_(mechanism),
@@ -39,31 +39,33 @@ class ScramServer final : public ServerExchange {
           nonce_(std::move(nonce)),
           find_token_(std::move(find_token)),
           claimed_name_(std::move(claimed_name)) {}
-    [[nodiscard]] std::expected<Reply, SignInFailure> step(ByteView message) override;
+    [[nodiscard]] std::expected<Reply, AuthFailure> step(ByteView message) override;
 
   private:
     enum class State : std::uint8_t { kFirst, kFinal, kDone };
 
-    [[nodiscard]] std::expected<Reply, SignInFailure> greet(std::string_view message);
-    [[nodiscard]] std::expected<Reply, SignInFailure> check(std::string_view message);
-    [[nodiscard]] SignInFailure malformed(const std::string& what) const;
+    [[nodiscard]] std::expected<Reply, AuthFailure> greet(std::string_view message);
+    [[nodiscard]] std::expected<Reply, AuthFailure> check(std::string_view message);
+    [[nodiscard]] AuthFailure malformed(const std::string& what) const;
 
     ScramMechanism mechanism_;
     const Users& users_;
-    std::string nonce_;  ///< After the first message with the client's before it.
+    /// The server's nonce. The client's is prepended when its first message arrives.
+    std::string nonce_;
     FindToken find_token_;
     const std::string claimed_name_;
     State state_ = State::kFirst;
     std::string header_;
-    std::string name_;  ///< of the user, or a token's id
+    std::string name_;  ///< The user name or token ID.
     Identity identity_;
     ScramCredential credential_;
-    std::string signed_;  ///< Both first messages, which the proof signs.
+    /// The client-first and server-first messages, which the client's proof signs.
+    std::string signed_;
 };
 
 class ScramClient final : public ClientExchange {
   public:
-    /// `is_token`: name and password are a delegation token's id and HMAC.
+    /// If `is_token` is set, `name` and `password` are a delegation token's ID and HMAC.
     ScramClient(ScramMechanism mechanism, std::string name, std::string password, std::string nonce,
                 bool is_token = false)
         : mechanism_(mechanism),
@@ -86,7 +88,7 @@ class ScramClient final : public ClientExchange {
     std::string password_;
     std::string nonce_;
     bool is_token_;
-    digest::Bytes expected_signature_;  ///< The server's; empty until the proof was sent.
+    digest::Bytes expected_signature_;  ///< The server signature. Empty until the proof is sent.
 };
 
 }  // namespace dlog::sasl

@@ -1,4 +1,5 @@
-/// The data with which a server checks a password (RFC 5802 §3). It does not reveal the password.
+/// The stored data that a server uses to verify a password (RFC 5802 §3). It does not reveal the
+/// password.
 #pragma once
 
 #include <cstdint>
@@ -10,7 +11,7 @@
 
 namespace dlog::sasl {
 
-/// The numbers are those of Kafka's messages (KIP-554).
+/// The values are those of the Kafka protocol (KIP-554).
 enum class ScramMechanism : std::uint8_t { kSha256 = 1, kSha512 = 2 };
 
 /// The name that clients use, such as `SCRAM-SHA-256`.
@@ -34,17 +35,17 @@ struct ScramCredential {
     bool operator==(const ScramCredential&) const = default;
 };
 
-/// Takes some milliseconds, and longer with more iterations. `salt` is random, 16 bytes or more.
+/// Takes a few milliseconds, depending on `iterations`. `salt` must be at least 16 random bytes.
 [[nodiscard]] ScramCredential make_scram_credential(ScramMechanism mechanism, ByteView password,
                                                     ByteView salt, std::uint32_t iterations);
 
-/// Takes the password after PBKDF2, which is what administrators' clients send (KIP-554).
+/// Takes the PBKDF2 output instead of the password, as admin clients send it (KIP-554).
 [[nodiscard]] ScramCredential make_scram_credential_of_salted(ScramMechanism mechanism,
                                                               ByteView salted_password,
                                                               ByteView salt,
                                                               std::uint32_t iterations);
 
-/// Returns true if the password fits the credential. As slow as make_scram_credential.
+/// Returns true if the password matches the credential. As slow as make_scram_credential.
 [[nodiscard]] bool is_password(ScramMechanism mechanism, const ScramCredential& credential,
                                ByteView password);
 

@@ -1,10 +1,10 @@
 #include "sasl/scram_message.h"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <vector>
 
+#include "base/parse_number.h"
 #include "base/result.h"
 #include "base/text.h"
 #include "digest/base64.h"
@@ -23,7 +23,7 @@ std::vector<std::string_view> split(std::string_view text) {
     }
 }
 
-/// The value of `x=value`.
+/// Returns the value of the field `name=value`, or nullopt if the field has another name.
 std::optional<std::string_view> value_of(std::string_view field, char name) {
     if (field.size() < 2 || field[0] != name || field[1] != '=') return std::nullopt;
     return field.substr(2);
@@ -39,7 +39,7 @@ Parsed<std::string_view> nonce_of(std::string_view field) {
     return *nonce;
 }
 
-/// The fields that may follow those that we know: a name, an equals sign and a value each.
+/// Returns true if the fields in [from, to) all have the extension syntax `name=value`.
 bool are_extensions(const std::vector<std::string_view>& fields, std::size_t from, std::size_t to) {
     return std::all_of(fields.begin() + static_cast<std::ptrdiff_t>(from),
                        fields.begin() + static_cast<std::ptrdiff_t>(to), [](std::string_view one) {
@@ -72,7 +72,7 @@ Parsed<std::string> unescape_name(std::string_view escaped) {
         escaped.remove_prefix(equals);
         if (escaped.empty()) break;
         if (!escaped.starts_with("=2C") && !escaped.starts_with("=3D")) {
-            return std::unexpected("the name has a stray equals sign");
+            return std::unexpected("the name has an unescaped '='");
         }
         name += escaped[1] == '2' ? ',' : '=';
         escaped.remove_prefix(3);
@@ -84,8 +84,8 @@ Parsed<std::string> unescape_name(std::string_view escaped) {
 
 Parsed<ClientFirst> parse_client_first(std::string_view text) {
     const std::vector<std::string_view> fields = split(text);
-    if (fields[0].starts_with("p=")) return std::unexpected("it wants channel binding");
-    // "y": the client would bind the channel if the server had offered it.
+    if (fields[0].starts_with("p=")) return std::unexpected("it requires channel binding");
+    // "y" means that the client supports channel binding but the server did not offer it.
     if (fields[0] != "n" && fields[0] != "y") return std::unexpected("it has no header");
     if (fields.size() < 4) return std::unexpected("it has too few parts");
     if (fields[2].starts_with("m=")) return std::unexpected("it needs an unknown extension");
@@ -124,10 +124,8 @@ Parsed<ServerFirst> parse_server_first(std::string_view text) {
     if (!bytes || bytes->empty()) return std::unexpected("it has no salt");
     first.salt = *std::move(bytes);
     const std::string_view iterations = value_of(fields[2], 'i').value_or("");
-    const char* const end = iterations.data() + iterations.size();
-    const auto read = std::from_chars(iterations.data(), end, first.iterations);
-    if (read.ec != std::errc{} || read.ptr != end || first.iterations == 0) {
-        return std::unexpected("it has no number of iterations");
+    if (!parse_into(iterations, first.iterations) || first.iterations == 0) {
+        return std::unexpected("it has no iteration count");
     }
     return first;
 }

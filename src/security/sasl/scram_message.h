@@ -1,4 +1,4 @@
-/// The four messages of SCRAM (RFC 5802 §7), taken apart. Views point into the text that was given.
+/// Parsers for the four SCRAM messages (RFC 5802 §7). The string views point into the input.
 #pragma once
 
 #include <cstdint>
@@ -15,10 +15,10 @@ template <class T>
 using Parsed = std::expected<T, std::string>;
 
 struct ClientFirst {
-    std::string_view header;  ///< The channel binding, and the comma after it.
-    std::string_view bare;    ///< The rest, which is signed.
+    std::string_view header;  ///< The GS2 header, including its trailing comma.
+    std::string_view bare;    ///< The rest of the message, which is signed.
     std::string acts_as;      ///< The user to act as, or empty.
-    std::string name;         ///< Empty if another protocol has sent it before.
+    std::string name;         ///< Empty if the enclosing protocol has already sent it.
     std::string_view nonce;
     bool is_token = false;  ///< The name is a delegation token's id (KIP-48: `tokenauth=true`).
 };
@@ -45,10 +45,10 @@ struct ServerFinal {
 };
 [[nodiscard]] Parsed<ServerFinal> parse_server_final(std::string_view text);
 
-/// A name as SCRAM's messages have it: `=2C` for a comma, `=3D` for an equals sign. Kafka changes
-/// no other character, and so do we: SASLprep (RFC 4013) is not applied.
+/// Escapes a user name for SCRAM: `=2C` for a comma and `=3D` for an equals sign. As in Kafka, no
+/// other character changes, and SASLprep (RFC 4013) is not applied.
 [[nodiscard]] std::string escape_name(std::string_view name);
-/// Refuses an empty name, and one that is not UTF-8 or has a zero byte.
+/// Rejects a name that is empty, is not UTF-8, or contains a zero byte.
 [[nodiscard]] Parsed<std::string> unescape_name(std::string_view escaped);
 
 }  // namespace dlog::sasl

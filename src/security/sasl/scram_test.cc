@@ -31,7 +31,7 @@ class ExampleUser final : public Users {
         return make_scram_credential(mechanism, as_bytes("pencil"),
                                      *digest::from_base64("W22ZaJ0SNY7soEsUEjb6gQ=="), 4'096);
     }
-    [[nodiscard]] ByteView disguise_key() const override { return as_bytes("a secret"); }
+    [[nodiscard]] ByteView mock_key() const override { return as_bytes("a secret"); }
 };
 
 std::string answer_of(ServerExchange& server, std::string_view message) {
@@ -68,7 +68,7 @@ TEST_CASE("a user signs in whatever its name, and no other password fits") {
 
             ScramClient thief(mechanism, name, "Sesame", "client");
             ScramServer wary(mechanism, users, "server");
-            CHECK(testing::sign_in(thief, wary).refusal ==
+            CHECK(testing::sign_in(thief, wary).rejection ==
                   "The user name or the password is wrong.");
         }
     }
@@ -86,21 +86,21 @@ TEST_CASE("an unknown user looks like a wrong password") {
     CHECK(first_of("bob", "1").size() == first_of("ann", "1").size());
     ScramClient client(ScramMechanism::kSha256, "bob", "sesame", "client");
     ScramServer server(ScramMechanism::kSha256, users, "server");
-    CHECK(testing::sign_in(client, server).refusal == "The user name or the password is wrong.");
+    CHECK(testing::sign_in(client, server).rejection == "The user name or the password is wrong.");
 }
 
 TEST_CASE("an old proof is worth nothing at another sign-in") {
     const ExampleUser users;
     ScramServer server(ScramMechanism::kSha256, users, "another");
     CHECK(answer_of(server, "n,,n=user,r=rOprNGfwEbeRWgbNEkqO").starts_with("r="));
-    CHECK(answer_of(server, kClientFinal).contains("it repeats another nonce"));
+    CHECK(answer_of(server, kClientFinal).contains("the nonce does not match"));
 }
 
 TEST_CASE("a client may say its part of the nonce twice") {
     const ExampleUser users;
     ScramServer server(ScramMechanism::kSha256, users, "server");
     CHECK(answer_of(server, "n,,n=user,r=a").starts_with("r=aserver,"));
-    CHECK_FALSE(answer_of(server, "c=biws,r=aaserver,p=AAAA").contains("another nonce"));
+    CHECK_FALSE(answer_of(server, "c=biws,r=aaserver,p=AAAA").contains("nonce does not match"));
 }
 
 TEST_CASE("a malformed first message is refused in words") {
@@ -111,24 +111,23 @@ TEST_CASE("a malformed first message is refused in words") {
         {"n,,n=user,r=", "it has no nonce"},
         {"n,,n=user,r=a b", "it has no nonce"},
         {"n,,n=,r=a", "the name is empty"},
-        {"n,,n=a=b,r=a", "the name has a stray equals sign"},
+        {"n,,n=a=b,r=a", "the name has an unescaped '='"},
         {"n,,n=\xff,r=a", "the name is not UTF-8"},
         {"n,,n=user,r=a,", "its extensions are malformed"},
         {"n,,m=1,n=user,r=a", "it needs an unknown extension"},
         {"n,b=c,n=user,r=a", "its header is malformed"},
-        {"p=tls-unique,,n=user,r=a", "it wants channel binding"},
+        {"p=tls-unique,,n=user,r=a", "it requires channel binding"},
         {std::string(kMessageBytesMax + 1, 'n'), "it is too long"},
     };
     for (const auto& [message, problem] : messages) {
         ScramServer server(ScramMechanism::kSha256, users, "server");
         CHECK(answer_of(server, message) ==
-              "A message of SCRAM-SHA-256 is malformed: " + problem + ".");
+              "The SCRAM-SHA-256 message is malformed: " + problem + ".");
     }
     ScramServer server(ScramMechanism::kSha256, users, "server");
-    CHECK(answer_of(server, "n,a=root,n=user,r=a") == "A user cannot sign in as another one.");
+    CHECK(answer_of(server, "n,a=root,n=user,r=a") == "Cannot authenticate as another user.");
     ScramServer other(ScramMechanism::kSha256, users, "server");
-    CHECK(answer_of(other, "n,,n=user,r=a,tokenauth=true") ==
-          "This server has no delegation tokens.");
+    CHECK(answer_of(other, "n,,n=user,r=a,tokenauth=true") == "Delegation tokens are disabled.");
 }
 
 TEST_CASE("a delegation token lets in its owner, and an unknown one looks like a wrong password") {
@@ -144,17 +143,17 @@ TEST_CASE("a delegation token lets in its owner, and an unknown one looks like a
     };
     const auto try_as = [&](const std::string& id, const std::string& password, bool is_token) {
         ScramClient client(ScramMechanism::kSha256, id, password, kNonce, is_token);
-        CHECK(shows_token(as_bytes(client.begin())) == is_token);
+        CHECK(presents_token(as_bytes(client.begin())) == is_token);
         ScramServer server(ScramMechanism::kSha256, users, "server", find);
         return testing::sign_in(client, server);
     };
     CHECK(try_as("t1", "hmac", true).identity == Identity{"ann", {}, Timestamp{5}});
-    // A user may be called as the token is.
+    // A user may have the same name as a token ID.
     CHECK(try_as("t1", "other", false).identity == Identity{.name = "t1"});
     for (const auto& [id, password] : {std::pair{"t1", "other"}, {"t2", "hmac"}, {"t2", ""}}) {
-        CHECK(try_as(id, password, true).refusal == "The user name or the password is wrong.");
+        CHECK(try_as(id, password, true).rejection == "The user name or the password is wrong.");
     }
-    CHECK_FALSE(shows_token(as_bytes("c=biws,r=x,p=AAAA")));
+    CHECK_FALSE(presents_token(as_bytes("c=biws,r=x,p=AAAA")));
 }
 
 TEST_CASE("a malformed last message is refused in words") {
@@ -164,14 +163,14 @@ TEST_CASE("a malformed last message is refused in words") {
         {"c=biws,r=aserver", "it does not have three parts"},
         {"c=biws,r=aserver,p=!", "it has no proof"},
         {"c=!,r=aserver,p=AAAA", "it does not repeat the header"},
-        {"c=eSws,r=aserver,p=AAAA", "it repeats another header"},
-        {"c=biws,r=server,p=AAAA", "it repeats another nonce"},
+        {"c=eSws,r=aserver,p=AAAA", "the header does not match"},
+        {"c=biws,r=server,p=AAAA", "the nonce does not match"},
     };
     for (const auto& [message, problem] : messages) {
         ScramServer server(ScramMechanism::kSha256, users, "server");
         CHECK(answer_of(server, "n,,n=user,r=a").starts_with("r=aserver,"));
         CHECK(answer_of(server, message) ==
-              "A message of SCRAM-SHA-256 is malformed: " + problem + ".");
+              "The SCRAM-SHA-256 message is malformed: " + problem + ".");
     }
     ScramServer server(ScramMechanism::kSha256, users, "server");
     CHECK(answer_of(server, "n,,n=user,r=a").starts_with("r=aserver,"));
@@ -181,12 +180,12 @@ TEST_CASE("a malformed last message is refused in words") {
 
 TEST_CASE("a client does not believe a false server") {
     const std::pair<std::string, std::string> messages[] = {
-        {"r=other,s=AAAA,i=4096", "somebody else's sign-in"},
-        {"r=rOprNGfwEbeRWgbNEkqO,s=AAAA,i=4096", "somebody else's sign-in"},
-        {"r=rOprNGfwEbeRWgbNEkqOx,s=AAAA,i=1", "asks for 1 iterations"},
-        {"r=rOprNGfwEbeRWgbNEkqOx,s=AAAA,i=2000000000", "asks for 2000000000 iterations"},
+        {"r=other,s=AAAA,i=4096", "nonce does not match"},
+        {"r=rOprNGfwEbeRWgbNEkqO,s=AAAA,i=4096", "nonce does not match"},
+        {"r=rOprNGfwEbeRWgbNEkqOx,s=AAAA,i=1", "requires 1 iterations"},
+        {"r=rOprNGfwEbeRWgbNEkqOx,s=AAAA,i=2000000000", "requires 2000000000 iterations"},
         {"r=rOprNGfwEbeRWgbNEkqOx,s=,i=4096", "it has no salt"},
-        {"r=rOprNGfwEbeRWgbNEkqOx,s=AAAA,i=4096x", "it has no number of iterations"},
+        {"r=rOprNGfwEbeRWgbNEkqOx,s=AAAA,i=4096x", "it has no iteration count"},
         {"", "it does not have three parts"},
     };
     for (const auto& [message, problem] : messages) {
@@ -213,7 +212,7 @@ TEST_CASE("PLAIN checks the password of either credential") {
     CHECK(try_as("bob", "poppy").identity == Identity{.name = "bob"});
     for (const auto& [name, password] :
          {std::pair{"ann", "poppy"}, {"bob", "sesame"}, {"eve", "x"}}) {
-        CHECK(try_as(name, password).refusal == "The user name or the password is wrong.");
+        CHECK(try_as(name, password).rejection == "The user name or the password is wrong.");
     }
 }
 
@@ -225,16 +224,16 @@ TEST_CASE("a malformed message of PLAIN is refused in words") {
         {""s, "it does not have three parts"},
         {"\0ann"s, "it does not have three parts"},
         {"\0ann\0a\0b"s, "it does not have three parts"},
-        {"\0\0sesame"s, "it names no user"},
+        {"\0\0sesame"s, "it has no user name"},
         {"\0ann\0"s, "it has no password"},
-        {"\0\xff\0a"s, "the user's name is not UTF-8"},
+        {"\0\xff\0a"s, "the user name is not UTF-8"},
     };
     for (const auto& [message, problem] : messages) {
         PlainServer server(users);
-        CHECK(answer_of(server, message) == "The message of PLAIN is malformed: " + problem + ".");
+        CHECK(answer_of(server, message) == "The PLAIN message is malformed: " + problem + ".");
     }
     PlainServer server(users);
-    CHECK(answer_of(server, "root\0ann\0sesame"s) == "A user cannot sign in as another one.");
+    CHECK(answer_of(server, "root\0ann\0sesame"s) == "Cannot authenticate as another user.");
     PlainServer same(users);
     CHECK(same.step(as_bytes("ann\0ann\0sesame"s))->identity.has_value());
 }
@@ -256,7 +255,7 @@ TEST_CASE("a dual credential accepts both forms of its password, and no other") 
                     digest::pbkdf2(digest::Hash::kSha256, as_bytes(form), as_bytes("salt"), 4096));
             return make_dual_credential(as_bytes(salted), as_bytes("salt"), 4096);
         }
-        ByteView disguise_key() const override { return as_bytes("a secret"); }
+        ByteView mock_key() const override { return as_bytes("a secret"); }
     } users;
     for (const std::string password : {"x²", "x2", "x3"}) {
         ScramServer server(ScramMechanism::kSha256, users, kServerNonce);

@@ -1,4 +1,4 @@
-/// For tests: users with passwords, and a sign-in from its beginning to its end.
+/// For tests: users with passwords, and a driver for a complete authentication.
 #pragma once
 
 #include <map>
@@ -22,7 +22,7 @@ class FewUsers final : public Users {
         if (found == credentials_.end()) return std::nullopt;
         return found->second;
     }
-    [[nodiscard]] ByteView disguise_key() const override { return as_bytes("a secret"); }
+    [[nodiscard]] ByteView mock_key() const override { return as_bytes("a secret"); }
 
   private:
     std::map<std::pair<ScramMechanism, std::string>, ScramCredential> credentials_;
@@ -30,7 +30,7 @@ class FewUsers final : public Users {
 
 struct Outcome {
     std::optional<Identity> identity;
-    std::string refusal;       ///< The server's answer to the client.
+    std::string rejection;     ///< The error that the server sent to the client.
     std::string client_error;  ///< Set if the client gave up.
     bool is_client_content = false;
 };
@@ -41,7 +41,7 @@ inline Outcome sign_in(ClientExchange& client, ServerExchange& server) {
     while (true) {
         const auto reply = server.step(as_bytes(message));
         if (!reply) {
-            outcome.refusal = reply.error().answer;
+            outcome.rejection = reply.error().answer;
             return outcome;
         }
         outcome.identity = reply->identity;

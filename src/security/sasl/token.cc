@@ -24,12 +24,12 @@ PublicKey::Result key_of(const Json& key) {
     if (family == "RSA") return PublicKey::of_rsa(bytes_of(key, "n"), bytes_of(key, "e"));
     if (family == "EC") return PublicKey::of_curve(curve, bytes_of(key, "x"), bytes_of(key, "y"));
     if (family == "OKP" && curve == "Ed25519") return PublicKey::of_ed25519(bytes_of(key, "x"));
-    return std::unexpected("its kind is unknown");
+    return std::unexpected("the key type is unknown");
 }
 
-std::unexpected<TokenRefusal> refuse(std::string reason,
-                                     TokenRefusal::Kind kind = TokenRefusal::Kind::kInvalid) {
-    return std::unexpected(TokenRefusal{.kind = kind, .reason = std::move(reason)});
+std::unexpected<TokenRejection> reject(std::string reason,
+                                       TokenRejection::Kind kind = TokenRejection::Kind::kInvalid) {
+    return std::unexpected(TokenRejection{.kind = kind, .reason = std::move(reason)});
 }
 
 struct Signed {
@@ -39,10 +39,10 @@ struct Signed {
     digest::Bytes signature;
 };
 
-std::expected<Signed, TokenRefusal> take_apart(std::string_view token) {
+std::expected<Signed, TokenRejection> take_apart(std::string_view token) {
     const std::size_t first = token.find('.');
     const std::size_t second = first == token.npos ? token.npos : token.find('.', first + 1);
-    if (second == token.npos) return refuse("it is no JSON Web Token of three parts");
+    if (second == token.npos) return reject("it is not a three-part JSON Web Token");
     const auto json_of = [](std::string_view part) {
         const auto bytes = digest::from_base64url(part);
         return bytes ? Json::parse(as_text(*bytes)) : std::nullopt;
@@ -50,29 +50,29 @@ std::expected<Signed, TokenRefusal> take_apart(std::string_view token) {
     auto header = json_of(token.substr(0, first));
     auto claims = json_of(token.substr(first + 1, second - first - 1));
     auto signature = digest::from_base64url(token.substr(second + 1));
-    if (!header || !claims || !signature) return refuse("the token is malformed");
+    if (!header || !claims || !signature) return reject("the token is malformed");
     return Signed{.header = *std::move(header),
                   .claims = *std::move(claims),
                   .text = token.substr(0, second),
                   .signature = *std::move(signature)};
 }
 
-std::expected<void, TokenRefusal> check_signature(const Signed& token, const KeySet& keys) {
-    // RFC 7515 §4.1.11: the header names extensions that decide whether the token is good.
-    if (token.header.has("crit")) return refuse("the token needs an unknown extension");
+std::expected<void, TokenRejection> check_signature(const Signed& token, const KeySet& keys) {
+    // `crit` lists extensions that a validator must understand (RFC 7515 §4.1.11).
+    if (token.header.has("crit")) return reject("the token needs an unknown extension");
     const std::string algorithm = token.header.text("alg").value_or("");
     const auto kind = digest::signature_kind(algorithm);
     if (!kind) {
-        return refuse("the token's algorithm '" + printable(algorithm) + "' is not accepted");
+        return reject("the token's algorithm '" + printable(algorithm) + "' is not accepted");
     }
     const std::string id = token.header.text("kid").value_or("");
     const PublicKey* const key = keys.find(id, *kind);
     if (key == nullptr) {
-        return refuse("the token's key '" + printable(id) + "' is not in the key set",
-                      TokenRefusal::Kind::kUnknownKey);
+        return reject("the token's key '" + printable(id) + "' is not in the key set",
+                      TokenRejection::Kind::kUnknownKey);
     }
     if (!key->verifies(*kind, as_bytes(token.text), token.signature)) {
-        return refuse("the token's signature is wrong");
+        return reject("the token's signature is invalid");
     }
     return {};
 }
@@ -85,23 +85,23 @@ std::optional<Timestamp> time_of(const Json& claims, std::string_view name) {
     return Timestamp{static_cast<std::int64_t>(std::floor(*seconds * 1e3))};
 }
 
-std::expected<Timestamp, TokenRefusal> check_times(const Json& claims, Duration leeway,
-                                                   Timestamp now) {
+std::expected<Timestamp, TokenRejection> check_times(const Json& claims, Duration leeway,
+                                                     Timestamp now) {
     const auto expires_at = time_of(claims, "exp");
-    if (!expires_at) return refuse("the token does not say when it expires");
+    if (!expires_at) return reject("the token has no valid 'exp' claim");
     if (now.ms >= expires_at->ms + leeway.ms()) {
-        return refuse("the token expired " + std::to_string((now.ms - expires_at->ms) / 1'000) +
+        return reject("the token expired " + std::to_string((now.ms - expires_at->ms) / 1'000) +
                       " s ago");
     }
     if (claims.has("nbf")) {
         const auto begins_at = time_of(claims, "nbf");
-        if (!begins_at) return refuse("the token does not say from when on it is good");
-        if (now.ms < begins_at->ms - leeway.ms()) return refuse("the token is not good yet");
+        if (!begins_at) return reject("the token's 'nbf' claim is invalid");
+        if (now.ms < begins_at->ms - leeway.ms()) return reject("the token is not valid yet");
     }
     return *expires_at;
 }
 
-/// A list, or words between blanks (RFC 8693 §4.2).
+/// The scope claim is an array or a space-separated string (RFC 8693 §4.2).
 std::vector<std::string> scopes_of(const Json& claims, std::string_view name) {
     std::vector<std::string> scopes;
     for (const std::string& text : claims.texts(name).value_or(std::vector<std::string>{})) {
@@ -115,21 +115,21 @@ std::vector<std::string> scopes_of(const Json& claims, std::string_view name) {
     return scopes;
 }
 
-std::expected<void, TokenRefusal> check_purpose(const Json& claims, const TokenRules& rules) {
+std::expected<void, TokenRejection> check_purpose(const Json& claims, const TokenRules& rules) {
     if (!rules.issuer.empty() && claims.text("iss") != rules.issuer) {
-        return refuse("the token is from the issuer '" +
+        return reject("the token has the wrong issuer: '" +
                       printable(claims.text("iss").value_or("")) + "'");
     }
     const auto audiences = claims.texts("aud").value_or(std::vector<std::string>{});
     if (!rules.audiences.empty() &&
         std::ranges::find_first_of(audiences, rules.audiences) == audiences.end()) {
-        return refuse("the token is for another audience");
+        return reject("the token is for another audience");
     }
     const std::vector<std::string> scopes = scopes_of(claims, rules.scope_claim);
     for (const std::string& needed : rules.scopes) {
         if (std::ranges::find(scopes, needed) == scopes.end()) {
-            return refuse("the token lacks the scope '" + needed + "'",
-                          TokenRefusal::Kind::kInsufficientScope);
+            return reject("the token lacks the scope '" + needed + "'",
+                          TokenRejection::Kind::kInsufficientScope);
         }
     }
     return {};
@@ -139,7 +139,7 @@ std::expected<void, TokenRefusal> check_purpose(const Json& claims, const TokenR
 
 std::expected<KeySet, std::string> KeySet::parse(std::string_view text) {
     const auto json = Json::parse(text);
-    if (!json || !json->has("keys")) return std::unexpected("it is no JSON Web Key Set");
+    if (!json || !json->has("keys")) return std::unexpected("it is not a JSON Web Key Set");
     KeySet set;
     std::string problem = "it is empty";
     for (const Json& one : json->objects("keys")) {
@@ -153,7 +153,7 @@ std::expected<KeySet, std::string> KeySet::parse(std::string_view text) {
                              .algorithm = one.text("alg").value_or(""),
                              .key = *std::move(key)});
     }
-    if (set.keys_.empty()) return std::unexpected("no key in it can be used: " + problem);
+    if (set.keys_.empty()) return std::unexpected("it has no usable key: " + problem);
     return set;
 }
 
@@ -169,8 +169,8 @@ const PublicKey* KeySet::find(std::string_view id, digest::SignatureKind kind) c
     return found;
 }
 
-std::expected<Identity, TokenRefusal> check_token(std::string_view token, const KeySet& keys,
-                                                  const TokenRules& rules, Timestamp now) {
+std::expected<Identity, TokenRejection> check_token(std::string_view token, const KeySet& keys,
+                                                    const TokenRules& rules, Timestamp now) {
     DLOG_TRY_ASSIGN(const Signed parts, take_apart(token));
     DLOG_TRY(check_signature(parts, keys));
     DLOG_TRY_ASSIGN(const Timestamp expires_at, check_times(parts.claims, rules.leeway, now));
@@ -178,9 +178,9 @@ std::expected<Identity, TokenRefusal> check_token(std::string_view token, const 
     Identity identity{.name = parts.claims.text(rules.name_claim).value_or(""),
                       .expires_at = expires_at};
     if (identity.name.empty()) {
-        return refuse("the token's claim '" + rules.name_claim + "' names nobody");
+        return reject("the token's claim '" + rules.name_claim + "' is missing or empty");
     }
-    if (identity.name.contains('\0')) return refuse("the token's name has a zero byte");
+    if (identity.name.contains('\0')) return reject("the token's user name contains a zero byte");
     if (!rules.groups_claim.empty()) {
         identity.groups =
             parts.claims.texts(rules.groups_claim).value_or(std::vector<std::string>{});

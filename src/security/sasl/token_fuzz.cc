@@ -1,5 +1,4 @@
-/// Any bytes as a token, as its parts, and as a key set: no crash, and no identity without a
-/// signature.
+/// Fuzzes tokens, token parts and key sets. Nothing may crash or authenticate without a signature.
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -12,7 +11,7 @@ using namespace dlog::sasl;
 
 namespace {
 
-/// The key of RFC 8037 §A.2, whose private half signs nothing here.
+/// The public key of RFC 8037 §A.2. Nothing here is signed with its private key.
 constexpr std::string_view kKeys =
     R"({"keys":[{"kty":"OKP","crv":"Ed25519","x":"11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo"}]})";
 

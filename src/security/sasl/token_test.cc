@@ -12,7 +12,7 @@ namespace dlog::sasl {
 namespace {
 
 constexpr Timestamp kNow{1'000'000'000};
-using Kind = TokenRefusal::Kind;
+using Kind = TokenRejection::Kind;
 
 KeySet keys_of(const std::string& text) {
     auto keys = KeySet::parse(text);
@@ -48,11 +48,11 @@ TEST_CASE("a token that nobody signed, or somebody else, is refused") {
     }
     CHECK(reason_of(issuer.sign(R"({"kid":"k1"})", claims), keys).contains("algorithm"));
     CHECK(reason_of(testing::Issuer("RS256").sign(claims), keys) ==
-          "the token's signature is wrong");
+          "the token's signature is invalid");
     const auto rotated = check_token(testing::Issuer("RS256", "k2").sign(claims), keys, {}, kNow);
     CHECK(rotated.error().kind == Kind::kUnknownKey);
     CHECK(rotated.error().reason == "the token's key 'k2' is not in the key set");
-    // The set says that the key is for RS256.
+    // The key set restricts the key to RS256.
     CHECK(reason_of(issuer.sign(R"({"kid":"k1","alg":"PS256"})", claims), keys)
               .contains("not in the key set"));
     CHECK(reason_of(issuer.sign(R"({"kid":"k1","alg":"RS256","crit":["b64"]})", claims), keys) ==
@@ -71,11 +71,11 @@ TEST_CASE("a token is good only between its times, give or take the leeway") {
     CHECK(at(R"("exp":999971)") == "good");
     CHECK(at(R"("exp":999960)") == "the token expired 40 s ago");
     CHECK(at(R"("exp":2000000,"nbf":1000029)") == "good");
-    CHECK(at(R"("exp":2000000,"nbf":1000031)") == "the token is not good yet");
-    CHECK(at(R"("exp":2000000,"nbf":"soon")").contains("from when on"));
+    CHECK(at(R"("exp":2000000,"nbf":1000031)") == "the token is not valid yet");
+    CHECK(at(R"("exp":2000000,"nbf":"soon")").contains("'nbf'"));
     for (const char* const none :
          {R"("iat":1)", R"("exp":"2000000")", R"("exp":1e300)", R"("exp":-1)", R"("exp":null)"}) {
-        CHECK(at(none) == "the token does not say when it expires");
+        CHECK(at(none) == "the token has no valid 'exp' claim");
     }
 }
 
@@ -90,7 +90,7 @@ TEST_CASE("a token for something else is refused") {
     CHECK(with(R"("iss":"https://id","aud":["x","dlog"],"scope":"read  kafka")") == "good");
     CHECK(with(R"("iss":"https://id","aud":"log","scope":["read","kafka"])") == "good");
     CHECK(with(R"("iss":"https://evil","aud":"log","scope":"read kafka")") ==
-          "the token is from the issuer 'https://evil'");
+          "the token has the wrong issuer: 'https://evil'");
     CHECK(with(R"("iss":"https://id","aud":"shop","scope":"read kafka")") ==
           "the token is for another audience");
     CHECK(with(R"("iss":"https://id","aud":"log","scope":"reader kafka")") ==
@@ -116,7 +116,7 @@ TEST_CASE("the claims for the name and the groups can be chosen") {
     CHECK(groups_by("https://x.org/groups") == std::vector<std::string>{"one"});
     CHECK(groups_by("realm.none").empty());
     CHECK(reason_of(token, keys, {.name_claim = "user"}) ==
-          "the token's claim 'user' names nobody");
+          "the token's claim 'user' is missing or empty");
 }
 
 TEST_CASE("a key set is read as far as its keys can be used") {
@@ -158,12 +158,12 @@ TEST_CASE("a client whose token is refused learns why") {
     const auto refused = [&](const std::string& claims) {
         BearerClient client(issuer.sign(claims));
         BearerServer server(keys, rules, kNow);
-        return testing::sign_in(client, server).refusal;
+        return testing::sign_in(client, server).rejection;
     };
     CHECK(refused(R"({"sub":"ann","exp":1})") ==
-          "The token was refused: the token expired 999999 s ago.");
+          "The token was rejected: the token expired 999999 s ago.");
     CHECK(refused(R"({"sub":"ann","exp":2000000})") ==
-          "The token was refused: the token lacks the scope 'kafka'.");
+          "The token was rejected: the token lacks the scope 'kafka'.");
     BearerClient client(testing::Issuer("EdDSA", "k2").sign(R"({"sub":"ann","exp":2000000})"));
     BearerServer server(keys, rules, kNow);
     const auto reply = server.step(as_bytes(client.begin()));
@@ -183,27 +183,27 @@ TEST_CASE("a malformed message of OAUTHBEARER is refused in words") {
          "its header is malformed"},
         {"n,,\x01"
          "auth=Bearer a",
-         "its pairs are malformed"},
+         "a key-value pair is malformed"},
         {"n,,\x01"
          "=a\x01\x01",
-         "its pairs are malformed"},
+         "a key-value pair is malformed"},
         {"n,,\x01"
          "auth\x01\x01",
-         "its pairs are malformed"},
-        {"n,,\x01\x01", "it shows no bearer token"},
+         "a key-value pair is malformed"},
+        {"n,,\x01\x01", "it has no bearer token"},
         {"n,,\x01"
          "auth=Basic a\x01\x01",
-         "it shows no bearer token"},
+         "it has no bearer token"},
         {"n,,\x01"
          "auth=Bearer  \x01\x01",
-         "its token has a character that no token has"},
+         "its token has an invalid character"},
         {"n,,\x01"
          "auth=Bearer a\x01"
          "auth=Bearer b\x01\x01",
-         "it says one thing twice"},
+         "it has a duplicate key"},
         {"n,,\x01"
          "auth=Bearer a\x01\x01x",
-         "something follows its end"},
+         "it has trailing bytes"},
     };
     for (const auto& [message, problem] : messages) {
         CHECK(parse_bearer_message(message).error() == problem);

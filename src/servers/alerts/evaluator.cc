@@ -26,7 +26,7 @@ namespace {
 
 constexpr int kRestoreAttempts = 5;
 constexpr Duration kRestorePause = seconds(1);
-/// Groups begin one after the other, so that their queries do not all come at the same moment.
+/// Group start times are staggered, so that their queries do not all run at once.
 constexpr Duration kStagger = milliseconds(50);
 
 std::vector<Buffer> batches_of(const alerting::Effects& effects) {
@@ -110,7 +110,8 @@ void Evaluator::forget() {
 
 Task<void> Evaluator::begin(Signal halted) {
     const port::Gate::Hold hold = work_.enter();
-    // Without an engine, the state of earlier alerts would be lost and every rule would fail.
+    // Wait for the SQL engine. Without it, the earlier alert state could not be restored and every
+    // rule would fail.
     if (sql_.is_compiling()) ports_.log.info("alert rules wait until the SQL engine is compiled");
     while (sql_.is_compiling()) {
         if (!co_await halted->pause_for(ports_.clock, kRestorePause)) co_return;
@@ -121,7 +122,7 @@ Task<void> Evaluator::begin(Signal halted) {
         if (restored) break;
         if (halted->is_raised()) co_return;
         if (attempt == kRestoreAttempts) {
-            ports_.log.warn("earlier alerts cannot be restored", {{"reason", restored.error()}});
+            ports_.log.warn("cannot restore the alert state", {{"reason", restored.error()}});
             break;
         }
         if (!co_await halted->pause_for(ports_.clock, kRestorePause)) co_return;
@@ -168,8 +169,8 @@ Task<void> Evaluator::run_group(std::size_t group, Signal halted) {
     port::Clock& clock = ports_.clock;
     const std::int64_t interval_ms = rules_[group].group->interval.ms();
     const std::int64_t stagger_ms = kStagger.ms() * static_cast<std::int64_t>(group);
-    // Evaluations count as made when they were due. So a `for` of three intervals takes exactly
-    // three, however late the timer is.
+    // Each evaluation uses its scheduled time, so a `for` of three intervals takes exactly three
+    // evaluations even if the timer fires late.
     Timestamp due{clock.wall_now().ms + stagger_ms % interval_ms};
     while (co_await halted->pause_for(clock, milliseconds(due.ms - clock.wall_now().ms))) {
         for (alerting::GroupState::Entry& entry : rules_[group].rules) {
@@ -200,9 +201,9 @@ Task<void> Evaluator::evaluate(alerting::GroupState::Entry* entry, Timestamp now
     ++evaluations_;
     if (!next->error().empty()) ++failures_;
     if (!next->error().empty() && old->error().empty()) {
-        ports_.log.warn("a rule cannot be evaluated", {{"group", next->group().name},
-                                                       {"rule", next->rule().name},
-                                                       {"reason", next->error()}});
+        ports_.log.warn("rule evaluation failed", {{"group", next->group().name},
+                                                   {"rule", next->rule().name},
+                                                   {"reason", next->error()}});
     }
     // The next rule of the group may read what this one has recorded.
     co_await emit(std::move(output));
@@ -214,7 +215,7 @@ Task<Result<Vector>> Evaluator::query(std::string text, Timestamp time, Signal h
     const api::Response response = co_await web::ask_api(
         &sql_, &ports_.spawn, otlp::Store::node_caller(), std::move(request), std::move(halted));
     Result<Vector> result;
-    co_await ports_.spawn.offload([&] { result = alerting::parse_query_answer(response.body); });
+    co_await ports_.spawn.offload([&] { result = alerting::parse_query_response(response.body); });
     co_return result;
 }
 
@@ -236,7 +237,7 @@ Evaluator::Output Evaluator::output_of(const alerting::Rule& rule,
 }
 
 Task<void> Evaluator::emit(Output output) {
-    // Before the write, which may fail for the very reason that the alert tells of.
+    // Send notifications first: the write may fail for the very reason that the alert reports.
     for (Sender& sender : senders_) {
         const bool is_webhook = sender.kind() == Receiver::Kind::kWebhook;
         sender.send(is_webhook ? output.for_webhooks : output.for_alertmanager);
@@ -246,7 +247,7 @@ Task<void> Evaluator::emit(Output output) {
         otlp::Store::node_caller(), telemetry::Table::kMetrics, std::move(output.batches));
     if (!written) ++write_failures_;
     if (!std::exchange(has_write_failed_, !written) && !written && is_running()) {
-        ports_.log.warn("the samples of rules cannot be written",
+        ports_.log.warn("cannot write the samples that rules produced",
                         {{"reason", written.error().text()}});
     }
 }
@@ -255,13 +256,12 @@ void Evaluator::measure(node::MetricSums& sums) const {
     std::uint64_t rule_count = 0;
     for (const alerting::GroupState& group : rules_) rule_count += group.rules.size();
     sums.gauge("dlog_alerts_rules", "Rules that this node has loaded.", rule_count);
-    sums.gauge("dlog_alerts_evaluating", "1 on the node that evaluates them.",
+    sums.gauge("dlog_alerts_evaluating", "1 on the node that evaluates the rules.",
                is_running() ? 1 : 0);
-    sums.counter("dlog_alerts_evaluations_total", "Evaluations of a rule.", evaluations_);
-    sums.counter("dlog_alerts_evaluation_failures_total", "Those that failed.", failures_);
+    sums.counter("dlog_alerts_evaluations_total", "Rule evaluations.", evaluations_);
+    sums.counter("dlog_alerts_evaluation_failures_total", "Failed rule evaluations.", failures_);
     sums.counter("dlog_alerts_evaluations_missed_total",
-                 "Turns of a group that were left out because an earlier one took too long.",
-                 missed_);
+                 "Group evaluations skipped because an earlier one took too long.", missed_);
     sums.counter("dlog_alerts_write_failures_total",
                  "Evaluations whose samples could not be written.", write_failures_);
     alerting::Outbox::Counts all;
@@ -272,13 +272,13 @@ void Evaluator::measure(node::MetricSums& sums) const {
         all.dropped += sender.outbox().counts().dropped;
         waiting += sender.outbox().size();
     }
-    sums.counter("dlog_alerts_messages_sent_total", "Messages that a receiver took.", all.sent);
-    sums.counter("dlog_alerts_send_failures_total", "Attempts to send one that failed.",
+    sums.counter("dlog_alerts_messages_sent_total", "Messages that a receiver accepted.", all.sent);
+    sums.counter("dlog_alerts_send_failures_total", "Failed attempts to send a message.",
                  all.failures);
     sums.counter("dlog_alerts_messages_dropped_total",
-                 "Messages that were refused for good, grew too old, or found no room.",
-                 all.dropped);
-    sums.gauge("dlog_alerts_messages_waiting", "Messages that no receiver has taken yet.", waiting);
+                 "Messages dropped: permanently rejected, expired, or queue full.", all.dropped);
+    sums.gauge("dlog_alerts_messages_waiting", "Messages queued for delivery to a receiver.",
+               waiting);
 }
 
 }  // namespace dlog::alerts

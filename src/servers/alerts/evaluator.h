@@ -6,7 +6,6 @@
 #include <list>
 #include <memory>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "alerting/rule_file.h"
@@ -24,23 +23,24 @@
 
 namespace dlog::alerts {
 
-/// Belongs to core 0. All that it is given outlives it.
+/// Runs on core 0. The constructor's arguments must outlive it.
 class Evaluator {
   public:
     Evaluator(const port::Ports& ports, supervisor::Service& sql, otlp::Store& store,
               const Settings& settings);
 
-    /// Restores the alerts from their series if it does not know them, and evaluates until `halt`.
+    /// Restores alert state from the stored series if necessary, then evaluates rules until `halt`.
     void run();
-    /// Cancels the queries that are under way.
+    /// Cancels the running queries.
     void interrupt();
     [[nodiscard]] port::Task<void> halt();
-    /// Halts, and gives up the messages that wait.
+    /// Halts evaluation and discards the queued messages.
     [[nodiscard]] port::Task<void> stop();
 
-    // Only while it is halted.
+    // Call `replace` and `forget` only while the evaluator is halted.
 
-    /// Takes other rules. Those that stay keep their alerts; the alerts of the rest are resolved.
+    /// Replaces the rules. Rules that remain keep their alerts; the alerts of removed rules are
+    /// resolved.
     [[nodiscard]] port::Task<void> replace(std::vector<alerting::GroupPtr> groups);
     /// Drops this node's state of the alerts. Call it when a different node takes over.
     void forget();
@@ -75,7 +75,7 @@ class Evaluator {
     std::list<Sender> senders_;
     alerting::RuleSet rules_;
     bool knows_alerts_ = false;
-    /// Null while it is halted.
+    /// Null while the evaluator is halted.
     Signal halted_;
     port::Gate work_;
     std::uint64_t evaluations_ = 0;

@@ -1,4 +1,4 @@
-/// A server that alerts are sent to, and one POST to it.
+/// An alert receiver (Alertmanager or a webhook), and the POST request to it.
 #pragma once
 
 #include <cstdint>
@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "base/time.h"
-#include "http/response_parser.h"
+#include "http/url.h"
 #include "port/ports.h"
 #include "port/stop_signal.h"
 #include "port/task.h"
@@ -20,24 +20,22 @@ struct Receiver {
     enum class Kind : std::uint8_t { kAlertmanager, kWebhook };
     Kind kind = Kind::kWebhook;
     http::Url url;
-    /// The value of the header Authorization; empty if the URL names no user.
+    /// The Authorization header's value; empty if the URL has no user name.
     std::string authorization = {};
     /// Null for http.
     tls::CredentialsPtr credentials = nullptr;
 
-    /// "https://example.org:443". The path is left out, because many services keep a secret in it.
+    /// Returns a name such as "https://example.org:443". The path is omitted, because it often
+    /// contains a secret.
     [[nodiscard]] std::string name() const;
 };
 
-/// Reads "http[s]://[USER:PASSWORD@]HOST[:PORT][/PATH]". The error does not repeat the URL.
+/// Parses "http[s]://[USER:PASSWORD@]HOST[:PORT][/PATH]". The error never includes the URL.
 [[nodiscard]] std::expected<Receiver, std::string> parse_receiver(Receiver::Kind kind,
                                                                   std::string_view url);
 
-/// The head of a POST of so many bytes of JSON.
-[[nodiscard]] std::string request_head(const Receiver& receiver, std::size_t body_bytes);
-
-/// Returns the status of the answer, or why there is none. Returns after `timeout` at the latest,
-/// and as soon as `stopping` is raised.
+/// Returns the HTTP status code, or an error if there was no response. Returns within `timeout`,
+/// and immediately when `stopping` is raised.
 [[nodiscard]] port::Task<std::expected<int, std::string>> post(
     port::Ports ports, const Receiver* receiver, std::shared_ptr<const std::string> body,
     Duration timeout, port::StopSignal* stopping);

@@ -13,11 +13,9 @@ TEST_CASE("the user of a URL goes into a header, and not into the receiver's nam
     const auto hook = parse_receiver(Kind::kWebhook, "http://Aladdin:open%20sesame@h:81?to=a@b#c");
     REQUIRE(hook);
     CHECK(hook->name() == "http://h:81");
-    const std::string head = request_head(*hook, 7);
-    CHECK(head.starts_with("POST /?to=a@b HTTP/1.1\r\nHost: h:81\r\n"));
+    CHECK(hook->url.path == "/?to=a@b");
     // The example of RFC 7617 §2.
-    CHECK(head.ends_with("Length: 7\r\nAuthorization: Basic QWxhZGRpbjpvcGVuIHNlc2FtZQ==\r\n\r\n"));
-    CHECK(request_head(*parse_receiver(Kind::kWebhook, "http://h"), 0).contains("Host: h\r\n"));
+    CHECK(hook->authorization == "Basic QWxhZGRpbjpvcGVuIHNlc2FtZQ==");
 }
 
 TEST_CASE("Alertmanager's path is added to its URL once") {

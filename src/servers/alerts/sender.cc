@@ -10,7 +10,7 @@ namespace dlog::alerts {
 
 namespace {
 
-/// As Prometheus gives Alertmanager.
+/// Matches Prometheus' timeout for Alertmanager.
 constexpr Duration kTimeout = seconds(10);
 
 }  // namespace
@@ -45,10 +45,10 @@ port::Task<void> Sender::deliver() {
 void Sender::note(const std::expected<int, std::string>& status) {
     const std::string failure = !status              ? status.error()
                                 : *status / 100 == 2 ? ""
-                                                     : "it answered " + std::to_string(*status);
+                                                     : "HTTP status " + std::to_string(*status);
     if (std::exchange(failure_, failure) == failure) return;
     if (failure.empty()) {
-        ports_.log.info("alerts are delivered again", {{"receiver", receiver_.name()}});
+        ports_.log.info("alert delivery has recovered", {{"receiver", receiver_.name()}});
     } else {
         ports_.log.warn("alerts cannot be delivered",
                         {{"receiver", receiver_.name()}, {"reason", failure}});

@@ -16,15 +16,15 @@
 
 namespace dlog::alerts {
 
-/// Belongs to one core. It has a coroutine only while messages wait.
+/// Confined to one core. Its delivery coroutine runs only while messages are queued.
 class Sender {
   public:
     Sender(const port::Ports& ports, Receiver receiver)
         : ports_(ports), receiver_(std::move(receiver)) {}
 
-    /// Returns at once.
+    /// Queues the messages and returns immediately.
     void send(const std::vector<alerting::Message>& messages);
-    /// Messages that still wait are lost.
+    /// Discards any messages that are still queued.
     [[nodiscard]] port::Task<void> stop();
 
     [[nodiscard]] Receiver::Kind kind() const { return receiver_.kind; }
@@ -37,7 +37,7 @@ class Sender {
     const port::Ports& ports_;
     const Receiver receiver_;
     alerting::Outbox outbox_;
-    /// Why the last attempt failed; empty if it did not. Only a change is logged.
+    /// The error of the last attempt; empty on success. It is logged only when it changes.
     std::string failure_;
     port::StopSignal stopping_;
     port::Gate delivering_;

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "alerting/rule_file.h"
-#include "alerting/template_functions.h"
 #include "alerting/yaml_tree.h"
 #include "api/failure.h"
 #include "base/bytes.h"
@@ -14,13 +13,14 @@
 #include "base/split.h"
 #include "control/cluster_side.h"
 #include "http/request_head.h"
-#include "node/first_leader.h"
 #include "node/cross_core.h"
 #include "node/part.h"
+#include "node/singleton_leader.h"
 #include "port/clock.h"
 #include "port/disk.h"
 #include "replicas/call_kinds.h"
 #include "telemetry/tables.h"
+#include "template/functions.h"
 #include "web/json_response.h"
 #include "web/user_client.h"
 
@@ -33,7 +33,7 @@ namespace {
 constexpr std::string_view kRulesPath = "/api/v1/rules";
 constexpr std::string_view kAlertsPath = "/api/v1/alerts";
 
-/// Between two looks at the files, and at who leads.
+/// The interval for polling the rule files and the partition leader.
 constexpr Duration kLookInterval = milliseconds(500);
 constexpr Duration kCallTimeout = seconds(10);
 constexpr std::size_t kListingBytesMax = 64 << 20;
@@ -46,7 +46,7 @@ Task<alerting::Result<std::string>> read_rules(port::Disk* disk, std::string fil
     if (file == alerting::kBuiltinFile) co_return std::string(alerting::builtin_rules());
     const auto info = co_await disk->stat_path(file);
     if (info && info->size_bytes > alerting::kYamlBytesMax) {
-        co_return unexpected(file + " has more than 4 MiB");
+        co_return unexpected(file + " exceeds 4 MiB");
     }
     const auto bytes = co_await port::read_file(*disk, file, alerting::kYamlBytesMax);
     if (bytes) co_return std::string(as_text(bytes->view()));
@@ -54,21 +54,21 @@ Task<alerting::Result<std::string>> read_rules(port::Disk* disk, std::string fil
                          std::string(port::disk_error_name(bytes.error())));
 }
 
-/// "PATH?PARAMETERS", which is also what nodes ask each other.
+/// Encodes the request as "PATH?PARAMETERS", which is also the body of the RPC between nodes.
 std::string question_of(const http::RequestHead& head) {
     return head.path + '?' + joined(head.query, "&", [](const auto& one) {
-               return alerting::query_escaped(one.first) + '=' +
-                      alerting::query_escaped(one.second);
+               return gotemplate::query_escaped(one.first) + '=' +
+                      gotemplate::query_escaped(one.second);
            });
 }
 
-http::Response refusal(int status, std::string_view error) {
-    return web::json_answer(api::refusal(kRulesPath, status, error).body, status);
+http::Response rejection(int status, std::string_view error) {
+    return web::json_response(api::rejection(kRulesPath, status, error).body, status);
 }
 
 }  // namespace
 
-/// Answers other nodes, and tells the metrics.
+/// Handles RPCs from other nodes, and reports the alerting metrics.
 class Service::Part final : public node::Part {
   public:
     Part(node::Core& core, Service& service) : core_(core), service_(service) {}
@@ -77,13 +77,13 @@ class Service::Part final : public node::Part {
         if (&core_ != &service_.home_ || service_.settings_.files.empty()) return;
         service_.evaluator_.measure(sums);
         sums.gauge("dlog_alerts_files_refused",
-                   "1 while the files of rules have a mistake, and older rules apply.",
-                   service_.are_files_refused_ ? 1 : 0);
+                   "1 while the rule files are invalid and the previous rules apply.",
+                   service_.are_files_rejected_ ? 1 : 0);
     }
 
     [[nodiscard]] std::vector<node::Call> calls() override {
         return {{replicas::kAlertsCall, [this](node::Core& core, Buffer question) {
-                     return service_.answer_node(&core, std::move(question));
+                     return service_.handle_rpc(&core, std::move(question));
                  }}};
     }
 
@@ -104,8 +104,7 @@ Task<std::expected<void, std::string>> Service::load() {
     if (settings_.files.empty()) co_return {};
     loaded_ = co_await read_files();
     Groups groups = co_await parse_loaded();
-    if (!groups)
-        co_return unexpected("The rules of alerts.rules cannot be used: " + groups.error());
+    if (!groups) co_return unexpected("Cannot load the rules in alerts.rules: " + groups.error());
     co_await evaluator_.replace(*std::move(groups));
     co_return {};
 }
@@ -159,22 +158,23 @@ Task<void> Service::keep() {
 
 Task<void> Service::follow_files() {
     Texts texts = co_await read_files();
-    // A file that is being written may look whole, or empty. So it must be the same at two looks.
+    // A partly written file may look valid or empty, so it must be identical in two consecutive
+    // polls.
     const bool has_settled = texts == seen_;
     seen_ = std::move(texts);
     if (!has_settled || seen_ == loaded_) co_return;
     loaded_ = seen_;
     Groups groups = co_await parse_loaded();
-    are_files_refused_ = !groups;
+    are_files_rejected_ = !groups;
     if (!groups) {
-        home_.ports.log.error("the changed rules cannot be used, so the old ones stay",
+        home_.ports.log.error("cannot load the changed rules; keeping the old ones",
                               {{"reason", groups.error()}});
         co_return;
     }
     const bool was_running = evaluator_.is_running();
     co_await evaluator_.halt();
     co_await evaluator_.replace(*std::move(groups));
-    home_.ports.log.info("the rules were loaded again");
+    home_.ports.log.info("the rules were reloaded");
     if (was_running && !stopping_.is_raised()) evaluator_.run();
 }
 
@@ -189,7 +189,7 @@ Task<void> Service::follow_leader() {
         co_await evaluator_.halt();
         evaluator_.forget();
     } else if (!is_my_turn && !has_topic()) {
-        // Without the topic it is nobody's turn. If this fails, the next look tries again.
+        // No node evaluates rules until the topic exists. If this fails, the next poll retries.
         const port::Gate::Hold hold = home_.work.enter();
         (void)co_await store_.make_topic(telemetry::Table::kMetrics);
     }
@@ -220,11 +220,11 @@ std::vector<web::Route> Service::routes() {
 Task<http::Response> Service::answer(http::Request request, access::Caller caller) {
     if (!web::may(home_, caller, access::Operation::kRead, access::ResourceType::kTopic,
                   metrics_topic())) {
-        co_return refusal(
-            403, "rules and alerts are for users who may read " + std::string(metrics_topic()));
+        co_return rejection(403, "listing rules and alerts requires read access to " +
+                                     std::string(metrics_topic()));
     }
     if (const auto checked = alerting::check_parameters(request.head.query); !checked) {
-        co_return refusal(400, checked.error());
+        co_return rejection(400, checked.error());
     }
     const std::string question = question_of(request.head);
     const NodeId self = home_.config.node_id;
@@ -237,14 +237,15 @@ Task<http::Response> Service::answer(http::Request request, access::Caller calle
     } else {
         json = co_await list(question);
     }
-    if (!json) co_return refusal(503, "no node evaluates the rules at the moment");
+    if (!json) co_return rejection(503, "no node is currently evaluating the rules");
     if (json->empty()) {
-        co_return refusal(422, "the list is too long; ask for /api/v1/rules?rule_name[]=NAME");
+        co_return rejection(
+            422, "the rule list is too large; filter it with /api/v1/rules?rule_name[]=NAME");
     }
-    co_return web::json_answer(std::string(as_text(json->view())));
+    co_return web::json_response(std::string(as_text(json->view())));
 }
 
-Task<std::optional<Buffer>> Service::answer_node(node::Core* core, Buffer question) {
+Task<std::optional<Buffer>> Service::handle_rpc(node::Core* core, Buffer question) {
     const std::string text(as_text(question.view()));
     co_return co_await node::on(core, &home_, [&](node::Core& /*home*/) { return list(text); });
 }

@@ -1,4 +1,4 @@
-/// Alerts as a service of the node.
+/// The node's alerting service.
 #pragma once
 
 #include <expected>
@@ -22,19 +22,20 @@
 
 namespace dlog::alerts {
 
-/// Belongs to core 0, which is `home`. Make it before the node starts: it adds a part to each core.
-/// A node without rules has it too, to tell the alerts of the node that evaluates.
+/// Runs on core 0 (`home`). Construct it before the node starts, because it registers a
+/// `node::Part` on each core. A node without rules also runs this service, to forward alert
+/// listings from the node that evaluates the rules.
 class Service {
   public:
     Service(node::Core& home, supervisor::Service& sql, otlp::Store& store, Settings settings);
     Service(const Service&) = delete;
     Service& operator=(const Service&) = delete;
 
-    /// Reads the files for the first time. The error is for the operator.
+    /// Loads the rule files at startup. The error is a message for the operator.
     [[nodiscard]] port::Task<std::expected<void, std::string>> load();
-    /// The node serves, and answers SQL.
+    /// Call once the node serves clients and accepts SQL.
     void start();
-    /// The node begins to stop.
+    /// Call when the node begins to shut down.
     void interrupt();
     [[nodiscard]] port::Task<void> stop();
 
@@ -43,7 +44,7 @@ class Service {
 
   private:
     class Part;
-    /// The text of each file, or why it cannot be read.
+    /// The contents of each rule file, or its read error.
     using Texts = std::vector<alerting::Result<std::string>>;
     using Groups = alerting::Result<std::vector<alerting::GroupPtr>>;
 
@@ -52,24 +53,24 @@ class Service {
     [[nodiscard]] port::Task<void> keep();
     [[nodiscard]] port::Task<void> follow_files();
     [[nodiscard]] port::Task<void> follow_leader();
-    /// The node whose turn it is; nothing while there is none.
+    /// Returns the node that evaluates the rules, or nothing if there is currently none.
     [[nodiscard]] std::optional<NodeId> evaluating_node() const;
     [[nodiscard]] bool has_topic() const;
 
     [[nodiscard]] port::Task<http::Response> answer(http::Request request, access::Caller caller);
-    [[nodiscard]] port::Task<std::optional<Buffer>> answer_node(node::Core* core, Buffer question);
-    /// Returns nothing if this node does not know the alerts now, and no bytes if there are too
-    /// many.
+    [[nodiscard]] port::Task<std::optional<Buffer>> handle_rpc(node::Core* core, Buffer question);
+    /// Returns nothing if this node has no alert state now, and an empty buffer if the listing is
+    /// too large.
     [[nodiscard]] port::Task<std::optional<Buffer>> list(std::string question);
 
     node::Core& home_;
     otlp::Store& store_;
     const Settings settings_;
     Evaluator evaluator_;
-    /// The texts that were parsed last, and those of the last look.
+    /// The file contents that were last parsed, and those read by the last poll.
     Texts loaded_;
     Texts seen_;
-    bool are_files_refused_ = false;
+    bool are_files_rejected_ = false;
     port::StopSignal stopping_;
     port::Gate keeping_;
 };

@@ -47,7 +47,8 @@ std::optional<access::Entries> entries_in(const sasl::Json& event, const std::st
     return entries;
 }
 
-/// For an event without the member `access`. Older nodes named no resource for a role.
+/// Returns whether an audit event without an `access` member may have changed users, roles or ACLs.
+/// Older nodes logged no resource for role changes.
 bool may_have_changed_access(const sasl::Json& event) {
     if (event.text("outcome") != "done") return false;
     const std::string action = event.text("action").value_or("");
@@ -79,7 +80,7 @@ void Access::take_back(const access::Change& change) {
 }
 
 std::optional<access::Change> change_in(std::string_view event) {
-    // Most events are sign-ins and refusals, which need not be parsed.
+    // Most events are authentications and denials, which need not be parsed.
     if (!event.contains(R"("event":"change")")) return access::Change();
     const auto json = sasl::Json::parse(event);
     if (!json) return std::nullopt;

@@ -1,5 +1,5 @@
-/// The users, roles and rules of an earlier time: those of today, with the changes taken back that
-/// the audit has since then. Pure.
+/// Reconstructs the users, roles and ACLs of an earlier time, by undoing the changes that the audit
+/// log has recorded since then. Performs no I/O.
 #pragma once
 
 #include <optional>
@@ -13,19 +13,19 @@
 
 namespace dlog::console {
 
-/// Who may what.
+/// The users, roles and ACLs at one point in time.
 struct Access {
     explicit Access(const metadata::State& state);
 
-    /// Changes are taken back from the last to the first.
+    /// Undoes one change. Changes must be undone from newest to oldest.
     void take_back(const access::Change& change);
 
     access::Rules rules;
     std::set<std::string> users;
 };
 
-/// Returns the change that an event of the audit tells of; it is empty for most. Returns nothing
-/// for a change that the event does not spell out: it was too large, or an older node wrote it.
+/// Returns the access change in an audit event, which is empty for most events. Returns nothing if
+/// the event lacks the details, because the change was too large or an older node wrote it.
 [[nodiscard]] std::optional<access::Change> change_in(std::string_view event);
 
 }  // namespace dlog::console

@@ -33,32 +33,32 @@ namespace {
 
 constexpr std::string_view kAudit = metadata::kAuditTopicName;
 
-bool reads_audit(const Question& question) {
+bool reads_audit(const Request& question) {
     return web::may(question.core(), question.caller, Operation::kRead, ResourceType::kTopic,
                     kAudit);
 }
 
-bool describes_cluster(const Question& question) {
+bool describes_cluster(const Request& question) {
     return web::may(question.core(), question.caller, Operation::kDescribe, ResourceType::kCluster,
                     access::kClusterName);
 }
 
-/// The changes of access that the audit has after some time.
+/// The access changes recorded in the audit log after a given time.
 struct Changes {
-    /// By offset, the last first.
+    /// Keyed by offset, newest first.
     std::map<Offset, access::Change, std::greater<>> known;
-    /// The time of the last one that is not spelled out.
+    /// The time of the latest change whose details were not recorded.
     std::optional<Timestamp> unknown;
     /// The time of the oldest event that was read.
     std::optional<Timestamp> oldest;
 };
 
-Task<client::Result<Changes>> read_changes(const Question* question, OffsetRange range) {
+Task<client::Result<Changes>> read_changes(const Request* question, OffsetRange range) {
     Changes changes;
     const RecordSearch::Visit visit = [&](std::int32_t /*partition*/,
                                           const record::Record& record) {
         changes.oldest = std::min(record.timestamp, changes.oldest.value_or(record.timestamp));
-        // Nodes write their events in batches, so they are not quite in the order of their times.
+        // Nodes write audit events in batches, so the events are not strictly in timestamp order.
         if (record.timestamp <= *question->at) return true;
         auto change = change_in(as_text(record.value.value_or(ByteView())));
         if (!change) {
@@ -75,36 +75,36 @@ Task<client::Result<Changes>> read_changes(const Question* question, OffsetRange
     co_return changes;
 }
 
-Task<Answered<Access>> access_asked(const Question* question) {
-    // Taken first: a change that the audit has beyond it is taken back without effect.
-    const node::ViewPtr view = question->core().view;
+Task<RouteResult<Access>> access_at(const Request* question) {
+    // Take the snapshot first. Undoing a change that is newer than the snapshot has no effect.
+    const node::MetadataPtr view = question->core().view;
     Access access(view->state());
     if (!question->at || view->find(kAudit) == nullptr) co_return access;
     if (!reads_audit(*question)) {
-        co_return unexpected(web::json_refusal(
-            403, "Earlier rights are worked out from the audit log, which only super users read.",
-            "The setting super.users names them."));
+        co_return unexpected(web::json_rejection(
+            403, "Access history is derived from the audit log, which only super users can read.",
+            "They are listed in the setting super.users."));
     }
     client::Cluster& cluster = question->cluster;
     const auto topic = co_await cluster.topic(std::string(kAudit), false, question->deadline);
-    if (!topic) co_return unexpected(web::refusal_of(topic.error()));
+    if (!topic) co_return unexpected(web::rejection_of(topic.error()));
     const auto earlier = co_await ranges_of(cluster, *topic, question->at, question->deadline);
     const auto all = co_await ranges_of(cluster, *topic, std::nullopt, question->deadline);
     if (earlier.empty() || all.empty())
-        co_return unexpected(web::json_refusal(503, "The audit log has no leader now."));
+        co_return unexpected(web::json_rejection(503, "The audit log has no leader."));
     const auto changes = co_await read_changes(
         question, {.partition = 0, .first = earlier[0].end, .end = all[0].end});
-    if (!changes) co_return unexpected(web::refusal_of(changes.error()));
-    constexpr std::string_view kKnown = "Users and rules are known";
+    if (!changes) co_return unexpected(web::rejection_of(changes.error()));
+    constexpr std::string_view kKnown = "Users and ACLs are available only";
     if (changes->unknown) {
         co_return unexpected(
             web::too_early(kKnown, *changes->unknown,
-                           "The audit log does not say all that was changed at that time."));
+                           "The audit log lacks the details of a change made at that time."));
     }
     if (earlier[0].first > Offset{0} && earlier[0].end == earlier[0].first) {
         co_return unexpected(web::too_early(
             kKnown, changes->oldest.value_or(question->core().ports.clock.wall_now()),
-            "The setting retention.ms of the topic __audit says for how long."));
+            "The history is limited by retention.ms of the topic __audit."));
     }
     for (const auto& [offset, change] : changes->known) access.take_back(change);
     co_return access;
@@ -125,7 +125,7 @@ std::string roles_json(const access::Rules& rules) {
     return json_array(roles);
 }
 
-/// Those with a password here, and those whom rules, roles or the node's settings name.
+/// Returns the users that have a local password or appear in ACLs, roles or the node's settings.
 std::set<std::string> all_users(const Access& access, const std::vector<access::Rule>& rules,
                                 const access::Policy& policy) {
     std::set<std::string> names = access.users;
@@ -177,43 +177,43 @@ std::string_view reason_name(access::Reason reason) {
     DLOG_UNREACHABLE();
 }
 
-Response refuse_description() {
-    return web::json_refusal(
-        403, "You may not describe the cluster, so you do not see its users and rules.",
+Response reject_description() {
+    return web::json_rejection(
+        403, "Viewing users and ACLs requires the Describe privilege on the cluster.",
         "dlog acl add --allow NAME --operation describe --cluster");
 }
 
 }  // namespace
 
-Task<Response> tell_user(const Question* question) {
+Task<Response> get_user(const Request* question) {
     const node::Core& core = question->core();
     const metadata::State& state = core.view->state();
     const access::Principal& principal = question->caller.principal;
-    const node::SignInConfig& sign_in = core.config.sign_in;
+    const node::AuthConfig& sign_in = core.config.sign_in;
     const bool has_passwords = !state.scram_users().is_empty() || sign_in.directory != nullptr;
     std::vector<std::string> ways;
     if (has_passwords) ways.emplace_back("password");
     if (sign_in.tokens != nullptr) ways.emplace_back("token");
-    co_return web::json_answer(
+    co_return web::json_response(
         json_object({{"user", principal.is_anonymous() ? "null" : json_string(principal.name)},
                      {"ways", json_array(ways, json_string)},
                      {"has_audit", json_bool(core.view->find(kAudit) != nullptr)},
                      {"reads_audit", json_bool(reads_audit(*question))}}));
 }
 
-Task<Response> tell_access(const Question* question) {
-    if (!describes_cluster(*question)) co_return refuse_description();
-    auto access = co_await access_asked(question);
+Task<Response> get_access(const Request* question) {
+    if (!describes_cluster(*question)) co_return reject_description();
+    auto access = co_await access_at(question);
     if (!access) co_return std::move(access).error();
     node::Core& core = question->core();
     std::string json;
     const ReadTurns::Turn turn =
         co_await question->context.turns.take(question->caller.principal.name);
     co_await core.ports.spawn.offload([&] { json = access_json(*access, core.config.access); });
-    co_return web::json_answer(std::move(json));
+    co_return web::json_response(std::move(json));
 }
 
-Task<Response> test_access(const Question* question) {
+Task<Response> test_access(const Request* question) {
     const http::RequestHead& head = question->request.head;
     const std::string* const user = head.parameter("user");
     const std::string* const topic = head.parameter("topic");
@@ -222,12 +222,12 @@ Task<Response> test_access(const Question* question) {
     const auto possible = access::operations_on(ResourceType::kTopic);
     if (user == nullptr || topic == nullptr ||
         std::ranges::find(possible, operation) == possible.end()) {
-        co_return web::json_refusal(
-            400, "Name a user, an operation and a topic.",
-            "An example: /v1/access/test?user=ann&operation=read&topic=orders");
+        co_return web::json_rejection(
+            400, "Specify a user, an operation and a topic.",
+            "Example: /v1/access/test?user=ann&operation=read&topic=orders");
     }
-    if (!describes_cluster(*question)) co_return refuse_description();
-    auto access = co_await access_asked(question);
+    if (!describes_cluster(*question)) co_return reject_description();
+    auto access = co_await access_at(question);
     if (!access) co_return std::move(access).error();
     const std::string* const host = head.parameter("host");
     const access::Caller tested{
@@ -236,10 +236,10 @@ Task<Response> test_access(const Question* question) {
     const access::Policy& policy = question->core().config.access;
     const access::Verdict verdict =
         access->rules.verdict(policy, tested, *operation, ResourceType::kTopic, *topic);
-    // The rules do not decide about the logs that nodes keep for themselves.
+    // ACLs do not apply to these internal topics.
     const bool is_reserved = !verdict.is_allowed && (metadata::is_for_super_users(*topic) ||
                                                      *topic == metadata::kMetadataTopicName);
-    co_return web::json_answer(json_object(
+    co_return web::json_response(json_object(
         {{"is_allowed", json_bool(verdict.is_allowed)},
          {"reason", json_string(is_reserved ? "own topic" : reason_name(verdict.reason))},
          {"rule", verdict.rule ? access::rule_json(*verdict.rule) : "null"}}));

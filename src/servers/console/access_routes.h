@@ -1,4 +1,4 @@
-/// Who may what. The past is for those who may read the audit.
+/// The console's access control endpoints. Viewing history requires read access to the audit log.
 #pragma once
 
 #include "console/context.h"
@@ -7,11 +7,11 @@
 
 namespace dlog::console {
 
-/// `GET /v1/sign-in`: who asks, and what the page can offer that user.
-[[nodiscard]] port::Task<http::Response> tell_user(const Question* question);
-/// `GET /v1/access`: users, roles and rules, for those who may describe the cluster.
-[[nodiscard]] port::Task<http::Response> tell_access(const Question* question);
-/// `GET /v1/access/test?user=&operation=&topic=`, as `dlog acl test` decides.
-[[nodiscard]] port::Task<http::Response> test_access(const Question* question);
+/// `GET /v1/sign-in`: the current user, and the features that the console can offer that user.
+[[nodiscard]] port::Task<http::Response> get_user(const Request* question);
+/// `GET /v1/access`: users, roles and ACLs. Requires the Describe privilege on the cluster.
+[[nodiscard]] port::Task<http::Response> get_access(const Request* question);
+/// `GET /v1/access/test?user=&operation=&topic=`: the same check as `dlog acl test`.
+[[nodiscard]] port::Task<http::Response> test_access(const Request* question);
 
 }  // namespace dlog::console

@@ -16,8 +16,8 @@ namespace dlog::console {
 
 namespace {
 
-using monitor::GroupLook;
-using monitor::PartitionLook;
+using monitor::GroupSnapshot;
+using monitor::PartitionSnapshot;
 
 std::string model_of(const metadata::ConfigMap& settings) {
     if (settings.contains(schema::kLiveQuerySetting)) {
@@ -42,11 +42,11 @@ std::vector<monitor::Bucket> buckets_of(const std::vector<std::int64_t>& counts)
     return buckets;
 }
 
-void add_numbers(const NodeReport& report, monitor::NodeLook& node) {
+void add_numbers(const NodeReport& report, monitor::NodeSnapshot& node) {
     node.size_bytes = report.size_bytes;
     node.free_bytes = report.free_bytes;
     node.total_bytes = report.total_bytes;
-    node.damaged_ranges = report.damaged_ranges;
+    node.corrupt_ranges = report.corrupt_ranges;
     node.counters = {.bytes_in = static_cast<double>(report.bytes_in),
                      .bytes_out = static_cast<double>(report.bytes_out),
                      .cpu_seconds = static_cast<double>(report.cpu_us) * 1e-6};
@@ -63,17 +63,17 @@ std::optional<std::size_t> place_of(const Layout& layout, const NodeReport::Part
     return topic->second.first + number;
 }
 
-std::vector<PartitionLook> partitions_of(const Layout& layout,
-                                         const std::map<NodeId, NodeReport>& reports,
-                                         const Hearsay& hearsay) {
-    std::vector<PartitionLook> partitions(layout.topics->partition_count());
-    // A leader that is cut off may not know yet that another one has followed it.
+std::vector<PartitionSnapshot> partitions_of(const Layout& layout,
+                                             const std::map<NodeId, NodeReport>& reports,
+                                             const PeerReports& peer_reports) {
+    std::vector<PartitionSnapshot> partitions(layout.topics->partition_count());
+    // An isolated leader may not know that it was replaced, so the highest leader epoch wins.
     std::vector<std::int32_t> epochs(partitions.size(), -1);
     for (const auto& [node, report] : reports) {
         for (const NodeReport::PartitionReport& told : report.partitions) {
             const auto place = place_of(layout, told);
             if (!place) continue;
-            PartitionLook& partition = partitions[*place];
+            PartitionSnapshot& partition = partitions[*place];
             if (told.epoch > epochs[*place]) {
                 epochs[*place] = told.epoch;
                 partition.leader = node;
@@ -88,16 +88,16 @@ std::vector<PartitionLook> partitions_of(const Layout& layout,
         for (std::size_t i = 0; i < topic.partition_count; ++i) {
             NodeId& leader = partitions[topic.first + i].leader;
             if (leader == monitor::kNoLeader)
-                leader = hearsay.leader_of(topic.id, static_cast<std::int32_t>(i));
+                leader = peer_reports.leader_of(topic.id, static_cast<std::int32_t>(i));
         }
     }
     return partitions;
 }
 
-GroupLook group_of(const monitor::Topics& topics, NodeReport::GroupReport told) {
-    GroupLook group{.id = std::move(told.id),
-                    .state = std::move(told.state),
-                    .members = static_cast<std::size_t>(told.members)};
+GroupSnapshot group_of(const monitor::Topics& topics, NodeReport::GroupReport told) {
+    GroupSnapshot group{.id = std::move(told.id),
+                        .state = std::move(told.state),
+                        .members = static_cast<std::size_t>(told.members)};
     for (const auto& topic : told.topics) {
         const std::size_t count = std::min(topic.partitions.size(), topic.offsets.size());
         for (std::size_t i = 0; i < count; ++i)
@@ -107,25 +107,26 @@ GroupLook group_of(const monitor::Topics& topics, NodeReport::GroupReport told) 
     return group;
 }
 
-std::vector<GroupLook> groups_of(const monitor::Topics& topics,
-                                 std::map<NodeId, NodeReport> reports) {
-    std::vector<GroupLook> groups;
+std::vector<GroupSnapshot> groups_of(const monitor::Topics& topics,
+                                     std::map<NodeId, NodeReport> reports) {
+    std::vector<GroupSnapshot> groups;
     for (auto& [node, report] : reports) {
         for (NodeReport::GroupReport& told : report.groups)
             groups.push_back(group_of(topics, std::move(told)));
     }
-    // While a coordinator moves, two nodes may tell of one group. The later commits count.
-    std::ranges::sort(groups, [](const GroupLook& left, const GroupLook& right) {
+    // While a group's coordinator moves, two nodes may report the group. The report with the later
+    // offset commits wins.
+    std::ranges::sort(groups, [](const GroupSnapshot& left, const GroupSnapshot& right) {
         return std::tie(left.id, right.commits) < std::tie(right.id, left.commits);
     });
-    const auto repeated = std::ranges::unique(groups, {}, &GroupLook::id);
+    const auto repeated = std::ranges::unique(groups, {}, &GroupSnapshot::id);
     groups.erase(repeated.begin(), repeated.end());
     return groups;
 }
 
 }  // namespace
 
-Layout::Layout(node::ViewPtr from) : view(std::move(from)) {
+Layout::Layout(node::MetadataPtr from) : view(std::move(from)) {
     monitor::Topics all;
     for (const auto& [name, state] : view->state().topics()) {
         const node::TopicView& topic = *view->find(state->id);
@@ -145,26 +146,26 @@ Layout::Layout(node::ViewPtr from) : view(std::move(from)) {
     topics = std::make_shared<const monitor::Topics>(std::move(all));
 }
 
-monitor::Look assemble(const Layout& layout, std::map<NodeId, NodeReport> reports,
-                       const Hearsay& hearsay) {
-    monitor::Look look{.at = {}, .wall = {}, .topics = layout.topics};
+monitor::Snapshot assemble(const Layout& layout, std::map<NodeId, NodeReport> reports,
+                           const PeerReports& peer_reports) {
+    monitor::Snapshot look{.at = {}, .wall = {}, .topics = layout.topics};
     for (const auto& [id, state] : layout.view->state().nodes()) {
         const port::Endpoint address{state.host, static_cast<std::uint16_t>(state.port)};
         const auto report = reports.find(id);
         const bool has_answered = report != reports.end();
-        monitor::NodeLook& node =
-            look.nodes.emplace_back(id, address.text(), has_answered || hearsay.is_heard(id));
+        monitor::NodeSnapshot& node =
+            look.nodes.emplace_back(id, address.text(), has_answered || peer_reports.is_heard(id));
         if (has_answered) {
             add_numbers(report->second, node);
         } else if (*node.is_heard) {
             look.complaints.push_back("Node " + std::to_string(id.value) +
-                                      " has not told its numbers, so some here are too low. It may "
-                                      "be busy, or of an older version.");
+                                      " has not reported its metrics, so some totals are too low. "
+                                      "It may be busy or run an older version.");
         }
     }
-    look.partitions =
-        std::make_shared<const std::vector<PartitionLook>>(partitions_of(layout, reports, hearsay));
-    look.groups = std::make_shared<const std::vector<GroupLook>>(
+    look.partitions = std::make_shared<const std::vector<PartitionSnapshot>>(
+        partitions_of(layout, reports, peer_reports));
+    look.groups = std::make_shared<const std::vector<GroupSnapshot>>(
         groups_of(*layout.topics, std::move(reports)));
     return look;
 }

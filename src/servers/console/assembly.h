@@ -1,4 +1,4 @@
-/// Puts the reports of a cluster's nodes together into one look. Pure.
+/// Merges the reports of all nodes into one cluster snapshot. Performs no I/O.
 #pragma once
 
 #include <cstddef>
@@ -16,31 +16,31 @@
 
 namespace dlog::console {
 
-/// The topics of a view without the internal ones, and where each partition has its place in a
-/// look. It is made anew only if the view changes.
+/// The non-internal topics of a metadata snapshot, and each partition's index in a cluster
+/// snapshot. It is rebuilt only when the metadata changes.
 struct Layout {
-    explicit Layout(node::ViewPtr from);
+    explicit Layout(node::MetadataPtr from);
 
     struct Place {
         std::size_t first = 0;
         std::size_t count = 0;
     };
-    node::ViewPtr view;
+    node::MetadataPtr view;
     std::shared_ptr<const monitor::Topics> topics;
     std::unordered_map<TopicId, Place, IdHash> places;
-    /// For each partition, the replicas that it is to have.
+    /// The expected number of replicas of each partition.
     std::vector<std::int32_t> replica_counts;
 };
 
-/// The cluster as this node hears of it, for what no report tells.
-struct Hearsay {
+/// This node's own knowledge of liveness and leaders, used where a node report is missing.
+struct PeerReports {
     std::function<bool(NodeId)> is_heard;
-    /// Returns monitor::kNoLeader if there is none.
+    /// Returns monitor::kNoLeader if the partition has no leader.
     std::function<NodeId(TopicId, std::int32_t partition)> leader_of;
 };
 
-/// Nodes that have not answered are missing in `reports`. The look has no time yet.
-[[nodiscard]] monitor::Look assemble(const Layout& layout, std::map<NodeId, NodeReport> reports,
-                                     const Hearsay& hearsay);
+/// `reports` omits the nodes that did not respond. The caller sets the snapshot's timestamps.
+[[nodiscard]] monitor::Snapshot assemble(const Layout& layout, std::map<NodeId, NodeReport> reports,
+                                         const PeerReports& peer_reports);
 
 }  // namespace dlog::console

@@ -1,4 +1,4 @@
-/// The cluster as a whole, now and in the last hour.
+/// The console's endpoints for cluster state, current and over the last hour.
 #pragma once
 
 #include "console/context.h"
@@ -7,9 +7,10 @@
 
 namespace dlog::console {
 
-/// `GET /v1/cluster`: an event for each look, or one object if JSON is asked for.
-[[nodiscard]] port::Task<http::Response> tell_cluster(const Question* question);
-/// `GET /v1/cluster/past?minutes=30&group=ID`: curves of records and lags.
-[[nodiscard]] port::Task<http::Response> tell_past(const Question* question);
+/// `GET /v1/cluster`: streams one event per snapshot, or returns one object if the client requests
+/// JSON.
+[[nodiscard]] port::Task<http::Response> get_cluster(const Request* question);
+/// `GET /v1/cluster/past?minutes=30&group=ID`: time series of record counts and consumer lag.
+[[nodiscard]] port::Task<http::Response> get_history(const Request* question);
 
 }  // namespace dlog::console

@@ -28,20 +28,20 @@ constexpr std::size_t kBodyBytesMax = 64 << 10;
 struct Entry {
     std::string_view method;
     std::string_view path;
-    Task<Response> (*answer)(const Question*);
+    Task<Response> (*answer)(const Request*);
     std::size_t body_bytes_max = 0;
 };
 
 constexpr Entry kEntries[] = {
-    {"GET", "/v1/sign-in", tell_user},
-    {"GET", "/v1/cluster", tell_cluster},
-    {"GET", "/v1/cluster/past", tell_past},
-    {"GET", "/v1/groups/", tell_group},
+    {"GET", "/v1/sign-in", get_user},
+    {"GET", "/v1/cluster", get_cluster},
+    {"GET", "/v1/cluster/past", get_history},
+    {"GET", "/v1/groups/", get_group},
     {"POST", "/v1/topics", create_topic, kBodyBytesMax},
-    {"GET", "/v1/topics/", tell_topic},
+    {"GET", "/v1/topics/", get_topic},
     {"PATCH", "/v1/topics/", alter_topic, kBodyBytesMax},
     {"DELETE", "/v1/topics/", delete_topic},
-    {"GET", "/v1/access", tell_access},
+    {"GET", "/v1/access", get_access},
     {"GET", "/v1/access/test", test_access},
 };
 
@@ -50,15 +50,15 @@ Task<Response> serve_route(Context* context, const Entry* entry, http::Request r
     node::Core& core = context->core;
     auto at = web::time_asked(request.head, core.ports.clock.wall_now());
     if (!at) co_return std::move(at).error();
-    // It connects only if the route uses it.
+    // The client connects lazily, only if the handler uses it.
     web::UserClient client(core, caller, *request.gone);
-    const Question question{.context = *context,
-                            .request = request,
-                            .caller = caller,
-                            .cluster = client.cluster(),
-                            .rest = request.head.path.substr(entry->path.size()),
-                            .at = *at,
-                            .deadline = core.ports.clock.now() + kRequestTimeout};
+    const Request question{.context = *context,
+                           .request = request,
+                           .caller = caller,
+                           .cluster = client.cluster(),
+                           .rest = request.head.path.substr(entry->path.size()),
+                           .at = *at,
+                           .deadline = core.ports.clock.now() + kRequestTimeout};
     Response response = co_await entry->answer(&question);
     co_await client.close();
     co_return response;
@@ -81,13 +81,13 @@ void Console::start() {
     context_->watcher.start();
 }
 
-Task<monitor::LookPtr> Console::look() {
+Task<monitor::SnapshotPtr> Console::look() {
     co_return (co_await context_->watcher.look()).now;
 }
 
 std::vector<web::Route> Console::routes() {
     std::vector<web::Route> routes;
-    // The files have nothing of the cluster in them.
+    // The static files contain no cluster data, so they need no authentication.
     for (const char* const path : {"/", "/assets/"}) {
         routes.push_back({.method = "GET",
                           .path = path,

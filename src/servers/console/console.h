@@ -1,4 +1,5 @@
-/// The console of a node: its page, and all routes that only the page needs (docs/console.md).
+/// A node's web console: its static files, and the endpoints that only the console uses
+/// (docs/console.md).
 #pragma once
 
 #include <functional>
@@ -15,22 +16,22 @@ namespace dlog::console {
 
 struct Context;
 
-/// Belongs to core 0. It is made before the node starts, and outlives the HTTP port.
+/// Runs on core 0. Constructed before the node starts, and must outlive the HTTP listener.
 class Console {
   public:
-    /// Adds a part to each core, which answers the consoles of other nodes. `cpu_time` returns that
-    /// of the whole process, on any core.
+    /// Registers a `node::Part` on each core to handle RPCs from other nodes' consoles. `cpu_time`
+    /// returns the whole process's CPU time, and may be called on any core.
     Console(node::Core& home, const std::function<Duration()>& cpu_time);
     Console(const Console&) = delete;
     Console& operator=(const Console&) = delete;
     ~Console();
 
     [[nodiscard]] std::vector<web::Route> routes();
-    /// Begins to keep the cluster's history, until the node stops. The node serves.
+    /// Starts recording cluster history until the node stops. Call once the node is serving.
     void start();
-    /// A look at the cluster, which all who ask within a few seconds share. The caller holds
+    /// Returns a cluster snapshot, shared by all callers within a few seconds. The caller must hold
     /// `Core::work`.
-    [[nodiscard]] port::Task<monitor::LookPtr> look();
+    [[nodiscard]] port::Task<monitor::SnapshotPtr> look();
 
   private:
     const std::unique_ptr<Context> context_;

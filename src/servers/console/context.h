@@ -1,4 +1,4 @@
-/// What the routes of the console share.
+/// State and helpers shared by the console's endpoints.
 #pragma once
 
 #include <cstdint>
@@ -12,8 +12,8 @@
 #include "client/cluster.h"
 #include "console/event_stream.h"
 #include "console/record_search.h"
-#include "console/viewers.h"
 #include "console/snapshot_poller.h"
+#include "console/viewers.h"
 #include "http/response.h"
 #include "http/server.h"
 #include "monitor/report.h"
@@ -22,42 +22,43 @@
 
 namespace dlog::console {
 
-/// Belongs to core 0.
+/// Used only on core 0.
 struct Context {
     explicit Context(node::Core& home) : core(home), watcher(home), viewers(home) {}
 
     node::Core& core;
-    Watcher watcher;
+    SnapshotPoller watcher;
     Viewers viewers;
     OpenStreams streams;
     ReadTurns turns;
 };
 
-/// A request while it is answered. All that it refers to lives as long.
-struct Question {
+/// A request being handled. Everything it references outlives it.
+struct Request {
     Context& context;
     const http::Request& request;
     const access::Caller& caller;
     /// The user's Kafka client.
     client::Cluster& cluster;
-    /// The path behind that of the route: the name of a topic or a group, and what follows it.
+    /// The path after the route's prefix: a topic or group name, and anything that follows.
     std::string rest;
-    /// The time that `at=` asks about.
+    /// The value of the `at=` parameter, for historical requests.
     std::optional<Timestamp> at;
     Instant deadline;
 
     [[nodiscard]] node::Core& core() const { return context.core; }
 };
 
-/// The error is a refusal.
+/// A value, or the HTTP error response to send.
 template <class T>
-using Answered = std::expected<T, http::Response>;
+using RouteResult = std::expected<T, http::Response>;
 
-/// Returns the parameter's whole number, from 1 to `most`, or `otherwise` if it is not given.
-[[nodiscard]] Answered<std::int64_t> number_asked(const Question& question, std::string_view name,
-                                                  std::int64_t otherwise, std::int64_t most);
+/// Parses an integer parameter between 1 and `most`. Returns `otherwise` if it is absent.
+[[nodiscard]] RouteResult<std::int64_t> int_parameter(const Request& question,
+                                                      std::string_view name, std::int64_t otherwise,
+                                                      std::int64_t most);
 
-/// Returns the looks for a report of the time that the question is about, or 410.
-[[nodiscard]] port::Task<Answered<monitor::Looks>> looks_asked(const Question* question);
+/// Returns the snapshots for the requested time, or HTTP 410 if it predates the history.
+[[nodiscard]] port::Task<RouteResult<monitor::Snapshots>> looks_asked(const Request* question);
 
 }  // namespace dlog::console

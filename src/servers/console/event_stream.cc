@@ -10,15 +10,16 @@ namespace dlog::console {
 
 namespace {
 
-/// Proxies end a connection that is silent, and only a write shows that a client's machine is gone.
-constexpr Duration kSilenceMost = seconds(15);
+/// The keepalive interval. Proxies close idle connections, and only a write detects a dead client
+/// host.
+constexpr Duration kSilenceMax = seconds(15);
 
 }  // namespace
 
 OpenStreams::Place OpenStreams::enter(const std::string& user) {
     if (count_ >= kMax) return nullptr;
     const auto own = by_user_.try_emplace(user).first;
-    if (own->second >= kOfUserMax) return nullptr;
+    if (own->second >= kPerUserMax) return nullptr;
     ++count_;
     ++own->second;
     return {this, [own](OpenStreams* self) {
@@ -27,12 +28,12 @@ OpenStreams::Place OpenStreams::enter(const std::string& user) {
             }};
 }
 
-http::Response OpenStreams::refusal() {
+http::Response OpenStreams::rejection() {
     http::Response response =
-        web::json_refusal(429,
-                          "Too many streams are open: a node has " + std::to_string(kMax) +
-                              ", and one user " + std::to_string(kOfUserMax) + " of them.",
-                          "Close some windows of the console, or ask another node.");
+        web::json_rejection(429,
+                            "Too many open streams: the limit is " + std::to_string(kMax) +
+                                " per node and " + std::to_string(kPerUserMax) + " per user.",
+                            "Close some console windows, or use another node.");
     response.headers.emplace_back("Retry-After", "10");
     return response;
 }
@@ -47,7 +48,7 @@ EventStream::EventStream(node::Core& core, OpenStreams::Place place,
       due_(core.ports.clock.now()) {}
 
 http::Response EventStream::respond(std::unique_ptr<EventStream> stream) {
-    // nginx holds an answer back until it is whole, unless it is told not to.
+    // X-Accel-Buffering stops nginx from buffering the whole response.
     return {.content_type = "text/event-stream",
             .headers = {{"Cache-Control", "no-store"}, {"X-Accel-Buffering", "no"}},
             .stream = std::move(stream)};
@@ -55,12 +56,13 @@ http::Response EventStream::respond(std::unique_ptr<EventStream> stream) {
 
 port::Task<std::optional<Buffer>> EventStream::next() {
     port::Clock& clock = core_.ports.clock;
-    const Instant silence_end = clock.now() + kSilenceMost;
+    const Instant silence_end = clock.now() + kSilenceMax;
     while (pieces_.empty()) {
         if (!due_ || clock.now() >= end_) co_return std::nullopt;
         const bool goes_on = co_await gone_->pause_until(clock, std::min(*due_, silence_end));
         if (!goes_on) {
-            // The signal has resumed this coroutine. It must be done before the stream goes.
+            // Yield first: the stop signal resumed this coroutine, and its notification must return
+            // before the stream is destroyed.
             co_await port::yield(core_.ports.spawn);
             co_return std::nullopt;
         }

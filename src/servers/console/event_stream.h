@@ -1,4 +1,4 @@
-/// An answer that goes on: server-sent events (the HTML standard, §9.2).
+/// Streaming responses using server-sent events (the HTML standard, §9.2).
 #pragma once
 
 #include <cstddef>
@@ -19,29 +19,29 @@
 
 namespace dlog::console {
 
-/// The streams of a node. They are far fewer than its HTTP port has connections, and one user
-/// cannot take them all. Belongs to core 0.
+/// Limits a node's open streams to far fewer than its HTTP connection limit, and keeps one user
+/// from taking them all. Used only on core 0.
 class OpenStreams {
   public:
     static constexpr std::size_t kMax = 200;
-    static constexpr std::size_t kOfUserMax = 100;
+    static constexpr std::size_t kPerUserMax = 100;
 
-    /// Counts one stream while it lives.
+    /// A handle that occupies one stream slot until it is destroyed.
     using Place = std::shared_ptr<void>;
-    /// Returns null if there are too many. The place must not outlive this object.
+    /// Returns null if a limit is reached. The handle must not outlive this object.
     [[nodiscard]] Place enter(const std::string& user);
-    [[nodiscard]] static http::Response refusal();
+    [[nodiscard]] static http::Response rejection();
 
   private:
     std::size_t count_ = 0;
     std::map<std::string, std::size_t> by_user_;
 };
 
-/// Makes its next event only when the client has taken the last, so a slow client takes no more
-/// memory than that. It ends with the client, the node, or after kLifetime.
+/// Produces the next event only after the client has consumed the previous one, which bounds the
+/// memory for a slow client. It ends on client disconnect, node shutdown, or after kLifetime.
 class EventStream : public http::BodySource {
   public:
-    /// A client that connects again has to show again who it is.
+    /// The lifetime is limited so that the client must reconnect and authenticate again.
     static constexpr Duration kLifetime = seconds(600);
 
     [[nodiscard]] static http::Response respond(std::unique_ptr<EventStream> stream);
@@ -50,20 +50,20 @@ class EventStream : public http::BodySource {
   protected:
     EventStream(node::Core& core, OpenStreams::Place place, std::shared_ptr<port::StopSignal> gone);
 
-    /// Sends any number of events. Returns when it is to be called again, or nothing at the end.
-    /// The node serves, and `Core::work` is held.
+    /// Sends any number of events. Returns the time of the next call, or nothing to end the stream.
+    /// Called while the node is serving, with `Core::work` held.
     [[nodiscard]] virtual port::Task<std::optional<Instant>> produce() = 0;
 
-    /// The JSON is one line.
+    /// `json` must be a single line.
     void send(std::string_view json);
-    /// For an event in pieces, some of which other streams send too: `begin_event`, its JSON, and
-    /// `end_event`.
+    /// Sends an event in pieces, which may be shared with other streams: call `begin_event`, then
+    /// `add` for each piece, then `end_event`.
     void begin_event(std::string_view json);
     void add(Buffer json) { pieces_.push_back(std::move(json)); }
     void end_event(std::string_view json);
 
     [[nodiscard]] node::Core& core() const { return core_; }
-    /// Raised if the client has gone, or the node stops.
+    /// Raised when the client disconnects or the node stops.
     [[nodiscard]] port::StopSignal& gone() const { return *gone_; }
 
   private:

@@ -10,8 +10,8 @@ namespace dlog::console {
 
 namespace {
 
-/// Nothing comes from elsewhere, and no script runs but the page's own. The editor and the widths
-/// of bars need inline styles.
+/// The Content Security Policy allows only same-origin resources and scripts. The editor and the
+/// bar widths need inline styles.
 constexpr std::string_view kPolicy =
     "default-src 'none'; script-src 'self'; style-src 'self' 'unsafe-inline'; font-src 'self'; "
     "img-src 'self'; connect-src 'self'; frame-ancestors 'none'; base-uri 'none'; "
@@ -23,7 +23,7 @@ const File* find_file(std::string_view path) {
     return found == files.end() ? nullptr : &*found;
 }
 
-/// RFC 9110 §12.5.3. A client that gives gzip a weight gets the plain file, which is always right.
+/// RFC 9110 §12.5.3. If gzip has a q-value, the uncompressed file is served, which is always valid.
 bool accepts_gzip(const http::RequestHead& head) {
     const std::string* const header = head.header("accept-encoding");
     std::string_view rest = header == nullptr ? std::string_view() : *header;
@@ -37,7 +37,7 @@ bool accepts_gzip(const http::RequestHead& head) {
 
 }  // namespace
 
-std::string_view page_sum() {
+std::string_view page_hash() {
     const File* const page = find_file("/");
     DLOG_ASSERT(page != nullptr);
     return page->sum;
@@ -46,8 +46,7 @@ std::string_view page_sum() {
 http::Response serve_file(const http::RequestHead& head) {
     const File* const file = find_file(head.path);
     if (file == nullptr)
-        return http::say(404,
-                         "There is no such file. If the node was upgraded, load the page again.");
+        return http::say(404, "File not found. If the node was upgraded, reload the page.");
     const bool is_gzipped = !file->gzipped.empty() && accepts_gzip(head);
     const std::string tag = '"' + std::string(file->sum) + (is_gzipped ? "-gzip\"" : "\"");
     http::Response response{

@@ -1,4 +1,4 @@
-/// The files of the page, as the build has put them into the program (console/embed.py).
+/// The console's static files, embedded in the binary by the build (console/embed.py).
 #pragma once
 
 #include <span>
@@ -10,21 +10,22 @@
 namespace dlog::console {
 
 struct File {
-    /// "/" for the page itself. All others lie in "/assets/", and have their sum in their names.
+    /// "/" for the HTML page. All other files are under "/assets/", with a content hash in their
+    /// names.
     std::string_view path;
     std::string_view content_type;
     std::string_view sum;
     std::string_view bytes;
-    std::string_view gzipped;  ///< empty if that saves nothing
+    std::string_view gzipped;  ///< empty if compression saves nothing
 };
 
 [[nodiscard]] std::span<const File> embedded_files();
 
-/// The sum of the page itself, which changes with any of its files. An open page sees by it that
-/// the node has another one.
-[[nodiscard]] std::string_view page_sum();
+/// Returns the HTML page's hash, which changes whenever any asset does. An open console uses it to
+/// detect that the node serves a different version.
+[[nodiscard]] std::string_view page_hash();
 
-/// Answers a GET for one of the files. No folder is read.
+/// Handles a GET request for an embedded file, without file system access.
 [[nodiscard]] http::Response serve_file(const http::RequestHead& head);
 
 }  // namespace dlog::console

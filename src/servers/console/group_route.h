@@ -1,4 +1,4 @@
-/// One consumer group.
+/// The console's endpoint for a single consumer group.
 #pragma once
 
 #include "console/context.h"
@@ -7,7 +7,8 @@
 
 namespace dlog::console {
 
-/// `GET /v1/groups/ID`, as `dlog group describe --json` has it. Its past has no members.
-[[nodiscard]] port::Task<http::Response> tell_group(const Question* question);
+/// `GET /v1/groups/ID`, in the format of `dlog group describe --json`. Historical responses omit
+/// the members.
+[[nodiscard]] port::Task<http::Response> get_group(const Request* question);
 
 }  // namespace dlog::console

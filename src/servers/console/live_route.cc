@@ -27,8 +27,8 @@ namespace {
 constexpr std::int64_t kFirstRecords = 300;
 constexpr std::size_t kLaterRecords = 100;
 constexpr Duration kPace = seconds(1);
-/// New records are read for so long in each second. Those that are left then are only counted.
-constexpr Duration kReadMost = milliseconds(300);
+/// The time budget per second for reading new records. Records left unread are only counted.
+constexpr Duration kReadMax = milliseconds(300);
 constexpr Duration kLiveUpdateTimeout = seconds(5);
 
 /// A search, and the records that it has found.
@@ -37,14 +37,15 @@ class Finding {
     Finding(RecordSearch search, const Filter& filter, std::size_t count_max)
         : search_(std::move(search)), filter_(filter), count_max_(count_max), list_(count_max) {}
 
-    /// With `takes_any`, it ends as soon as the list is full, even if other records are newer.
+    /// Continues the search. With `takes_any`, stops as soon as the result list is full, even if
+    /// newer records remain.
     Task<client::Result<void>> go_on(client::Cluster& cluster, Instant until, bool takes_any) {
         const RecordSearch::Visit visit = [this](std::int32_t partition,
                                                  const record::Record& record) {
             if (!filter_.takes(record)) return true;
             ++found_;
-            // Timestamps need not be in order, so a partition also ends when it could fill the
-            // list.
+            // Timestamps may be out of order, so also stop reading a partition once it has yielded
+            // as many matches as the list can hold.
             return list_.add(partition, record) && ++found_in_[partition] < count_max_;
         };
         while (!search_.is_done() && cluster.ports().clock.now() < until &&
@@ -56,7 +57,7 @@ class Finding {
 
     [[nodiscard]] const RecordSearch& search() const { return search_; }
     [[nodiscard]] const RecordList& list() const { return list_; }
-    /// The records that were found and not kept, and the offsets that were not read.
+    /// Returns the number of matching records that were dropped, plus the unread offsets.
     [[nodiscard]] std::int64_t left_out() const {
         return static_cast<std::int64_t>(found_ - list_.size()) + search_.unread();
     }
@@ -75,10 +76,10 @@ struct Wanted {
     std::size_t first_count = 0;
 };
 
-/// First it searches back until it has the newest records, and then it looks for new ones.
+/// Searches backward for the newest records, then polls for new ones.
 class LiveStream final : public EventStream {
   public:
-    LiveStream(const Question& question, OpenStreams::Place place, client::TopicInfoPtr topic,
+    LiveStream(const Request& question, OpenStreams::Place place, client::TopicInfoPtr topic,
                Wanted wanted, const std::vector<OffsetRange>& ranges)
         : EventStream(question.core(), std::move(place), question.request.gone),
           turns_(question.context.turns),
@@ -108,9 +109,8 @@ class LiveStream final : public EventStream {
         DLOG_CO_TRY_ASSIGN(const client::TopicInfoPtr topic,
                            co_await cluster.shape_of(topic_->name, deadline));
         if (topic->id != topic_->id) {
-            co_return unexpected(
-                client::Error{.kind = client::ErrorKind::kRefused,
-                              .detail = "the topic was deleted, and another one has its name"});
+            co_return unexpected(client::Error{.kind = client::ErrorKind::kRefused,
+                                               .detail = "the topic was deleted and recreated"});
         }
         if (first_) co_return co_await send_first(cluster, until);
         const std::vector<OffsetRange> ranges =
@@ -118,7 +118,7 @@ class LiveStream final : public EventStream {
         const std::size_t silent_before =
             std::exchange(silent_count_, topic->partitions.size() - ranges.size());
         Finding later(search_in(new_parts_of(ranges)), filter_, kLaterRecords);
-        DLOG_CO_TRY(co_await later.go_on(cluster, core().ports.clock.now() + kReadMost, true));
+        DLOG_CO_TRY(co_await later.go_on(cluster, core().ports.clock.now() + kReadMax, true));
         if (later.list().size() > 0 || later.left_out() > 0 || silent_count_ != silent_before) {
             send_event(false, later.list().json(), later.left_out(), 0);
         }
@@ -136,7 +136,8 @@ class LiveStream final : public EventStream {
         co_return client::Result<void>();
     }
 
-    /// Each time another partition comes first, since there may be more news than is read.
+    /// Returns the new offset ranges. The starting partition rotates, because there may be more new
+    /// records than can be read.
     std::vector<OffsetRange> new_parts_of(std::vector<OffsetRange> ranges) {
         for (OffsetRange& range : ranges) {
             Offset& end = ends_[range.partition];
@@ -167,17 +168,19 @@ class LiveStream final : public EventStream {
     const client::TopicInfoPtr topic_;
     const Filter filter_;
     const bool is_past_;
-    /// The partitions whose leader did not answer the last time.
+    /// The number of partitions whose leader did not respond to the last poll.
     std::size_t silent_count_;
-    /// By partition: records from here on are new.
+    /// The offset at which new records start, by partition.
     std::map<std::int32_t, Offset> ends_;
-    /// The search for the newest records, until it is done.
+    /// The initial search for the newest records; empty once it has finished.
     std::optional<Finding> first_;
-    std::optional<std::uint64_t> sent_version_;  ///< of its list
+    /// The version of the result list that was last sent.
+    std::optional<std::uint64_t> sent_version_;
     std::size_t round_ = 0;
 };
 
-/// An empty answer would look as if nothing had been written by then.
+/// Detects that all records were deleted. An empty response would wrongly suggest that none had
+/// been written yet.
 bool has_lost_all(const std::vector<OffsetRange>& ranges) {
     return std::ranges::all_of(ranges,
                                [](const OffsetRange& range) { return range.first == range.end; }) &&
@@ -185,46 +188,46 @@ bool has_lost_all(const std::vector<OffsetRange>& ranges) {
                                [](const OffsetRange& range) { return range.first > Offset{0}; });
 }
 
-Task<Response> refuse_too_early(const Question* question, std::string name,
+Task<Response> reject_too_early(const Request* question, std::string name,
                                 std::vector<OffsetRange> ranges) {
     std::vector<std::int32_t> partitions;
     for (const OffsetRange& range : ranges) partitions.push_back(range.partition);
     const auto oldest = co_await client::list_offsets(
         question->cluster, name, std::move(partitions), Timestamp{0}, question->deadline);
-    if (!oldest) co_return web::refusal_of(oldest.error());
+    if (!oldest) co_return web::rejection_of(oldest.error());
     Timestamp earliest = question->core().ports.clock.wall_now();
     for (const client::ListedOffset& one : *oldest) {
         if (one.offset != kNoOffset) earliest = std::min(earliest, one.timestamp);
     }
     co_return web::too_early(
-        "The topic has records", earliest,
-        "Its settings retention.ms and retention.bytes say how long they are kept.");
+        "Records are available only", earliest,
+        "The history is limited by the topic's retention.ms and retention.bytes.");
 }
 
 }  // namespace
 
-Task<Response> follow_topic(const Question* question, std::string name) {
+Task<Response> follow_topic(const Request* question, std::string name) {
     const std::string* const find = question->request.head.parameter("find");
     if (find != nullptr && find->size() > Filter::kBytesMax) {
-        co_return web::json_refusal(
-            400, "find has at most " + std::to_string(Filter::kBytesMax) + " bytes.");
+        co_return web::json_rejection(
+            400, "find is limited to " + std::to_string(Filter::kBytesMax) + " bytes.");
     }
-    auto limit = number_asked(*question, "limit", kFirstRecords, kFirstRecords);
+    auto limit = int_parameter(*question, "limit", kFirstRecords, kFirstRecords);
     if (!limit) co_return std::move(limit).error();
     Wanted wanted{Filter(find == nullptr ? "" : *find), static_cast<std::size_t>(*limit)};
     if (!web::may(question->core(), question->caller, access::Operation::kRead,
                   access::ResourceType::kTopic, name)) {
-        co_return web::refusal_of(
+        co_return web::rejection_of(
             client::broker_error(protocol::ErrorCode::kTopicAuthorizationFailed, "topic " + name));
     }
     OpenStreams::Place place = question->context.streams.enter(question->caller.principal.name);
-    if (place == nullptr) co_return OpenStreams::refusal();
+    if (place == nullptr) co_return OpenStreams::rejection();
     const auto topic = co_await question->cluster.shape_of(name, question->deadline);
-    if (!topic) co_return web::refusal_of(topic.error());
+    if (!topic) co_return web::rejection_of(topic.error());
     const std::vector<OffsetRange> ranges =
         co_await ranges_of(question->cluster, *topic, question->at, question->deadline);
     if (question->at && has_lost_all(ranges))
-        co_return co_await refuse_too_early(question, name, ranges);
+        co_return co_await reject_too_early(question, name, ranges);
     co_return EventStream::respond(std::make_unique<LiveStream>(*question, std::move(place), *topic,
                                                                 std::move(wanted), ranges));
 }

@@ -1,4 +1,4 @@
-/// The newest records of a topic, and those that follow.
+/// The console's live tail of a topic: its newest records, followed by new ones as they arrive.
 #pragma once
 
 #include <string>
@@ -9,10 +9,9 @@
 
 namespace dlog::console {
 
-/// `GET /v1/topics/NAME/live?find=TEXT&limit=300`: at most one event a second, {"begins",
+/// `GET /v1/topics/NAME/live?find=TEXT&limit=300` sends at most one event per second: {"begins",
 /// "records", "passed_over", "unsearched", "silent_partitions"} (docs/console.md). With `at`, the
-/// stream ends when it has the newest records of that time. If it fails, its last event is
-/// {"error"}.
-[[nodiscard]] port::Task<http::Response> follow_topic(const Question* question, std::string name);
+/// stream ends after the newest records as of that time. On failure, the last event is {"error"}.
+[[nodiscard]] port::Task<http::Response> follow_topic(const Request* question, std::string name);
 
 }  // namespace dlog::console

@@ -1,6 +1,5 @@
 #include "console/record_list.h"
 
-#include <algorithm>
 #include <cstring>
 #include <iterator>
 #include <optional>
@@ -16,23 +15,23 @@ namespace dlog::console {
 namespace {
 
 constexpr std::string_view kKeyMark = "key:";
-/// A value is put into small letters piece by piece, not as a whole.
+/// Values are lowercased in chunks of this size, not all at once.
 constexpr std::size_t kPieceBytes = 256 << 10;
-constexpr std::size_t kKeyBytesShown = 1 << 10;  ///< also of a header's name, and of its value
+constexpr std::size_t kKeyBytesShown = 1 << 10;  ///< also limits header names and values
 constexpr std::uint32_t kHeadersShown = 32;
 
-/// `part` is in small letters, and not empty.
+/// `part` must be lowercase and non-empty.
 bool contains(const std::optional<ByteView>& bytes, std::string_view part) {
     const std::string_view text = as_text(bytes.value_or(ByteView()));
     for (std::size_t at = 0; at + part.size() <= text.size(); at += kPieceBytes) {
         const std::string piece = lower_ascii(text.substr(at, kPieceBytes + part.size() - 1));
-        // Unlike `find`, it takes linear time for any text.
+        // Unlike `find`, `memmem` runs in linear time for any input.
         if (::memmem(piece.data(), piece.size(), part.data(), part.size()) != nullptr) return true;
     }
     return false;
 }
 
-/// Does not cut through a character of UTF-8.
+/// Truncates to at most `most` bytes without splitting a UTF-8 character.
 ByteView beginning_of(ByteView bytes, std::size_t most) {
     if (bytes.size() <= most) return bytes;
     std::size_t size = most;

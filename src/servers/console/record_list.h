@@ -1,4 +1,4 @@
-/// The newest records that a search has found, as JSON. Pure.
+/// Collects the newest records that match a search, as JSON. Performs no I/O.
 #pragma once
 
 #include <compare>
@@ -15,14 +15,14 @@
 
 namespace dlog::console {
 
-/// What is searched for. "key:c-17" finds the records with that key. Any other text finds those
-/// that have it in their key or value, where capitals of ASCII count as small letters.
+/// A search filter. "key:c-17" matches records with exactly that key. Any other string matches
+/// records that contain it in their key or value, ignoring ASCII case.
 class Filter {
   public:
     static constexpr std::size_t kBytesMax = 1'000;
 
     explicit Filter(std::string_view text);
-    /// Takes a time that grows with the record's size alone.
+    /// Runs in time linear in the record's size, regardless of the filter.
     [[nodiscard]] bool takes(const record::Record& record) const;
 
   private:
@@ -30,14 +30,14 @@ class Filter {
     std::string text_;
 };
 
-/// A longer value is cut, and the record says how long it is.
+/// Longer values are truncated; the JSON reports the full length.
 inline constexpr std::size_t kValueBytesShown = 64 << 10;
 
-/// With the names of SQL's columns: {"_partition", "_offset", "_timestamp", "_key", "_value",
-/// "_headers"}, and "value_bytes" and "is_cut". Bytes that are not UTF-8 are {"hex": …}.
+/// Formats a record with its SQL column names ("_partition", "_offset", "_timestamp", "_key",
+/// "_value", "_headers"), plus "value_bytes" and "is_cut". Invalid UTF-8 becomes {"hex": …}.
 [[nodiscard]] std::string record_json(std::int32_t partition, const record::Record& record);
 
-/// Keeps the records with the latest timestamps, within a number and kBytesMax.
+/// Keeps the records with the latest timestamps, up to `count_max` records and kBytesMax.
 class RecordList {
   public:
     static constexpr std::size_t kBytesMax = 2 << 20;
@@ -46,12 +46,12 @@ class RecordList {
 
     /// Returns false if the list is full of newer records.
     bool add(std::int32_t partition, const record::Record& record);
-    /// It has left out a record, or would for the next.
+    /// True if the list has dropped a record, or would have to drop one to add another.
     [[nodiscard]] bool is_full() const { return has_dropped_ || records_.size() >= count_max_; }
     [[nodiscard]] std::size_t size() const { return records_.size(); }
-    /// Grows with each record that it takes.
+    /// Incremented for each record added.
     [[nodiscard]] std::uint64_t version() const { return version_; }
-    /// An array, the newest first.
+    /// Returns a JSON array, newest record first.
     [[nodiscard]] std::string json() const;
 
   private:

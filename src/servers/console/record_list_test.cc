@@ -55,7 +55,7 @@ TEST_CASE("a list keeps the newest records, within their number and their bytes"
     std::int64_t time_ms = 100;
     while (large.add(0, record_of(time_ms, value))) --time_ms;
     CHECK(large.size() == RecordList::kBytesMax / kValueBytesShown - 1);
-    // It would fit, but there would be a gap before it.
+    // The record would fit, but adding it would leave a gap in the list.
     CHECK_FALSE(large.add(0, record_of(0, "small")));
 }
 

@@ -18,15 +18,15 @@ using port::Task;
 
 namespace {
 
-/// A fetch asks for so much for each offset, up to kFetchBytes. It gets one whole batch in any
-/// case.
+/// The fetch size per offset, capped at kFetchBytes. A fetch always returns at least one whole
+/// batch.
 constexpr std::int64_t kRecordBytes = 16 << 10;
 constexpr std::int64_t kFetchBytes = 1 << 20;
-/// The next window is wider while one holds fewer bytes than this.
+/// The target size of a window. The next window grows if the current one is well below it.
 constexpr std::size_t kWindowBytes = 2 << 20;
 constexpr std::int64_t kGrowth = 8;
 constexpr Duration kFetchTimeout = seconds(5);
-/// The views of so many records are held at once, to be visited backwards.
+/// The maximum number of record views buffered to visit them in reverse order.
 constexpr std::size_t kRecordsAtOnce = 65'536;
 
 }  // namespace
@@ -50,8 +50,8 @@ Task<ReadTurns::Turn> ReadTurns::take(std::string user) {
 Task<std::vector<OffsetRange>> ranges_of(client::Cluster& cluster, client::TopicInfoPtr topic,
                                          std::optional<Timestamp> at, Instant deadline) {
     const auto offsets_at = [&](Timestamp time) {
-        return client::offsets_everywhere(cluster, {&topic, 1}, time, deadline,
-                                          client::Isolation::kReadCommitted);
+        return client::list_cluster_offsets(cluster, {&topic, 1}, time, deadline,
+                                            client::Isolation::kReadCommitted);
     };
     const auto firsts = co_await offsets_at(client::kEarliestOffset);
     const auto ends = co_await offsets_at(client::kLatestOffset);
@@ -72,7 +72,7 @@ RecordSearch::RecordSearch(ReadTurns& turns, std::string user, std::string topic
     : turns_(turns), user_(std::move(user)), topic_(std::move(topic)) {
     for (const auto& [partition, first, end] : ranges) {
         if (end <= first) continue;
-        // A single record may have 100 MB, so the first window has no more.
+        // A single record can be 100 MB, so the first window covers only one offset.
         spans_.push_back(
             {.partition = partition, .first = first, .from = end - 1, .next = end - 1, .end = end});
         unread_ += end.since(first);
@@ -109,7 +109,7 @@ record::Result<void> RecordSearch::read(const client::Fetched& fetched, Span& sp
         DLOG_TRY_ASSIGN(record::BatchReader reader, record::BatchReader::open(batch, scratch));
         const Offset base = reader.header().base_offset;
         if (base >= span.end) break;
-        // A batch comes whole, so the window takes in all of its first one.
+        // Batches are fetched whole, so extend the window to the start of its first batch.
         if (span.next == span.from) span.next = span.from = std::clamp(base, span.first, span.from);
         span.window_bytes += batch.size();
         for (record::Record one;;) {
@@ -144,7 +144,7 @@ Task<client::Result<void>> RecordSearch::step(client::Cluster& cluster, const Vi
     Span span = spans_.front();
     DLOG_CO_TRY_ASSIGN(const client::Fetched fetched, co_await fetch(cluster, &span));
     if (fetched.error) {
-        // Retention may have taken the window's beginning since the search began.
+        // Retention may have deleted the start of the window since the search began.
         const bool is_gone = fetched.error->code == protocol::ErrorCode::kOffsetOutOfRange &&
                              fetched.log_start_offset > span.next;
         if (!is_gone) co_return unexpected(*fetched.error);
@@ -161,7 +161,8 @@ Task<client::Result<void>> RecordSearch::step(client::Cluster& cluster, const Vi
                 client::Error{.kind = client::ErrorKind::kCorrupt,
                               .detail = std::string(record::error_text(outcome.error()))});
         }
-        // A fetch that gets no further has met the end of what a new leader knows to be committed.
+        // If a fetch makes no progress, a new leader does not yet know of any later committed
+        // records. Treat the window as read.
         span.next = fetched.next_offset > next ? std::min(fetched.next_offset, span.end) : span.end;
         unread_ -= span.next.since(next) + from.since(span.from);
     }

@@ -1,4 +1,4 @@
-/// Reads the committed records of a topic from the newest to the oldest, a little at a time.
+/// Reads a topic's committed records incrementally, from newest to oldest.
 #pragma once
 
 #include <cstddef>
@@ -14,66 +14,67 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "client/cluster.h"
-#include "client/error.h"
 #include "client/consumer/fetcher.h"
+#include "client/error.h"
 #include "port/sync.h"
 #include "port/task.h"
 #include "record/reader.h"
 
 namespace dlog::console {
 
-/// Each user has one piece of work on the pool at a time. So one user's windows hold one batch in
-/// memory, however large, and keep one thread busy. Belongs to core 0.
+/// Limits each user to one thread pool task at a time. All of a user's console windows together
+/// therefore hold one batch in memory, however large, and occupy one thread. Used only on core 0.
 class ReadTurns {
   public:
-    /// The turn ends when the last copy goes, which is before this object does.
+    /// A user's exclusive right to run a task. It is released when its last copy is destroyed,
+    /// which must happen before this object is destroyed.
     using Turn = std::shared_ptr<void>;
     [[nodiscard]] port::Task<Turn> take(std::string user);
 
   private:
-    /// The users who have a turn, and those who wait behind it in their order.
+    /// For each user who holds a turn, the FIFO queue of that user's waiting tasks.
     std::map<std::string, std::deque<std::unique_ptr<port::Notifier>>> queues_;
 };
 
-/// The records of a partition from `first` on and before `end`.
+/// The offsets [`first`, `end`) of a partition.
 struct OffsetRange {
     std::int32_t partition = 0;
     Offset first;
     Offset end;
 };
 
-/// Returns the committed records of each partition whose leader answers. With `at`, a range ends
-/// before its first record that is younger.
+/// Returns the committed offset range of each partition whose leader responds. With `at`, a range
+/// ends before the first record that is newer than that time.
 [[nodiscard]] port::Task<std::vector<OffsetRange>> ranges_of(client::Cluster& cluster,
                                                              client::TopicInfoPtr topic,
                                                              std::optional<Timestamp> at,
                                                              Instant deadline);
 
-/// Takes turns among the partitions. In each it reads windows of offsets that lie further and
-/// further back, and grow while they hold few bytes. Belongs to its core.
+/// Scans the partitions round-robin. Each partition is read backward in offset ranges (windows),
+/// and the next window is larger if the last one held few bytes. Confined to one core.
 class RecordSearch {
   public:
-    /// Gets the records of each window, those of one batch from the last to the first. It runs on
-    /// the pool. Returns false if it wants no older record of that partition.
+    /// Called on the thread pool for each record of a window, in reverse order within a batch.
+    /// Returns false to skip the older records of that partition.
     using Visit = std::function<bool(std::int32_t partition, const record::Record& record)>;
 
-    /// `turns` outlives it.
+    /// `turns` must outlive the search.
     RecordSearch(ReadTurns& turns, std::string user, std::string topic,
                  const std::vector<OffsetRange>& ranges);
 
-    /// Makes one fetch. The search is not done yet.
+    /// Performs one fetch. Must not be called once `is_done` is true.
     [[nodiscard]] port::Task<client::Result<void>> step(client::Cluster& cluster,
                                                         const Visit* visit);
     [[nodiscard]] bool is_done() const { return spans_.empty(); }
-    /// The offsets that were not read, also those that `visit` did not want.
+    /// The number of unread offsets, including those that `visit` chose to skip.
     [[nodiscard]] std::int64_t unread() const { return unread_; }
 
   private:
-    /// The part of a partition that is left: from `first` to the end of its window.
+    /// The remaining part of a partition: from `first` to the end of the current window.
     struct Span {
         std::int32_t partition = 0;
         Offset first;
-        /// The window goes from `from` to `end`, and is read up to `next`.
+        /// The current window is [`from`, `end`), and has been read up to `next`.
         Offset from;
         Offset next;
         Offset end;
@@ -85,7 +86,7 @@ class RecordSearch {
                                                                     const Span* span);
     [[nodiscard]] static record::Result<void> read(const client::Fetched& fetched, Span& span,
                                                    const Visit& visit);
-    /// Returns false if the span has no further window.
+    /// Moves the span's window to the next older offsets. Returns false if none remain.
     [[nodiscard]] static bool move_back(Span& span);
 
     ReadTurns& turns_;

@@ -5,8 +5,8 @@
 
 #include "coordinators/groups.h"
 #include "kafka/api_table.h"
-#include "node/metrics.h"
 #include "node/cross_core.h"
+#include "node/metrics.h"
 #include "partition/partition.h"
 #include "port/disk.h"
 #include "replicas/call_body.h"
@@ -15,7 +15,7 @@ namespace dlog::console {
 
 namespace {
 
-/// By API key.
+/// Request statistics, keyed by Kafka API key.
 using Requests = std::map<std::size_t, NodeReport::ApiReport>;
 
 void add_requests(const node::CoreMetrics& metrics, Requests& requests) {
@@ -39,7 +39,7 @@ void add_partitions(const node::Core& core, NodeReport& report) {
         told.size_bytes = static_cast<std::int64_t>(status.size_bytes);
         report.size_bytes += told.size_bytes;
         const partition::Leadership& leadership = partition->leadership();
-        // A new leader's high watermark may lie before that of the last one.
+        // A new leader's high watermark may be lower than the previous leader's.
         if (!leadership.is_here || !leadership.knows_committed) continue;
         told.epoch = status.leader_epoch.value;
         told.first = status.log_start_offset.value;
@@ -49,7 +49,7 @@ void add_partitions(const node::Core& core, NodeReport& report) {
 }
 
 void add_groups(const node::Core& core, NodeReport& report) {
-    for (const coordination::GroupOutline& group : core.part<coordinators::Groups>().outlines()) {
+    for (const coordination::GroupOverview& group : core.part<coordinators::Groups>().outlines()) {
         NodeReport::GroupReport& told = report.groups.emplace_back();
         told.id = group.id;
         told.state = group.state;
@@ -80,7 +80,7 @@ port::Task<NodeReport> Reporter::report() {
             if (there.stopping.is_raised()) return;
             report.bytes_in += static_cast<std::int64_t>(there.metrics.produced_bytes);
             report.bytes_out += static_cast<std::int64_t>(there.metrics.fetched_bytes);
-            report.damaged_ranges += static_cast<std::int64_t>(there.shard.damaged_ranges());
+            report.corrupt_ranges += static_cast<std::int64_t>(there.shard.corrupt_ranges());
             add_requests(there.metrics, requests);
             add_partitions(there, report);
             add_groups(there, report);

@@ -1,4 +1,4 @@
-/// A node's share of a look at the cluster: its counters, its partitions and its groups.
+/// Reports one node's part of a cluster snapshot: its counters, partitions and consumer groups.
 #pragma once
 
 #include <functional>
@@ -13,14 +13,14 @@
 
 namespace dlog::console {
 
-/// Answers the watchers of all nodes, also on a node that serves no console itself.
+/// Handles snapshot RPCs from all nodes, even if this node serves no console.
 class Reporter final : public node::Part {
   public:
-    /// `cpu_time` returns that of the whole process. Any core calls it.
+    /// `cpu_time` returns the whole process's CPU time, and may be called on any core.
     Reporter(node::Core& core, std::function<Duration()> cpu_time)
         : core_(core), cpu_time_(std::move(cpu_time)) {}
 
-    /// Visits all cores. The caller holds `Core::work`.
+    /// Collects data from all cores. The caller must hold `Core::work`.
     [[nodiscard]] port::Task<NodeReport> report();
     [[nodiscard]] std::vector<node::Call> calls() override;
 

@@ -15,75 +15,75 @@ namespace dlog::console {
 
 namespace {
 
-constexpr Duration kPaceLeast = seconds(2);
-constexpr Duration kHistoryPaceLeast = seconds(10);
-constexpr Duration kHistoryPaceMost = seconds(600);
-/// A look takes about two microseconds for each entry (decisions/0030). With these pauses that is a
-/// fifth of a percent of a core while somebody is looking.
+constexpr Duration kPaceMin = seconds(2);
+constexpr Duration kHistoryPaceMin = seconds(10);
+constexpr Duration kHistoryPaceMax = seconds(600);
+/// A snapshot takes about two microseconds per entry (decisions/0030). At these intervals, that is
+/// 0.2% of a core while a console is open.
 constexpr Duration kPaceOfEntry = milliseconds(1);
 constexpr Duration kHistoryPaceOfEntry = milliseconds(6);
-/// A node that takes longer to answer is shown without its numbers.
+/// A node that responds more slowly is shown without its metrics.
 constexpr Duration kNodeReportTimeout = seconds(1);
 
 }  // namespace
 
-void Watcher::start() {
+void SnapshotPoller::start() {
     DLOG_ASSERT(core_.id() == node::kControllerCore && core_.view != nullptr);
     core_.ports.spawn.spawn(keep_history(this));
 }
 
-Duration Watcher::pace() const {
-    return std::max(kPaceLeast, kPaceOfEntry * static_cast<std::int64_t>(entry_count_));
+Duration SnapshotPoller::pace() const {
+    return std::max(kPaceMin, kPaceOfEntry * static_cast<std::int64_t>(entry_count_));
 }
 
-Duration Watcher::history_pace() const {
+Duration SnapshotPoller::history_pace() const {
     const Duration wanted = kHistoryPaceOfEntry * static_cast<std::int64_t>(entry_count_);
-    // Whole multiples, so that the steps of curves seldom change.
-    return std::clamp(kHistoryPaceLeast * (wanted.ns / kHistoryPaceLeast.ns), kHistoryPaceLeast,
-                      kHistoryPaceMost);
+    // Round to a multiple of the minimum, so that the chart resolution rarely changes.
+    return std::clamp(kHistoryPaceMin * (wanted.ns / kHistoryPaceMin.ns), kHistoryPaceMin,
+                      kHistoryPaceMax);
 }
 
-port::Task<void> Watcher::keep_history(Watcher* self) {
+port::Task<void> SnapshotPoller::keep_history(SnapshotPoller* self) {
     node::Core& core = self->core_;
     const port::Gate::Hold hold = core.work.enter();
-    // The node says that it is ready first.
+    // Yield so that the node reports readiness first.
     co_await port::yield(core.ports.spawn);
     while (!core.stopping.is_raised()) {
-        const monitor::Looks looks = co_await self->look();
+        const monitor::Snapshots looks = co_await self->look();
         const auto& kept = self->history_.looks();
         if (kept.empty() || kept.back() != looks.now) self->history_.add(looks.now);
         (void)co_await core.stopping.pause_for(core.ports.clock, self->history_pace());
     }
 }
 
-port::Task<monitor::Looks> Watcher::look() {
-    if (is_looking_) {
-        while (is_looking_) co_await has_looked_.wait();
+port::Task<monitor::Snapshots> SnapshotPoller::look() {
+    if (is_polling_) {
+        while (is_polling_) co_await snapshot_done_.wait();
     } else if (last_ == nullptr || core_.ports.clock.now() >= last_->at + pace()) {
-        is_looking_ = true;
-        co_await take_look();
-        is_looking_ = false;
-        has_looked_.notify_all();
+        is_polling_ = true;
+        co_await take_snapshot();
+        is_polling_ = false;
+        snapshot_done_.notify_all();
     }
-    co_return history_.looks_for(last_, before_);
+    co_return history_.snapshots_for(last_, before_);
 }
 
-monitor::History Watcher::history() const {
+monitor::History SnapshotPoller::history() const {
     monitor::History history = history_;
     if (last_ != nullptr && (history.looks().empty() || history.looks().back() != last_))
         history.add(last_);
     return history;
 }
 
-port::Task<void> Watcher::ask([[maybe_unused]] port::Gate::Hold hold, node::Core* core, NodeId node,
-                              Reports* reports) {
+port::Task<void> SnapshotPoller::ask([[maybe_unused]] port::Gate::Hold hold, node::Core* core,
+                                     NodeId node, Reports* reports) {
     const auto answer = co_await core->cluster_side->ask(
         node, replicas::kLookCall, {}, core->ports.clock.now() + kNodeReportTimeout);
     auto report = answer ? replicas::decode_body<NodeReport>(answer->view()) : std::nullopt;
     if (report) (*reports)[node] = *std::move(report);
 }
 
-port::Task<void> Watcher::take_look() {
+port::Task<void> SnapshotPoller::take_snapshot() {
     const Instant began = core_.ports.clock.now();
     const Timestamp wall = core_.ports.clock.wall_now();
     if (!layout_ || layout_->view != core_.view) layout_.emplace(core_.view);
@@ -96,20 +96,22 @@ port::Task<void> Watcher::take_look() {
     }
     reports[self] = co_await core_.part<Reporter>().report();
     while (asked.held() > 0) co_await asked.left().wait();
-    // The last answer has resumed this coroutine from within the gate, which is about to go.
+    // Yield first: the last response resumed this coroutine from inside a gate method, which must
+    // return before the gate is destroyed.
     co_await port::yield(core_.ports.spawn);
 
-    monitor::Look look = assemble(*layout_, std::move(reports), hearsay());
+    monitor::Snapshot look = assemble(*layout_, std::move(reports), peer_reports());
     look.at = began;
     look.wall = wall;
     if (last_ != nullptr) monitor::share_equal_parts(look, *last_);
     entry_count_ = look.entry_count();
-    before_ = std::exchange(last_, std::make_shared<const monitor::Look>(std::move(look)));
+    before_ = std::exchange(last_, std::make_shared<const monitor::Snapshot>(std::move(look)));
 }
 
-Hearsay Watcher::hearsay() const {
+PeerReports SnapshotPoller::peer_reports() const {
     if (core_.shared.cluster == nullptr) {
-        // The node leads all that it can open. Topics that have just changed may come or go.
+        // A single node leads every partition that it can open. A partition may also be missing
+        // because its topic has just changed.
         const NodeId leader =
             core_.view == layout_->view ? monitor::kNoLeader : core_.config.node_id;
         return {.is_heard = [](NodeId) { return false; },

@@ -1,4 +1,4 @@
-/// Takes looks at the whole cluster for all viewers, and keeps those of the last hour.
+/// Takes cluster snapshots for all viewers, and keeps the last hour of them.
 #pragma once
 
 #include <cstddef>
@@ -15,45 +15,46 @@
 
 namespace dlog::console {
 
-/// Belongs to core 0, which knows the leaders of all partitions.
-class Watcher {
+/// Runs on core 0, which knows the leaders of all partitions.
+class SnapshotPoller {
   public:
     static constexpr std::size_t kHistoryBytesMax = 32 << 20;
 
-    explicit Watcher(node::Core& core) : core_(core) {}
-    Watcher(const Watcher&) = delete;
-    Watcher& operator=(const Watcher&) = delete;
+    explicit SnapshotPoller(node::Core& core) : core_(core) {}
+    SnapshotPoller(const SnapshotPoller&) = delete;
+    SnapshotPoller& operator=(const SnapshotPoller&) = delete;
 
-    /// Begins to keep the history, until the core stops. The node serves.
+    /// Starts recording history until the core stops. Call once the node is serving.
     void start();
 
-    /// Takes a look unless the last one is younger than `pace`. The caller holds `Core::work`.
-    [[nodiscard]] port::Task<monitor::Looks> look();
-    /// The history, with the last look at its end.
+    /// Takes a snapshot unless the last one is newer than `pace`. The caller must hold
+    /// `Core::work`.
+    [[nodiscard]] port::Task<monitor::Snapshots> look();
+    /// Returns the history, ending with the latest snapshot.
     [[nodiscard]] monitor::History history() const;
 
-    /// The time between two looks while somebody is looking, and between two of the history.
+    /// The snapshot interval while a console is open, and the interval for the history.
     [[nodiscard]] Duration pace() const;
     [[nodiscard]] Duration history_pace() const;
 
   private:
     using Reports = std::map<NodeId, NodeReport>;
 
-    static port::Task<void> keep_history(Watcher* self);
-    [[nodiscard]] port::Task<void> take_look();
+    static port::Task<void> keep_history(SnapshotPoller* self);
+    [[nodiscard]] port::Task<void> take_snapshot();
     static port::Task<void> ask(port::Gate::Hold hold, node::Core* core, NodeId node,
                                 Reports* reports);
-    [[nodiscard]] Hearsay hearsay() const;
+    [[nodiscard]] PeerReports peer_reports() const;
 
     node::Core& core_;
     std::optional<Layout> layout_;
     monitor::History history_{kHistoryBytesMax};
-    /// The last look, and the one before it. Null at first.
-    monitor::LookPtr last_;
-    monitor::LookPtr before_;
-    std::size_t entry_count_ = 0;  ///< of `last_`
-    bool is_looking_ = false;
-    port::Notifier has_looked_;
+    /// The latest snapshot and its predecessor. Initially null.
+    monitor::SnapshotPtr last_;
+    monitor::SnapshotPtr before_;
+    std::size_t entry_count_ = 0;  ///< the number of entries in the snapshot `last_`
+    bool is_polling_ = false;
+    port::Notifier snapshot_done_;
 };
 
 }  // namespace dlog::console

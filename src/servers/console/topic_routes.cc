@@ -30,7 +30,6 @@ namespace dlog::console {
 using access::Operation;
 using http::Response;
 using port::Task;
-using protocol::ErrorCode;
 
 namespace {
 
@@ -38,10 +37,10 @@ constexpr std::int64_t kHourMs = 3'600'000;
 constexpr std::int64_t kHoursMax = 24 * 366 * 10;
 constexpr std::int64_t kStepsMax = 200;
 
-// ---- Describing
+// ---- Describing topics
 
-/// The history has neither replicas, nor the settings that the topic took from its node.
-Task<Response> topic_from_history(const Question* question, std::string name) {
+/// The history records neither replicas nor the settings that the topic inherited from its node.
+Task<Response> topic_from_history(const Request* question, std::string name) {
     auto looks = co_await looks_asked(question);
     if (!looks) co_return std::move(looks).error();
     const auto may_do = [&](Operation operation) {
@@ -49,18 +48,18 @@ Task<Response> topic_from_history(const Question* question, std::string name) {
                         name);
     };
     if (!may_do(Operation::kDescribe)) {
-        co_return web::refusal_of(
-            client::broker_error(ErrorCode::kTopicAuthorizationFailed, "topic " + name));
+        co_return web::rejection_of(
+            client::broker_error(protocol::ErrorCode::kTopicAuthorizationFailed, "topic " + name));
     }
-    const monitor::Look& look = *looks->now;
+    const monitor::Snapshot& look = *looks->now;
     const auto place = look.topics->find(name);
-    monitor::Sight sight = sight_of(question->core(), question->caller);
-    if (!place || !sight.topics_of(look)[*place])
-        co_return web::json_refusal(404, "There was no such topic at that time.");
+    monitor::VisibleScope scope = scope_of(question->core(), question->caller);
+    if (!place || !scope.topics_of(look)[*place])
+        co_return web::json_rejection(404, "The topic did not exist at that time.");
     const monitor::Topic& topic = look.topics->all()[*place];
     client::TopicInfo info{.name = name, .id = topic.id};
     client::TopicDescription described;
-    for (const monitor::PartitionLook& partition : look.partitions_of(topic)) {
+    for (const monitor::PartitionSnapshot& partition : look.partitions_of(topic)) {
         info.partitions.push_back({.leader = partition.leader});
         described.first.push_back({.offset = partition.first});
         described.last.push_back({.offset = partition.end});
@@ -71,19 +70,19 @@ Task<Response> topic_from_history(const Question* question, std::string name) {
         for (const auto& [key, value] : *topic.settings)
             described.settings->push_back({key, value, client::ConfigOrigin::kTopic});
     }
-    co_return web::json_answer(client::topic_json(described));
+    co_return web::json_response(client::topic_json(described));
 }
 
-/// Counts the records that were written before given times, by the time index of each partition.
+/// Counts the records written before each given time, using each partition's time index.
 class TimeCounts {
   public:
-    TimeCounts(const Question& question, client::TopicInfoPtr topic, std::vector<Timestamp> times)
+    TimeCounts(const Request& question, client::TopicInfoPtr topic, std::vector<Timestamp> times)
         : question_(question),
           topic_(std::move(topic)),
           times_(std::move(times)),
           counts_(times_.size()) {}
 
-    /// Returns one count for each time. Only their differences mean anything.
+    /// Returns one cumulative count per time. Only the differences between them are meaningful.
     Task<client::Result<std::vector<std::int64_t>>> count() {
         ends_ = co_await offsets_at(client::kLatestOffset);
         DLOG_CO_TRY(co_await count_at(0));
@@ -96,8 +95,8 @@ class TimeCounts {
     using Offsets = std::map<client::PartitionName, Offset>;
 
     Task<Offsets> offsets_at(Timestamp time) {
-        co_return co_await client::offsets_everywhere(question_.cluster, {&topic_, 1}, time,
-                                                      question_.deadline);
+        co_return co_await client::list_cluster_offsets(question_.cluster, {&topic_, 1}, time,
+                                                        question_.deadline);
     }
 
     Task<client::Result<void>> count_at(std::size_t i) {
@@ -106,14 +105,14 @@ class TimeCounts {
             const auto found = later.find(partition);
             if (found == later.end()) {
                 co_return unexpected(client::Error{.kind = client::ErrorKind::kTimedOut,
-                                                   .detail = "times of topic " + topic_->name});
+                                                   .detail = "offsets of topic " + topic_->name});
             }
             counts_[i] += (found->second == kNoOffset ? end : std::min(found->second, end)).value;
         }
         co_return client::Result<void>();
     }
 
-    /// A stretch of time without records takes no further question.
+    /// Bisects the time range. An interval without records needs no further requests.
     Task<client::Result<void>> count_between(std::size_t from, std::size_t to) {
         if (counts_[from] == counts_[to]) {
             for (std::size_t i = from; i < to; ++i) counts_[i] = counts_[to];
@@ -126,19 +125,20 @@ class TimeCounts {
         co_return client::Result<void>();
     }
 
-    const Question& question_;
+    const Request& question_;
     const client::TopicInfoPtr topic_;
     const std::vector<Timestamp> times_;
     Offsets ends_;
     std::vector<std::int64_t> counts_;
 };
 
-Task<Answered<Response>> tell_times(const Question* question, std::string name) {
-    DLOG_CO_TRY_ASSIGN(const std::int64_t hours, number_asked(*question, "hours", 24, kHoursMax));
-    DLOG_CO_TRY_ASSIGN(const std::int64_t steps, number_asked(*question, "steps", 96, kStepsMax));
+Task<RouteResult<Response>> get_times(const Request* question, std::string name) {
+    DLOG_CO_TRY_ASSIGN(const std::int64_t hours, int_parameter(*question, "hours", 24, kHoursMax));
+    DLOG_CO_TRY_ASSIGN(const std::int64_t steps, int_parameter(*question, "steps", 96, kStepsMax));
     const auto topic = co_await question->cluster.shape_of(name, question->deadline);
-    if (!topic) co_return web::refusal_of(topic.error());
-    // Steps end at round times, and the last one has the time that is asked about.
+    if (!topic) co_return web::rejection_of(topic.error());
+    // The chart's time buckets are aligned to multiples of their length, and the last one contains
+    // the requested time.
     const std::int64_t step_ms = hours * kHourMs / steps;
     const Timestamp until = question->at.value_or(question->core().ports.clock.wall_now());
     const std::int64_t from_ms = (until.ms / step_ms + 1 - steps) * step_ms;
@@ -147,76 +147,79 @@ Task<Answered<Response>> tell_times(const Question* question, std::string name) 
         times.push_back({std::clamp<std::int64_t>(from_ms + i * step_ms, 0, until.ms + 1)});
     TimeCounts counter(*question, *topic, std::move(times));
     const auto counts = co_await counter.count();
-    if (!counts) co_return web::refusal_of(counts.error());
+    if (!counts) co_return web::rejection_of(counts.error());
     std::vector<std::string> records;
-    // Retention may take records between two questions.
+    // Clamp at 0, because retention may delete records between two requests.
     for (std::size_t i = 1; i < counts->size(); ++i)
         records.push_back(
             std::to_string(std::max<std::int64_t>((*counts)[i] - (*counts)[i - 1], 0)));
-    co_return web::json_answer(json_object({{"from_ms", std::to_string(from_ms)},
-                                            {"step_ms", std::to_string(step_ms)},
-                                            {"records", json_array(records)}}));
+    co_return web::json_response(json_object({{"from_ms", std::to_string(from_ms)},
+                                              {"step_ms", std::to_string(step_ms)},
+                                              {"records", json_array(records)}}));
 }
 
-// ---- Changing
+// ---- Creating, altering and deleting topics
 
 struct Change {
     sasl::Json body;
     bool is_dry_run = false;
 };
 
-/// A wrong word must not turn a dry run into a change.
-Answered<bool> is_dry_run(const Question& question) {
-    if (question.at) return unexpected(web::json_refusal(400, "The past cannot be changed."));
+/// Rejects unknown parameters, so that a typo cannot turn a dry run into a real change.
+RouteResult<bool> is_dry_run(const Request& question) {
+    if (question.at)
+        return unexpected(web::json_rejection(400, "The parameter at= is allowed only for reads."));
     for (const auto& [name, value] : question.request.head.query) {
-        if (name == "id" || (name == "dry_run" && (value == "true" || value == "false"))) continue;
-        return unexpected(web::json_refusal(400, "The parameter " + name + " is not understood.",
-                                            "A change is only checked with dry_run=true."));
+        if ((name == "id" && question.request.head.method == "DELETE") ||
+            (name == "dry_run" && (value == "true" || value == "false")))
+            continue;
+        return unexpected(web::json_rejection(400, "The parameter " + name + " is not valid.",
+                                              "Use dry_run=true to only validate a change."));
     }
     const std::string* const value = question.request.head.parameter("dry_run");
     return value != nullptr && *value == "true";
 }
 
-Answered<Change> requested_change(const Question& question) {
+RouteResult<Change> requested_change(const Request& question) {
     DLOG_TRY_ASSIGN(const bool is_dry, is_dry_run(question));
     auto body = sasl::Json::parse(question.request.body);
-    if (!body) return unexpected(web::json_refusal(400, "The body is no JSON object."));
+    if (!body) return unexpected(web::json_rejection(400, "The body is not a JSON object."));
     return Change{*std::move(body), is_dry};
 }
 
-Answered<std::vector<std::string>> texts_in(const sasl::Json& body, const std::string& name) {
+RouteResult<std::vector<std::string>> texts_in(const sasl::Json& body, const std::string& name) {
     if (!body.has(name)) return std::vector<std::string>();
     if (auto texts = body.texts(name)) return *std::move(texts);
-    return unexpected(web::json_refusal(400, name + " is a list of texts."));
+    return unexpected(web::json_rejection(400, name + " must be a list of strings."));
 }
 
-Answered<std::vector<std::pair<std::string, std::string>>> settings_in(const sasl::Json& body) {
+RouteResult<std::vector<std::pair<std::string, std::string>>> settings_in(const sasl::Json& body) {
     DLOG_TRY_ASSIGN(const std::vector<std::string> texts, texts_in(body, "config"));
     std::vector<std::pair<std::string, std::string>> settings;
     for (const std::string& text : texts) {
         const std::size_t equals = text.find('=');
         if (equals == text.npos)
-            return unexpected(web::json_refusal(400, '"' + text + "\" is not KEY=VALUE.",
-                                                "An example: retention.ms=86400000"));
+            return unexpected(web::json_rejection(400, '"' + text + "\" is not KEY=VALUE.",
+                                                  "Example: retention.ms=86400000"));
         settings.emplace_back(text.substr(0, equals), text.substr(equals + 1));
     }
     return settings;
 }
 
 /// Returns -1, the node's default, if the member is missing.
-Answered<std::int16_t> count_in(const sasl::Json& body, const std::string& name,
-                                std::int16_t most) {
+RouteResult<std::int16_t> count_in(const sasl::Json& body, const std::string& name,
+                                   std::int16_t most) {
     if (!body.has(name)) return -1;
     const double number = body.number(name).value_or(0);
     if (number >= 1 && number <= most && number == std::floor(number))
         return static_cast<std::int16_t>(number);
-    return unexpected(web::json_refusal(
-        400, name + " is a whole number from 1 to " + std::to_string(most) + '.'));
+    return unexpected(web::json_rejection(
+        400, name + " must be an integer from 1 to " + std::to_string(most) + '.'));
 }
 
 Response outcome_of(const client::Result<void>& result, const std::string& name, bool is_dry) {
-    if (!result) return web::refusal_of(result.error());
-    return web::json_answer(
+    if (!result) return web::rejection_of(result.error());
+    return web::json_response(
         json_object({{"name", json_string(name)}, {"is_dry_run", json_bool(is_dry)}}));
 }
 
@@ -226,7 +229,7 @@ client::Result<void> only_one(client::Result<std::vector<client::TopicOutcome>> 
     return unexpected(client::Error{.kind = client::ErrorKind::kBadResponse, .detail = "topics"});
 }
 
-Task<Answered<Response>> create(const Question* question) {
+Task<RouteResult<Response>> create(const Request* question) {
     DLOG_CO_TRY_ASSIGN(const Change change, requested_change(*question));
     client::NewTopic topic{.name = change.body.text("name").value_or("")};
     DLOG_CO_TRY_ASSIGN(topic.partition_count, count_in(change.body, "partitions", 10'000));
@@ -242,7 +245,7 @@ Task<Answered<Response>> create(const Question* question) {
         topic.name, false);
 }
 
-Task<Answered<Response>> alter(const Question* question) {
+Task<RouteResult<Response>> alter(const Request* question) {
     DLOG_CO_TRY_ASSIGN(const Change change, requested_change(*question));
     DLOG_CO_TRY_ASSIGN(const auto settings, settings_in(change.body));
     DLOG_CO_TRY_ASSIGN(const auto deleted, texts_in(change.body, "delete_config"));
@@ -250,8 +253,7 @@ Task<Answered<Response>> alter(const Question* question) {
     for (const auto& [name, value] : settings) changes.push_back({name, value});
     for (const std::string& name : deleted) changes.push_back({name, std::nullopt});
     if (changes.empty())
-        co_return web::json_refusal(400,
-                                    "There is nothing to alter: give config or delete_config.");
+        co_return web::json_rejection(400, "Nothing to alter: specify config or delete_config.");
     const std::string& name = question->rest;
     co_return outcome_of(co_await client::alter_settings(
                              question->cluster, {client::ConfigTarget::Kind::kTopic, name},
@@ -259,39 +261,40 @@ Task<Answered<Response>> alter(const Question* question) {
                          name, change.is_dry_run);
 }
 
-/// The groups that have committed offsets of the topic, as far as the user sees them.
-Task<std::vector<std::string>> readers_of(const Question* question, std::string name) {
-    const monitor::LookPtr look = (co_await question->context.watcher.look()).now;
-    const monitor::Sight sight = sight_of(question->core(), question->caller);
+/// Returns the consumer groups visible to the user that have committed offsets for the topic.
+Task<std::vector<std::string>> readers_of(const Request* question, std::string name) {
+    const monitor::SnapshotPtr look = (co_await question->context.watcher.look()).now;
+    const monitor::VisibleScope scope = scope_of(question->core(), question->caller);
     const auto place = look->topics->find(name);
     std::vector<std::string> readers;
-    for (const monitor::GroupLook& group : *look->groups) {
+    for (const monitor::GroupSnapshot& group : *look->groups) {
         const bool reads = std::ranges::any_of(
             group.commits, [&](const monitor::Commit& commit) { return commit.topic == place; });
-        if (reads && sight.sees_group(group.id)) readers.push_back(group.id);
+        if (reads && scope.sees_group(group.id)) readers.push_back(group.id);
     }
     co_return readers;
 }
 
-Task<Answered<std::string>> id_of(const Question* question) {
+Task<RouteResult<std::string>> id_of(const Request* question) {
     const auto topic = co_await question->cluster.shape_of(question->rest, question->deadline);
-    if (!topic) co_return unexpected(web::refusal_of(topic.error()));
+    if (!topic) co_return unexpected(web::rejection_of(topic.error()));
     co_return client::topic_id_text((*topic)->id);
 }
 
-Task<Answered<Response>> remove_topic(const Question* question) {
+Task<RouteResult<Response>> remove_topic(const Request* question) {
     DLOG_CO_TRY_ASSIGN(const bool is_dry, is_dry_run(*question));
     client::Cluster& cluster = question->cluster;
     const std::string& name = question->rest;
     if (metadata::is_internal_topic(name))
-        co_return web::json_refusal(400, kafka::kInternalTopicText);
+        co_return web::json_rejection(400, kafka::kInternalTopicText);
     if (!question->core().config.delete_topic_enable)
-        co_return web::json_refusal(400, "delete.topic.enable is false on this node.");
+        co_return web::json_rejection(
+            400, "Cannot delete topics: delete.topic.enable is false on this node.");
     if (const std::string* const wanted = question->request.head.parameter("id")) {
         DLOG_CO_TRY_ASSIGN(const std::string id, co_await id_of(question));
         if (*wanted != id)
-            co_return web::json_refusal(409, "This is another topic of the same name.",
-                                        "Look at it first.");
+            co_return web::json_rejection(409, "The topic was deleted and recreated.",
+                                          "Review the new topic first.");
     }
     if (!is_dry) {
         co_return outcome_of(only_one(co_await client::delete_topics(cluster, std::vector(1, name),
@@ -299,47 +302,47 @@ Task<Answered<Response>> remove_topic(const Question* question) {
                              name, false);
     }
     const auto checked = co_await client::check_topic_deletion(cluster, name, question->deadline);
-    if (!checked) co_return web::refusal_of(checked.error());
+    if (!checked) co_return web::rejection_of(checked.error());
     DLOG_CO_TRY_ASSIGN(const std::string id, co_await id_of(question));
     const std::vector<std::string> groups = co_await readers_of(question, name);
-    co_return web::json_answer(json_object({{"name", json_string(name)},
-                                            {"is_dry_run", "true"},
-                                            {"id", json_string(id)},
-                                            {"groups", json_array(groups, json_string)}}));
+    co_return web::json_response(json_object({{"name", json_string(name)},
+                                              {"is_dry_run", "true"},
+                                              {"id", json_string(id)},
+                                              {"groups", json_array(groups, json_string)}}));
 }
 
-Task<Response> either(Task<Answered<Response>> answer) {
-    Answered<Response> answered = co_await std::move(answer);
+Task<Response> either(Task<RouteResult<Response>> answer) {
+    RouteResult<Response> answered = co_await std::move(answer);
     co_return answered ? *std::move(answered) : std::move(answered).error();
 }
 
 }  // namespace
 
-Task<Response> tell_topic(const Question* question) {
+Task<Response> get_topic(const Request* question) {
     const std::size_t slash = std::min(question->rest.find('/'), question->rest.size());
     const std::string name = question->rest.substr(0, slash);
     const std::string_view below = std::string_view(question->rest).substr(slash);
-    if (below == "/times") co_return co_await either(tell_times(question, name));
+    if (below == "/times") co_return co_await either(get_times(question, name));
     if (below == "/live") co_return co_await follow_topic(question, name);
     if (!below.empty() || name.empty())
-        co_return web::json_refusal(404, "There is no such path.",
-                                    "There are /v1/topics/NAME, NAME/times and NAME/live.");
+        co_return web::json_rejection(404, "There is no such path.",
+                                      "Use /v1/topics/NAME, NAME/times or NAME/live.");
     if (question->at) co_return co_await topic_from_history(question, name);
     const auto described =
         co_await client::describe_topic(question->cluster, name, question->deadline);
-    co_return described ? web::json_answer(client::topic_json(*described))
-                        : web::refusal_of(described.error());
+    co_return described ? web::json_response(client::topic_json(*described))
+                        : web::rejection_of(described.error());
 }
 
-Task<Response> create_topic(const Question* question) {
+Task<Response> create_topic(const Request* question) {
     return either(create(question));
 }
 
-Task<Response> alter_topic(const Question* question) {
+Task<Response> alter_topic(const Request* question) {
     return either(alter(question));
 }
 
-Task<Response> delete_topic(const Question* question) {
+Task<Response> delete_topic(const Request* question) {
     return either(remove_topic(question));
 }
 

@@ -1,4 +1,4 @@
-/// One topic. The routes that change it only check the change if they get `dry_run=true`.
+/// The console's topic endpoints. With `dry_run=true`, a change is only validated.
 #pragma once
 
 #include "console/context.h"
@@ -7,13 +7,13 @@
 
 namespace dlog::console {
 
-/// `GET /v1/topics/NAME`, as `dlog topic describe --json` has it, and the paths below it.
-[[nodiscard]] port::Task<http::Response> tell_topic(const Question* question);
+/// `GET /v1/topics/NAME`, in the format of `dlog topic describe --json`, and its subpaths.
+[[nodiscard]] port::Task<http::Response> get_topic(const Request* question);
 /// `POST /v1/topics` takes {"name", "partitions", "replication_factor", "config": ["KEY=VALUE"]}.
-[[nodiscard]] port::Task<http::Response> create_topic(const Question* question);
+[[nodiscard]] port::Task<http::Response> create_topic(const Request* question);
 /// `PATCH /v1/topics/NAME` takes {"config": ["KEY=VALUE"], "delete_config": ["KEY"]}.
-[[nodiscard]] port::Task<http::Response> alter_topic(const Question* question);
-/// `DELETE /v1/topics/NAME`. With `id=`, only the topic with that id is deleted.
-[[nodiscard]] port::Task<http::Response> delete_topic(const Question* question);
+[[nodiscard]] port::Task<http::Response> alter_topic(const Request* question);
+/// `DELETE /v1/topics/NAME`. With `id=`, the topic is deleted only if its ID matches.
+[[nodiscard]] port::Task<http::Response> delete_topic(const Request* question);
 
 }  // namespace dlog::console

@@ -17,11 +17,11 @@ namespace {
 using access::Operation;
 using access::ResourceType;
 
-/// A list of 10,000 rows is written every 30 s, or after 5 s if topics or rules have changed.
+/// A list of 10,000 rows is regenerated every 30 s, or after 5 s if topics or ACLs have changed.
 constexpr Duration kPaceOfRow = milliseconds(3);
 constexpr Duration kPaceOfChangedRow = microseconds(500);
 
-/// Keeps the old block if the text is the same.
+/// Keeps the existing buffer if the JSON is unchanged.
 void renew(Buffer& member, std::string_view name, const std::string& json) {
     const std::string text = ',' + json_string(name) + ':' + json;
     if (as_text(member.view()) != text) member = Buffer::copy_of(as_bytes(text));
@@ -29,7 +29,7 @@ void renew(Buffer& member, std::string_view name, const std::string& json) {
 
 }  // namespace
 
-monitor::Sight sight_of(const node::Core& core, const access::Caller& caller) {
+monitor::VisibleScope scope_of(const node::Core& core, const access::Caller& caller) {
     const access::Policy* const policy = &core.config.access;
     if (core.view->state().rules().without_rules(*policy, caller) != access::Reason::kNoRule)
         return {};
@@ -38,7 +38,7 @@ monitor::Sight sight_of(const node::Core& core, const access::Caller& caller) {
             return view->state().rules().may(*policy, caller, Operation::kDescribe, type, name);
         };
     };
-    // A rule for a topic of today says nothing about an earlier one of the same name.
+    // An ACL on a current topic does not apply to an earlier topic with the same name.
     const auto sees_topic = [view = core.view, may_describe = test_of(ResourceType::kTopic)](
                                 const monitor::Topic& topic) {
         if (!may_describe(topic.name)) return false;
@@ -49,11 +49,11 @@ monitor::Sight sight_of(const node::Core& core, const access::Caller& caller) {
             test_of(ResourceType::kCluster)(access::kClusterName)};
 }
 
-const ClusterText& Viewer::text_of(const monitor::Looks& looks) {
+const ClusterText& Viewer::text_of(const monitor::Snapshots& looks) {
     if (looks.now == look_) return text_;
     if (view_version_ != core_.view->version()) {
         view_version_ = core_.view->version();
-        sight_ = sight_of(core_, caller_);
+        scope_ = scope_of(core_, caller_);
         is_outdated_ = true;
     }
     const Instant now = looks.now->at;
@@ -64,10 +64,11 @@ const ClusterText& Viewer::text_of(const monitor::Looks& looks) {
     };
     const bool lists_topics = is_due(topics_);
     const monitor::Report report = monitor::compare(
-        looks, sight_, lists_topics ? monitor::TopicRows::kAll : monitor::TopicRows::kNone);
+        looks, scope_, lists_topics ? monitor::TopicRows::kAll : monitor::TopicRows::kNone);
     if (is_due(groups_)) {
         renew(text_.groups, "groups", monitor::groups_json(report));
-        // Groups may have long names.
+        // Group names can be long, so the size in bytes, not only the row count, determines how
+        // often the list is regenerated.
         groups_ = {.written = now,
                    .rows = std::max(report.groups.size(), text_.groups.size() / 200)};
     }
@@ -79,12 +80,12 @@ const ClusterText& Viewer::text_of(const monitor::Looks& looks) {
     text_.head = json_object(
         {{"time_ms", std::to_string(report.wall.ms)},
          {"node", std::to_string(core_.config.node_id.value)},
-         {"page", json_string(page_sum())},
+         {"page", json_string(page_hash())},
          {"records_in_per_second", decimal(report.records_in, 1)},
          {"records_out_per_second", decimal(report.records_out, 1)},
          {"nodes", monitor::nodes_json(report)},
          {"requests", monitor::requests_json(report)},
-         {"problems", monitor::problems_json(monitor::find_problems(*looks.now, report, sight_))}});
+         {"problems", monitor::problems_json(monitor::find_problems(*looks.now, report, scope_))}});
     text_.head.pop_back();
     look_ = looks.now;
     return text_;

@@ -1,4 +1,4 @@
-/// The users who look at the cluster, each with the text of what that user sees.
+/// Per-user caches of the cluster JSON, filtered by each user's privileges.
 #pragma once
 
 #include <cstddef>
@@ -18,31 +18,31 @@
 
 namespace dlog::console {
 
-/// What the rules let the caller see now. The sight may be used on any thread.
-[[nodiscard]] monitor::Sight sight_of(const node::Core& core, const access::Caller& caller);
+/// Returns the resources that the caller's current ACLs make visible. Usable on any thread.
+[[nodiscard]] monitor::VisibleScope scope_of(const node::Core& core, const access::Caller& caller);
 
-/// The object of `/v1/cluster`, in pieces. Streams share the long ones, and see by their blocks
-/// whether they have changed.
+/// The JSON object of `/v1/cluster`, in pieces. Streams share the large buffers, and detect changes
+/// by comparing their memory blocks.
 struct ClusterText {
-    /// From the opening brace on.
+    /// The start of the object, including the opening brace.
     std::string head;
-    /// Each is one member, with the comma before it.
+    /// Each buffer holds one JSON member with a leading comma.
     Buffer topics;
     Buffer groups;
 };
 
-/// One user at one address, in any number of windows. Belongs to core 0.
+/// One user at one client address, with any number of browser windows. Used only on core 0.
 class Viewer {
   public:
     Viewer(const node::Core& core, access::Caller caller)
         : core_(core), caller_(std::move(caller)) {}
 
     [[nodiscard]] const access::Caller& caller() const { return caller_; }
-    /// Long lists are written anew only now and then, and may be of an earlier look.
-    [[nodiscard]] const ClusterText& text_of(const monitor::Looks& looks);
+    /// Long lists are regenerated less often, so they may come from an earlier snapshot.
+    [[nodiscard]] const ClusterText& text_of(const monitor::Snapshots& looks);
 
   private:
-    /// When a list was written, and how many rows it had.
+    /// When a list was last generated, and its row count.
     struct List {
         Instant written;
         std::size_t rows = 0;
@@ -50,11 +50,11 @@ class Viewer {
 
     const node::Core& core_;
     const access::Caller caller_;
-    monitor::Sight sight_;
-    std::optional<std::uint64_t> view_version_;  ///< of `sight_`
-    /// The topics or the rules have changed since the topics were written.
+    monitor::VisibleScope scope_;
+    std::optional<std::uint64_t> view_version_;  ///< metadata version of `scope_`
+    /// True if topics or ACLs have changed since the topic list was generated.
     bool is_outdated_ = true;
-    monitor::LookPtr look_;  ///< of `text_`
+    monitor::SnapshotPtr look_;  ///< the snapshot that `text_` shows
     ClusterText text_;
     List topics_;
     List groups_;
@@ -64,7 +64,7 @@ class Viewers {
   public:
     explicit Viewers(const node::Core& core) : core_(core) {}
 
-    /// The viewer is shared until nobody holds it any more.
+    /// Returns the caller's shared viewer, which lives until its last reference is released.
     [[nodiscard]] std::shared_ptr<Viewer> find(const access::Caller& caller);
 
   private:

@@ -18,20 +18,21 @@ namespace dlog::guard {
 
 namespace {
 
-/// Kinds of meters; those of a protocol's requests are smaller.
+/// Identifiers of the rate limiters for connections. Those for a protocol's requests have lower
+/// numbers.
 constexpr std::uint64_t kAddressMeters = 1001;
 constexpr std::uint64_t kNodeMeter = 1002;
 
-/// How long both sides of a connection may take to know each other, and how many may be at it.
-constexpr Duration kIntroductionMost = seconds(10);
-constexpr std::size_t kHandshakesMost = 256;
+/// The TLS handshake timeout, and the maximum number of concurrent handshakes.
+constexpr Duration kIntroductionMax = seconds(10);
+constexpr std::size_t kHandshakesMax = 256;
 
-/// A connection that came too soon after others of its address is kept waiting, then closed, as
-/// Kafka does: one that is closed at once would be back at once.
+/// Delays, then closes, a connection that exceeded its address's connection rate, as Kafka does. If
+/// it were closed immediately, the client would reconnect immediately.
 port::Task<void> close_later(node::Core* core, port::ConnectionPtr connection, Admission admission,
                              Duration wait) {
     const port::Gate::Hold hold = core->work.enter();
-    // Held meanwhile, and counted.
+    // The connection stays open and counted during the delay.
     const Admission place = std::move(admission);
     const port::ConnectionPtr open = std::move(connection);
     port::Clock& clock = core->ports.clock;
@@ -39,14 +40,14 @@ port::Task<void> close_later(node::Core* core, port::ConnectionPtr connection, A
     (void)co_await core->stopping.pause_until(clock, deadline);
 }
 
-void note_refused(node::Core& core, std::uint64_t& counter, std::string_view peer,
-                  std::string_view limit) {
+void note_rejected(node::Core& core, std::uint64_t& counter, std::string_view peer,
+                   std::string_view limit) {
     if (counter++ % 100 != 0) return;
-    core.ports.log.warn("refused connections: a limit is reached",
+    core.ports.log.warn("rejected connections: a limit was reached",
                         {{"peer", peer}, {"limit", limit}, {"refused", counter}});
 }
 
-/// How many connections of the address may be open.
+/// Returns the maximum number of open connections for the address.
 std::uint32_t limit_of(const node::NodeConfig& config, std::string_view address) {
     const auto own = config.connections_per_ip_overrides.find(address);
     return own == config.connections_per_ip_overrides.end() ? config.connections_per_ip_max
@@ -55,14 +56,14 @@ std::uint32_t limit_of(const node::NodeConfig& config, std::string_view address)
 
 }  // namespace
 
-port::Task<port::NetResult<port::Endpoint>> Door::listen(node::Listener listener) {
+port::Task<port::NetResult<port::Endpoint>> Acceptor::listen(node::Listener listener) {
     auto listening = co_await guard_.net_of(listener).listen(std::move(listener.listen));
     if (!listening) co_return std::unexpected(listening.error());
     listeners_.push_back(*std::move(listening));
     co_return listeners_.back()->endpoint();
 }
 
-void Door::open(const std::vector<node::Listener>& listeners) {
+void Acceptor::open(const std::vector<node::Listener>& listeners) {
     DLOG_ASSERT(listeners.size() <= listeners_.size(), listeners.size(), listeners_.size());
     for (std::size_t i = 0; i < listeners.size(); ++i) {
         guard_.core.ports.spawn.spawn(accept_connections(this, listeners_[i].get(), &listeners[i]));
@@ -74,26 +75,26 @@ bool AcceptedClient::is_private() const {
            caller.host.starts_with("127.");
 }
 
-void Door::close() {
+void Acceptor::close() {
     for (const port::ListenerPtr& listener : listeners_) listener->close();
     handshakes_.close_all();
 }
 
-port::Task<void> Door::drain() {
+port::Task<void> Acceptor::drain() {
     while (work_.held() > 0) co_await work_.left().wait();
 }
 
-std::expected<Admission, LimitReached> Door::count_in(const std::string& peer) {
+std::expected<Admission, LimitReached> Acceptor::count_in(const std::string& peer) {
     node::Core& core = guard_.core;
     std::optional<Admission> admission = guard_.node.connections.enter(core.config.connections_max);
     if (!admission) {
-        note_refused(core, core.metrics.connections_over_max, peer, "max.connections");
+        note_rejected(core, core.metrics.connections_over_max, peer, "max.connections");
         return std::unexpected(LimitReached{.limit = "max.connections"});
     }
     const std::string address = node::address_of_peer(peer);
     if (!guard_.node.connections.count_address(*admission, address,
                                                limit_of(core.config, address))) {
-        note_refused(core, core.metrics.connections_over_ip_max, peer, "max.connections.per.ip");
+        note_rejected(core, core.metrics.connections_over_ip_max, peer, "max.connections.per.ip");
         return std::unexpected(LimitReached{.limit = "max.connections.per.ip"});
     }
     const metadata::ClientQuotas* quotas = core.view->state().client_quotas().get();
@@ -105,12 +106,12 @@ std::expected<Admission, LimitReached> Door::count_in(const std::string& peer) {
     const Duration wait = meters.try_charge(meters.key_of(kAddressMeters, address, {}),
                                             cost_of(1, *rate), core.ports.clock.now());
     if (wait == Duration{}) return *std::move(admission);
-    note_refused(core, core.metrics.connections_over_ip_rate, peer, "connection_creation_rate");
+    note_rejected(core, core.metrics.connections_over_ip_rate, peer, "connection_creation_rate");
     return std::unexpected(LimitReached{
         .limit = "connection_creation_rate", .wait = wait, .place = *std::move(admission)});
 }
 
-std::optional<Admission> Door::admit(port::ConnectionPtr& connection) {
+std::optional<Admission> Acceptor::admit(port::ConnectionPtr& connection) {
     auto admission = count_in(connection->peer());
     if (admission) return *std::move(admission);
     LimitReached& reached = admission.error();
@@ -121,8 +122,8 @@ std::optional<Admission> Door::admit(port::ConnectionPtr& connection) {
     return std::nullopt;
 }
 
-/// Waits as long as max.connection.creation.rate asks. False when the node stops.
-port::Task<bool> Door::await_creation_rate() {
+/// Waits as long as max.connection.creation.rate requires. Returns false if the node is stopping.
+port::Task<bool> Acceptor::await_creation_rate() {
     node::Core& core = guard_.core;
     const std::uint32_t rate = core.config.connection_creation_rate_max;
     if (rate == node::kNoConnectionLimit) co_return true;
@@ -137,22 +138,22 @@ port::Task<bool> Door::await_creation_rate() {
     co_return !core.stopping.is_raised();
 }
 
-void Door::let_in(AcceptedClient accepted_client) {
+void Acceptor::let_in(AcceptedClient accepted_client) {
     ++guard_.core.metrics.connections_accepted;
     receive_(std::move(accepted_client));
 }
 
-port::Task<void> Door::introduce(Door* self, AcceptedClient accepted_client) {
+port::Task<void> Acceptor::introduce(Acceptor* self, AcceptedClient accepted_client) {
     node::Core& core = self->guard_.core;
     const port::Gate::Hold hold = core.work.enter();
-    const port::Gate::Hold at_door = self->work_.enter();
+    const port::Gate::Hold at_acceptor = self->work_.enter();
     auto* const secured = dynamic_cast<port::Secured*>(accepted_client.connection.get());
     DLOG_ASSERT(secured != nullptr);
     std::optional<OpenConnections<port::Connection>::Entry> handshake(
         std::in_place, self->handshakes_, *accepted_client.connection);
-    // Honest clients finish within milliseconds.
-    if (self->handshake_count_ > kHandshakesMost) self->handshakes_.close_oldest();
-    const auto agreement = co_await secured->introduce(kIntroductionMost);
+    // Legitimate clients finish the handshake within milliseconds.
+    if (self->handshake_count_ > kHandshakesMax) self->handshakes_.close_oldest();
+    const auto agreement = co_await secured->introduce(kIntroductionMax);
     handshake.reset();
     if (core.stopping.is_raised()) co_return;
     if (!agreement || !self->recognize(accepted_client, *agreement)) {
@@ -161,7 +162,7 @@ port::Task<void> Door::introduce(Door* self, AcceptedClient accepted_client) {
     }
     ++core.metrics.tls_connections["version=\"" + agreement->version + "\",cipher=\"" +
                                    agreement->cipher + "\",group=\"" + agreement->group + "\""];
-    core.ports.log.debug("a client is known",
+    core.ports.log.debug("TLS handshake completed",
                          {{"peer", accepted_client.connection->peer()},
                           {"listener", accepted_client.listener->name},
                           {"principal", accepted_client.caller.principal.text()},
@@ -171,9 +172,9 @@ port::Task<void> Door::introduce(Door* self, AcceptedClient accepted_client) {
     self->let_in(std::move(accepted_client));
 }
 
-/// Takes the caller's name from its certificate. False when no rule gives it one.
-bool Door::recognize(AcceptedClient& accepted_client, const port::Agreement& agreement) {
-    // A client that signs in bears the name that it signs in with.
+/// Sets the principal from the client certificate. Returns false if no mapping rule matches.
+bool Acceptor::recognize(AcceptedClient& accepted_client, const port::Agreement& agreement) {
+    // On a SASL listener, the principal comes from SASL and not from the certificate.
     const bool is_named_by_it =
         accepted_client.listener->protocol == protocol::SecurityProtocol::kSsl;
     if (agreement.subject.empty() || !is_named_by_it) return true;
@@ -183,27 +184,27 @@ bool Door::recognize(AcceptedClient& accepted_client, const port::Agreement& agr
         return true;
     }
     guard_.core.ports.log.warn(
-        "a client is refused: no rule of ssl.principal.mapping.rules gives it a name",
+        "rejected a client: no rule in ssl.principal.mapping.rules matches its certificate",
         {{"peer", accepted_client.connection->peer()}, {"subject", agreement.subject}});
     return false;
 }
 
-port::Task<void> Door::accept_connections(Door* self, port::Listener* from,
-                                          const node::Listener* listener) {
+port::Task<void> Acceptor::accept_connections(Acceptor* self, port::Listener* from,
+                                              const node::Listener* listener) {
     node::Core& core = self->guard_.core;
     const port::Gate::Hold hold = core.work.enter();
-    const port::Gate::Hold at_door = self->work_.enter();
+    const port::Gate::Hold at_acceptor = self->work_.enter();
     while (!core.stopping.is_raised()) {
         auto accepted = co_await from->accept();
         if (!accepted) {
             if (core.stopping.is_raised() || accepted.error() == port::NetError::kClosed) break;
             core.ports.log.warn("a connection could not be accepted",
                                 {{"error", port::net_error_name(accepted.error())}});
-            // Too many open files, most likely: it gets no better by asking again at once.
+            // The likely cause is too many open files, so an immediate retry would not help.
             (void)co_await core.stopping.pause_for(core.ports.clock, milliseconds(100));
             continue;
         }
-        // The owner comes in however many others are there.
+        // Connection limits do not apply to the data directory's owner.
         std::optional<Admission> admission(std::in_place);
         if (!listener->is_for_owner && self->limits_ == Limits::kForAll) {
             if (!co_await self->await_creation_rate()) break;

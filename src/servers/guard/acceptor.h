@@ -1,4 +1,4 @@
-/// The way in, whatever the protocol behind it.
+/// Accepts client connections for any protocol.
 #pragma once
 
 #include <cstdint>
@@ -11,75 +11,78 @@
 
 #include "access/principal.h"
 #include "base/time.h"
-#include "guard/admission.h"
+#include "guard/connection_limits.h"
 #include "guard/core_guard.h"
 #include "guard/open_connections.h"
 #include "node/listener.h"
 #include "port/net.h"
-#include "port/secured.h"
+#include "port/secure_connection.h"
 #include "port/sync.h"
 #include "port/task.h"
 
 namespace dlog::guard {
 
-/// A connection that was let in, and what is known of who calls.
+/// An accepted connection and what is known about its client.
 struct AcceptedClient {
     port::ConnectionPtr connection;
     Admission admission;
     const node::Listener* listener = nullptr;  ///< lives as long as the node
     access::Caller caller;
-    Instant ends = kNever;  ///< when the client's sign-in ends, if it has signed in before
+    Instant ends = kNever;  ///< session expiry, if the client has already authenticated
 
     /// No third party can read the connection, so that a password may be sent on it.
     [[nodiscard]] bool is_private() const;
 };
 
-/// Why a connection is kept out.
+/// The reason why a connection is rejected.
 struct LimitReached {
-    std::string_view limit;  ///< The setting or quota that is reached.
-    /// If others of its address came too fast: when it may come again. It stays counted meanwhile.
+    std::string_view limit;  ///< The setting or quota that was reached.
+    /// If the address exceeded its connection rate: the time until it may connect again. The
+    /// connection stays counted meanwhile.
     Duration wait = {};
     Admission place = {};
 };
 
-/// Takes the connections of one core from all listeners, and lets in those that no limit keeps out
-/// (KIP-402, KIP-612). Where a listener encrypts, both sides have to know each other within 10 s;
-/// when too many are at that, who has taken longest goes. Belongs to its core.
-class Door {
+/// Accepts one core's connections from all listeners and enforces the connection limits (KIP-402,
+/// KIP-612). A TLS handshake must finish within 10 s; when too many are in progress, the oldest is
+/// closed. Belongs to its core.
+class Acceptor {
   public:
     enum class Limits : std::uint8_t {
-        kForAll,  ///< A connection that comes when a limit is reached is closed.
-        kLater,   ///< Everybody comes in, and the gateway asks `count_in` when it needs to.
+        kForAll,  ///< A connection that exceeds a limit is closed.
+        /// All connections are accepted; the protocol handler applies the limits later with
+        /// `count_in`.
+        kLater,
     };
-    /// `receive` takes each client and returns at once.
-    Door(CoreGuard& guard, std::function<void(AcceptedClient)> receive,
-         Limits limits = Limits::kForAll)
+    /// `receive` is called for each client and must not block.
+    Acceptor(CoreGuard& guard, std::function<void(AcceptedClient)> receive,
+             Limits limits = Limits::kForAll)
         : guard_(guard), receive_(std::move(receive)), limits_(limits) {}
-    Door(const Door&) = delete;
-    Door& operator=(const Door&) = delete;
+    Acceptor(const Acceptor&) = delete;
+    Acceptor& operator=(const Acceptor&) = delete;
 
-    /// One more listener; returns its address with the real port.
+    /// Adds a listener. Returns its address with the bound port.
     [[nodiscard]] port::Task<port::NetResult<port::Endpoint>> listen(node::Listener listener);
-    /// Begins to take connections, until the core stops. `listeners` are those of `listen`, in its
-    /// order, and outlive all clients.
+    /// Accepts connections until the core stops. `listeners` must be the ones passed to `listen`,
+    /// in the same order, and must outlive all clients.
     void open(const std::vector<node::Listener>& listeners);
     void close();
-    /// After `close`: returns when nobody is at the door any more.
+    /// Call after `close`. Returns when all accept loops and TLS handshakes have ended.
     [[nodiscard]] port::Task<void> drain();
 
-    /// Gives a connection of `peer` its place among those that are open. Only while the node
-    /// serves.
+    /// Counts a connection from `peer` against the connection limits. Call only while the node is
+    /// serving.
     [[nodiscard]] std::expected<Admission, LimitReached> count_in(const std::string& peer);
 
   private:
-    static port::Task<void> accept_connections(Door* self, port::Listener* from,
+    static port::Task<void> accept_connections(Acceptor* self, port::Listener* from,
                                                const node::Listener* listener);
-    /// Receives the client once both sides know each other.
-    static port::Task<void> introduce(Door* self, AcceptedClient accepted_client);
+    /// Runs the TLS handshake, then passes the client to `receive_`.
+    static port::Task<void> introduce(Acceptor* self, AcceptedClient accepted_client);
     [[nodiscard]] bool recognize(AcceptedClient& accepted_client, const port::Agreement& agreement);
     void let_in(AcceptedClient accepted_client);
     [[nodiscard]] port::Task<bool> await_creation_rate();
-    /// Returns nothing if the connection meets a limit; it is then refused.
+    /// Rejects the connection and returns nothing if it exceeds a limit.
     [[nodiscard]] std::optional<Admission> admit(port::ConnectionPtr& connection);
 
     CoreGuard& guard_;
@@ -88,7 +91,7 @@ class Door {
     port::Gate work_;
     std::vector<port::ListenerPtr> listeners_;
     std::uint64_t handshake_count_ = 0;
-    /// Connections whose sides do not know each other yet.
+    /// Connections whose TLS handshake is in progress.
     OpenConnections<port::Connection> handshakes_{handshake_count_};
 };
 

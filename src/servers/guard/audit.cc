@@ -20,13 +20,14 @@ using port::Task;
 
 namespace {
 
-/// The most sign-ins and refusals in a second of one core, and the bytes that a client chooses in
-/// each of their texts.
-constexpr std::uint32_t kNotedMost = 100;
-constexpr std::size_t kNotedBytesMost = 300;
+/// The maximum number of authentication and denial events per second and core, and the maximum size
+/// of each client-controlled string in them.
+constexpr std::uint32_t kNotedMax = 100;
+constexpr std::size_t kNotedBytesMax = 300;
 constexpr std::size_t kEntriesOfBatch = 500;
-/// A larger change of access is written as null: its record would be too large for the topic.
-constexpr std::size_t kChangeBytesMost = 256 << 10;
+/// A larger access control change is written as null, because its record would be too large for the
+/// topic.
+constexpr std::size_t kChangeBytesMax = 256 << 10;
 constexpr std::size_t kBytesOfBatch = 512 << 10;
 constexpr Duration kPatience = seconds(5);
 constexpr std::string_view kRetentionMs = "7776000000";  // 90 days
@@ -56,23 +57,23 @@ bool Audit::add_bounded(AuditEvent event) {
         second_began_ = now;
         taken_ = 0;
     }
-    if (taken_ >= kNotedMost) {
+    if (taken_ >= kNotedMax) {
         ++passed_over_;
         return false;
     }
     ++taken_;
-    event.client_id = event.client_id.substr(0, kNotedBytesMost);
-    event.resources = event.resources.substr(0, kNotedBytesMost);
+    event.client_id = event.client_id.substr(0, kNotedBytesMax);
+    event.resources = event.resources.substr(0, kNotedBytesMax);
     add(event);
     return true;
 }
 
 Task<void> Audit::write(AuditEvent event) {
-    // The request may have removed the last rule or user.
+    // The request may have removed the last ACL or user.
     const bool has_removed = event.access != nullptr && (!event.access->removed.rules.empty() ||
                                                          !event.access->removed.users.empty());
     if (!is_on() && !has_removed) co_return;
-    if (!event.is_refused) {
+    if (!event.is_rejected) {
         add(event);
     } else if (!add_bounded(event)) {
         co_return;
@@ -96,7 +97,7 @@ void Audit::add(const AuditEvent& event) {
     if (event.caller->is_owner) json += ",\"is_owner\":true";
     if (event.access != nullptr) {
         const std::string change = access::change_json(*event.access);
-        json.append(",\"access\":").append(change.size() <= kChangeBytesMost ? change : "null");
+        json.append(",\"access\":").append(change.size() <= kChangeBytesMax ? change : "null");
     }
     if (passed_over_ > 0) {
         json.append(",\"passed_over\":").append(std::to_string(std::exchange(passed_over_, 0)));
@@ -110,13 +111,13 @@ void Audit::add(const AuditEvent& event) {
 
 Task<void> Audit::run(Audit* self) {
     const port::Gate::Hold hold = self->core_.work.enter();
-    // The caller that adds the first event may have more to add.
+    // Yield first, so that the caller that added the first event can add more to the same batch.
     co_await port::yield(self->core_.ports.spawn);
     while (!self->entries_.empty()) {
         const std::size_t count = self->batch_size();
         if (!co_await self->write_some(count)) {
             for (std::size_t i = 0; i < count; ++i) {
-                self->core_.ports.log.error("an event of the audit cannot be written",
+                self->core_.ports.log.error("cannot write an audit event",
                                             {{"event", self->entries_[i].text}});
             }
         }
@@ -141,13 +142,12 @@ Task<bool> Audit::write_some(std::size_t count) {
     for (std::size_t i = 0; i < count; ++i) {
         events.append(entries_[i].time, std::nullopt, as_bytes(entries_[i].text));
     }
-    metadata::NewTopic topic = control::own_topic(core_.config, metadata::kAuditTopicName,
-                                                  {{"retention.ms", std::string(kRetentionMs)}});
-    const auto written = co_await control::write_own_topic(
+    metadata::NewTopic topic = control::internal_topic_spec(
+        core_.config, metadata::kAuditTopicName, {{"retention.ms", std::string(kRetentionMs)}});
+    const auto written = co_await control::append_internal_topic(
         &core_, std::move(topic), std::move(events), core_.ports.clock.now() + kPatience);
     if (!written) {
-        core_.ports.log.error("the topic of the audit cannot be written",
-                              {{"reason", written.error()}});
+        core_.ports.log.error("cannot write to the audit topic", {{"reason", written.error()}});
     }
     co_return written.has_value();
 }

@@ -1,4 +1,4 @@
-/// The record of who did what: the topic `__audit`.
+/// The audit log, stored in the topic `__audit`.
 #pragma once
 
 #include <cstdint>
@@ -18,35 +18,35 @@ struct Core;
 
 namespace dlog::guard {
 
-/// One event, in words that stay valid for the call.
+/// One audit event. Its strings need to stay valid only during the call.
 struct AuditEvent {
     std::string_view event;  ///< `sign-in`, `refusal` or `change`.
     const access::Caller* caller = nullptr;
     std::string_view client_id = {};
-    std::string_view action = {};     ///< The request, such as `CreateTopics`.
-    std::string_view resources = {};  ///< As `topic:orders, group:billing`.
-    std::string_view outcome = {};    ///< `done`, or why not.
-    /// Set for a request about users, roles or rules, even if it has changed nothing.
+    std::string_view action = {};     ///< The request name, such as `CreateTopics`.
+    std::string_view resources = {};  ///< For example `topic:orders, group:billing`.
+    std::string_view outcome = {};    ///< `done`, or the reason for the failure.
+    /// Set for a request about users, roles or ACLs, even if it changed nothing.
     const access::Change* access = nullptr;
-    /// A change of which the rules have allowed nothing. Anybody can ask for such, so it is bounded
-    /// like what is noted.
-    bool is_refused = false;
+    /// Set if the ACLs denied the whole request. Any client can cause such events, so they are
+    /// rate-limited as in `Audit::note`.
+    bool is_rejected = false;
 };
 
-/// Writes one core's events to the audit topic as JSON, one record each, a batch at a time. A
-/// cluster where everybody may do everything has no such topic, and nothing to record.
+/// Writes one core's events to the audit topic in batches, one JSON record per event. A cluster
+/// without ACLs and users has no audit topic and records nothing.
 class Audit {
   public:
     explicit Audit(node::Core& core) : core_(core) {}
     Audit(const Audit&) = delete;
     Audit& operator=(const Audit&) = delete;
 
-    /// The cluster has rules or users.
+    /// Whether the cluster has ACLs or users.
     [[nodiscard]] bool is_on() const;
-    /// Written soon, with long texts cut. Of a flood of events most are only counted, and the next
-    /// one says how many.
+    /// Writes the event asynchronously and truncates long strings. Events over the rate limit are
+    /// only counted, and the next written event reports the count.
     void note(const AuditEvent& event);
-    /// Returns once the event is written; after kPatience in any case, with a line in the log.
+    /// Returns once the event is written. After kPatience it logs an error and returns anyway.
     [[nodiscard]] port::Task<void> write(AuditEvent event);
 
   private:
@@ -55,22 +55,23 @@ class Audit {
         std::string text;
     };
 
-    /// Returns false, and counts the event, if this second has had too many.
+    /// Queues the event. If the per-second limit has been reached, only counts it and returns
+    /// false.
     [[nodiscard]] bool add_bounded(AuditEvent event);
     void add(const AuditEvent& event);
     static port::Task<void> run(Audit* self);
-    /// The number of entries that are written next.
+    /// The number of entries in the next batch.
     [[nodiscard]] std::size_t batch_size() const;
     [[nodiscard]] port::Task<bool> write_some(std::size_t count);
 
     node::Core& core_;
     std::deque<Entry> entries_;
-    /// Counts all events ever added; those before `next_written_` are written or given up.
+    /// Counts all events ever added. Events before `next_written_` were written or dropped.
     std::uint64_t next_added_ = 0;
     std::uint64_t next_written_ = 0;
     port::Notifier written_;
     bool is_running_ = false;
-    /// The second in which events are counted, and how many of it were taken.
+    /// The start of the current one-second window, and the events accepted in it.
     Instant second_began_;
     std::uint32_t taken_ = 0;
     std::uint64_t passed_over_ = 0;

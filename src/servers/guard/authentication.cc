@@ -10,8 +10,8 @@
 #include "metadata/scram_users.h"
 #include "metadata/state.h"
 #include "node/core.h"
-#include "node/user_directory.h"
 #include "node/metadata_snapshot.h"
+#include "node/user_directory.h"
 #include "port/clock.h"
 #include "port/entropy.h"
 #include "port/spawn.h"
@@ -26,33 +26,32 @@ using sasl::Mechanism;
 
 namespace {
 
-/// The kind of meter that counts an address's failures.
+/// Identifies the rate limiter that counts an address's authentication failures.
 constexpr std::uint64_t kFailureMeter = 1003;
-/// Failures in a second before the next one has to wait; as many at once are free.
+/// The failure rate above which attempts are delayed, and the burst that is allowed without delay.
 constexpr double kFailuresPerSecond = 5;
 constexpr Duration kFreeFailures = seconds(4);
-/// A request that would have to wait longer is refused at once.
+/// A request that would have to wait longer is rejected immediately.
 constexpr Duration kWaitMax = seconds(5);
-/// Ten years: longer ones would overflow a Duration.
+/// Ten years. Longer lifetimes would overflow a Duration.
 constexpr std::int64_t kLifetimeMsMax = std::int64_t{3'650} * 86'400'000;
-/// How long a client waits for keys that were published after its token was
-/// made.
+/// How long to wait for a refresh of the issuer's signing keys when a token needs a newer key.
 constexpr Duration kNewerKeysWait = seconds(3);
 constexpr Duration kNewerKeysLook = milliseconds(50);
-/// The number of users whose credentials are examples for the false one of an unknown user.
-constexpr std::size_t kExamplesMost = 16;
+/// The number of real credentials that are sampled to build an unknown user's fake credential.
+constexpr std::size_t kExamplesMax = 16;
 
 }  // namespace
 
-/// The users as the cluster's metadata had them when the sign-in began. Any
-/// thread may read them.
-class SignIn::KnownUsers final : public sasl::Users {
+/// The users in the metadata snapshot taken when authentication began. Any thread may read them.
+class Authenticator::KnownUsers final : public sasl::Users {
   public:
     explicit KnownUsers(const node::Core& core)
         : view_(core.view),
           now_(core.ports.clock.wall_now()),
-          // Only until a cluster of older nodes is upgraded, it has no secret.
-          disguise_key_(view_->state().secret().empty() ? core.shared.folder.meta.cluster_id
+          // A cluster of older nodes has no cluster secret until it is upgraded, so the cluster id
+          // is used instead.
+          disguise_key_(view_->state().secret().empty() ? core.shared.dir.meta.cluster_id
                                                         : view_->state().secret()) {}
 
     [[nodiscard]] bool knows(std::string_view name) const {
@@ -71,39 +70,38 @@ class SignIn::KnownUsers final : public sasl::Users {
             .credential = metadata::token_credential(state, mechanism, id)};
     }
 
-    /// A false credential for a user whom the cluster does not know, or not by this mechanism.
+    /// Returns a fake credential if the user is unknown or has none for this mechanism.
     [[nodiscard]] std::optional<sasl::ScramCredential> find(sasl::ScramMechanism mechanism,
                                                             std::string_view name) const override {
         const metadata::ScramUsers& users = view_->state().scram_users();
         std::vector<const sasl::ScramCredential*> examples;
         users.visit_all([&](std::string_view, const metadata::ScramCredentials& credentials) {
             examples.push_back(&credentials.begin()->second);
-            return examples.size() < kExamplesMost;
+            return examples.size() < kExamplesMax;
         });
-        // Made for known users too, so that both take as long.
-        sasl::ScramCredential credential =
-            sasl::disguise(mechanism, name, disguise_key(), examples);
+        // Computed for known users too, so that timing does not reveal whether a user exists.
+        sasl::ScramCredential credential = sasl::disguise(mechanism, name, mock_key(), examples);
         const metadata::ScramCredentials* const user = users.find(name);
         if (user == nullptr) return credential;
         if (const auto own = user->find(mechanism); own != user->end()) return own->second;
         examples = {&user->begin()->second};
-        return sasl::disguise(mechanism, name, disguise_key(), examples);
+        return sasl::disguise(mechanism, name, mock_key(), examples);
     }
-    /// It is equal on every node, and unknown to those who have not signed in.
-    [[nodiscard]] ByteView disguise_key() const override { return as_bytes(disguise_key_); }
+    /// The key is the same on every node, and unknown to unauthenticated clients.
+    [[nodiscard]] ByteView mock_key() const override { return as_bytes(disguise_key_); }
 
   private:
-    node::ViewPtr view_;
+    node::MetadataPtr view_;
     Timestamp now_;
     std::string disguise_key_;
 };
 
-SignIn::SignIn(CoreGuard& guard, std::string host, bool is_private)
+Authenticator::Authenticator(CoreGuard& guard, std::string host, bool is_private)
     : guard_(guard), host_(std::move(host)), is_private_(is_private) {}
-SignIn::~SignIn() = default;
+Authenticator::~Authenticator() = default;
 
-std::vector<Mechanism> SignIn::mechanisms() const {
-    const node::SignInConfig& config = guard_.core.config.sign_in;
+std::vector<Mechanism> Authenticator::mechanisms() const {
+    const node::AuthConfig& config = guard_.core.config.sign_in;
     if (!config.mechanisms.empty()) return config.mechanisms;
     std::vector<Mechanism> safe = {Mechanism::kScramSha256, Mechanism::kScramSha512};
     if (is_private_) safe.push_back(Mechanism::kPlain);
@@ -111,7 +109,7 @@ std::vector<Mechanism> SignIn::mechanisms() const {
     return safe;
 }
 
-std::unique_ptr<sasl::ServerExchange> SignIn::exchange_for(Mechanism mechanism) {
+std::unique_ptr<sasl::ServerExchange> Authenticator::exchange_for(Mechanism mechanism) {
     node::Core& core = guard_.core;
     switch (mechanism) {
         case Mechanism::kPlain:
@@ -133,7 +131,7 @@ std::unique_ptr<sasl::ServerExchange> SignIn::exchange_for(Mechanism mechanism) 
     DLOG_UNREACHABLE();
 }
 
-bool SignIn::begin(std::string_view mechanism, Terms terms) {
+bool Authenticator::begin(std::string_view mechanism, Terms terms) {
     const std::vector<Mechanism> offered = mechanisms();
     const auto wanted = sasl::mechanism_of(mechanism);
     if (!wanted || std::ranges::find(offered, *wanted) == offered.end()) return false;
@@ -145,8 +143,9 @@ bool SignIn::begin(std::string_view mechanism, Terms terms) {
     return true;
 }
 
-/// False when there are too many failures for this client to wait behind them.
-port::Task<bool> SignIn::wait_for_turn() {
+/// Delays the attempt after failures from this address. Returns false if the delay would exceed
+/// kWaitMax.
+port::Task<bool> Authenticator::wait_for_turn() {
     node::Core& core = guard_.core;
     port::Clock& clock = core.ports.clock;
     QuotaMeters& meters = *guard_.node.meters;
@@ -157,12 +156,12 @@ port::Task<bool> SignIn::wait_for_turn() {
     co_return true;
 }
 
-/// False when there were none in time.
-port::Task<bool> SignIn::wait_for_newer_keys() {
+/// Returns false if no newer signing keys arrived in time.
+port::Task<bool> Authenticator::wait_for_newer_keys() {
     node::Core& core = guard_.core;
     port::Clock& clock = core.ports.clock;
-    node::TokenTrust& tokens = *core.config.sign_in.tokens;
-    tokens.ask_for_newer();
+    node::TokenIssuers& tokens = *core.config.sign_in.tokens;
+    tokens.request_refresh();
     const Instant deadline = clock.now() + kNewerKeysWait;
     while (tokens.keys() == keys_ && clock.now() < deadline && !core.stopping.is_raised()) {
         (void)co_await core.stopping.pause_for(clock, kNewerKeysLook);
@@ -170,7 +169,7 @@ port::Task<bool> SignIn::wait_for_newer_keys() {
     co_return tokens.keys() != keys_;
 }
 
-bool SignIn::is_for_directory(const std::string& message) const {
+bool Authenticator::is_for_directory(const std::string& message) const {
     if (mechanism_ != Mechanism::kPlain || guard_.core.config.sign_in.directory == nullptr) {
         return false;
     }
@@ -178,44 +177,44 @@ bool SignIn::is_for_directory(const std::string& message) const {
     return parts && !users_->knows(parts->name);
 }
 
-port::Task<SignIn::Answer> SignIn::ask_directory(std::string message) {
-    using Kind = node::UserDirectory::Answer::Kind;
+port::Task<Authenticator::StepResult> Authenticator::ask_directory(std::string message) {
+    using Kind = node::UserDirectory::Verdict::Kind;
     const node::Core& core = guard_.core;
     const auto parts = sasl::parse_plain_message(as_bytes(message));
     DLOG_ASSERT(parts.has_value());
-    node::UserDirectory::Answer said = co_await core.config.sign_in.directory->check(
+    node::UserDirectory::Verdict said = co_await core.config.sign_in.directory->check(
         &core.ports, std::string(parts->name), std::string(parts->password));
     if (said.kind == Kind::kUnavailable) {
         exchange_.reset();
-        co_return Answer{.outcome = Outcome::kNobodyKnows};
+        co_return StepResult{.outcome = Outcome::kUnverifiable};
     }
     if (said.kind == Kind::kRefused) {
-        co_return refuse(sasl::refuse_password(parts->name, std::move(said.reason)));
+        co_return reject(sasl::reject_password(parts->name, std::move(said.reason)));
     }
-    if (const auto refusal = sasl::refuse_other_user(*parts)) co_return refuse(*refusal);
+    if (const auto rejection = sasl::reject_other_user(*parts)) co_return reject(*rejection);
     co_return accept({.message = {},
                       .identity = sasl::Identity{.name = std::string(parts->name),
                                                  .groups = std::move(said.groups)}});
 }
 
-port::Task<SignIn::Answer> SignIn::answer(std::string message) {
+port::Task<Authenticator::StepResult> Authenticator::answer(std::string message) {
     if (exchange_ == nullptr) {
-        co_return Answer{.outcome = Outcome::kNotBegun};
+        co_return StepResult{.outcome = Outcome::kNotBegun};
     }
     if (!co_await wait_for_turn()) {
-        ++guard_.core.metrics.sign_ins_refused;
+        ++guard_.core.metrics.sign_ins_rejected;
         exchange_.reset();
-        co_return Answer{
+        co_return StepResult{
             .outcome = Outcome::kRefused,
-            .error_message = "Too many sign-ins from this address have failed: wait a little."};
+            .error_message = "Too many failed logins from this address: retry later."};
     }
     if (is_for_directory(message)) co_return co_await ask_directory(std::move(message));
-    std::optional<std::expected<sasl::Reply, sasl::SignInFailure>> reply;
+    std::optional<std::expected<sasl::Reply, sasl::AuthFailure>> reply;
     const auto step = [&] { reply.emplace(exchange_->step(as_bytes(message))); };
     const bool is_scram =
         mechanism_ == Mechanism::kScramSha256 || mechanism_ == Mechanism::kScramSha512;
-    if (mechanism_ == Mechanism::kPlain || (is_scram && sasl::shows_token(as_bytes(message)))) {
-        // Hashing a password takes longer than the others on this core may wait.
+    if (mechanism_ == Mechanism::kPlain || (is_scram && sasl::presents_token(as_bytes(message)))) {
+        // Password hashing is too slow for the event loop, so it runs in the thread pool.
         co_await guard_.core.ports.spawn.offload(step);
     } else {
         step();
@@ -224,44 +223,45 @@ port::Task<SignIn::Answer> SignIn::answer(std::string message) {
         exchange_ = exchange_for(*mechanism_);
         step();
     }
-    co_return *reply ? accept(**std::move(reply)) : refuse(reply->error());
+    co_return *reply ? accept(**std::move(reply)) : reject(reply->error());
 }
 
-SignIn::Answer SignIn::refuse(const sasl::SignInFailure& refusal) {
+Authenticator::StepResult Authenticator::reject(const sasl::AuthFailure& rejection) {
     node::Core& core = guard_.core;
     QuotaMeters& meters = *guard_.node.meters;
     const MeterKey key = meters.key_of(kFailureMeter, host_, {});
     (void)meters.charge(key, cost_of(1, kFailuresPerSecond), core.ports.clock.now());
-    if (core.metrics.sign_ins_refused++ % 100 == 0) {
-        core.ports.log.warn("refused a sign-in", {{"peer", host_},
-                                                  {"mechanism", sasl::name_of(*mechanism_)},
-                                                  {"user", refusal.claimed_name.substr(0, 100)},
-                                                  {"reason", refusal.reason},
-                                                  {"refused", core.metrics.sign_ins_refused}});
+    if (core.metrics.sign_ins_rejected++ % 100 == 0) {
+        core.ports.log.warn("authentication failed",
+                            {{"peer", host_},
+                             {"mechanism", sasl::name_of(*mechanism_)},
+                             {"user", rejection.claimed_name.substr(0, 100)},
+                             {"reason", rejection.reason},
+                             {"refused", core.metrics.sign_ins_rejected}});
     }
-    const access::Caller claimed{.principal = {.name = refusal.claimed_name}, .host = host_};
+    const access::Caller claimed{.principal = {.name = rejection.claimed_name}, .host = host_};
     guard_.audit.note({.event = "sign-in",
                        .caller = &claimed,
                        .action = sasl::name_of(*mechanism_),
-                       .outcome = refusal.reason});
+                       .outcome = rejection.reason});
     exchange_.reset();
-    return {.outcome = Outcome::kRefused, .error_message = refusal.answer};
+    return {.outcome = Outcome::kRefused, .error_message = rejection.answer};
 }
 
-SignIn::Answer SignIn::accept(sasl::Reply reply) {
-    Answer answer{.message = std::move(reply.message)};
+Authenticator::StepResult Authenticator::accept(sasl::Reply reply) {
+    StepResult answer{.message = std::move(reply.message)};
     if (!reply.identity) return answer;
     node::Core& core = guard_.core;
     sasl::Identity& identity = *reply.identity;
     if (terms_.bound_to && *terms_.bound_to != identity.name) {
-        return refuse({.answer = "A connection stays with the user who has signed in.",
-                       .reason = "another user signed in again",
+        return reject({.answer = "Cannot change the user during re-authentication.",
+                       .reason = "re-authentication as another user",
                        .claimed_name = identity.name});
     }
     ++core.metrics.sign_ins;
     exchange_.reset();
     Duration lifetime = core.config.sign_in.session_max;
-    // A password has an end only if it is that of a delegation token.
+    // A password itself expires only if it belongs to a delegation token.
     const bool has_token =
         identity.expires_at != kNoTimestamp && *mechanism_ != Mechanism::kOauthBearer;
     if (identity.expires_at != kNoTimestamp) {

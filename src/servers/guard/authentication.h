@@ -1,4 +1,4 @@
-/// One client's sign-in, whatever the protocol that carries its messages.
+/// SASL authentication of one client, independent of the wire protocol.
 #pragma once
 
 #include <cstdint>
@@ -17,73 +17,74 @@
 
 namespace dlog::guard {
 
-/// How a client has signed in.
+/// The session of an authenticated client.
 struct Session {
     sasl::Mechanism mechanism{};
-    /// After it the client has to sign in again before it asks for anything else.
+    /// After this time the client must re-authenticate before it sends any other request.
     Instant ends = kNever;
 };
 
-/// Belongs to a connection and its core. It has one sign-in under way at a time. After failures
-/// further tries from the same address wait, within memory that does not grow.
-class SignIn {
+/// Runs one SASL exchange at a time. After failures, further attempts from the same address are
+/// delayed; tracking them takes constant memory. Belongs to a connection and its core.
+class Authenticator {
   public:
-    /// `host` is the client's address without the port. `is_private`: nobody can
-    /// listen to the connection, so that a password may be said on it.
-    SignIn(CoreGuard& guard, std::string host, bool is_private);
-    ~SignIn();
+    /// `host` is the client's address without the port. `is_private`: no third party can read the
+    /// connection, so a cleartext password may be sent on it.
+    Authenticator(CoreGuard& guard, std::string host, bool is_private);
+    ~Authenticator();
 
-    /// The mechanisms that were chosen; otherwise all that are safe on this connection.
+    /// Returns the configured mechanisms or, if there are none, all that are safe on this
+    /// connection.
     [[nodiscard]] std::vector<sasl::Mechanism> mechanisms() const;
 
     struct Terms {
-        /// A client that signs in again does so as the same user.
+        /// On re-authentication, the user that the client must authenticate as.
         std::optional<std::string> bound_to = {};
-        /// The name that the client gave before the exchange. Its messages' name does not count
-        /// then (PostgreSQL's documentation, chapter 55.3).
+        /// The user name that the client sent before the exchange. If set, the name in the SASL
+        /// messages is ignored (PostgreSQL's documentation, chapter 55.3).
         std::string claimed_name = {};
     };
-    /// Begins anew. Returns false for a mechanism that is not offered.
+    /// Starts a new exchange. Returns false for a mechanism that is not offered.
     [[nodiscard]] bool begin(std::string_view mechanism, Terms terms);
     [[nodiscard]] bool is_under_way() const { return exchange_ != nullptr; }
 
     enum class Outcome : std::uint8_t {
-        kGoesOn,  ///< `message` is to be answered, or the client is known.
+        kContinue,  ///< `message` is the next challenge, or the client is authenticated.
         kRefused,
         kNotBegun,
-        /// It is not known whether the password is right: the connection is closed without an
-        /// answer, so that the client tries again.
-        kNobodyKnows,
+        /// The password could not be verified. The connection is closed without a response, so that
+        /// the client retries.
+        kUnverifiable,
     };
-    struct Answer {
-        Outcome outcome = Outcome::kGoesOn;
+    struct StepResult {
+        Outcome outcome = Outcome::kContinue;
         std::string error_message = {};
         std::string message = {};
-        /// Set when the client is known, with how long it is; zero: it does not
-        /// end.
+        /// Set on success, together with the session and its lifetime. A lifetime of zero is
+        /// unlimited.
         std::optional<access::Caller> caller = {};
         Session session = {};
         Duration lifetime = {};
     };
-    [[nodiscard]] port::Task<Answer> answer(std::string message);
+    [[nodiscard]] port::Task<StepResult> answer(std::string message);
 
   private:
     class KnownUsers;
     [[nodiscard]] std::unique_ptr<sasl::ServerExchange> exchange_for(sasl::Mechanism mechanism);
     [[nodiscard]] port::Task<bool> wait_for_turn();
     [[nodiscard]] port::Task<bool> wait_for_newer_keys();
-    /// Whether `message` is the password of somebody whom only the directory can know.
+    /// Whether `message` is a PLAIN login of a user that only the LDAP directory can verify.
     [[nodiscard]] bool is_for_directory(const std::string& message) const;
-    [[nodiscard]] port::Task<Answer> ask_directory(std::string message);
-    [[nodiscard]] Answer refuse(const sasl::SignInFailure& refusal);
-    [[nodiscard]] Answer accept(sasl::Reply reply);
+    [[nodiscard]] port::Task<StepResult> ask_directory(std::string message);
+    [[nodiscard]] StepResult reject(const sasl::AuthFailure& rejection);
+    [[nodiscard]] StepResult accept(sasl::Reply reply);
 
     CoreGuard& guard_;
     const std::string host_;
     const bool is_private_;
     std::optional<sasl::Mechanism> mechanism_;
     std::unique_ptr<KnownUsers> users_;
-    node::TokenTrust::Keys keys_;
+    node::TokenIssuers::Keys keys_;
     std::unique_ptr<sasl::ServerExchange> exchange_;
     Terms terms_;
 };

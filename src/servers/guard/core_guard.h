@@ -1,11 +1,11 @@
-/// Keeps one client from taking what others need.
+/// Shared state for connection limits, quotas, request memory and auditing.
 #pragma once
 
 #include <memory>
 
 #include "access/certificate_names.h"
-#include "guard/admission.h"
 #include "guard/audit.h"
+#include "guard/connection_limits.h"
 #include "guard/memory_budget.h"
 #include "guard/quota_meters.h"
 #include "node/core.h"
@@ -14,18 +14,18 @@
 
 namespace dlog::guard {
 
-/// All cores of a node share it.
+/// Shared by all cores of a node.
 struct NodeGuard {
     ConnectionCounts connections;
-    /// There from the node's start on.
+    /// Set when the node starts.
     std::unique_ptr<QuotaMeters> meters;
-    /// Maps the certificates of clients to names.
+    /// Maps client certificates to principal names.
     access::CertificateNames names;
 };
 
-/// Shared by the doors of one core.
+/// Shared by the gateways of one core.
 struct CoreGuard final : node::Part {
-    /// `encrypting` is null where no listener encrypts.
+    /// `encrypting` is null if no listener uses TLS.
     CoreGuard(node::Core& guarded, NodeGuard& shared, port::Net* encrypting)
         : core(guarded),
           node(shared),
@@ -34,7 +34,7 @@ struct CoreGuard final : node::Part {
           audit(guarded) {}
 
     void close() override { budget.close(); }
-    /// The net that connections of the listener belong to.
+    /// Returns the network layer for the listener's connections: TLS or plaintext.
     [[nodiscard]] port::Net& net_of(const node::Listener& listener) const {
         return is_encrypted(listener.protocol) ? *encrypting_net : core.ports.net;
     }

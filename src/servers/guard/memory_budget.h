@@ -1,4 +1,4 @@
-/// How much memory the large request frames of one core may take together.
+/// Limits the total memory of one core's large request frames.
 #pragma once
 
 #include <cstddef>
@@ -7,7 +7,6 @@
 #include <string>
 #include <utility>
 
-#include "base/assert.h"
 #include "port/sync.h"
 #include "port/task.h"
 
@@ -17,15 +16,15 @@ struct Caller;
 
 namespace dlog::guard {
 
-/// The `user` of a caller in a budget. Without authentication, only the address tells clients
-/// apart.
+/// Returns the key under which a `MemoryBudget` accounts for this caller's memory. Anonymous
+/// clients are distinguished by address.
 [[nodiscard]] std::string share_of(const access::Caller& caller);
 
-/// Belongs to one core. A request waits here until there is room; one that is larger than the whole
-/// budget waits until it is alone.
+/// A request waits here until enough memory is free. A request larger than the whole budget waits
+/// until the budget is unused. Belongs to one core.
 class MemoryBudget {
   public:
-    /// A part of the budget, given back when dropped.
+    /// A reservation from the budget. The destructor releases it.
     class Hold {
       public:
         Hold() = default;
@@ -54,18 +53,19 @@ class MemoryBudget {
 
     explicit MemoryBudget(std::size_t bytes_max) : bytes_max_(bytes_max) {}
 
-    /// The hold is empty when the budget closed meanwhile. The requests that name one `user` have
-    /// an eighth of the budget together, or wait for each other: a size that is only announced then
-    /// holds up no other user.
+    /// Waits for `bytes` of memory and reserves them. Returns an empty hold if the budget was
+    /// closed meanwhile. One `user`'s requests share an eighth of the budget, and a larger request
+    /// waits until that user holds nothing. A client that announces requests and sends nothing
+    /// therefore cannot accumulate reservations that block other users.
     [[nodiscard]] port::Task<Hold> take(std::size_t bytes, std::optional<std::string> user = {});
-    /// Like `take`, but returns nothing if there was no room by the deadline.
+    /// Like `take`, but returns nothing if the memory is not available by the deadline.
     [[nodiscard]] port::Task<std::optional<Hold>> take_until(port::Clock* clock, Instant deadline,
                                                              std::size_t bytes,
                                                              std::optional<std::string> user);
-    /// Counts memory that is in use already, even beyond the budget.
+    /// Accounts for memory that is already in use, even if it exceeds the budget.
     [[nodiscard]] Hold charge(std::size_t bytes, std::optional<std::string> user);
     [[nodiscard]] bool has_room(std::size_t bytes, const std::optional<std::string>& user) const;
-    /// No request waits any longer.
+    /// Wakes all waiting requests. Later requests do not wait.
     void close();
     [[nodiscard]] std::size_t used() const { return used_; }
     [[nodiscard]] bool has_waiters() const { return freed_.has_waiters(); }

@@ -8,11 +8,11 @@
 
 namespace dlog::guard {
 
-/// `Connection` has a method `close`, after which it ends soon. Belongs to its core.
+/// `Connection` must have a method `close` that ends it promptly. Belongs to its core.
 template <class Connection>
 class OpenConnections {
   public:
-    /// `count` is the number of listed connections, and may have those of other lists too.
+    /// `count` tracks the number of listed connections. Several lists may share it.
     explicit OpenConnections(std::uint64_t& count) : count_(count) {}
     OpenConnections(const OpenConnections&) = delete;
     OpenConnections& operator=(const OpenConnections&) = delete;
@@ -37,13 +37,13 @@ class OpenConnections {
         const std::uint64_t number_;
     };
 
-    /// Closes the connection that has been listed for longest. There is one.
+    /// Closes the oldest connection. The list must not be empty.
     void close_oldest() {
         DLOG_ASSERT(!connections_.empty());
         connections_.begin()->second->close();
     }
     void close_all() {
-        // Closing one may end it, and others, at once.
+        // Closing a connection may immediately remove it, and others, from the list.
         for (auto at = connections_.begin(); at != connections_.end();) {
             const std::uint64_t number = at->first;
             at->second->close();
@@ -53,8 +53,7 @@ class OpenConnections {
 
   private:
     std::uint64_t& count_;
-    /// In the order they came, so that a stop ends them in an order that does not depend on
-    /// addresses.
+    /// In arrival order, so that the shutdown order does not depend on memory addresses.
     std::map<std::uint64_t, Connection*> connections_;
     std::uint64_t next_number_ = 0;
 };

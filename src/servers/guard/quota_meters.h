@@ -1,4 +1,4 @@
-/// How far the clients of this node are ahead of their quotas.
+/// Tracks by how much this node's clients exceed their quotas.
 #pragma once
 
 #include <cstddef>
@@ -11,36 +11,38 @@
 
 namespace dlog::guard {
 
-/// Names one thing that is metered: a kind of use by an entity. Never 0.
+/// Identifies a meter, the rate limiter for one kind of usage by one quota entity, such as a user.
+/// Never 0.
 using MeterKey = std::uint64_t;
 
-/// Meters of virtual scheduling (GCRA, ITU-T I.371): a meter is the time at which all use so far
-/// would have been paid for at the rate allowed. Node-wide and used by all cores. The number of
-/// meters is fixed: a meter whose time is past knows nothing that a new one does not, and gives its
-/// place; when a place is needed and there is none such, the one that is least ahead does.
+/// Rate limiters (meters) that use virtual scheduling (GCRA, ITU-T I.371). A meter stores the time
+/// at which all usage so far would have completed at the allowed rate. Shared by all cores of the
+/// node. The number of meters is fixed. A meter whose time has passed carries no state, so its slot
+/// can be reused; if there is no such meter, the one with the earliest time is evicted.
 class QuotaMeters {
   public:
-    /// Use up to this span ahead of the rate is free, so that short bursts are not throttled.
+    /// Usage may run this far ahead of the rate, so that short bursts are not throttled.
     static constexpr Duration kBurst = seconds(1);
-    /// No meter is ahead by more than this.
+    /// A meter's time is at most this far in the future.
     static constexpr Duration kAheadMax = seconds(3600);
     static constexpr std::size_t kMetersMax = std::size_t{1} << 14;
 
-    /// `seed` keeps clients from choosing names that share a place.
+    /// `seed` prevents clients from choosing names whose hashes collide.
     explicit QuotaMeters(std::uint64_t seed);
 
-    /// The meter of use `kind` by the parts of an entity.
+    /// Returns the meter key for usage `kind` by the entity with the name parts `first` and
+    /// `second`.
     [[nodiscard]] MeterKey key_of(std::uint64_t kind, std::string_view first,
                                   std::string_view second) const;
 
-    /// Books use that takes `cost` to pay for. Returns how long to wait until it is within the
-    /// rate, of which use up to `burst` is free.
+    /// Records usage that takes `cost` at the allowed rate. Returns the throttle time. Usage up to
+    /// `burst` is not throttled.
     [[nodiscard]] Duration charge(MeterKey key, Duration cost, Instant now,
                                   Duration burst = kBurst);
-    /// Like `charge`, but books nothing if the use has to wait for earlier ones: a use counts as
-    /// one, however large it is.
+    /// Like `charge`, but records nothing if earlier usage already requires a wait. Otherwise the
+    /// usage is admitted whole, however large it is.
     [[nodiscard]] Duration admit(MeterKey key, Duration cost, Instant now, Duration burst);
-    /// Like `charge`, but books nothing if there is a wait.
+    /// Like `charge`, but records nothing if the usage would be throttled.
     [[nodiscard]] Duration try_charge(MeterKey key, Duration cost, Instant now);
 
   private:
@@ -61,7 +63,7 @@ class QuotaMeters {
     std::unique_ptr<Set[]> sets_;
 };
 
-/// The time that `amount` takes at `rate` a second.
+/// Returns the time that `amount` takes at `rate` per second.
 [[nodiscard]] Duration cost_of(double amount, double rate);
 
 }  // namespace dlog::guard

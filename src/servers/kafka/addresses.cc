@@ -15,7 +15,8 @@ NodeAddress address_for(const Request& request, NodeId id, const metadata::NodeS
         port::Endpoint inner = inner_address(id);
         return {.host = std::move(inner.host), .port = inner.port};
     }
-    // Other nodes have no socket on this machine: their owner comes as everyone does.
+    // A client on the owner's Unix socket gets that socket's address only for this node. It reaches
+    // other nodes like any other client.
     if (by->is_for_owner && id == request.core->config.node_id) {
         return {.host = by->advertised.host, .port = by->advertised.port};
     }

@@ -1,4 +1,4 @@
-/// Where clients are told to find nodes.
+/// The node addresses that are advertised to clients.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,7 @@ struct NodeAddress {
     std::int32_t port = 0;
 };
 
-/// The address of `node` for who sent `request`: that of the listener by which the request came.
+/// Returns the advertised address of `node` for the listener on which `request` arrived.
 [[nodiscard]] NodeAddress address_for(const Request& request, NodeId id,
                                       const metadata::NodeState& node);
 

@@ -2,8 +2,7 @@
 
 #include <iterator>
 
-#include "base/assert.h"
-#include "kafka/handlers/access.h"
+#include "kafka/handlers/access_handlers.h"
 #include "kafka/handlers/copy_handlers.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/transaction_handlers.h"
@@ -16,8 +15,8 @@ namespace {
 using access::Operation;
 using protocol::ApiKey;
 
-/// The served range is the schema's, up to the highest version that Kafka serves itself, unless
-/// said otherwise.
+/// By default, the supported versions are those of the schema, up to the highest version that Kafka
+/// itself serves.
 struct Served {
     ApiKey key{};
     Handler handler = nullptr;
@@ -26,7 +25,7 @@ struct Served {
     std::int16_t version_max = -1;
     std::int16_t version_min_advertised = -1;
     bool is_for_controller = false;
-    bool is_always_noted = false;
+    bool is_always_audited = false;
     Operation on_topics = Operation::kAny;
     Operation on_groups = Operation::kAny;
     Operation on_transactional_ids = Operation::kAny;
@@ -35,33 +34,32 @@ struct Served {
 };
 
 constexpr std::string_view kInternalTopics =
-    "Internal topics only for a client with the id __admin_client.";
+    "Internal topics require the client id __admin_client.";
 
 constexpr Served kServed[] = {
     {.key = ApiKey::kProduce,
      .pipelined = handle_produce,
      .byte_quota = ByteQuota::kProducer,
-     // Clients on librdkafka before 2.10 take a higher minimum as a sign that record batches are
-     // not understood (KAFKA-18659). Kafka 4 answers the same.
+     // librdkafka before 2.10 assumes that record batches are unsupported if the advertised minimum
+     // version is above 0 (KAFKA-18659). Kafka 4 also advertises 0.
      .version_min_advertised = 0,
      .on_topics = Operation::kWrite,
      .on_transactional_ids = Operation::kWrite,
      .limits =
-         "Versions 0 to 2 are advertised but not served, as in Kafka 4. What a client with the id "
-         "__admin_client writes to an internal topic must be records of that topic. A record may "
-         "name the offset that its key must have (conditional-records.md)."},
+         "Versions 0 to 2 are advertised but not supported, as in Kafka 4. Records that the client "
+         "id __admin_client writes to an internal topic must have that topic's format. A record "
+         "may specify the expected offset of its key (conditional-records.md)."},
     {.key = ApiKey::kFetch,
      .handler = handle_fetch,
      .byte_quota = ByteQuota::kConsumer,
      .on_topics = Operation::kRead,
-     .limits =
-         "A consumer with client.rack is sent to a replica of its rack, without a "
-         "replica.selector.class. A client with the id __copy_client gets encrypted values as "
-         "they are stored."},
+     .limits = "A consumer with client.rack is redirected to a replica in its rack; no "
+               "replica.selector.class is needed. The client id __copy_client receives encrypted "
+               "values without decryption."},
     {.key = ApiKey::kListOffsets,
      .handler = handle_list_offsets,
      .on_topics = Operation::kDescribe,
-     .limits = "Nothing is tiered: the tiered special times find no offset."},
+     .limits = "No tiered storage: its special timestamps return no offset."},
     {.key = ApiKey::kMetadata,
      .handler = handle_metadata,
      .on_topics = Operation::kDescribe,
@@ -78,7 +76,7 @@ constexpr Served kServed[] = {
      .handler = handle_find_coordinator,
      .on_groups = Operation::kDescribe,
      .on_transactional_ids = Operation::kDescribe,
-     .limits = "Groups and transactions only: keys of share groups are refused."},
+     .limits = "Groups and transactions only: share group keys are rejected."},
     {.key = ApiKey::kJoinGroup, .handler = handle_join_group, .on_groups = Operation::kRead},
     {.key = ApiKey::kHeartbeat, .handler = handle_heartbeat, .on_groups = Operation::kRead},
     {.key = ApiKey::kLeaveGroup, .handler = handle_leave_group, .on_groups = Operation::kRead},
@@ -117,7 +115,7 @@ constexpr Served kServed[] = {
      .on_topics = Operation::kWrite,
      .on_transactional_ids = Operation::kWrite,
      .on_cluster = Operation::kIdempotentWrite,
-     .limits = "No two-phase commit (KIP-939), as long as Kafka has it in an unstable version."},
+     .limits = "No two-phase commit (KIP-939) while Kafka marks that version unstable."},
     {.key = ApiKey::kOffsetForLeaderEpoch,
      .handler = handle_offset_for_leader_epoch,
      .on_topics = Operation::kDescribe},
@@ -146,7 +144,7 @@ constexpr Served kServed[] = {
      .handler = handle_create_acls,
      .is_for_controller = true,
      .on_cluster = Operation::kAlter,
-     .limits = "A host is an address, or * for all."},
+     .limits = "A host must be an IP address, or * for all."},
     {.key = ApiKey::kDeleteAcls,
      .handler = handle_delete_acls,
      .is_for_controller = true,
@@ -167,11 +165,11 @@ constexpr Served kServed[] = {
     {.key = ApiKey::kAlterReplicaLogDirs,
      .handler = handle_alter_replica_log_dirs,
      .on_cluster = Operation::kAlter,
-     .limits = "There is one folder: any other is refused with LOG_DIR_NOT_FOUND."},
+     .limits = "A node has one log directory; others return LOG_DIR_NOT_FOUND."},
     {.key = ApiKey::kDescribeLogDirs,
      .handler = handle_describe_log_dirs,
      .on_cluster = Operation::kDescribe,
-     .limits = "There is one folder."},
+     .limits = "A node has one log directory."},
     {.key = ApiKey::kSaslAuthenticate, .handler = handle_sasl_authenticate},
     {.key = ApiKey::kCreatePartitions,
      .handler = handle_create_partitions,
@@ -181,17 +179,17 @@ constexpr Served kServed[] = {
     {.key = ApiKey::kCreateDelegationToken,
      .handler = handle_create_delegation_token,
      .is_for_controller = true,
-     .is_always_noted = true,
-     .limits = "There is no delegation.token.secret.key: the cluster makes one. A user has at most "
-               "1,000 tokens."},
+     .is_always_audited = true,
+     .limits = "There is no delegation.token.secret.key: the cluster generates the key. A user can "
+               "have at most 1,000 tokens."},
     {.key = ApiKey::kRenewDelegationToken,
      .handler = handle_renew_delegation_token,
      .is_for_controller = true,
-     .is_always_noted = true},
+     .is_always_audited = true},
     {.key = ApiKey::kExpireDelegationToken,
      .handler = handle_expire_delegation_token,
      .is_for_controller = true,
-     .is_always_noted = true},
+     .is_always_audited = true},
     {.key = ApiKey::kDescribeDelegationToken, .handler = handle_describe_delegation_token},
     {.key = ApiKey::kDeleteGroups,
      .handler = handle_delete_groups,
@@ -199,16 +197,15 @@ constexpr Served kServed[] = {
     {.key = ApiKey::kElectLeaders,
      .handler = handle_elect_leaders,
      .on_cluster = Operation::kAlter,
-     .limits = "An unclean election refuses verified topics and replication.mode=record."},
+     .limits = "No unclean election for verified topics or replication.mode=record."},
     {.key = ApiKey::kIncrementalAlterConfigs,
      .handler = handle_incremental_alter_configs,
      .is_for_controller = true,
      .on_topics = Operation::kAlterConfigs,
      .on_groups = Operation::kAlterConfigs,
      .on_cluster = Operation::kAlterConfigs,
-     .limits =
-         "Topics, brokers and groups only; of a broker's settings those that topics fall back "
-         "on. Names that the node does not know are kept without effect."},
+     .limits = "Topics, brokers and groups only. Of broker settings, only topic defaults apply. "
+               "Unknown settings are stored but have no effect."},
     {.key = ApiKey::kAlterPartitionReassignments,
      .handler = handle_alter_partition_reassignments,
      .is_for_controller = true,
@@ -227,7 +224,7 @@ constexpr Served kServed[] = {
      .handler = handle_alter_client_quotas,
      .is_for_controller = true,
      .on_cluster = Operation::kAlterConfigs,
-     .limits = "An ip is an address, not a host name."},
+     .limits = "An ip entity must be an IP address, not a host name."},
     {.key = ApiKey::kDescribeUserScramCredentials,
      .handler = handle_describe_user_scram_credentials,
      .on_cluster = Operation::kDescribe},
@@ -239,17 +236,17 @@ constexpr Served kServed[] = {
      .handler = handle_describe_quorum,
      .is_for_controller = true,
      .on_cluster = Operation::kDescribe,
-     .limits = "When a node that lacks records last had them all is not known: -1."},
+     .limits = "LastCaughtUpTimestamp is -1 for a lagging node."},
     {.key = ApiKey::kUpdateFeatures,
      .handler = handle_update_features,
      .is_for_controller = true,
      .on_cluster = Operation::kAlter,
-     .limits = "The only feature is dlog.version, which transaction.version follows. It is not "
-               "lowered."},
+     .limits = "Only dlog.version can be updated, and transaction.version follows it. Downgrades "
+               "are not supported."},
     {.key = ApiKey::kDescribeCluster,
      .handler = handle_describe_cluster,
      .on_cluster = Operation::kDescribe,
-     .limits = "Brokers only, not the controllers' endpoint."},
+     .limits = "Broker endpoints only, not controller endpoints."},
     {.key = ApiKey::kDescribeProducers,
      .handler = handle_describe_producers,
      .on_topics = Operation::kRead},
@@ -257,7 +254,7 @@ constexpr Served kServed[] = {
      .handler = handle_unregister_broker,
      .is_for_controller = true,
      .on_cluster = Operation::kAlter,
-     .limits = "A node that holds replicas is refused: drain it first."},
+     .limits = "Rejected for a node that holds replicas: drain it first."},
     {.key = ApiKey::kDescribeTransactions,
      .handler = handle_describe_transactions,
      .on_topics = Operation::kDescribe,
@@ -269,8 +266,8 @@ constexpr Served kServed[] = {
      .handler = handle_consumer_group_heartbeat,
      .on_topics = Operation::kDescribe,
      .on_groups = Operation::kRead,
-     .limits = "A regular expression may have 4,096 bytes and 1,024 instructions of RE2; what it "
-               "matches is looked at again at most every 10 s."},
+     .limits = "A regular expression is limited to 4,096 bytes and 1,024 RE2 instructions. Its "
+               "matches are refreshed at most every 10 s."},
     {.key = ApiKey::kConsumerGroupDescribe,
      .handler = handle_consumer_group_describe,
      .on_groups = Operation::kDescribe},
@@ -283,66 +280,69 @@ constexpr Served kServed[] = {
      .on_topics = Operation::kDescribe},
     {.key = ApiKey::kExportSecrets,
      .handler = handle_export_secrets,
-     .is_always_noted = true,
-     .limits = "DLog's own, told to its own clients only: credentials and signing keys, for super "
-               "users."},
+     .is_always_audited = true,
+     .limits = "DLog extension, advertised only to DLog clients. Exports credentials and signing "
+               "keys. Super users only."},
     {.key = ApiKey::kImportSecrets,
      .handler = handle_import_secrets,
      .is_for_controller = true,
-     .is_always_noted = true,
-     .limits = "DLog's own, told to its own clients only: stores those of another cluster, for "
-               "super users."},
+     .is_always_audited = true,
+     .limits = "DLog extension, advertised only to DLog clients. Imports another cluster's "
+               "credentials and signing keys. Super users only."},
     {.key = ApiKey::kCopyKeyring,
      .handler = handle_copy_keyring,
-     .is_always_noted = true,
-     .limits = "DLog's own, told to its own clients only: reads the keyring of a topic or merges "
-               "it into a copy, for super users."},
+     .is_always_audited = true,
+     .limits = "DLog extension, advertised only to DLog clients. Reads a topic's keyring, or "
+               "merges it into a mirror or restored topic. Super users only."},
     {.key = ApiKey::kAppendLeaves,
      .handler = handle_append_leaves,
      .byte_quota = ByteQuota::kProducer,
      .on_topics = Operation::kWrite,
-     .limits = "DLog's own, told to its own clients only: the hashes of deleted records, for the "
-               "copy of a verified topic. It takes Alter too."},
+     .limits = "DLog extension, advertised only to DLog clients. Appends the hashes of deleted "
+               "records when a verified topic is copied. Also requires Alter."},
     {.key = ApiKey::kStartSql,
      .handler = handle_start_sql,
-     .limits = "DLog's own, told to its own clients only: the connection goes on in SQL."},
+     .limits = "DLog extension, advertised only to DLog clients. Switches the connection to SQL."},
     {.key = ApiKey::kListRanges,
      .handler = handle_list_ranges,
      .on_topics = Operation::kRead,
-     .limits = "DLog's own, told to its own clients only: what one statement reads of its topics."},
+     .limits = "DLog extension, advertised only to DLog clients. Lists the offset ranges that one "
+               "SQL statement reads."},
     {.key = ApiKey::kProveRecord,
      .handler = handle_prove_record,
      .byte_quota = ByteQuota::kConsumer,
      .on_topics = Operation::kRead,
-     .limits = "DLog's own, told to its own clients only: proves a record of a verified topic."},
+     .limits = "DLog extension, advertised only to DLog clients. Returns the proof for a record of "
+               "a verified topic."},
     {.key = ApiKey::kRescuePartitions,
      .handler = handle_rescue_partitions,
      .is_for_controller = true,
      .on_cluster = Operation::kAlter,
-     .limits = "DLog's own, told to its own clients only: unclean elections that say what may be "
-               "lost."},
+     .limits = "DLog extension, advertised only to DLog clients. Runs unclean elections and "
+               "reports the possible data loss."},
     {.key = ApiKey::kRotateLogKey,
      .handler = handle_rotate_log_key,
      .is_for_controller = true,
      .on_cluster = Operation::kAlter,
-     .limits = "DLog's own, told to its own clients only: another key for verified topics."},
+     .limits = "DLog extension, advertised only to DLog clients. Rotates the signing key of "
+               "verified topics."},
     {.key = ApiKey::kForgetKeys,
      .handler = handle_forget_keys,
      .on_topics = Operation::kDelete,
-     .limits = "DLog's own, told to its own clients only: destroys keys of a topic with "
+     .limits = "DLog extension, advertised only to DLog clients. Destroys keys of a topic with "
                "encryption=per-key."},
     {.key = ApiKey::kProveLeaves,
      .handler = handle_prove_leaves,
      .byte_quota = ByteQuota::kConsumer,
      .on_topics = Operation::kRead,
-     .limits = "DLog's own, told to its own clients only: the hashes of a verified topic's "
-               "records."},
+     .limits = "DLog extension, advertised only to DLog clients. Returns the hashes of a verified "
+               "topic's records."},
     {.key = ApiKey::kAppendCopy,
      .handler = handle_append_copy,
      .byte_quota = ByteQuota::kProducer,
      .on_topics = Operation::kAlter,
-     .limits = "DLog's own, told to its own clients only: batches of another log, with their "
-               "offsets, for a topic with mirror.source. It takes Write too."},
+     .limits = "DLog extension, advertised only to DLog clients. Appends another log's batches, "
+               "with their offsets, to a topic with mirror.source. Also requires Write."},
 };
 
 consteval ApiEntry entry_of(const Served& served) {
@@ -360,7 +360,7 @@ consteval ApiEntry entry_of(const Served& served) {
         entry.pipelined = served.pipelined;
         entry.byte_quota = served.byte_quota;
         entry.is_for_controller = served.is_for_controller;
-        entry.is_always_noted = served.is_always_noted;
+        entry.is_always_audited = served.is_always_audited;
         entry.on_topics = served.on_topics;
         entry.on_groups = served.on_groups;
         entry.on_transactional_ids = served.on_transactional_ids;
@@ -391,7 +391,7 @@ constexpr bool is_complete() {
     }
     return true;
 }
-static_assert(is_complete(), "every API has one handler, versions, and its place in order of key");
+static_assert(is_complete(), "each API needs one handler and valid versions, sorted by key");
 
 }  // namespace
 
@@ -406,7 +406,7 @@ node::ApiNames api_names() {
 }
 
 const ApiEntry* find_api(std::int16_t key) {
-    // Few entries, the busiest first: a walk is as fast as anything.
+    // The table is small and the busiest APIs come first, so a linear search is fast enough.
     for (const ApiEntry& entry : kTable.entries) {
         if (entry.key == key) return &entry;
     }

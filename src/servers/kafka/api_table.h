@@ -1,5 +1,5 @@
-/// The one table of the APIs that a node serves. ApiVersions answers from it, connections dispatch
-/// by it, and docs/kafka-compatibility.md is generated from it.
+/// The table of the Kafka APIs that a node serves. It drives ApiVersions responses and request
+/// dispatch, and docs/kafka-compatibility.md is generated from it.
 #pragma once
 
 #include <cstdint>
@@ -15,9 +15,9 @@ namespace dlog::kafka {
 
 class ReplyTo;
 
-/// Answers a request; the connection waits for it.
+/// Handles a request. The connection waits for the response.
 using Handler = port::Task<Response> (*)(Request request);
-/// Answers through `reply`, later; the connection goes on as soon as the handler first suspends.
+/// Responds later through `reply`. The connection continues as soon as the handler first suspends.
 using PipelinedHandler = port::Task<void> (*)(Request request, ReplyTo reply);
 
 /// The byte-rate quota that an API counts against.
@@ -39,17 +39,18 @@ struct ApiEntry {
     Handler handler = nullptr;
     PipelinedHandler pipelined = nullptr;
     ByteQuota byte_quota = ByteQuota::kNone;
-    /// In a cluster the controller answers, whichever node is asked.
+    /// In a cluster, the request is forwarded to the controller.
     bool is_for_controller = false;
-    /// A change for the audit, though no rule may be needed for it.
-    bool is_always_noted = false;
-    /// The right that a client needs on the topics, groups and transactional ids that it names, and
-    /// on the cluster. kAny: the API does nothing to them, or checks by itself.
+    /// The request is audited as a change, even if it needs no ACL.
+    bool is_always_audited = false;
+    /// The ACL operation that a client needs on the topics, groups and transactional ids in the
+    /// request, and on the cluster. kAny: the API does not use that resource type, or the handler
+    /// does its own check.
     access::Operation on_topics = access::Operation::kAny;
     access::Operation on_groups = access::Operation::kAny;
     access::Operation on_transactional_ids = access::Operation::kAny;
     access::Operation on_cluster = access::Operation::kAny;
-    /// Parts of Kafka's behaviour that are not served, for the documentation.
+    /// Differences from Kafka's behaviour, for the documentation.
     std::string_view limits;
 
     [[nodiscard]] bool serves(std::int16_t version) const {
@@ -64,10 +65,10 @@ struct ApiEntry {
 inline constexpr std::int16_t kProduceKey = 0;
 inline constexpr std::int16_t kApiVersionsKey = 18;
 
-/// In order of key.
+/// Sorted by API key.
 [[nodiscard]] std::span<const ApiEntry> api_table();
 
-/// For the metrics.
+/// Returns the API names that label the metrics.
 [[nodiscard]] node::ApiNames api_names();
 
 /// Null when the API is not served.

@@ -15,7 +15,7 @@ namespace {
 TEST_CASE("every API in the table is found by its key, and no other") {
     for (const ApiEntry& entry : api_table()) CHECK(find_api(entry.key) == &entry);
     CHECK(find_api(-1) == nullptr);
-    CHECK(find_api(4) == nullptr);  // AddOffsetsToTxn
+    CHECK(find_api(4) == nullptr);  // LeaderAndIsr
     CHECK(find_api(1000) == nullptr);
 }
 

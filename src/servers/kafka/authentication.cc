@@ -8,7 +8,7 @@ namespace dlog::kafka {
 
 using protocol::ErrorCode;
 
-protocol::SaslHandshakeResponse greet(SignIn& sign_in, std::string_view mechanism,
+protocol::SaslHandshakeResponse greet(Authenticator& sign_in, std::string_view mechanism,
                                       std::optional<std::string> bound_to) {
     protocol::SaslHandshakeResponse response;
     for (const sasl::Mechanism one : sign_in.mechanisms()) {
@@ -20,26 +20,26 @@ protocol::SaslHandshakeResponse greet(SignIn& sign_in, std::string_view mechanis
     return response;
 }
 
-ErrorCode error_of(const SignIn::Answer& answer) {
+ErrorCode error_of(const Authenticator::StepResult& answer) {
     switch (answer.outcome) {
-        case SignIn::Outcome::kGoesOn:
+        case Authenticator::Outcome::kContinue:
             return ErrorCode::kNone;
-        case SignIn::Outcome::kNotBegun:
+        case Authenticator::Outcome::kNotBegun:
             return ErrorCode::kIllegalSaslState;
-        case SignIn::Outcome::kRefused:
-        case SignIn::Outcome::kNobodyKnows:
+        case Authenticator::Outcome::kRefused:
+        case Authenticator::Outcome::kUnverifiable:
             return ErrorCode::kSaslAuthenticationFailed;
     }
     return ErrorCode::kSaslAuthenticationFailed;
 }
 
-protocol::SaslAuthenticateResponse response_of(const SignIn::Answer& answer) {
+protocol::SaslAuthenticateResponse response_of(const Authenticator::StepResult& answer) {
     protocol::SaslAuthenticateResponse response;
     response.error_code = error_of(answer);
     response.error_message.reset();
     if (!answer.error_message.empty()) response.error_message = answer.error_message;
-    if (answer.outcome == SignIn::Outcome::kNotBegun) {
-        response.error_message = "A sign-in begins with SaslHandshake.";
+    if (answer.outcome == Authenticator::Outcome::kNotBegun) {
+        response.error_message = "SaslHandshake must precede SaslAuthenticate.";
     }
     response.auth_bytes = as_bytes(answer.message);
     response.session_lifetime_ms = answer.lifetime.ms();

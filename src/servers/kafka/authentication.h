@@ -1,4 +1,4 @@
-/// A client's sign-in in Kafka's messages (KIP-43, KIP-152, KIP-368).
+/// SASL authentication over the Kafka protocol (KIP-43, KIP-152, KIP-368).
 #pragma once
 
 #include <optional>
@@ -6,37 +6,38 @@
 #include <string_view>
 
 #include "access/principal.h"
-#include "guard/core_guard.h"
 #include "guard/authentication.h"
+#include "guard/core_guard.h"
 #include "protocol/error_code.h"
 #include "protocol/messages/sasl_authenticate.h"
 #include "protocol/messages/sasl_handshake.h"
 
 namespace dlog::kafka {
 
+using guard::Authenticator;
 using guard::Session;
-using guard::SignIn;
 
-/// A client that has signed in, on its connection.
+/// The authentication state of a connection whose client has authenticated.
 struct Member {
-    /// `known` is the connection's.
+    /// `known` is owned by the connection.
     Member(guard::CoreGuard& guard, bool is_private, const Session& signed_in,
            access::Caller& known)
         : again(guard, known.host, is_private), session(signed_in), caller(&known) {}
 
-    SignIn again;
+    Authenticator again;
     Session session;
     access::Caller* caller;
 };
 
-/// Begins anew. A client that signs in again does so by the same mechanism, and as the user that it
-/// is `bound_to`.
+/// Handles SaslHandshake and starts a new exchange. Re-authentication must use the same mechanism,
+/// and the user given in `bound_to`.
 [[nodiscard]] protocol::SaslHandshakeResponse greet(
-    SignIn& sign_in, std::string_view mechanism,
+    Authenticator& sign_in, std::string_view mechanism,
     std::optional<std::string> bound_to = std::nullopt);
 
-[[nodiscard]] protocol::ErrorCode error_of(const SignIn::Answer& answer);
-/// As the client hears it. Views `answer`.
-[[nodiscard]] protocol::SaslAuthenticateResponse response_of(const SignIn::Answer& answer);
+[[nodiscard]] protocol::ErrorCode error_of(const Authenticator::StepResult& answer);
+/// Builds the response to the client. It points into `answer`.
+[[nodiscard]] protocol::SaslAuthenticateResponse response_of(
+    const Authenticator::StepResult& answer);
 
 }  // namespace dlog::kafka

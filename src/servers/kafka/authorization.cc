@@ -7,7 +7,7 @@
 #include "access/rules.h"
 #include "base/assert.h"
 #include "kafka/api_table.h"
-#include "kafka/audited.h"
+#include "kafka/audit_events.h"
 #include "kafka/gateway.h"
 #include "kafka/transactional_id.h"
 #include "node/core.h"
@@ -24,7 +24,7 @@ const access::Rules& rules_of(const Request& request) {
     return request.core->view->state().rules();
 }
 
-/// For what a request names itself: a refusal is noted in the audit, and so is all that is changed.
+/// Checks a resource that the request names explicitly. Denials and changed resources are audited.
 bool demand(const Request& request, Operation operation, ResourceType type, std::string_view name) {
     DLOG_ASSERT(operation != Operation::kAny, request.api->name);
     const bool is_allowed = may(request, operation, type, name);
@@ -53,14 +53,13 @@ bool may(const Request& request, Operation operation, ResourceType type, std::st
 }
 
 bool is_super(const Request& request) {
-    const access::Reason reason =
-        rules_of(request).without_rules(request.core->config.access, *request.caller);
-    return reason == access::Reason::kOwner || reason == access::Reason::kSuperUser;
+    return access::is_super_user(
+        rules_of(request).without_rules(request.core->config.access, *request.caller));
 }
 
 metadata::Author author_of(const Request& request) {
-    // In an open cluster everybody is an administrator, and the first rule must not break all
-    // views.
+    // In a cluster without ACLs every client is an administrator, so record the node's owner as the
+    // author. Otherwise creating the first ACL would break all existing views.
     const bool is_open =
         rules_of(request).size() == 0 && request.core->config.access.is_open_without_rules;
     return {.user = access::caller_text(is_open ? access::Caller{.principal = {}, .is_owner = true}
@@ -117,9 +116,9 @@ ErrorCode check_config_access(const Request& request, metadata::ConfigResource t
             return may_use_group(request, name) ? ErrorCode::kNone
                                                 : ErrorCode::kGroupAuthorizationFailed;
         case metadata::ConfigResource::kCaller:
-            return ErrorCode::kNone;  // every client may see its own name and rights
+            return ErrorCode::kNone;  // every client may see its own name and privileges
         case metadata::ConfigResource::kRole: {
-            // Giving roles means giving rights, so it takes the right that CreateAcls takes.
+            // Granting a role grants privileges, so it needs the same privilege as CreateAcls.
             const bool is_altered = request.api->on_cluster == Operation::kAlterConfigs;
             return may(request, is_altered ? Operation::kAlter : Operation::kDescribe,
                        ResourceType::kCluster, access::kClusterName)
@@ -145,14 +144,15 @@ std::vector<const node::TopicView*> found_among(std::span<const NamedTopic> topi
     return found;
 }
 
-NamedTopic find_topic(const Request& request, const node::View& view, std::string_view name) {
+NamedTopic find_topic(const Request& request, const node::MetadataSnapshot& view,
+                      std::string_view name) {
     if (!may_use_topic(request, name)) return {.error = ErrorCode::kTopicAuthorizationFailed};
     const node::TopicView* const topic = view.find(name);
     if (topic == nullptr) return {.error = ErrorCode::kUnknownTopicOrPartition};
     return {.topic = topic};
 }
 
-NamedTopic find_topic(const Request& request, const node::View& view, TopicId id) {
+NamedTopic find_topic(const Request& request, const node::MetadataSnapshot& view, TopicId id) {
     const node::TopicView* const topic = view.find(id);
     if (topic == nullptr) return {.error = ErrorCode::kUnknownTopicId};
     if (!may_use_topic(request, topic->topic->name)) {

@@ -1,4 +1,4 @@
-/// The one place where requests ask the rules. Which operation an API needs stands in api_table.cc.
+/// All ACL checks of Kafka requests. api_table.cc lists the operation that each API needs.
 #pragma once
 
 #include <cstdint>
@@ -6,9 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "access/principal.h"
 #include "access/rule.h"
-#include "access/rules.h"
 #include "base/ids.h"
 #include "kafka/request.h"
 #include "metadata/alter_configs.h"
@@ -19,41 +17,40 @@ namespace dlog::kafka {
 
 [[nodiscard]] bool may(const Request& request, access::Operation operation,
                        access::ResourceType type, std::string_view name);
-/// A super user, or the owner of the node's data folder.
+/// Whether the caller is a super user or the owner of the node's data directory.
 [[nodiscard]] bool is_super(const Request& request);
 [[nodiscard]] metadata::Author author_of(const Request& request);
 
-// Whether the client may do to a topic, a group or the cluster what the request's API does to it. A
-// refusal is noted in the audit.
+// Whether the ACLs allow the API's operation on the topic, group or cluster. A denial is audited.
 [[nodiscard]] bool may_use_topic(const Request& request, std::string_view name);
 [[nodiscard]] bool may_use_group(const Request& request, std::string_view group_id);
 [[nodiscard]] bool may_use_cluster(const Request& request);
 
-// For answers that list what there is: like the functions above, but a refusal is not noted.
+// Like the `may_use_` functions, but a denial is not audited. For responses that list resources.
 [[nodiscard]] bool is_topic_listed(const Request& request, std::string_view name);
 [[nodiscard]] bool is_group_listed(const Request& request, std::string_view group_id);
 [[nodiscard]] bool is_cluster_described(const Request& request);
 
-/// Whether there may be a topic that the client may do this to (KIP-679).
+/// Whether the ACLs allow the operation on at least one possible topic (KIP-679).
 [[nodiscard]] bool may_any_topic(const Request& request, access::Operation operation);
 
-/// kNone when the client may do what the request does to the configuration of a resource.
+/// Returns kNone if the client may perform the request's operation on the resource's configuration.
 [[nodiscard]] protocol::ErrorCode check_config_access(const Request& request,
                                                       metadata::ConfigResource type,
                                                       std::string_view name);
 
-/// Not asked for.
+/// The value of an authorized operations field that the client did not request.
 inline constexpr std::int32_t kNoOperations = INT32_MIN;
-/// The operations that the client may do to the resource, a bit for each (KIP-430).
+/// Returns the client's authorized operations on the resource as a bit field (KIP-430).
 [[nodiscard]] std::int32_t allowed_operations(const Request& request, access::ResourceType type,
                                               std::string_view name);
 
-/// A topic that a request names, or the error that its client gets in its place.
+/// A topic named in a request, or the error to return for it.
 struct NamedTopic {
     const node::TopicView* topic = nullptr;
     protocol::ErrorCode error = protocol::ErrorCode::kNone;
 
-    /// kNone when the partition is there.
+    /// Returns kNone if the partition exists.
     [[nodiscard]] protocol::ErrorCode error_of(std::int32_t partition) const {
         if (topic == nullptr) return error;
         return topic->has(partition) ? protocol::ErrorCode::kNone
@@ -61,13 +58,14 @@ struct NamedTopic {
     }
 };
 
-/// Without those that have an error in their place.
+/// Returns the topics that were found without an error.
 [[nodiscard]] std::vector<const node::TopicView*> found_among(std::span<const NamedTopic> topics);
 
-/// A client that may not use the topic is told the same whether it exists or not.
-[[nodiscard]] NamedTopic find_topic(const Request& request, const node::View& view,
+/// An unauthorized client gets the same error whether or not the topic exists.
+[[nodiscard]] NamedTopic find_topic(const Request& request, const node::MetadataSnapshot& view,
                                     std::string_view name);
-/// An id tells nothing of a topic, so one that exists is refused as such.
-[[nodiscard]] NamedTopic find_topic(const Request& request, const node::View& view, TopicId id);
+/// A topic id reveals nothing, so unknown and unauthorized topics get different errors.
+[[nodiscard]] NamedTopic find_topic(const Request& request, const node::MetadataSnapshot& view,
+                                    TopicId id);
 
 }  // namespace dlog::kafka

@@ -1,4 +1,4 @@
-/// Measures the time for which a request works, as opposed to waiting.
+/// Measures the time that a request spends working rather than waiting.
 #pragma once
 
 #include "base/time.h"
@@ -19,7 +19,7 @@ class BusyTime {
     void resume(const port::Clock& clock) {
         if (is_enabled_) since_ = clock.exact_now();
     }
-    /// Up to the last pause.
+    /// The busy time up to the last `pause`.
     [[nodiscard]] Duration total() const { return total_; }
 
   private:

@@ -15,11 +15,11 @@ namespace dlog::kafka {
 
 namespace {
 
-/// Kafka bounds what the quota of request time throttles by its window, so that heartbeats are not
-/// held back for long.
+/// Kafka caps request-time throttling at the quota window, so that heartbeats are not delayed for
+/// long.
 constexpr Duration kRequestThrottleMax = seconds(1);
 
-/// Kafka's controller.quota.window.num, of one second each: what may be made at once.
+/// The burst for partition mutations: Kafka's controller.quota.window.num windows of one second.
 constexpr Duration kMutationBurst = seconds(11);
 
 enum Kind : std::uint64_t { kProduce = 1, kFetch, kRequestTime, kMutations, kRequests };
@@ -45,8 +45,8 @@ RateLimit limit_of(const guard::QuotaMeters& meters, const metadata::ClientQuota
                    const std::string& client_id) {
     const auto match = quotas.find(key, user, client_id);
     if (!match) return {};
-    // Clients that share a quota share its meter. A new rate begins a new one: no request waits for
-    // use at the old rate.
+    // Clients that share a quota share its rate limiter. A changed rate gets a new limiter, so
+    // usage at the old rate delays no request.
     const std::uint64_t shared_by =
         (kind << 2) | (match->is_per_user ? 2U : 0U) | (match->is_per_client ? 1U : 0U);
     const std::uint64_t rate = std::bit_cast<std::uint64_t>(match->value);
@@ -162,7 +162,7 @@ bool has_produce_quota(const node::Core& core, const access::Caller& caller,
            quotas->find_of_address(metadata::kRequestRate, node::address_of_peer(peer));
 }
 
-bool admit_mutations(const Request& request, std::size_t partitions, bool knows_refusal) {
+bool admit_mutations(const Request& request, std::size_t partitions, bool knows_rejection) {
     RequestQuota& quota = *request.quota;
     const RateLimit& limit = quota.limits.mutations;
     if (!limit.is_set()) return true;
@@ -170,10 +170,10 @@ bool admit_mutations(const Request& request, std::size_t partitions, bool knows_
     const Instant now = core.ports.clock.now();
     const Duration cost = guard::cost_of(static_cast<double>(partitions), limit.rate);
     guard::QuotaMeters& meters = *request.gateway->guard().node.meters;
-    const Duration wait = knows_refusal ? meters.admit(limit.meter, cost, now, kMutationBurst)
-                                        : meters.charge(limit.meter, cost, now, kMutationBurst);
+    const Duration wait = knows_rejection ? meters.admit(limit.meter, cost, now, kMutationBurst)
+                                          : meters.charge(limit.meter, cost, now, kMutationBurst);
     throttle(quota, wait, now, core.metrics.mutation_throttles);
-    return !knows_refusal || wait.ns <= 0;
+    return !knows_rejection || wait.ns <= 0;
 }
 
 std::size_t fetch_bytes_allowed(const Request& request, std::size_t bytes_max) {
@@ -212,7 +212,7 @@ port::Task<void> share_loop(const Request* request) {
 std::int32_t throttle_ms(const Request& request, std::size_t fetched_bytes) {
     RequestQuota& quota = *request.quota;
     settle_quota(request.gateway->guard(), quota, fetched_bytes);
-    // Rounded up: who comes back after this time is listened to.
+    // Rounded up, so that a client that waits this long finds the connection unmuted.
     const std::int64_t ms = (quota.throttle + nanoseconds(999'999)).ms();
     return static_cast<std::int32_t>(std::min<std::int64_t>(ms, INT32_MAX));
 }

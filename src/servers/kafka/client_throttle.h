@@ -1,6 +1,5 @@
-/// Applies quotas to one connection: finds those that hold, charges each request,
-/// and says for how long the connection then rests (KIP-13, KIP-124, KIP-219,
-/// KIP-599).
+/// Applies quotas to one connection: finds the applicable quotas, charges each request, and
+/// computes how long the connection is muted (KIP-13, KIP-124, KIP-219, KIP-599).
 #pragma once
 
 #include <cstddef>
@@ -30,98 +29,100 @@ namespace dlog::kafka {
 struct Request;
 struct Response;
 
-/// One quota as it holds for one client.
+/// One quota as it applies to one client.
 struct RateLimit {
     guard::MeterKey meter = 0;
-    double rate = 0;  ///< A second; 0: no limit.
+    double rate = 0;  ///< Per second; 0 means no limit.
 
     [[nodiscard]] bool is_set() const { return rate > 0; }
     bool operator==(const RateLimit&) const = default;
 };
 
-/// The quotas that hold for one client.
+/// The quotas that apply to one client.
 struct ClientLimits {
     RateLimit produce;
     RateLimit fetch;
     RateLimit request_time;
-    RateLimit mutations;  ///< Partitions made and deleted.
-    RateLimit requests;   ///< of the client's address
+    RateLimit mutations;  ///< Partitions created and deleted.
+    RateLimit requests;   ///< Requests from the client's address.
 
     bool operator==(const ClientLimits&) const = default;
 };
 
-/// The quotas' verdict on one request. Lives until the request is answered.
+/// The quota accounting of one request. Lives until the response is ready.
 struct RequestQuota {
     ClientLimits limits;
-    /// The throttle time for the client, and when it is listened to again.
+    /// The throttle time to report to the client, and the time until which the connection is muted.
     Duration throttle;
     Instant muted_until;
-    /// Set if the request's time is metered: when it began, and how long it held the core until it
-    /// first waited.
+    /// Set if request time is metered: when the request began, and how long it ran until it first
+    /// suspended.
     Instant begun;
     Duration busy;
     bool has_waited = false;
-    /// When `share_loop` last returned.
+    /// When the handler last resumed from `share_loop`, where it yields to other tasks.
     Instant checkpoint;
     port::TimeSlice slice = {};
     /// The response counts against consumer_byte_rate.
     bool is_consuming = false;
     /// Disk space that the request takes beyond its own size. The handler sets it.
     std::size_t extra_written_bytes = 0;
-    /// The costs that are known only at the end have been charged.
+    /// Whether the costs that are known only at the end of the request have been charged.
     bool is_settled = false;
 };
 
-/// Belongs to a connection. As long as no quota is set, a request costs a look at the view.
+/// Belongs to a connection. While no quota is set, a request costs one lookup in the metadata
+/// snapshot.
 class ClientThrottle {
   public:
-    /// `address`: where the connection comes from, as `address_of_peer` writes it. Empty: requests
-    /// that another node has counted already.
+    /// `address` is the client's address in the format of `address_of_peer`. It is empty for
+    /// forwarded requests, which another node has already counted.
     ClientThrottle(guard::CoreGuard& guard, std::string address)
         : guard_(guard), address_(std::move(address)) {}
 
-    /// Begins the next request, which counts for its address.
+    /// Begins the next request and charges it to the request rate of the client's address.
     [[nodiscard]] RequestQuota begin(std::string_view user, std::string_view client_id);
     /// Begins a request of a connection, and charges its bytes if its API writes records.
     [[nodiscard]] RequestQuota begin(const Request& request);
     /// Charges the request's time and response, unless `throttle_ms` has done so.
     void end(RequestQuota& quota, const Response& response);
-    /// Whether the client of the last request has other quotas now than it had then. Its use under
-    /// the earlier quotas delays no request.
+    /// Whether the client's quotas have changed since its last request. If so, usage under the old
+    /// quotas no longer throttles it.
     [[nodiscard]] bool have_changed();
 
   private:
-    /// Names that are longer are looked up with each request rather than kept.
+    /// Longer user names and client ids are not cached, so their quotas are looked up per request.
     static constexpr std::size_t kNameBytesMax = 256;
 
     guard::CoreGuard& guard_;
     std::string address_;
-    /// The quotas that `limits_` were taken from, and the client that they hold for.
+    /// The quotas from which `limits_` was computed, and the client that it applies to.
     metadata::ClientQuotasPtr quotas_;
     std::string user_;
     std::string client_id_;
     ClientLimits limits_;
 };
 
-/// Whether a quota limits the Produce requests of this client. Books nothing.
+/// Whether a quota limits the Produce requests of this client. Charges nothing.
 [[nodiscard]] bool has_produce_quota(const node::Core& core, const access::Caller& caller,
                                      std::string_view client_id);
 
-/// Books the making or deleting of so many partitions. False, and nothing is booked, when the
-/// client has to wait first; one whose version of the request does not know
-/// THROTTLING_QUOTA_EXCEEDED has to wait afterwards instead.
+/// Charges the creation or deletion of `partitions` partitions. Returns false, and charges nothing,
+/// if the client must wait first. If the request version does not support
+/// THROTTLING_QUOTA_EXCEEDED, the client is throttled afterwards instead.
 [[nodiscard]] bool admit_mutations(const Request& request, std::size_t partitions,
-                                   bool knows_refusal);
+                                   bool knows_rejection);
 
-/// The most bytes that a Fetch is answered with under its client's quota: those of half a
-/// burst, so that it is throttled for a short time, often.
+/// Returns the maximum size of a Fetch response under the client's quota. It is half of the allowed
+/// burst, so that the client is throttled often but briefly.
 [[nodiscard]] std::size_t fetch_bytes_allowed(const Request& request, std::size_t bytes_max);
 /// Ends the request's accounting early, for a response that reports throttle_time_ms, and returns
 /// that time. `fetched_bytes` are the records in the response.
 [[nodiscard]] std::int32_t throttle_ms(const Request& request, std::size_t fetched_bytes = 0);
 
-/// `port::yield_if_due` for a handler on its connection's core. The time between two calls in one
-/// turn of the loop counts against request_percentage.
+/// Yields to other tasks if the handler has run too long (`port::yield_if_due`). Call it on the
+/// connection's core. The time between two calls in one event loop iteration counts against
+/// request_percentage.
 [[nodiscard]] port::Task<void> share_loop(const Request* request);
 
 }  // namespace dlog::kafka

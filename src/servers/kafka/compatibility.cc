@@ -14,49 +14,29 @@ namespace dlog::kafka {
 namespace {
 
 constexpr std::string_view kHead =
-    "# Kafka compatibility\n"
-    "\n"
-    "DLog speaks Kafka's protocol, so Kafka's clients and tools work with it. This page lists\n"
-    "the requests (APIs) and versions that it supports, and the settings of topics. A client\n"
-    "gets the same list in the answer to its first request, ApiVersions.\n"
-    "\n"
-    "This page is generated from `src/servers/kafka/api_table.cc` and\n"
-    "`src/cluster/metadata/topic_config_table.cc`. A test compares it with them, and\n"
-    "`DLOG_RENEW_DOCS=1 build/release/src/test_kafka` writes it again.\n"
-    "\n"
-    "## APIs\n"
-    "\n"
-    "Messages are defined as in Apache Kafka 4. The last column says what differs from Kafka.\n"
-    "\n"
-    "| key | API | versions | differences |\n"
-    "| --- | --- | --- | --- |\n";
+    "# Kafka compatibility\n\nDLog implements the Kafka protocol, so Kafka clients and tools work "
+    "with it. This page\nlists the supported APIs, their versions, and the topic settings. A "
+    "client gets the\nsame API list in the response to its first request, ApiVersions.\n\nThis "
+    "page is generated from `src/servers/kafka/api_table.cc` "
+    "and\n`src/cluster/metadata/topic_config_table.cc`. A test checks that it is up to date, "
+    "and\n`DLOG_RENEW_DOCS=1 build/release/src/test_kafka` regenerates it.\n\n## APIs\n\nMessages "
+    "are defined as in Apache Kafka 4. The last column lists differences from Kafka.\n\n| key | "
+    "API | versions | differences |\n| --- | --- | --- | --- |\n";
 
 constexpr std::string_view kNotServed =
-    "\n"
-    "## APIs that are not supported\n"
-    "\n"
-    "If a client sends one of these requests, or a version that is not in the table above,\n"
-    "the node closes the connection and writes a line to its log, as Kafka does. Only\n"
-    "ApiVersions answers unknown versions, with UNSUPPORTED_VERSION and the table (KIP-511).\n"
-    "\n"
-    "| what | APIs | why |\n"
-    "| --- | --- | --- |\n";
+    "\n## APIs that are not supported\n\nIf a client sends one of these requests, or a version "
+    "that is not in the table above,\nthe node closes the connection and logs a warning, as Kafka "
+    "does. The exception is\nApiVersions, which returns UNSUPPORTED_VERSION and the supported "
+    "versions (KIP-511).\n\n| feature | APIs | reason |\n| --- | --- | --- |\n";
 
 constexpr std::string_view kBehindApis =
-    "\n"
-    "## Record batches\n"
-    "\n"
-    "Message format 2 only, as in Kafka 4: formats 0 and 1 are refused with INVALID_RECORD.\n"
-    "Batches may be compressed with gzip, snappy (bare or in xerial's framing), lz4 or zstd.\n"
-    "Their records are checked like those of plain batches, in bounded memory.\n"
-    "\n"
-    "## Topic settings\n"
-    "\n"
-    "| name | default | notes |\n"
-    "| --- | --- | --- |\n";
+    "\n## Record batches\n\nMessage format 2 only, as in Kafka 4: formats 0 and 1 are rejected "
+    "with INVALID_RECORD.\nBatches may be compressed with gzip, snappy (raw or xerial framing), "
+    "lz4 or zstd.\nCompressed records are validated like uncompressed ones, in bounded "
+    "memory.\n\n## Topic settings\n\n| name | default | notes |\n| --- | --- | --- |\n";
 
-/// APIs that are missing for one reason. An API belongs to the first family that has a part of its
-/// name.
+/// APIs that are unsupported for the same reason. An API belongs to the first family with an entry
+/// of `parts` that occurs in the API's name.
 struct Family {
     std::string_view what;
     std::vector<std::string_view> parts;
@@ -65,16 +45,14 @@ struct Family {
 
 const std::vector<Family>& families() {
     static const std::vector<Family> kFamilies = {
-        {"Share groups", {"Share"}, "Not built yet."},
-        {"Streams groups", {"Streams"}, "Not built yet."},
-        {"Transactions", {"Txn", "Transaction"}, "Not built yet."},
-        {"Authentication and access",
+        {"Share groups", {"Share"}, "Not implemented yet."},
+        {"Streams groups", {"Streams"}, "Not implemented yet."},
+        {"Transactions", {"Txn", "Transaction"}, "Not implemented yet."},
+        {"Authentication and ACLs",
          {"Sasl", "Acls", "DelegationToken", "Scram"},
-         "Not built yet."},
-        {"Metrics of clients", {"Telemetry"}, "Not built yet."},
-        {"Between brokers and controllers",
-         {""},
-         "The nodes of a cluster speak a protocol of their own."},
+         "Not implemented yet."},
+        {"Client metrics", {"Telemetry"}, "Not implemented yet."},
+        {"Inter-broker and controller APIs", {""}, "DLog nodes use their own RPC protocol."},
     };
     return kFamilies;
 }
@@ -118,7 +96,7 @@ void append_setting(std::string& out, const metadata::TopicConfigDefinition& ent
     if (!definition.refused.empty()) {
         const std::size_t equals = definition.refused.find('=');
         const std::string_view word = definition.refused.substr(0, equals);
-        out.append(" Refused: ");
+        out.append(" Not supported: ");
         out.append(word == "*" ? "other values" : "`" + std::string(word) + "`");
         out.append(", because ");
         out.append(definition.refused.substr(equals + 1)).append(".");

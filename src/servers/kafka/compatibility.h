@@ -1,4 +1,4 @@
-/// docs/kafka-compatibility.md, made from the table of APIs and the table of topic settings.
+/// Generates docs/kafka-compatibility.md from the API table and the table of topic settings.
 #pragma once
 
 #include <string>

@@ -1,7 +1,7 @@
-/// Shares the compute pool among users.
+/// Shares the compute pool (the thread pool for CPU-heavy work) fairly among users.
 #pragma once
 
-#include "partition/decoding.h"
+#include "partition/decode_offload.h"
 
 namespace dlog::access {
 struct Caller;
@@ -12,9 +12,9 @@ struct Core;
 
 namespace dlog::kafka {
 
-/// Each job first waits for the caller's compute slot (`Gateway::compute_slots`), so a user with
-/// many connections has one job in the pool for each core. Call the result on `core` only, and not
-/// while holding a slot. `caller` must outlive it.
+/// Returns a function that runs jobs in the compute pool. Each job first waits for one of
+/// `Gateway::compute_slots`, so a user has at most one job per core, however many connections it
+/// opens. Call the function only on `core`, and not while holding a slot. `caller` must outlive it.
 [[nodiscard]] partition::Offload offload_for(node::Core& core, const access::Caller& caller);
 
 }  // namespace dlog::kafka

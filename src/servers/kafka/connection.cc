@@ -6,12 +6,12 @@
 #include "base/assert.h"
 #include "base/log.h"
 #include "kafka/api_table.h"
-#include "kafka/audited.h"
+#include "kafka/audit_events.h"
+#include "kafka/forwarding.h"
 #include "kafka/gateway.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/internal_net.h"
 #include "kafka/loop_budget.h"
-#include "kafka/forwarding.h"
 #include "kafka/tracer.h"
 #include "node/core.h"
 #include "node/node_config.h"
@@ -25,17 +25,17 @@ namespace dlog::kafka {
 
 namespace {
 
-/// While a client is muted: how often its quotas are looked at, which may have been raised.
+/// How often a muted connection checks whether its quotas were raised.
 constexpr Duration kMuteCheckInterval = seconds(1);
 
-/// A write takes at most this much, so that a slow peer which does read is seen to move.
+/// The maximum size of one write, so that the watchdog sees a slow reader make progress.
 constexpr std::size_t kWriteBytesMax = 1 << 20;
 
-/// Bytes a second that a large frame has to bring, beside the time that any may take, when others
-/// wait for memory.
+/// The minimum rate, in bytes per second, at which a large frame must arrive while other requests
+/// wait for memory. The stall timeout is allowed in addition.
 constexpr std::int64_t kLargeFrameRateMin = 1 << 20;
 
-/// Cuts the first `size` bytes off `part`.
+/// Removes and returns the first `size` bytes of `part`.
 port::OutPart cut_front(port::OutPart& part, std::size_t size) {
     if (auto* buffer = std::get_if<Buffer>(&part)) {
         Buffer front = buffer->slice(0, size);
@@ -74,7 +74,7 @@ std::size_t request_bytes_max_of(std::int16_t api_key) {
 
 port::Task<Response> route_request(Request request) {
     if (request.api->is_for_controller || is_unclean_election(request))
-        return answer_by_controller(std::move(request));
+        return handle_on_controller(std::move(request));
     return handle_audited(std::move(request));
 }
 
@@ -113,7 +113,8 @@ void ReplyTo::send(Response response) {
     --connection.produce_in_flight_;
     connection.produce_bytes_in_flight_ -= request_bytes_;
     connection.fill_slot(sequence_, std::move(response));
-    // Many produce requests end at one sync: the writer runs after all of them and writes once.
+    // One fsync completes many Produce requests, so the writer runs after all of them and writes
+    // once.
     connection.wake_writer(false);
     connection.changed_.notify_all();
 }
@@ -135,7 +136,8 @@ ClientConnection::ClientConnection(Gateway& gateway, Arrival arrival)
         member_.emplace(gateway.guard(), is_private_, *arrival.session, caller_);
     }
     if (tracer_ != nullptr) reader_.time_by(core_.ports.clock);
-    // An internal client writes for an SQL or HTTP request that may hold the user's whole share.
+    // Internal clients are not charged to the user's share of the memory budget, because the SQL or
+    // HTTP request that they serve may already hold all of it.
     if (listener_ != &inner_listener()) reader_.charge_to(guard::share_of(caller_));
     reader_.begin_with(std::move(arrival.unread));
     if (arrival.fetch_session != nullptr) {
@@ -154,7 +156,7 @@ port::Task<std::optional<CoreId>> ClientConnection::run() {
     core_.ports.spawn.spawn(write_responses());
     co_await serve();
     if (next_home_ || begins_sql_) {
-        // Only the writer is left, which is idle.
+        // Only the idle writer is still running.
         is_closing_ = true;
         wake_writer(false);
     } else {
@@ -185,7 +187,8 @@ Arrival ClientConnection::depart() {
 void ClientConnection::close() {
     if (is_closing_) return;
     is_closing_ = true;
-    // This may be the last operation that `run` waits for, which then destroys this connection.
+    // Hold the gate until this function returns. Otherwise `run` could finish and destroy this
+    // connection first.
     const port::Gate::Hold hold = gate_.enter();
     connection_->close();
     wake_writer(false);
@@ -196,9 +199,9 @@ port::Task<void> ClientConnection::serve() {
     while (!is_closing_) {
         const bool is_signing_in = member_ && member_->again.is_under_way();
         const bool may_move = !is_signing_in && listener_ != &inner_listener();
-        if (may_move && affinity_.better_home() && co_await prepare_to_move()) co_return;
+        if (may_move && affinity_.preferred_core() && co_await prepare_to_move()) co_return;
         if (muted_until_ != Instant{}) {
-            co_await rest_while_muted();
+            co_await wait_while_muted();
             if (is_closing_) co_return;
         }
         Frame frame;
@@ -226,12 +229,12 @@ port::Task<void> ClientConnection::serve() {
         while (!has_window() && !is_closing_) co_await changed_.wait();
         if (is_closing_) co_return;
         const RequestQuota quota = throttle_.begin(*request);
-        begin_apart(*std::move(request), quota);
+        begin_pipelined(*std::move(request), quota);
     }
 }
 
-/// Does not wait for the answer.
-void ClientConnection::begin_apart(Request request, RequestQuota begun) {
+/// Starts the request without waiting for its response.
+void ClientConnection::begin_pipelined(Request request, RequestQuota begun) {
     const std::size_t bytes = request.frame.bytes.size();
     ++produce_in_flight_;
     produce_bytes_in_flight_ += bytes;
@@ -244,14 +247,15 @@ void ClientConnection::begin_apart(Request request, RequestQuota begun) {
     } else {
         core_.ports.spawn.spawn(answer_apart(std::move(request), std::move(reply)));
     }
-    // The slot stays until the writer runs, which is not within this call.
+    // `quota` is still valid: its response slot is freed only by the writer, which does not run
+    // during this call.
     if (quota.limits.request_time.is_set()) {
         quota.busy = core_.ports.clock.exact_now() - quota.begun;
         quota.has_waited = true;
     }
 }
 
-port::Task<void> ClientConnection::rest_while_muted() {
+port::Task<void> ClientConnection::wait_while_muted() {
     port::Clock& clock = core_.ports.clock;
     while (clock.now() < muted_until_ && !is_closing_ && !throttle_.have_changed()) {
         const Instant look_at = clock.now() + kMuteCheckInterval;
@@ -260,22 +264,23 @@ port::Task<void> ClientConnection::rest_while_muted() {
     muted_until_ = {};
 }
 
-/// Answers everything that was asked; true when the connection then is to go on where its
-/// partitions are.
+/// Waits until all responses are written. Returns true if the connection should then move to the
+/// core that owns its partitions.
 port::Task<bool> ClientConnection::prepare_to_move() {
     while ((!slots_.empty() || is_writing_) && !is_closing_) co_await changed_.wait();
     if (is_closing_ || muted_until_ != Instant{}) co_return false;
-    next_home_ = affinity_.better_home();
+    next_home_ = affinity_.preferred_core();
     co_return next_home_.has_value();
 }
 
 port::Task<bool> ClientConnection::serve_one(Request request) {
-    // Earlier produce requests on this connection are answered, and visible, before this begins.
+    // Earlier Produce requests on this connection complete, and are visible, before this one
+    // starts.
     while (!slots_.empty() && !is_closing_) co_await changed_.wait();
     if (is_closing_) co_return false;
     const RequestQuota quota = throttle_.begin(request);
     if (quota.limits.request_time.is_set()) {
-        begin_apart(std::move(request), quota);
+        begin_pipelined(std::move(request), quota);
         while (!slots_.empty() && !is_closing_) co_await changed_.wait();
         co_return co_await may_go_on();
     }
@@ -289,8 +294,7 @@ port::Task<bool> ClientConnection::serve_one(Request request) {
     co_return co_await may_go_on();
 }
 
-/// False when the connection is to end or speaks SQL from now on; what is to be written before that
-/// has been.
+/// Returns false if the connection must close or switch to SQL, once the last response is written.
 port::Task<bool> ClientConnection::may_go_on() {
     const bool ends_here = is_ending_ || begins_sql_;
     while (ends_here && is_writing_ && !is_closing_) co_await changed_.wait();
@@ -298,7 +302,8 @@ port::Task<bool> ClientConnection::may_go_on() {
 }
 
 bool ClientConnection::has_window() const {
-    // Small frames are read without the budget, so they wait for it here.
+    // Small frames are read without reserving memory, so stop reading here while the memory budget
+    // is exhausted.
     if (charged_in_flight_ > 0 && !gateway_.guard().budget.has_room(1, reader_.user()))
         return false;
     return slots_.size() < core_.config.produce_in_flight_max &&
@@ -324,27 +329,27 @@ std::optional<Request> ClientConnection::parse(Frame frame) {
     reader.read(client_id_size);
     if (!reader.ok() || client_id_size < -1 ||
         (client_id_size > 0 && static_cast<std::size_t>(client_id_size) > reader.remaining())) {
-        close_because("the request's header is broken", nullptr);
+        close_because("malformed request header", nullptr);
         return std::nullopt;
     }
     const std::size_t id_bytes = client_id_size > 0 ? static_cast<std::size_t>(client_id_size) : 0;
     request.client_id = as_text(reader.rest().subspan(0, id_bytes));
     request.api = find_api(key);
     if (request.api == nullptr) {
-        close_because("the API with key " + std::to_string(key) + " is not served", nullptr);
+        close_because("the API with key " + std::to_string(key) + " is not supported", nullptr);
         return std::nullopt;
     }
     if (member_ && request.received >= member_->session.ends && !is_of_sign_in(key)) {
-        close_because("the client's sign-in is over, and it asks for more", &request);
+        close_because("the SASL session expired and the client did not re-authenticate", &request);
         return std::nullopt;
     }
     const bool is_served = request.api->serves(request.version);
     if (!is_served && key != kApiVersionsKey) {
-        close_because("this version of the API is not served", &request);
+        close_because("unsupported API version", &request);
         return std::nullopt;
     }
     if (const std::size_t most = request_bytes_max_of(key); frame.bytes.size() > most) {
-        close_because("a request of this API may have " + std::to_string(most) + " bytes",
+        close_because("a request of this API is limited to " + std::to_string(most) + " bytes",
                       &request);
         return std::nullopt;
     }
@@ -352,7 +357,7 @@ std::optional<Request> ClientConnection::parse(Frame frame) {
     rest.limit_elements(kRequestElementsBase);
     if (request.api->is_flexible(request.version)) rest.skip_tags();
     if (!rest.ok()) {
-        close_because("the request's header is broken", &request);
+        close_because("malformed request header", &request);
         return std::nullopt;
     }
     request.body = rest.rest();
@@ -371,13 +376,13 @@ void ClientConnection::log_end(FrameEnd end) {
             log.debug("the client closed the connection", {{"peer", peer()}});
             break;
         case FrameEnd::kBroken:
-            log.debug("the connection broke", {{"peer", peer()}});
+            log.debug("the connection was lost", {{"peer", peer()}});
             break;
         case FrameEnd::kBadLength:
             ++core_.metrics.broken_requests;
-            if (reader_.refused_bytes() > 0) ++core_.metrics.oversized_requests;
-            log.warn("closed a connection: its next request has an impossible length",
-                     {{"peer", peer()}, {"length", reader_.refused_length()}});
+            if (reader_.rejected_bytes() > 0) ++core_.metrics.oversized_requests;
+            log.warn("closed a connection: invalid request length",
+                     {{"peer", peer()}, {"length", reader_.rejected_length()}});
             break;
     }
 }
@@ -433,7 +438,7 @@ void ClientConnection::fill_slot(std::uint64_t sequence, Response response) {
 }
 
 void ClientConnection::wake_writer(bool at_once) {
-    if (writer_ == nullptr) return;  // It is writing, or about to run, and looks again afterwards.
+    if (writer_ == nullptr) return;  // The writer is active and checks again before it suspends.
     const std::coroutine_handle<> writer = std::exchange(writer_, nullptr);
     if (at_once) {
         writer.resume();
@@ -498,9 +503,9 @@ void ClientConnection::finish_traces(bool is_sent) {
         if (trace->response_bytes > 0 && is_sent) {
             trace->sent = core_.ports.clock.exact_now();
         } else if (trace->response_bytes > 0 && trace->error.empty()) {
-            // Consumers leave while a Fetch waits, and lose nothing by that.
+            // Consumers often disconnect during a waiting Fetch, which loses no data.
             if (trace->api_key == kProduceKey)
-                trace->error = "the connection ended before the answer";
+                trace->error = "the connection closed before the response was sent";
         }
         tracer_->finish(std::move(trace));
     }
@@ -508,17 +513,17 @@ void ClientConnection::finish_traces(bool is_sent) {
 }
 
 void ClientConnection::watch_again() {
-    // Rounded, so that the watchdogs of thousands go off in few wakes.
+    // The deadline is rounded, so that thousands of watchdogs fire in few wakeups.
     const std::int64_t step_ns = watch_period_.ns / 16;
     const Instant wanted = core_.ports.clock.now() + watch_period_;
     core_.ports.clock.arm(watchdog_, Instant{(wanted.ns / step_ns + 1) * step_ns});
 }
 
-/// Why its peer has been waited for long enough; empty when it has not.
-std::string_view ClientConnection::fault_of_peer() const {
+/// Returns the reason why the client has timed out, or an empty string if it has not.
+std::string_view ClientConnection::timeout_reason() const {
     const Duration patience = core_.config.write_stall_max;
     if (unmoved_ >= patience) {
-        if (is_writing_) return "the client does not take its responses";
+        if (is_writing_) return "the client does not read its responses";
         if (slots_.empty() && reader_.is_within_frame()) {
             return "the client stopped in the middle of a request";
         }
@@ -526,7 +531,7 @@ std::string_view ClientConnection::fault_of_peer() const {
     const auto size_bytes = static_cast<std::int64_t>(reader_.budgeted_bytes());
     const bool is_slow = frame_time_ >= patience + seconds(size_bytes / kLargeFrameRateMin);
     if (is_slow && gateway_.guard().budget.has_waiters()) {
-        return "the client sends a large request slowly, and others wait for the memory";
+        return "the client sends a large request too slowly while others wait for memory";
     }
     return {};
 }
@@ -538,7 +543,7 @@ void ClientConnection::look_after() {
     unmoved_ = is_unmoved ? unmoved_ + watch_period_ : Duration{};
     frame_time_ = reader_.budgeted_bytes() > 0 ? frame_time_ + watch_period_ : Duration{};
     watched_moves_ = moves;
-    if (const std::string_view reason = fault_of_peer(); !reason.empty()) {
+    if (const std::string_view reason = timeout_reason(); !reason.empty()) {
         core_.ports.log.warn("closed a connection", {{"peer", peer()}, {"reason", reason}});
         ++core_.metrics.stalled_connections;
         return close();

@@ -1,5 +1,5 @@
-/// One client's connection: reads its requests, has them handled, and writes the responses in the
-/// order of the requests.
+/// One Kafka client connection. It reads requests, dispatches them, and writes the responses in
+/// request order.
 #pragma once
 
 #include <atomic>
@@ -13,13 +13,13 @@
 
 #include "access/principal.h"
 #include "base/time.h"
-#include "guard/admission.h"
-#include "kafka/affinity.h"
+#include "guard/connection_limits.h"
+#include "kafka/authentication.h"
 #include "kafka/client_throttle.h"
+#include "kafka/core_affinity.h"
 #include "kafka/fetch_session.h"
 #include "kafka/frame_reader.h"
 #include "kafka/request.h"
-#include "kafka/authentication.h"
 #include "node/listener.h"
 #include "node/metrics.h"
 #include "port/clock.h"
@@ -33,8 +33,8 @@ class ClientConnection;
 class Gateway;
 class Tracer;
 
-/// The obligation to answer one pipelined request. Used on the connection's core; exactly one call
-/// of `send`.
+/// The handle for responding to one pipelined request. Call `send` exactly once, on the
+/// connection's core.
 class ReplyTo {
   public:
     ReplyTo(ClientConnection& connection, std::uint64_t sequence, std::size_t request_bytes,
@@ -59,28 +59,28 @@ class ReplyTo {
     std::optional<guard::MemoryBudget::Hold> memory_;
 };
 
-/// A connection on its way to a core, with what it takes along: from the listener, or from a core
-/// where it was.
+/// A connection and its state while it is passed to a core, from the listener or from another core.
 struct Arrival {
     port::ConnectionPtr connection;
-    Buffer unread;                  ///< Came already and is not handled yet.
+    Buffer unread;                  ///< Received but not yet handled.
     FetchSessionPtr fetch_session;  ///< May be null.
     guard::Admission admission;
-    const node::Listener* listener = nullptr;  ///< that it came in by
+    const node::Listener* listener = nullptr;  ///< the listener that accepted it
     access::Caller caller;
-    /// Empty if the client did not have to sign in.
+    /// Empty if the client did not have to authenticate.
     std::optional<Session> session;
-    /// No third party can read it: it is encrypted, or does not leave the machine.
+    /// No third party can read the connection, because it is encrypted or local.
     bool is_private = false;
 };
 
-/// Belongs to the core that runs it. Requests are handled one after another, except that a
-/// Produce lets the next request be read as soon as it has been handed to its partitions, up to the
-/// configured number and bytes in flight; any other request waits until those are answered. Output
-/// that the peer does not take, a frame that stops coming, or comes slowly while others wait for
-/// the memory that it holds, and idleness all end the connection after a time. A client over its
-/// quota is answered at once and then not listened to (KIP-219). One whose partitions lie on
-/// another core moves there between two requests.
+/// Belongs to the core that runs it. Requests are handled in order. Produce requests are pipelined:
+/// the next request is read once a Produce has reached its partitions, up to the configured
+/// requests and bytes in flight. Any other request waits for their responses.
+///
+/// The connection times out if it is idle, if the client does not read its responses, or if a
+/// request frame stalls or arrives slowly while other requests wait for its memory. A client over
+/// its quota gets its response immediately and is then muted (KIP-219). If the client's partitions
+/// are on another core, the connection moves there between two requests.
 class ClientConnection {
   public:
     ClientConnection(Gateway& gateway, Arrival arrival);
@@ -88,14 +88,14 @@ class ClientConnection {
     ClientConnection& operator=(const ClientConnection&) = delete;
     ~ClientConnection();
 
-    /// Serves until either side closes, or it belongs on the core that is returned. Nothing of this
-    /// connection is under way afterwards.
+    /// Serves requests until either side closes, or returns the core that the connection should
+    /// move to. No operation of this connection is pending afterwards.
     [[nodiscard]] port::Task<std::optional<CoreId>> run();
-    /// `run` has ended because the client goes on in SQL.
+    /// Whether `run` ended because the client switched to SQL.
     [[nodiscard]] bool begins_sql() const { return begins_sql_; }
-    /// For the core that `run` named, or for SQL.
+    /// Releases the connection for the core that `run` returned, or for SQL.
     [[nodiscard]] Arrival depart();
-    /// Ends `run` soon.
+    /// Makes `run` return promptly.
     void close();
     [[nodiscard]] std::string_view peer() const { return connection_->peer(); }
 
@@ -111,7 +111,7 @@ class ClientConnection {
         std::unique_ptr<RequestTrace> trace;
     };
 
-    /// Wakes up now and then and closes a connection that has not moved.
+    /// A periodic timer that closes the connection if it makes no progress.
     class Watchdog final : public port::Timer {
       public:
         explicit Watchdog(ClientConnection& owner) : owner_(owner) {}
@@ -121,7 +121,7 @@ class ClientConnection {
         ClientConnection& owner_;
     };
 
-    /// Where the writer waits for something to write.
+    /// Suspends the writer until a response is ready or the connection closes.
     struct WriterIdle {
         ClientConnection& owner;
         [[nodiscard]] bool await_ready() const {
@@ -135,8 +135,8 @@ class ClientConnection {
     [[nodiscard]] port::Task<bool> prepare_to_move();
     [[nodiscard]] port::Task<bool> serve_one(Request request);
     [[nodiscard]] port::Task<bool> may_go_on();
-    [[nodiscard]] port::Task<void> rest_while_muted();
-    void begin_apart(Request request, RequestQuota begun);
+    [[nodiscard]] port::Task<void> wait_while_muted();
+    void begin_pipelined(Request request, RequestQuota begun);
     [[nodiscard]] port::Task<void> write_responses();
     [[nodiscard]] std::optional<Request> parse(Frame frame);
     void log_end(FrameEnd end);
@@ -153,7 +153,7 @@ class ClientConnection {
     void wake_writer(bool at_once);
     void watch_again();
     void look_after();
-    [[nodiscard]] std::string_view fault_of_peer() const;
+    [[nodiscard]] std::string_view timeout_reason() const;
 
     Gateway& gateway_;
     node::Core& core_;
@@ -168,7 +168,7 @@ class ClientConnection {
     std::int32_t fetch_session_id_ = 0;
     std::optional<CoreId> next_home_;
     std::deque<Slot> slots_;
-    std::uint64_t first_sequence_ = 0;  // of slots_.front()
+    std::uint64_t first_sequence_ = 0;  // the sequence number of slots_.front()
     std::size_t produce_in_flight_ = 0;
     std::size_t produce_bytes_in_flight_ = 0;
     /// The requests in flight that have called `charge_memory`.
@@ -178,26 +178,26 @@ class ClientConnection {
     port::Notifier changed_;
     std::coroutine_handle<> writer_;
     std::atomic<bool> is_closing_ = false;
-    /// The last response is on its way.
+    /// The connection closes after the response that is being sent.
     bool is_ending_ = false;
     bool begins_sql_ = false;
     bool is_writing_ = false;
 
-    /// Null if the node does not observe itself, and for clients within the node.
+    /// Null if self-monitoring is off, and for internal clients.
     Tracer* const tracer_;
-    /// Of the responses whose last bytes are being written.
+    /// The traces of the responses whose last bytes are being written.
     std::vector<std::unique_ptr<RequestTrace>> leaving_;
 
     ClientThrottle throttle_;
-    /// No request is begun before this time; zero most of the time.
+    /// No request starts before this time. Zero unless the client is throttled.
     Instant muted_until_;
 
     Watchdog watchdog_;
     Duration watch_period_;
     std::uint64_t watched_moves_ = 0;
-    std::uint64_t moves_ = 0;  // requests begun and writes finished
+    std::uint64_t moves_ = 0;  // progress counter: requests begun plus writes finished
     Duration unmoved_;
-    Duration frame_time_;  ///< since a large frame began to come
+    Duration frame_time_;  ///< time since a large frame began to arrive
 };
 
 }  // namespace dlog::kafka

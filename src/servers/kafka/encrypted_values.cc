@@ -13,7 +13,7 @@
 #include "keyrings/keyrings.h"
 #include "node/core.h"
 #include "node/log_replay.h"
-#include "partition/decoding.h"
+#include "partition/decode_offload.h"
 #include "port/clock.h"
 #include "port/entropy.h"
 #include "port/time_slice.h"
@@ -27,25 +27,26 @@ using protocol::ErrorCode;
 
 namespace {
 
-/// How long a request waits for the nodes to agree. After that the client asks again.
+/// How long a request waits for the nodes to agree on the keys. After that the client retries.
 constexpr Duration kAgreementTimeout = seconds(10);
 
 void report(const node::Core& owner, const partition::Partition& partition,
             const sealing::Unreadable& fault) {
     const bool is_unknown = fault.reason == sealing::Unreadable::Reason::kUnknownKey;
-    owner.ports.log.error(is_unknown ? "a record's value cannot be decrypted: no node has its "
-                                       "keyring, which belongs in the folder keyrings"
-                                     : "a record's value is not what was encrypted",
-                          {{"topic", partition.key().topic},
-                           {"partition", partition.key().partition},
-                           {"offset", fault.offset}});
+    owner.ports.log.error(
+        is_unknown
+            ? "cannot decrypt a record value: no node has its keyring in the keyrings directory"
+            : "an encrypted record value failed its integrity check",
+        {{"topic", partition.key().topic},
+         {"partition", partition.key().partition},
+         {"offset", fault.offset}});
 }
 
 sealing::Sealer* sealer_of(const node::Core& owner, const partition::Partition& partition) {
     return owner.part<keyrings::Keyrings>().find(partition);
 }
 
-/// The keys are known.
+/// Runs encryption or decryption in the compute pool. Requires `knows_value_keys`.
 Task<void> run_sealer_in_pool(
     node::Core* owner, const partition::Partition* partition,
     std::move_only_function<void(sealing::Sealer&, record::ReaderScratch&)> work) {
@@ -61,12 +62,12 @@ Task<void> run_sealer_in_pool(
 SealedBatch seal_with(sealing::Sealer& sealer, ByteView batch, sealing::Sealer::Nonce nonce,
                       record::ReaderScratch& scratch) {
     auto sealed = sealer.seal(batch, nonce, scratch);
-    if (sealed && sealed->size() > record::kBatchBytesMost)
+    if (sealed && sealed->size() > record::kBatchBytesMax)
         sealed = unexpected(record::Error::kTooLarge);
     return {std::move(sealed), sealer.keyring()};
 }
 
-/// The batch is compressed again, at its codec's default level.
+/// The relative cost per byte. It includes recompressing the batch at its codec's default level.
 std::size_t sealing_weight(const record::BatchHeader& header) {
     return header.compression() == codec::Compression::kGzip ? 256 : 32;
 }
@@ -92,7 +93,7 @@ Task<std::expected<std::vector<Buffer>, ErrorCode>> open_batches(node::Core* own
         const bool is_ready =
             knows_value_keys(*owner, *partition) || co_await learn_value_keys(owner, partition);
         sealing::Sealer* const sealer = is_ready ? sealer_of(*owner, *partition) : nullptr;
-        // Retriable, so clients ask again.
+        // This error is retriable, so clients retry.
         if (sealer == nullptr) co_return unexpected(ErrorCode::kNotLeaderOrFollower);
         busy->resume(owner->ports.clock);
         if (is_cheap) {
@@ -124,7 +125,7 @@ Task<bool> learn_value_keys(node::Core* owner, partition::PartitionPtr partition
 }
 
 std::size_t sealing_cost(const record::BatchHeader& header, std::size_t records_bytes) {
-    // The derivation of a record's key, if it is not cached.
+    // The cost of deriving a record's key when it is not cached.
     constexpr std::size_t kRecordCost = 6144;
     return static_cast<std::size_t>(header.record_count) * kRecordCost +
            records_bytes * sealing_weight(header);

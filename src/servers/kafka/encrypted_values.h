@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "base/buffer.h"
-#include "base/time.h"
 #include "kafka/busy_time.h"
 #include "partition/partition.h"
 #include "port/net.h"
@@ -27,15 +26,17 @@ class Keyring;
 
 namespace dlog::kafka {
 
-// On the partition's core.
+// Call all functions here on the partition's core.
 
-/// False while the keys are not known to be those of the other nodes: `learn_value_keys`.
+/// False until this node's encryption keys are known to match those on the other nodes; see
+/// `learn_value_keys`.
 [[nodiscard]] bool knows_value_keys(const node::Core& owner, const partition::Partition& partition);
-/// Returns false if most nodes did not agree on them in time.
+/// Returns false if a majority of nodes did not agree on the keys in time.
 [[nodiscard]] port::Task<bool> learn_value_keys(node::Core* owner,
                                                 partition::PartitionPtr partition);
 
-/// How much encrypting or decrypting a batch counts against kLoopBudgetBytes.
+/// Returns the cost of encrypting or decrypting a batch, in the units of the event loop budget,
+/// kLoopBudgetBytes.
 [[nodiscard]] std::size_t sealing_cost(const record::BatchHeader& header,
                                        std::size_t records_bytes);
 
@@ -44,14 +45,15 @@ struct SealedBatch {
     std::shared_ptr<const sealing::Keyring> keyring;
 };
 
-/// Encrypts the values of a checked batch. The keys are known.
+/// Encrypts the values of a validated batch. Requires `knows_value_keys`.
 [[nodiscard]] SealedBatch seal_values(node::Core& owner, const partition::Partition& partition,
                                       ByteView batch);
-/// Like `seal_values`. The caller holds a compute slot.
+/// Like `seal_values`, but runs in the compute pool. The caller must hold a compute slot.
 [[nodiscard]] port::Task<SealedBatch> seal_in_pool(node::Core* owner,
                                                    const partition::Partition* partition,
                                                    ByteView batch);
-/// False if a key may have been retired since the batch was sealed. It must not be appended then.
+/// False if a key may have been retired since the batch was encrypted. The batch must then not be
+/// appended.
 [[nodiscard]] bool has_current_keys(const node::Core& owner, const partition::Partition& partition,
                                     const SealedBatch& sealed);
 
@@ -59,8 +61,9 @@ struct SealedBatch {
 inline constexpr std::size_t kOpenedBytesMax = 8 << 20;
 
 using Records = std::vector<port::OutPart>;
-/// Decrypts what was read from the partition. A value whose key was forgotten is null.
-/// Expensive batches take a compute slot of `user`. `busy` is paused, except for the decryption.
+/// Decrypts records read from the partition. A value whose key was destroyed becomes null.
+/// Expensive batches run in the compute pool, charged to `user`. The stopwatch `busy` runs only
+/// during decryption.
 [[nodiscard]] port::Task<std::expected<Records, protocol::ErrorCode>> open_values(
     node::Core* owner, partition::PartitionPtr partition, Records records, std::string user,
     BusyTime* busy);

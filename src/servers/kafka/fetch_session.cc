@@ -13,7 +13,7 @@ using protocol::ErrorCode;
 
 namespace {
 
-/// Session epochs of a request: 0 begins a session, -1 asks for none.
+/// Session epochs of a request: 0 starts a session, -1 requests none.
 constexpr std::int32_t kFinalEpoch = -1;
 constexpr std::int32_t kInitialEpoch = 0;
 
@@ -29,12 +29,12 @@ std::size_t FetchKeyHash::operator()(const FetchKey& key) const {
     return mix_bits(topic + static_cast<std::uint32_t>(key.partition));
 }
 
-bool FetchSession::tell(std::list<FetchItem>::iterator item, const FetchAnswer& answer) {
+bool FetchSession::tell(std::list<FetchItem>::iterator item, const FetchResult& answer) {
     const bool is_news = answer.has_records || answer.has_diverging_epoch ||
                          answer.names_other_replica || answer.error != ErrorCode::kNone ||
                          answer.high_watermark != item->told_high_watermark ||
                          answer.log_start_offset != item->told_log_start_offset;
-    // After an error the partition is news again as soon as the error is over.
+    // After an error, the next successful result must be reported even if it is unchanged.
     item->told_high_watermark =
         answer.error == ErrorCode::kNone ? answer.high_watermark : std::int64_t{-1};
     item->told_log_start_offset = answer.log_start_offset;
@@ -94,7 +94,8 @@ std::expected<FetchSessionPtr, ErrorCode> FetchSessionCache::resume(FetchSession
     });
     session->update(std::move(request.items));
     session->forget(request.forgotten);
-    // Many requests must not add up to more work than one may cause. The client sends a full fetch.
+    // A session must not grow beyond the limits of a single request. The client falls back to a
+    // full fetch.
     if (has_long_name || session->items_.size() > request.items_max) {
         drop(session->id_);
         return std::unexpected(ErrorCode::kFetchSessionIdNotFound);
@@ -109,7 +110,7 @@ std::expected<FetchSessionPtr, ErrorCode> FetchSessionCache::resume(FetchSession
 
 FetchSessionPtr FetchSessionCache::start(FetchSessionRequest request, Instant now,
                                          std::uint64_t random) {
-    // Ids are positive; one that is taken, or an empty request, gets no session this time.
+    // Session ids are positive. If the id is taken or the request is empty, no session is created.
     const auto id = static_cast<std::int32_t>(random & 0x7fff'ffff);
     const bool wants_session = request.session_epoch == kInitialEpoch && !request.items.empty();
     const bool gets_session = wants_session && id != 0 && !sessions_.contains(id) && make_room(now);
@@ -129,7 +130,7 @@ bool FetchSessionCache::make_room(Instant now) {
     auto oldest = sessions_.end();
     for (auto it = sessions_.begin(); it != sessions_.end(); ++it) {
         if (it->second->is_busy_) continue;
-        // The id settles equal times, so that the choice does not depend on the table's order.
+        // The id breaks ties, so that the choice does not depend on the hash table's order.
         if (oldest == sessions_.end() || std::pair(it->second->last_used_, it->first) <
                                              std::pair(oldest->second->last_used_, oldest->first)) {
             oldest = it;

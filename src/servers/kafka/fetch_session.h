@@ -16,7 +16,7 @@
 
 namespace dlog::kafka {
 
-/// Names a partition in a fetch: by the topic's id from version 13 on, by its name before.
+/// Identifies a partition in a fetch: by topic id from version 13 on, by topic name before.
 struct FetchKey {
     TopicId topic_id;
     std::string topic;
@@ -29,7 +29,7 @@ struct FetchKeyHash {
     std::size_t operator()(const FetchKey& key) const;
 };
 
-/// One partition that a client fetches, with what it was last told about it.
+/// One partition that a client fetches, with the offsets last reported to the client.
 struct FetchItem {
     FetchKey key;
     std::int32_t current_leader_epoch = -1;
@@ -41,8 +41,8 @@ struct FetchItem {
     std::int64_t told_log_start_offset = -1;
 };
 
-/// The fields of an answer that decide whether an incremental response carries it.
-struct FetchAnswer {
+/// The fields of a partition's result that decide whether an incremental response includes it.
+struct FetchResult {
     protocol::ErrorCode error = protocol::ErrorCode::kNone;
     std::int64_t high_watermark = -1;
     std::int64_t log_start_offset = -1;
@@ -51,8 +51,8 @@ struct FetchAnswer {
     bool names_other_replica = false;
 };
 
-/// The partitions of one client, in the order in which they are served. One request works with it
-/// at a time.
+/// The partitions of one client, in the order in which they are served. Only one request uses a
+/// session at a time.
 class FetchSession {
   public:
     FetchSession(std::int32_t id, bool uses_topic_ids) : id_(id), uses_topic_ids_(uses_topic_ids) {}
@@ -61,9 +61,9 @@ class FetchSession {
     [[nodiscard]] std::list<FetchItem>& items() { return items_; }
     [[nodiscard]] bool is_incremental() const { return is_incremental_; }
 
-    /// Whether the response carries this item. Remembers what the client is told, and moves an item
-    /// with records behind all others so that a full response does not starve them.
-    bool tell(std::list<FetchItem>::iterator item, const FetchAnswer& answer);
+    /// Returns whether the response includes this item, and remembers the reported offsets. An item
+    /// with records moves to the end, so that full responses do not starve the other items.
+    bool tell(std::list<FetchItem>::iterator item, const FetchResult& answer);
 
   private:
     friend class FetchSessionCache;
@@ -93,26 +93,27 @@ struct FetchSessionRequest {
     std::size_t items_max = SIZE_MAX;
 };
 
-/// The sessions of one core, at most `slots`. When all slots are taken a new client gets one only
-/// from a session that has been idle for two minutes; until then it works without a session, which
-/// is always correct.
+/// Holds at most `slots` sessions of one core. When it is full, a new session can only evict one
+/// that has been idle for two minutes. Otherwise the client fetches without a session, which is
+/// always correct.
 class FetchSessionCache {
   public:
     static constexpr Duration kIdleBeforeEviction = seconds(120);
 
     explicit FetchSessionCache(std::size_t slots) : slots_(slots) {}
 
-    /// The partitions that this request reads. `random` picks a new session's id. The session is
-    /// busy until `end`.
+    /// Returns the session with the partitions that this request reads. `random` picks a new
+    /// session's id. The session is busy until `end`.
     [[nodiscard]] std::expected<FetchSessionPtr, protocol::ErrorCode> begin(
         FetchSessionRequest request, Instant now, std::uint64_t random);
 
-    /// The request is answered. Returns the session id to answer with, 0 for none.
+    /// Ends the request. Returns the session id for the response, or 0 for no session.
     std::int32_t end(FetchSession& session);
 
-    /// Takes a session out, for the cache of another core; null when it is not here or is busy.
+    /// Removes a session so that it can move to another core. Returns null if it is unknown or
+    /// busy.
     [[nodiscard]] FetchSessionPtr extract(std::int32_t id);
-    /// Takes a session in that another cache gave out. It ends when there is no room for it.
+    /// Adds a session extracted from another cache. The session is dropped if this cache is full.
     void insert(FetchSessionPtr session, Instant now);
 
     [[nodiscard]] std::size_t size() const { return sessions_.size(); }

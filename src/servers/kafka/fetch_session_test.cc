@@ -31,7 +31,7 @@ FetchSessionRequest next(std::int32_t id, std::int32_t epoch, std::vector<FetchI
             .forgotten = std::move(forgotten)};
 }
 
-FetchAnswer at(std::int64_t high_watermark, bool has_records = false) {
+FetchResult at(std::int64_t high_watermark, bool has_records = false) {
     return {.high_watermark = high_watermark, .log_start_offset = 0, .has_records = has_records};
 }
 

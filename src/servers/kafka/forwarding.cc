@@ -5,7 +5,7 @@
 
 #include "control/controller_calls.h"
 #include "kafka/api_table.h"
-#include "kafka/audited.h"
+#include "kafka/audit_events.h"
 #include "node/core.h"
 
 namespace dlog::kafka {
@@ -36,23 +36,26 @@ Response forwarded_response(Buffer frame) {
 
 }  // namespace
 
-port::Task<Response> answer_by_controller(Request request) {
+port::Task<Response> handle_on_controller(Request request) {
     node::Core& core = *request.core;
     if (core.shared.cluster == nullptr) co_return co_await handle_audited(std::move(request));
     bool is_learned = true;
     std::optional<Buffer> frame =
-        co_await control::ask_as_client(core, call_of(request), &is_learned);
-    // A client that hears of a new rule counts on it at this node.
-    if (!is_learned) co_return broken_request("this node has not heard of the change that it took");
-    // Without a controller elsewhere the handler answers, if only that there is none.
+        co_await control::forward_request(core, call_of(request), &is_learned);
+    // Do not report success before this node has applied the change: the client would expect, for
+    // example, a new ACL to be in effect here.
+    if (!is_learned)
+        co_return broken_request("this node has not yet applied the change that it forwarded");
+    // No other node is the controller. The local handler responds, possibly with a no-controller
+    // error.
     if (!frame) co_return co_await handle_audited(std::move(request));
     co_return forwarded_response(*std::move(frame));
 }
 
-port::Task<std::optional<Response>> ask_other_controller(Request* request) {
+port::Task<std::optional<Response>> forward_to_controller(Request* request) {
     node::Core& core = *request->core;
     if (core.shared.cluster == nullptr) co_return std::nullopt;
-    std::optional<Buffer> frame = co_await control::ask_as_client(core, call_of(*request));
+    std::optional<Buffer> frame = co_await control::forward_request(core, call_of(*request));
     if (!frame) co_return std::nullopt;
     co_return forwarded_response(*std::move(frame));
 }

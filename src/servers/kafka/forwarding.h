@@ -1,4 +1,4 @@
-/// Requests that the controller answers, whichever node was asked.
+/// Forwards requests to the controller.
 #pragma once
 
 #include <optional>
@@ -8,12 +8,11 @@
 
 namespace dlog::kafka {
 
-/// Answers a request whose API is the controller's, on this node or by the one that is the
-/// controller.
-[[nodiscard]] port::Task<Response> answer_by_controller(Request request);
+/// Handles a controller API request locally, or forwards it if another node is the controller.
+[[nodiscard]] port::Task<Response> handle_on_controller(Request request);
 
-/// Asks the controller, and leaves `request` to the caller. Returns nothing if no other node is the
-/// controller.
-[[nodiscard]] port::Task<std::optional<Response>> ask_other_controller(Request* request);
+/// Forwards the request to the controller; the caller keeps `request`. Returns nothing if no other
+/// node is the controller.
+[[nodiscard]] port::Task<std::optional<Response>> forward_to_controller(Request* request);
 
 }  // namespace dlog::kafka

@@ -38,7 +38,8 @@ bool FrameReader::take(Frame& frame) {
     if (peek(length) != Length::kKnown || unread() < kLengthBytes + length) return false;
     frame.bytes = block_.slice(begin_ + kLengthBytes, length);
     frame.memory = {};
-    // Reading pauses while a whole frame waits, so the bytes behind it came with the last read.
+    // Reading pauses while a whole frame is buffered, so any bytes after this frame arrived with
+    // the last read. That is the next frame's arrival time.
     frame.arrived = std::exchange(first_read_, last_read_);
     begin_ += kLengthBytes + length;
     DLOG_ASSERT(begin_ <= end_, begin_, end_);
@@ -92,7 +93,7 @@ port::Task<std::expected<void, FrameEnd>> FrameReader::read_some() {
     if (*count == 0) {
         co_return std::unexpected(unread() == 0 ? FrameEnd::kFinished : FrameEnd::kBroken);
     }
-    // A read that fills its block says that the peer sends more at a time than the block holds.
+    // A read that fills the block means that the peer sends more at a time than the block holds.
     if (*count == room.size()) block_bytes_ = std::min(block_bytes_ * 2, kBlockBytesMax);
     end_ += *count;
     co_return {};
@@ -117,12 +118,14 @@ port::Task<std::expected<Frame, FrameEnd>> FrameReader::next_large(std::size_t l
     Frame frame;
     frame.arrived = first_read_;
     is_reading_large_ = true;
-    // The bytes that came with the length move into the frame's own block.
+    // The bytes that were read with the length are copied into the frame's own block.
     const std::size_t have = std::min(unread() - kLengthBytes, length);
     frame.memory = co_await budget_.take(length, user_);
     budgeted_bytes_ = length;
     const auto allocate_step = [length](std::size_t size) {
-        // A longer copy would stall the loop. Pages take no memory until they are written.
+        // The most bytes copied when a frame's block grows; a longer copy would stall the event
+        // loop. Allocating a larger block early is cheap, because pages take no memory until they
+        // are written.
         constexpr std::size_t kCopiedBytesMax = 16 << 20;
         return Buffer::allocate(size > kCopiedBytesMax ? length : std::min(length, size));
     };
@@ -147,13 +150,13 @@ port::Task<std::expected<Frame, FrameEnd>> FrameReader::next_large(std::size_t l
     co_return frame;
 }
 
-std::int32_t FrameReader::refused_bytes() const {
+std::int32_t FrameReader::rejected_bytes() const {
     DLOG_ASSERT(unread() >= kLengthBytes, unread());
     return load_big_endian<std::int32_t>(block_.data() + begin_);
 }
 
-std::string FrameReader::refused_length() const {
-    std::string text = std::to_string(refused_bytes());
+std::string FrameReader::rejected_length() const {
+    std::string text = std::to_string(rejected_bytes());
     const std::uint8_t* at = block_.data() + begin_;
     const std::string_view start = as_text({at, kLengthBytes});
     for (const std::string_view method : {"GET ", "POST", "PUT ", "HEAD", "HTTP"}) {

@@ -12,7 +12,7 @@
 namespace dlog::kafka {
 namespace {
 
-/// Gives a prepared stream of bytes in pieces of at most `piece` bytes.
+/// Delivers a prepared byte stream in pieces of at most `piece` bytes.
 class Stream final : public port::Connection {
   public:
     Stream(std::vector<std::uint8_t> bytes, std::size_t piece)
@@ -63,7 +63,7 @@ port::Task<void> read_all(FrameReader& reader, Outcome& outcome) {
         auto next = co_await reader.next();
         if (!next) {
             outcome.end = next.error();
-            if (outcome.end == FrameEnd::kBadLength) outcome.refused = reader.refused_length();
+            if (outcome.end == FrameEnd::kBadLength) outcome.refused = reader.rejected_length();
             co_return;
         }
         outcome.frames.push_back(*std::move(next));
@@ -161,7 +161,7 @@ TEST_CASE("a peer that announces much and sends little holds little memory") {
     bytes.resize(2'000'000);
     Stream stream(std::move(bytes), 100'000);
     CHECK(read_stream(stream, 100'000'000).end == FrameEnd::kBroken);
-    // The growth by four is what bounds it; a frame that does come whole is read whole.
+    // Fourfold growth bounds the memory. A frame that arrives completely is still read completely.
     std::vector<std::uint8_t> whole;
     append_frame(whole, 20'000'000, 9);
     Stream complete(std::move(whole), 100'000);

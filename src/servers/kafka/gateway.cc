@@ -6,16 +6,15 @@
 #include <variant>
 
 #include "control/controller_calls.h"
-#include "kafka/affinity.h"
 #include "kafka/api_table.h"
-#include "kafka/audited.h"
+#include "kafka/audit_events.h"
 #include "kafka/client_throttle.h"
+#include "kafka/core_affinity.h"
 #include "kafka/handshake.h"
 #include "kafka/internal_net.h"
 #include "node/core.h"
-#include "node/metric_sums.h"
 #include "node/cross_core.h"
-#include "node/peer_address.h"
+#include "node/metric_sums.h"
 #include "port/spawn.h"
 #include "replicas/call_body.h"
 #include "replicas/call_kinds.h"
@@ -28,14 +27,14 @@ Gateway::Gateway(node::Core& core)
     : guard_(core.part<guard::CoreGuard>()),
       sessions_(core.config.fetch_session_slots_max),
       connections_(core.metrics.connections_open) {
-    door_.emplace(guard_, [this](guard::AcceptedClient accepted_client) {
+    acceptor_.emplace(guard_, [this](guard::AcceptedClient accepted_client) {
         receive(std::move(accepted_client));
     });
 }
 
 void Gateway::measure(node::MetricSums& sums) const {
     sums.gauge("dlog_fetch_sessions", "Incremental fetch sessions.", sessions_.size());
-    sums.counter("dlog_fetch_session_evictions_total", "Fetch sessions that made room for others.",
+    sums.counter("dlog_fetch_session_evictions_total", "Fetch sessions evicted from the cache.",
                  sessions_.evictions());
 }
 
@@ -47,13 +46,13 @@ void Gateway::receive(guard::AcceptedClient accepted_client) {
                     .listener = &listener,
                     .caller = std::move(accepted_client.caller)};
     arrival.is_private = is_private;
-    core().ports.spawn.spawn(asks_to_sign_in(listener.protocol) ? meet(this, std::move(arrival))
-                                                                : serve(this, std::move(arrival)));
+    core().ports.spawn.spawn(requires_sasl(listener.protocol) ? meet(this, std::move(arrival))
+                                                              : serve(this, std::move(arrival)));
 }
 
 Task<void> Gateway::meet(Gateway* self, Arrival arrival) {
     const port::Gate::Hold hold = self->core().work.enter();
-    auto client = co_await let_sign_in(self, arrival.connection.get(), arrival.is_private);
+    auto client = co_await authenticate_client(self, arrival.connection.get(), arrival.is_private);
     if (!client || self->core().stopping.is_raised()) co_return;
     arrival.caller = std::move(client->caller);
     arrival.session = client->session;
@@ -62,7 +61,7 @@ Task<void> Gateway::meet(Gateway* self, Arrival arrival) {
 }
 
 void Gateway::close() {
-    door_->close();
+    acceptor_->close();
     connections_.close_all();
 }
 
@@ -83,11 +82,11 @@ Task<void> Gateway::serve(Gateway* self, Arrival arrival) {
     }
     if (departure && !next_home) {
         const Instant ends = departure->session ? departure->session->ends : kNever;
-        self->sql_door_({.connection = std::move(departure->connection),
-                         .admission = std::move(departure->admission),
-                         .listener = departure->listener,
-                         .caller = std::move(departure->caller),
-                         .ends = ends});
+        self->sql_acceptor_({.connection = std::move(departure->connection),
+                             .admission = std::move(departure->admission),
+                             .listener = departure->listener,
+                             .caller = std::move(departure->caller),
+                             .ends = ends});
         co_return;
     }
     if (departure) {
@@ -96,8 +95,8 @@ Task<void> Gateway::serve(Gateway* self, Arrival arrival) {
     }
 }
 
-/// Returns on the core where it began: a stop there waits for the hand-over, so that it finds the
-/// connection on the other.
+/// Moves the connection to core `next` and returns on the original core. The original core's
+/// shutdown waits for the move, so that the connection is then closed on its new core.
 Task<void> Gateway::hand_on(Gateway* self, CoreId next, Arrival departure) {
     node::Core& home = self->core();
     co_await node::on(&home, &home.other(next), [&departure](node::Core& there) {
@@ -147,16 +146,15 @@ Task<std::optional<Buffer>> Gateway::answer_client_call(node::Core* core, Buffer
 Task<std::optional<Buffer>> Gateway::answer(control::ClientCall call) {
     node::Core& here = core();
     const ApiEntry* const api = find_api(call.api_key);
-    // The controller answers what only it can answer. That includes proofs of the metadata's
-    // records, and unclean elections.
+    // Only controller APIs are accepted, plus proofs of metadata records and unclean elections.
     constexpr auto kProve = static_cast<std::int16_t>(protocol::ApiKey::kProveRecord);
     constexpr auto kElect = static_cast<std::int16_t>(protocol::ApiKey::kElectLeaders);
     const bool is_answered =
         api != nullptr && (api->is_for_controller || api->key == kProve || api->key == kElect);
     const bool is_known = is_answered && api->serves(call.api_version);
-    // Only the cores of a node that serves know what its handlers look at.
+    // Handlers need a metadata snapshot, which a core has only while its node is serving.
     if (!is_known || here.view == nullptr) co_return std::nullopt;
-    // A node of an older version does not say who asks.
+    // A node of an older version does not send the principal.
     const access::Caller caller{
         .principal = access::parse_principal(call.principal).value_or(access::Principal()),
         .groups = std::move(call.groups),
@@ -182,9 +180,9 @@ Task<std::optional<Buffer>> Gateway::answer(control::ClientCall call) {
                                                : co_await handle_audited(std::move(request));
     if (!response.broken.empty()) co_return std::nullopt;
     const Buffer frame = concatenate_parts(response.parts);
-    control::ClientCallAnswer answer;
+    control::ClientCallReply answer;
     answer.frame = frame.view();
-    answer.offset = (co_await control::folded_by_controller(here)).value;
+    answer.offset = (co_await control::replayed_offset(here)).value;
     co_return replicas::encode_body(std::move(answer));
 }
 

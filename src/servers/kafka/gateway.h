@@ -1,4 +1,4 @@
-/// Serves Kafka's protocol on one core.
+/// Serves the Kafka protocol on one core.
 #pragma once
 
 #include <functional>
@@ -9,8 +9,8 @@
 #include "base/buffer.h"
 #include "base/ids.h"
 #include "control/messages/node_calls.h"
-#include "guard/core_guard.h"
 #include "guard/acceptor.h"
+#include "guard/core_guard.h"
 #include "guard/open_connections.h"
 #include "kafka/connection.h"
 #include "kafka/fetch_session.h"
@@ -19,54 +19,56 @@
 
 namespace dlog::kafka {
 
-/// Belongs to its core. Has the connections that are served there, and what they have in common.
+/// Holds one core's Kafka connections and their shared state. Belongs to its core.
 class Gateway final : public node::Part {
   public:
     explicit Gateway(node::Core& core);
 
     void close() override;
-    void release() override { door_.reset(); }
+    void release() override { acceptor_.reset(); }
     [[nodiscard]] std::vector<node::Call> calls() override;
     void measure(node::MetricSums& sums) const override;
 
     [[nodiscard]] node::Core& core() { return guard_.core; }
     [[nodiscard]] guard::CoreGuard& guard() { return guard_; }
     [[nodiscard]] FetchSessionCache& sessions() { return sessions_; }
-    /// A batch takes one slot while the compute pool works on it, which bounds the codecs' memory.
-    /// A user has one slot at a time.
+    /// Limits concurrent jobs in the compute pool, and thus the memory for compression. A batch
+    /// holds one slot while it is processed, and each user may hold one slot at a time.
     [[nodiscard]] guard::MemoryBudget& compute_slots() { return compute_slots_; }
-    /// There until the core has stopped.
-    [[nodiscard]] guard::Door& door() { return *door_; }
+    /// Valid until the core has stopped.
+    [[nodiscard]] guard::Acceptor& acceptor() { return *acceptor_; }
 
-    /// Serves a connection that a door let in.
+    /// Serves a connection that an acceptor admitted.
     void receive(guard::AcceptedClient accepted_client);
-    /// Where connections go on that begin to speak SQL.
-    void set_sql_door(std::function<void(guard::AcceptedClient)> door) {
-        sql_door_ = std::move(door);
+    /// Sets the callback that receives connections which switch to SQL.
+    void set_sql_acceptor(std::function<void(guard::AcceptedClient)> acceptor) {
+        sql_acceptor_ = std::move(acceptor);
     }
-    [[nodiscard]] bool has_sql() const { return sql_door_ != nullptr; }
-    /// Comes before the first connection. `tracer` is this core's, and outlives all connections.
+    [[nodiscard]] bool has_sql() const { return sql_acceptor_ != nullptr; }
+    /// Call before the first connection. `tracer` belongs to this core and must outlive all
+    /// connections.
     void trace_by(Tracer& tracer) { tracer_ = &tracer; }
-    /// Null if the node does not observe itself.
+    /// Null if self-monitoring is off.
     [[nodiscard]] Tracer* tracer() const { return tracer_; }
 
   private:
-    /// Answers a client's request that another node passes on to the controller. The views of
-    /// `call` live until then.
+    /// Handles a client request that another node forwarded to the controller. The data that `call`
+    /// points into must stay valid until this returns.
     [[nodiscard]] port::Task<std::optional<Buffer>> answer(control::ClientCall call);
     static port::Task<std::optional<Buffer>> answer_client_call(node::Core* core, Buffer question);
-    /// As long as the connection stays on this core; then hands it to the next one.
+    /// Serves the connection while it stays on this core, then hands it off to the next core or to
+    /// SQL.
     static port::Task<void> serve(Gateway* self, Arrival arrival);
-    /// Has a client sign in, and serves it then.
+    /// Authenticates the client, then serves it.
     static port::Task<void> meet(Gateway* self, Arrival arrival);
     [[nodiscard]] static port::Task<void> hand_on(Gateway* self, CoreId next, Arrival departure);
 
     guard::CoreGuard& guard_;
-    std::optional<guard::Door> door_;
+    std::optional<guard::Acceptor> acceptor_;
     FetchSessionCache sessions_;
     guard::MemoryBudget compute_slots_{4};
     guard::OpenConnections<ClientConnection> connections_;
-    std::function<void(guard::AcceptedClient)> sql_door_;
+    std::function<void(guard::AcceptedClient)> sql_acceptor_;
     Tracer* tracer_ = nullptr;
 };
 

@@ -3,37 +3,38 @@
 #include <optional>
 #include <utility>
 
-#include "kafka/affinity.h"
 #include "kafka/authorization.h"
+#include "kafka/core_affinity.h"
 #include "node/core.h"
 
 namespace dlog::kafka {
 
 namespace {
 
-/// A group has its coordinator for good, and members ask seldom: a few requests to it and to
-/// nothing else in between say where a connection belongs.
+/// The weight of a group request in the connection's `Affinity`. A group's coordinator is stable
+/// and members send few requests, so a few consecutive ones are enough to move the connection to
+/// the coordinator's core.
 constexpr std::uint32_t kGroupVisits = Affinity::kWindow / 4;
 
-port::Task<coordinators::GroupAnswer> refuse_group() {
+port::Task<coordinators::GroupResult> reject_group() {
     co_return std::unexpected(protocol::ErrorCode::kGroupAuthorizationFailed);
 }
 
 }  // namespace
 
-port::Task<coordinators::GroupAnswer> ask_own_group(const Request& request,
-                                                    std::string_view group_id,
-                                                    coordination::Input input) {
+port::Task<coordinators::GroupResult> route_member_request(const Request& request,
+                                                           std::string_view group_id,
+                                                           coordination::Input input) {
     const std::optional<CoreId> owner = coordinators::core_of_group(*request.core, group_id);
     if (owner) request.affinity->visited(*owner, kGroupVisits);
-    return ask_about_group(request, group_id, std::move(input));
+    return route_group_request(request, group_id, std::move(input));
 }
 
-port::Task<coordinators::GroupAnswer> ask_about_group(const Request& request,
-                                                      std::string_view group_id,
-                                                      coordination::Input input) {
-    if (!may_use_group(request, group_id)) return refuse_group();
-    return coordinators::ask_group(*request.core, group_id, std::move(input));
+port::Task<coordinators::GroupResult> route_group_request(const Request& request,
+                                                          std::string_view group_id,
+                                                          coordination::Input input) {
+    if (!may_use_group(request, group_id)) return reject_group();
+    return coordinators::call_group(*request.core, group_id, std::move(input));
 }
 
 }  // namespace dlog::kafka

@@ -1,4 +1,4 @@
-/// Requests that a group's coordinator answers.
+/// Routes requests to a consumer group's coordinator.
 #pragma once
 
 #include <string_view>
@@ -9,17 +9,19 @@
 
 namespace dlog::kafka {
 
-// Operations that the client has no right to are refused with kGroupAuthorizationFailed.
+// Unauthorized operations are rejected with kGroupAuthorizationFailed.
 
-/// Asks the coordinator of the group, whose core is where the member's connection is best off.
-/// Called before the handler first waits; what `input` refers to lives until the answer is there.
-[[nodiscard]] port::Task<coordinators::GroupAnswer> ask_own_group(const Request& request,
-                                                                  std::string_view group_id,
-                                                                  coordination::Input input);
+/// Sends `input` to the group coordinator, and records the coordinator's core in the connection's
+/// `Affinity`. Call it before the handler first suspends. The data that `input` refers to must stay
+/// valid until the result is returned.
+[[nodiscard]] port::Task<coordinators::GroupResult> route_member_request(const Request& request,
+                                                                         std::string_view group_id,
+                                                                         coordination::Input input);
 
-/// Like `ask_own_group`, but for a client that is no member.
-[[nodiscard]] port::Task<coordinators::GroupAnswer> ask_about_group(const Request& request,
-                                                                    std::string_view group_id,
-                                                                    coordination::Input input);
+/// Like `route_member_request`, but for a client that is not a group member, so it does not
+/// influence which core serves the connection.
+[[nodiscard]] port::Task<coordinators::GroupResult> route_group_request(const Request& request,
+                                                                        std::string_view group_id,
+                                                                        coordination::Input input);
 
 }  // namespace dlog::kafka

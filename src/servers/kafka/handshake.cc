@@ -27,15 +27,15 @@ using protocol::ApiKey;
 using protocol::ErrorCode;
 using Parts = std::vector<port::OutPart>;
 
-constexpr std::string_view kNobodyKnows = "the directory of users does not answer";
-/// A token with its frame around it.
+constexpr std::string_view kUnverifiable = "the LDAP directory does not respond";
+/// The largest SASL message plus room for the request header.
 constexpr std::size_t kFrameBytesMax = sasl::kMessageBytesMax + (4 << 10);
 
-/// The answer to one message of the client.
+/// The response to one client message.
 struct Said {
     Parts parts = {};
-    std::optional<SignedIn> client = {};
-    /// Why this is the last that is said; empty if the client may go on.
+    std::optional<Authenticated> client = {};
+    /// The reason for closing the connection after this response; empty if it stays open.
     std::string end = {};
 };
 
@@ -50,7 +50,7 @@ class FirstRequests {
         const auto start = protocol::read_request_start(frame->view());
         const auto header =
             start ? protocol::decode_request_header(reader) : std::unexpected(start.error());
-        if (!header) co_return Said{.end = "its first request has a broken header"};
+        if (!header) co_return Said{.end = "malformed request header"};
         switch (static_cast<ApiKey>(start->api_key)) {
             case ApiKey::kApiVersions:
                 co_return co_await tell_versions(*start, frame->view().last(reader.remaining()));
@@ -59,7 +59,7 @@ class FirstRequests {
             case ApiKey::kSaslAuthenticate:
                 co_return co_await authenticate(*start, &reader);
             default:
-                co_return Said{.end = "it asks for something before it has signed in"};
+                co_return Said{.end = "unexpected request before authentication"};
         }
     }
 
@@ -74,9 +74,9 @@ class FirstRequests {
         parts.emplace_back(writer.take());
         return parts;
     }
-    [[nodiscard]] static std::optional<SignedIn> client_of(SignIn::Answer& answer) {
+    [[nodiscard]] static std::optional<Authenticated> client_of(Authenticator::StepResult& answer) {
         if (!answer.caller) return std::nullopt;
-        return SignedIn{.caller = *std::move(answer.caller), .session = answer.session};
+        return Authenticated{.caller = *std::move(answer.caller), .session = answer.session};
     }
     [[nodiscard]] static bool is_served(const protocol::RequestStart& start) {
         const ApiEntry* const api = find_api(start.api_key);
@@ -97,33 +97,33 @@ class FirstRequests {
     }
 
     Said greet(const protocol::RequestStart& start, protocol::Reader& reader) {
-        if (!is_served(start)) return {.end = "no such version of SaslHandshake is known"};
+        if (!is_served(start)) return {.end = "unsupported SaslHandshake version"};
         const auto request = protocol::SaslHandshakeRequest::decode(reader, start.api_version);
-        if (!request) return {.end = "its SaslHandshake is broken"};
+        if (!request) return {.end = "malformed SaslHandshake request"};
         const auto response = kafka::greet(sign_in_, request->mechanism);
-        // Since version 1 what follows are Kafka's messages (KIP-152).
+        // After version 0, SASL messages follow without Kafka framing. From version 1 on they use
+        // SaslAuthenticate (KIP-152).
         is_bare_ = start.api_version == 0 && response.error_code == ErrorCode::kNone;
         return {.parts = frame_of(start, response),
-                .end = response.error_code == ErrorCode::kNone ? "" : "it wants another mechanism"};
+                .end = response.error_code == ErrorCode::kNone ? "" : "unsupported SASL mechanism"};
     }
 
     port::Task<Said> authenticate(protocol::RequestStart start, protocol::Reader* reader) {
-        if (!is_served(start))
-            co_return Said{.end = "no such version of SaslAuthenticate is known"};
+        if (!is_served(start)) co_return Said{.end = "unsupported SaslAuthenticate version"};
         const auto request = protocol::SaslAuthenticateRequest::decode(*reader, start.api_version);
-        if (!request) co_return Said{.end = "its SaslAuthenticate is broken"};
-        SignIn::Answer answer = co_await sign_in_.answer(std::string(as_text(request->auth_bytes)));
-        if (answer.outcome == SignIn::Outcome::kNobodyKnows)
-            co_return Said{.end = std::string(kNobodyKnows)};
-        co_return Said{
-            .parts = frame_of(start, response_of(answer)),
-            .client = client_of(answer),
-            .end = error_of(answer) == ErrorCode::kNone ? "" : "its sign-in was refused"};
+        if (!request) co_return Said{.end = "malformed SaslAuthenticate request"};
+        Authenticator::StepResult answer =
+            co_await sign_in_.answer(std::string(as_text(request->auth_bytes)));
+        if (answer.outcome == Authenticator::Outcome::kUnverifiable)
+            co_return Said{.end = std::string(kUnverifiable)};
+        co_return Said{.parts = frame_of(start, response_of(answer)),
+                       .client = client_of(answer),
+                       .end = error_of(answer) == ErrorCode::kNone ? "" : "authentication failed"};
     }
 
     port::Task<Said> take_bare(std::string message) {
-        SignIn::Answer answer = co_await sign_in_.answer(std::move(message));
-        if (error_of(answer) != ErrorCode::kNone) co_return Said{.end = "its sign-in was refused"};
+        Authenticator::StepResult answer = co_await sign_in_.answer(std::move(message));
+        if (error_of(answer) != ErrorCode::kNone) co_return Said{.end = "authentication failed"};
         Buffer frame = Buffer::allocate(sizeof(std::uint32_t) + answer.message.size());
         store_big_endian(frame.mutable_data(), static_cast<std::uint32_t>(answer.message.size()));
         std::ranges::copy(answer.message, frame.mutable_data() + sizeof(std::uint32_t));
@@ -133,20 +133,21 @@ class FirstRequests {
     }
 
     Gateway& gateway_;
-    SignIn sign_in_;
+    Authenticator sign_in_;
     bool is_bare_ = false;
 };
 
 }  // namespace
 
-port::Task<std::optional<SignedIn>> let_sign_in(Gateway* gateway, port::Connection* connection,
-                                                bool is_private) {
+port::Task<std::optional<Authenticated>> authenticate_client(Gateway* gateway,
+                                                             port::Connection* connection,
+                                                             bool is_private) {
     node::Core& core = gateway->core();
     const Instant deadline = core.ports.clock.now() + core.config.sign_in.limit;
     const port::CloseAtStop at_stop(core.stopping, *connection);
     const port::CloseAfter closer(core.ports.clock, *connection, core.config.sign_in.limit);
     FrameReader reader(*connection, gateway->guard().budget, kFrameBytesMax);
-    // All clients that have not authenticated yet have one share together.
+    // All unauthenticated clients use one share of the memory budget together.
     reader.charge_to("");
     FirstRequests requests(*gateway, node::address_of_peer(connection->peer()), is_private);
     std::string end;
@@ -155,8 +156,8 @@ port::Task<std::optional<SignedIn>> let_sign_in(Gateway* gateway, port::Connecti
         if (!reader.take(frame)) {
             auto next = co_await reader.next();
             if (!next) {
-                end = next.error() == FrameEnd::kBadLength ? "its first bytes are no request"
-                                                           : "it went away";
+                end = next.error() == FrameEnd::kBadLength ? "invalid request length"
+                                                           : "the client disconnected";
                 break;
             }
             frame = *std::move(next);
@@ -164,7 +165,7 @@ port::Task<std::optional<SignedIn>> let_sign_in(Gateway* gateway, port::Connecti
         Said said = co_await requests.handle(&frame.bytes);
         end = std::move(said.end);
         if (!said.parts.empty() && !co_await connection->write(std::move(said.parts))) {
-            end = "it went away";
+            end = "the client disconnected";
         }
         if (said.client && end.empty()) {
             said.client->unread = reader.take_unread();
@@ -173,9 +174,9 @@ port::Task<std::optional<SignedIn>> let_sign_in(Gateway* gateway, port::Connecti
     }
     const bool is_late = core.ports.clock.now() >= deadline;
     if (core.metrics.connections_not_signed_in++ % 100 == 0) {
-        core.ports.log.warn("closed a connection that has not signed in",
+        core.ports.log.warn("closed an unauthenticated connection",
                             {{"peer", connection->peer()},
-                             {"reason", is_late ? "it took too long" : end},
+                             {"reason", is_late ? "authentication timed out" : end},
                              {"closed", core.metrics.connections_not_signed_in}});
     }
     co_return std::nullopt;

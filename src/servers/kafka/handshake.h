@@ -1,5 +1,5 @@
-/// The first requests of a client that has to sign in. As in Kafka these are ApiVersions and the
-/// sign-in; anything else ends the connection.
+/// Handles a client's requests before authentication. As in Kafka, only ApiVersions and the SASL
+/// requests are allowed; any other request closes the connection.
 #pragma once
 
 #include <optional>
@@ -13,17 +13,16 @@ namespace dlog::kafka {
 
 class Gateway;
 
-struct SignedIn {
+struct Authenticated {
     access::Caller caller;
     Session session;
-    /// Came already and was not looked at.
+    /// Bytes that were received but not yet handled.
     Buffer unread;
 };
 
-/// Has the client sign in. Returns nothing when it did not, in time or at all: the log says why,
-/// and the connection is to be dropped. Takes little memory, whatever the client sends.
-[[nodiscard]] port::Task<std::optional<SignedIn>> let_sign_in(Gateway* gateway,
-                                                              port::Connection* connection,
-                                                              bool is_private);
+/// Authenticates the client. On failure or timeout it logs the reason and returns nothing, and the
+/// caller must drop the connection. Memory use is small regardless of what the client sends.
+[[nodiscard]] port::Task<std::optional<Authenticated>> authenticate_client(
+    Gateway* gateway, port::Connection* connection, bool is_private);
 
 }  // namespace dlog::kafka

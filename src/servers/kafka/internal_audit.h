@@ -1,4 +1,5 @@
-/// The audit of what a part of the node refuses by itself, so that no request is sent.
+/// Audits actions that a node component denies on its own, without a Kafka request that would be
+/// audited.
 #pragma once
 
 #include <string_view>
@@ -9,9 +10,10 @@
 
 namespace dlog::kafka {
 
-/// The caller may not alter the cluster, which `action` takes. The call is made on `core`.
-inline void note_inner_refusal(node::Core& core, const access::Caller& caller,
-                               std::string_view client_id, std::string_view action) {
+/// Records that the caller lacks the Alter privilege on the cluster, which `action` requires. Call
+/// it on `core`.
+inline void note_inner_rejection(node::Core& core, const access::Caller& caller,
+                                 std::string_view client_id, std::string_view action) {
     core.part<guard::CoreGuard>().audit.note({.event = "refusal",
                                               .caller = &caller,
                                               .client_id = client_id,

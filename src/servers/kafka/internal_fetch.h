@@ -1,5 +1,5 @@
-/// The quota for fetching, for parts of the node that read without a Fetch. `client_throttle.cc`
-/// defines it.
+/// The fetch quota for node components that read without a Fetch request. Defined in
+/// `client_throttle.cc`.
 #pragma once
 
 #include <cstddef>
@@ -14,8 +14,8 @@ struct Core;
 
 namespace dlog::kafka {
 
-/// Books the bytes like those of a Fetch of this client. Returns how long the client has to wait
-/// until it is within its quota. The call is made on `core`.
+/// Charges the bytes as for a Fetch by this client, and returns the throttle time. Call it on
+/// `core`.
 [[nodiscard]] Duration charge_inner_fetch(node::Core& core, const access::Caller& caller,
                                           std::string_view client_id, std::size_t bytes);
 

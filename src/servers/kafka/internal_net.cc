@@ -1,6 +1,5 @@
 #include "kafka/internal_net.h"
 
-#include <charconv>
 #include <cstdint>
 #include <cstring>
 #include <deque>
@@ -11,6 +10,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/parse_number.h"
 #include "control/messages/node_calls.h"
 #include "kafka/frame_reader.h"
 #include "kafka/gateway.h"
@@ -33,19 +33,18 @@ using port::Task;
 namespace {
 
 constexpr std::string_view kHostPrefix = "node-";
-/// A request to another node is answered by then, or the connection ends.
-constexpr Duration kCallMost = seconds(60);
+/// The timeout of a request to another node. When it expires, the connection fails.
+constexpr Duration kCallMax = seconds(60);
 
 std::optional<NodeId> node_at(const port::Endpoint& endpoint) {
     if (!endpoint.host.starts_with(kHostPrefix)) return std::nullopt;
     const std::string_view digits = std::string_view(endpoint.host).substr(kHostPrefix.size());
     std::int32_t number = -1;
-    const auto end = digits.data() + digits.size();
-    if (std::from_chars(digits.data(), end, number).ptr != end || number < 0) return std::nullopt;
+    if (!parse_into(digits, number) || number < 0) return std::nullopt;
     return NodeId(number);
 }
 
-/// A frame's whole length when its first bytes are there.
+/// Returns a frame's size including its prefix, or nothing if the prefix is incomplete.
 std::optional<std::size_t> frame_size(ByteView bytes) {
     if (bytes.size() < kLengthBytes) return std::nullopt;
     return kLengthBytes + load_big_endian<std::uint32_t>(bytes.data());
@@ -62,7 +61,7 @@ port::ConnectionPtr open_pipe(Gateway& gateway, access::Caller caller) {
     return std::move(pipe.client);
 }
 
-/// A connection whose requests are calls to another node.
+/// A connection that sends each request as an RPC to another node.
 class CalledNode final : public port::Connection {
   public:
     CalledNode(node::Core& core, NodeId node, const access::Caller& caller)
@@ -141,7 +140,7 @@ class CalledNode final : public port::Connection {
         while (!state->is_closed && !state->is_broken) {
             const auto size = frame_size(state->unsent);
             if (!size || state->unsent.size() < *size) break;
-            const Instant deadline = state->core.ports.clock.now() + kCallMost;
+            const Instant deadline = state->core.ports.clock.now() + kCallMax;
             auto answer =
                 co_await state->core.shared.cluster->at(state->core.id())
                     .links()
@@ -171,15 +170,15 @@ port::Endpoint inner_address(NodeId node) {
     return {.host = std::string(kHostPrefix) + std::to_string(node.value), .port = 1};
 }
 
-Task<NetResult<port::ListenerPtr>> InnerNet::listen(port::Endpoint /*endpoint*/) {
+Task<NetResult<port::ListenerPtr>> InternalNet::listen(port::Endpoint /*endpoint*/) {
     co_return std::unexpected(NetError::kDenied);
 }
 
-bool InnerNet::adopt(port::Connection& /*connection*/) {
+bool InternalNet::adopt(port::Connection& /*connection*/) {
     return false;
 }
 
-Task<NetResult<port::ConnectionPtr>> InnerNet::connect(port::Endpoint endpoint) {
+Task<NetResult<port::ConnectionPtr>> InternalNet::connect(port::Endpoint endpoint) {
     node::Core& core = gateway_.core();
     const std::optional<NodeId> node = node_at(endpoint);
     if (!node) co_return std::unexpected(NetError::kUnknownHost);

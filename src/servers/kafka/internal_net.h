@@ -1,6 +1,6 @@
-/// Kafka clients that live in a node: SQL, views and whatever else reads and writes topics for
-/// somebody. They speak the protocol as everyone does, without a socket, and the node vouches for
-/// who they are.
+/// The transport for Kafka clients inside a node: SQL, views and other components that access
+/// topics on a user's behalf. They use the normal protocol without a socket, and the node vouches
+/// for their identity.
 #pragma once
 
 #include <optional>
@@ -21,21 +21,21 @@ namespace dlog::kafka {
 
 class Gateway;
 
-/// The listener through which such clients come in.
+/// The listener of internal clients.
 [[nodiscard]] const node::Listener& inner_listener();
-/// The address by which such clients know a node.
+/// The address at which internal clients reach a node.
 [[nodiscard]] port::Endpoint inner_address(NodeId node);
 
-/// Belongs to the gateway's core. Connections through it act for `caller`: to this node by a pipe,
-/// to another one by calls between nodes, one request at a time.
-class InnerNet final : public port::Net {
+/// Connections act as `caller`. They reach this node through a pipe, and other nodes through RPCs,
+/// one request at a time. Belongs to the gateway's core.
+class InternalNet final : public port::Net {
   public:
-    InnerNet(Gateway& gateway, access::Caller caller)
+    InternalNet(Gateway& gateway, access::Caller caller)
         : gateway_(gateway), caller_(std::move(caller)) {}
-    InnerNet(const InnerNet&) = delete;
-    InnerNet& operator=(const InnerNet&) = delete;
+    InternalNet(const InternalNet&) = delete;
+    InternalNet& operator=(const InternalNet&) = delete;
 
-    /// kDenied: nobody connects to such a client.
+    /// Always fails with kDenied: internal clients do not accept connections.
     port::Task<port::NetResult<port::ListenerPtr>> listen(port::Endpoint endpoint) override;
     /// `endpoint` is an `inner_address`.
     port::Task<port::NetResult<port::ConnectionPtr>> connect(port::Endpoint endpoint) override;
@@ -46,7 +46,7 @@ class InnerNet final : public port::Net {
     const access::Caller caller_;
 };
 
-/// Answers a request that came by InnerNet from another node. Returns nothing to refuse.
+/// Handles a request from another node's InternalNet. Returns nothing to reject it.
 [[nodiscard]] port::Task<std::optional<Buffer>> answer_inner_call(node::Core& core,
                                                                   Buffer question);
 

@@ -1,4 +1,4 @@
-/// Produce for parts of the node, as a call. `handlers/produce.cc` defines it.
+/// Produce as a function call, for node components. Defined in `handlers/produce.cc`.
 #pragma once
 
 #include "node/internal_append.h"
@@ -10,9 +10,9 @@ struct Core;
 
 namespace dlog::kafka {
 
-/// Checks and appends the batch as a Produce request with acks=all does, if this node leads the
-/// partition. It begins and ends on the core `home`.
-[[nodiscard]] port::Task<node::InnerAppended> produce_inner(node::Core* home,
-                                                            node::InnerAppend* wanted);
+/// Validates and appends the batch like a Produce request with acks=all, if this node leads the
+/// partition. Starts and returns on the core `home`.
+[[nodiscard]] port::Task<node::InternalAppended> produce_inner(node::Core* home,
+                                                               node::InternalAppend* wanted);
 
 }  // namespace dlog::kafka

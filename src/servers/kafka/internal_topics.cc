@@ -17,7 +17,7 @@ namespace dlog::kafka {
 
 namespace {
 
-/// The reason in words when nobody would look for the records of `id` in this partition.
+/// Returns an error message if the records of `id` belong in another partition.
 std::expected<void, std::string> check_place(std::string_view what, std::string_view id,
                                              std::int32_t partition, std::int32_t partition_count) {
     const std::int32_t right = coordinators::partition_of(id, partition_count);
@@ -39,10 +39,11 @@ std::expected<void, std::string> check_place(const coordination::DecodedRecord& 
     return check_place("group", *group_id, partition, partition_count);
 }
 
-/// The reason in words when the record is none of this topic's.
+/// Returns an error message if the record is not valid for this internal topic.
 std::expected<void, std::string> check_record(const node::TopicView& topic, std::int32_t partition,
                                               const record::Record& record) {
-    // A tombstone does no harm anywhere, and deletes what was written before there was this check.
+    // A tombstone is harmless in any partition, and can delete records written before this check
+    // existed.
     if (!record.value) return {};
     const ByteView key = record.key.value_or(ByteView{});
     if (topic.topic->name == coordinators::kTransactionsTopicName) {
@@ -52,7 +53,7 @@ std::expected<void, std::string> check_record(const node::TopicView& topic, std:
                            topic.partition_count());
     }
     if (topic.topic->name != coordinators::kOffsetsTopicName) {
-        return std::unexpected("this node writes no records to " + topic.topic->name);
+        return std::unexpected("this node does not use the internal topic " + topic.topic->name);
     }
     const auto decoded = coordination::decode_record(key, record.value);
     if (!decoded) return std::unexpected(decoded.error());
@@ -65,11 +66,12 @@ bool may_change_internal_topics(const Request& request) {
     return request.client_id == "__admin_client";
 }
 
-std::optional<std::string> find_foreign(const node::TopicView& topic, std::int32_t partition,
-                                        const record::Record& record) {
+std::optional<std::string> check_internal_record(const node::TopicView& topic,
+                                                 std::int32_t partition,
+                                                 const record::Record& record) {
     const auto checked = check_record(topic, partition, record);
     if (checked) return std::nullopt;
-    return "The record is none of this topic: " + checked.error() + ".";
+    return "The record is not valid for this topic: " + checked.error() + ".";
 }
 
 }  // namespace dlog::kafka

@@ -1,5 +1,4 @@
-/// The topics that brokers write for themselves: who may change them, and what may be written
-/// there.
+/// Internal topics: which clients may change them, and which records they accept.
 #pragma once
 
 #include <cstdint>
@@ -14,19 +13,19 @@ namespace dlog::kafka {
 
 struct Request;
 
-/// False for clients that name such a topic by mistake. Clients that mean it say so by their client
-/// id, which is Kafka's for tools that repair internal topics (AdminUtils.ADMIN_CLIENT_ID).
+/// Guards against accidental changes. A client opts in with the client id that Kafka reserves for
+/// tools that repair internal topics (AdminUtils.ADMIN_CLIENT_ID).
 [[nodiscard]] bool may_change_internal_topics(const Request& request);
 
-/// The message for other clients, with INVALID_TOPIC_EXCEPTION.
+/// The INVALID_TOPIC_EXCEPTION message for all other clients.
 inline constexpr std::string_view kInternalTopicText =
-    "The topic is the brokers' own. Only a client with the client id __admin_client may change it "
-    "(dlog: --internal).";
+    "The topic is internal. Only a client with the client id __admin_client may change it (dlog: "
+    "--internal).";
 
-/// The reason in words when the node could not read `record` when it folds the partition again.
-/// Kafka takes such records, and its coordinator then fails to load.
-[[nodiscard]] std::optional<std::string> find_foreign(const node::TopicView& topic,
-                                                      std::int32_t partition,
-                                                      const record::Record& record);
+/// Returns an error message if the node could not read `record` when it replays the partition.
+/// Kafka accepts such records, and its coordinator then fails to load.
+[[nodiscard]] std::optional<std::string> check_internal_record(const node::TopicView& topic,
+                                                               std::int32_t partition,
+                                                               const record::Record& record);
 
 }  // namespace dlog::kafka

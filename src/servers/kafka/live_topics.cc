@@ -30,12 +30,12 @@ bool name_owner(const Request& request, metadata::NewTopic& topic) {
     return true;
 }
 
-std::optional<std::string> find_other_end(ByteView batch, Offset log_end,
-                                          record::ReaderScratch& scratch) {
+std::optional<std::string> find_end_conflict(ByteView batch, Offset log_end,
+                                             record::ReaderScratch& scratch) {
     record::Conflict conflict{.key = "", .expected = kNoOffset, .actual = log_end};
     auto reader = record::BatchReader::open(batch, scratch);
     record::Record first;
-    // Only memory may be lacking, and then the writer tries again.
+    // This can fail only for lack of memory, and then the writer retries.
     if (!reader || !reader->next(first).value_or(false)) return record::conflict_text(conflict);
     while (first.headers.count() > 0) {
         const record::RecordHeader header = first.headers.next();

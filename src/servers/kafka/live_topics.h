@@ -17,17 +17,18 @@ struct Request;
 
 [[nodiscard]] bool is_live(const node::TopicView& topic);
 
-/// The message for clients that write to such a topic, with INVALID_TOPIC_EXCEPTION.
+/// The INVALID_TOPIC_EXCEPTION message for clients that write to a live view's topic.
 inline constexpr std::string_view kLiveTopicText =
-    "The topic holds the answer of a query, and only the node writes to it.";
+    "The topic holds the result of a live query, and only the node writes to it.";
 
-/// Makes the caller the owner of a new topic that has a query. Returns false if the topic names
-/// another owner, as only a super user may, who copies a cluster. Removes empty `live.` settings.
+/// If a new topic is a live view, makes the caller its owner. Also removes empty `live.` settings.
+/// Returns false if the topic's settings name an owner explicitly. Only super users may do that,
+/// which they need in order to copy a cluster.
 [[nodiscard]] bool name_owner(const Request& request, metadata::NewTopic& topic);
 
-/// Returns the text of a conflict if the batch expects to begin at another offset than `log_end`.
-/// The batch was checked before.
-[[nodiscard]] std::optional<std::string> find_other_end(ByteView batch, Offset log_end,
-                                                        record::ReaderScratch& scratch);
+/// Returns a conflict message if the batch expects to start at an offset other than `log_end`. The
+/// batch must already be validated.
+[[nodiscard]] std::optional<std::string> find_end_conflict(ByteView batch, Offset log_end,
+                                                           record::ReaderScratch& scratch);
 
 }  // namespace dlog::kafka

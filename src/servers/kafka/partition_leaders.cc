@@ -29,9 +29,10 @@ bool is_any_between_leaders(replicas::Leaders& leaders,
     return is_any;
 }
 
-/// A node that hears less than half of the cluster, and leads nothing of what it is asked about,
-/// knows no leader and not who lives. Clients that still reach it are to ask the others: it names
-/// all of them and not itself, whom librdkafka would go on to ask as the one that it used last.
+/// Whether this node reaches less than half of the cluster and leads none of the requested
+/// partitions. It then knows neither the leaders nor the live nodes, so it sends clients elsewhere
+/// by listing all nodes except itself. Otherwise librdkafka would keep using it as its latest
+/// broker.
 bool is_cut_off(const std::map<GroupId, replicas::Lead>& leads, NodeId self, std::size_t heard,
                 std::size_t nodes) {
     const auto is_led_here = [&](const auto& entry) { return entry.second.leader == self; };
@@ -81,10 +82,10 @@ std::optional<NodeId> nearer_replica(node::Core& owner, const partition::Partiti
     return std::nullopt;
 }
 
-port::Task<PartitionLeaders> see_leaders(node::Core& core, node::ViewPtr view,
+port::Task<PartitionLeaders> get_leaders(node::Core& core, node::MetadataPtr view,
                                          std::vector<const node::TopicView*> topics) {
     if (core.shared.cluster == nullptr) {
-        co_return PartitionLeaders(core.config.node_id, core.shared.folder.meta.epoch);
+        co_return PartitionLeaders(core.config.node_id, core.shared.dir.meta.epoch);
     }
     node::Core& home = core.other(node::kControllerCore);
     co_await port::hop(core.ports.spawn, node::kControllerCore);
@@ -109,9 +110,9 @@ port::Task<PartitionLeaders> see_leaders(node::Core& core, node::ViewPtr view,
         }
     }
     const auto& nodes = view->state().nodes();
-    // A rescued cluster works without most of its nodes.
-    const bool is_rescued = home.shared.folder.meta.rescue.count > 0 &&
-                            leaders.find(replicas::kMetadataGroup) != nullptr;
+    // After an unclean recovery, a cluster works without a majority of its nodes.
+    const bool is_rescued =
+        home.shared.dir.meta.rescue.count > 0 && leaders.find(replicas::kMetadataGroup) != nullptr;
     if (!topics.empty() && !is_rescued &&
         is_cut_off(leads, core.config.node_id, live.size(), nodes.size())) {
         for (const auto& [node, state] : nodes) listed.insert(node);

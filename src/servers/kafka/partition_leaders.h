@@ -1,4 +1,4 @@
-/// The partitions' leaders and the live nodes, as responses tell them to clients.
+/// Partition leaders and live nodes, as reported to clients.
 #pragma once
 
 #include <algorithm>
@@ -19,7 +19,7 @@
 #include "partition/partition.h"
 #include "port/task.h"
 #include "protocol/error_code.h"
-#include "replicas/leaders.h"
+#include "replicas/leader_table.h"
 
 namespace dlog::node {
 struct Core;
@@ -27,39 +27,39 @@ struct Core;
 
 namespace dlog::kafka {
 
-/// As responses have it: null where none was given.
+/// Returns the node's rack for a response: null if none is configured.
 [[nodiscard]] inline std::optional<std::string> rack_of(const metadata::NodeState& node) {
     return node.rack.empty() ? std::nullopt : std::optional(node.rack);
 }
 
-/// The leader of a partition as the node that is asked knows it (KIP-951).
+/// The leader of a partition as known to this node (KIP-951).
 struct LeaderHint {
     NodeId leader{-1};
     LeaderEpoch epoch = kNoEpoch;
 };
-/// On the partition's core.
+/// Call it on the partition's core.
 [[nodiscard]] LeaderHint hint_of(const node::Core& owner, const partition::Partition& partition);
-/// Returns the partition if this replica leads it and knows the latest that is committed, for which
-/// one that has just been elected waits a moment. The error is the client's. On the partition's
-/// core.
+/// Returns the partition if this replica is the leader and knows the latest committed offset, or
+/// else the error for the client. A newly elected leader waits briefly for that offset. Call it on
+/// the partition's core.
 [[nodiscard]] port::Task<std::expected<partition::PartitionPtr, protocol::ErrorCode>> find_latest(
     node::Core& owner, TopicId topic, PartitionId number);
-/// Where a consumer in `rack` is to read what this node leads (KIP-392): a replica in that rack
-/// that has all that is committed; nothing when the leader is as near. On the partition's core.
+/// Returns the preferred read replica for a consumer in `rack` (KIP-392): a replica in that rack
+/// that has all committed records. Returns nothing if the leader is in that rack. Call it on the
+/// partition's core.
 [[nodiscard]] std::optional<NodeId> nearer_replica(node::Core& owner,
                                                    const partition::Partition& partition,
                                                    std::string_view rack);
-/// After these a client looks for the leader.
+/// Whether the error makes a client look up the leader again.
 [[nodiscard]] constexpr bool is_about_leader(protocol::ErrorCode code) {
     return code == protocol::ErrorCode::kNotLeaderOrFollower ||
            code == protocol::ErrorCode::kFencedLeaderEpoch ||
            code == protocol::ErrorCode::kUnknownLeaderEpoch;
 }
-/// Puts the hint into the response to `request`, with the leader's address where that has a place
-/// for it.
+/// Adds the leader hint to the response, and the leader's address if `endpoints` is not null.
 template <class Current, class Endpoint>
-void tell_leader(const Request& request, const node::View& view, const LeaderHint& hint,
-                 Current& current, std::vector<Endpoint>* endpoints) {
+void add_leader_hint(const Request& request, const node::MetadataSnapshot& view,
+                     const LeaderHint& hint, Current& current, std::vector<Endpoint>* endpoints) {
     const auto node = view.state().nodes().find(hint.leader);
     if (node == view.state().nodes().end()) return;
     current.leader_id = hint.leader.value;
@@ -73,32 +73,33 @@ void tell_leader(const Request& request, const node::View& view, const LeaderHin
                           .rack = rack_of(node->second)});
 }
 
-/// As it was when `see_leaders` looked.
+/// A snapshot of the leaders and live nodes, taken by `get_leaders`.
 class PartitionLeaders {
   public:
-    /// For a node that is alone and leads everything in `epoch`.
+    /// For a standalone node, which leads all partitions in `epoch`.
     PartitionLeaders(NodeId self, LeaderEpoch epoch) : self_(self), epoch_(epoch) {}
     PartitionLeaders(std::set<NodeId> live, std::set<NodeId> listed,
                      std::map<consensus::raft::GroupId, replicas::Lead> leads)
         : live_(std::move(live)), listed_(std::move(listed)), leads_(std::move(leads)) {}
 
     [[nodiscard]] bool is_live(NodeId node) const { return live_.empty() || live_.contains(node); }
-    /// Whether clients are told of the node: not of this one while the others cannot hear it and
-    /// may lead without it. A node that has just died stays for a few seconds: librdkafka 2.16
-    /// forgets the new leader of a partition whose old one vanishes in the same answer, and asks
-    /// again a second later.
+    /// Whether the node appears in the broker list of responses. This node omits itself while it is
+    /// cut off from the cluster, provided that other nodes can lead without it. A node that
+    /// has just failed stays listed for a few seconds: if the old leader vanishes in the response
+    /// that names the new one, librdkafka 2.16 forgets the new leader and retries a second later.
     [[nodiscard]] bool is_listed(NodeId node) const {
         return live_.empty() || listed_.contains(node);
     }
-    /// Returns nothing for a partition that has no leader now.
+    /// Returns null for a partition that currently has no leader.
     [[nodiscard]] const replicas::Lead* find(TopicId topic, std::int32_t partition) const {
         const auto found = leads_.find({.topic = topic, .partition = PartitionId(partition)});
         return found == leads_.end() ? nullptr : &found->second;
     }
 
-    /// Fills in a partition of a response: leader, replicas, and which of them are in sync.
-    template <class Answer>
-    void describe(const node::TopicView& topic, std::int32_t partition, Answer& answer) const {
+    /// Fills in a partition's leader, replicas and in-sync replicas in a response.
+    template <class ResponseType>
+    void describe(const node::TopicView& topic, std::int32_t partition,
+                  ResponseType& answer) const {
         answer.partition_index = partition;
         for (const NodeId node : topic.partition(partition).assigned()) {
             answer.replica_nodes.push_back(node.value);
@@ -124,16 +125,16 @@ class PartitionLeaders {
   private:
     NodeId self_;
     LeaderEpoch epoch_;
-    /// Empty for a node that is alone.
+    /// Empty for a standalone node.
     std::set<NodeId> live_;
     std::set<NodeId> listed_;
     std::map<consensus::raft::GroupId, replicas::Lead> leads_;
 };
 
-/// Looks at the partitions of `topics`, which are of `view`. While one of them is new or between
-/// two leaders this waits for a moment: a client that is told of no leader would wait longer before
-/// it asks again, or give up.
-[[nodiscard]] port::Task<PartitionLeaders> see_leaders(node::Core& core, node::ViewPtr view,
+/// Returns the leaders of the partitions of `topics`, which must belong to `view`. Waits briefly
+/// while a partition is new or electing a leader, because a client that gets no leader would back
+/// off for longer, or give up.
+[[nodiscard]] port::Task<PartitionLeaders> get_leaders(node::Core& core, node::MetadataPtr view,
                                                        std::vector<const node::TopicView*> topics);
 
 }  // namespace dlog::kafka

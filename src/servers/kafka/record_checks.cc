@@ -12,8 +12,6 @@
 
 namespace dlog::kafka {
 
-using protocol::ErrorCode;
-
 namespace {
 
 bool places_keys(const node::TopicView& topic) {
@@ -40,14 +38,14 @@ bool RecordChecks::are_needed() const {
 
 void RecordChecks::seen(std::int32_t index, const record::Record& record) {
     if (topic_.is_internal) {
-        if (auto reason = find_foreign(topic_, partition_, record)) {
+        if (auto reason = check_internal_record(topic_, partition_, record)) {
             errors_.add(index, *std::move(reason));
         }
     }
-    // A deletion has no value. It may go to any partition, to remove a record that is misplaced.
+    // Tombstones are not checked. They may go to any partition, to remove a misplaced record.
     if (const auto& rules = topic_.value_rules; rules && record.value) {
-        auto misfit = rules->find_misfit(as_text(*record.value));
-        if (!misfit) misfit = rules->find_key_misfit(as_text(record.key.value_or(ByteView())));
+        auto misfit = rules->find_value_error(as_text(*record.value));
+        if (!misfit) misfit = rules->find_key_error(as_text(record.key.value_or(ByteView())));
         if (!misfit && is_key_placed_ && record.key) misfit = find_misplaced(*record.key);
         if (misfit) errors_.add(index, *std::move(misfit));
     }
@@ -82,7 +80,7 @@ void RecordChecks::check_expectation(std::int32_t index, const record::Record& r
                                " does not keep the latest record of "
                                "each key.");
     }
-    // A compacted topic refuses a record without a key for that reason.
+    // A record without a key is rejected elsewhere, because the topic is compacted.
     if (!record.key) return;
     keys_->expected.push_back(
         {.key = keys_->written.back().key, .index = index, .offset = **expected});
@@ -93,12 +91,12 @@ std::unique_ptr<storage::BatchKeys> RecordChecks::take_keys(const record::BatchH
     return std::move(keys_);
 }
 
-void refuse_unmet(const std::vector<storage::Unmet>& unmet, ByteView batch,
+void reject_unmet(const std::vector<storage::Unmet>& unmet, ByteView batch,
                   record::ReaderScratch& scratch,
                   protocol::ProduceResponse::PartitionProduceResponse& answer) {
     DLOG_ASSERT(!unmet.empty());
     auto reader = record::BatchReader::open(batch, scratch);
-    // It was checked a moment ago: only memory may be lacking.
+    // The batch was just validated, so this can fail only for lack of memory.
     if (!reader) {
         answer.base_offset = -1;
         answer.error_code = node::error_code_of(reader.error());
@@ -114,7 +112,7 @@ void refuse_unmet(const std::vector<storage::Unmet>& unmet, ByteView batch,
                                                  .actual = unmet[at].actual}));
         ++at;
     }
-    errors.refuse(ErrorCode::kInvalidRecord, answer);
+    errors.reject(protocol::ErrorCode::kInvalidRecord, answer);
 }
 
 }  // namespace dlog::kafka

@@ -1,5 +1,5 @@
-/// Checks of the records in a client's batch beyond their format. They take place in the same walk
-/// that checks the format.
+/// Checks on the records of a produced batch beyond their format. They run in the same pass as the
+/// format validation.
 #pragma once
 
 #include <cstddef>
@@ -19,19 +19,19 @@ namespace dlog::kafka {
 
 class RecordChecks final : public record::RecordObserver {
   public:
-    /// `secret` is the partition's where the keys are needed: where somebody writes conditionally
-    /// (docs/conditional-records.md). `topic` outlives this.
+    /// `secret` is the partition's key hash secret. Pass it if the keys are needed for conditional
+    /// writes (docs/conditional-records.md). `topic` must outlive this object.
     RecordChecks(const node::TopicView& topic, std::int32_t partition, std::size_t batch_bytes,
                  std::optional<storage::HashKey> secret);
 
-    /// False when a walk without this finds out as much, faster.
+    /// False if no check applies, so that the faster validation without an observer is enough.
     [[nodiscard]] bool are_needed() const;
     [[nodiscard]] bool have_keys() const { return secret_.has_value(); }
     void seen(std::int32_t index, const record::Record& record) override;
 
-    /// The records that are refused, with INVALID_RECORD.
+    /// The records to reject with INVALID_RECORD.
     [[nodiscard]] RecordErrors& errors() { return errors_; }
-    /// Null if nobody needs them.
+    /// Returns null if the keys are not needed.
     [[nodiscard]] std::unique_ptr<storage::BatchKeys> take_keys(const record::BatchHeader& batch);
 
   private:
@@ -40,16 +40,16 @@ class RecordChecks final : public record::RecordObserver {
 
     const node::TopicView& topic_;
     std::int32_t partition_;
-    /// Each key has to be in the partition where SQL looks for its row.
+    /// Whether each record must be in the partition where SQL looks up the row with its key.
     bool is_key_placed_;
     std::optional<storage::HashKey> secret_;
     std::unique_ptr<storage::BatchKeys> keys_;
     RecordErrors errors_;
 };
 
-/// The refusal of a batch whose records expect what is not so: each with the text of
-/// record/expectation.h. `batch` was checked before.
-void refuse_unmet(const std::vector<storage::Unmet>& unmet, ByteView batch,
+/// Rejects a batch whose conditions failed, with a conflict message (record/expectation.h) for each
+/// such record. `batch` must already be validated.
+void reject_unmet(const std::vector<storage::Unmet>& unmet, ByteView batch,
                   record::ReaderScratch& scratch,
                   protocol::ProduceResponse::PartitionProduceResponse& answer);
 

@@ -1,5 +1,5 @@
-/// The refusal of a batch because of some of its records, each with its reason (KIP-467): clients
-/// can then send the others again.
+/// Collects the invalid records of a batch, each with its reason (KIP-467), so that clients can
+/// resend the others.
 #pragma once
 
 #include <cstddef>
@@ -15,15 +15,15 @@ class RecordErrors {
   public:
     explicit RecordErrors(std::size_t batch_bytes);
 
-    /// Records come in their order.
+    /// Records must be added in batch order.
     void add(std::int32_t index, std::string reason);
     [[nodiscard]] bool is_empty() const { return count_ == 0; }
-    /// Answers with `code`, the first reason in words, and the wrong records; there are some.
-    void refuse(protocol::ErrorCode code,
+    /// Sets `code`, the first reason and the invalid records in the response. Must not be empty.
+    void reject(protocol::ErrorCode code,
                 protocol::ProduceResponse::PartitionProduceResponse& answer);
 
   private:
-    std::size_t named_most_;
+    std::size_t named_max_;
     std::size_t count_ = 0;
     std::string first_reason_;
     decltype(protocol::ProduceResponse::PartitionProduceResponse::record_errors) errors_;

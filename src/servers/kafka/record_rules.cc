@@ -12,7 +12,7 @@ namespace {
 
 using protocol::ErrorCode;
 
-/// Names the records that break the rules, in their order.
+/// Collects the records that violate the rules, in batch order.
 class RuleObserver final : public record::RecordObserver {
   public:
     RuleObserver(const RecordRules& rules, std::size_t batch_bytes)
@@ -31,9 +31,9 @@ class RuleObserver final : public record::RecordObserver {
         }
     }
 
-    /// As in Kafka one code stands for all, and the records' texts tell them apart.
+    /// As in Kafka, the batch gets one error code, and the per-record messages give the details.
     void finish(ProduceResult& answer) {
-        errors_.refuse(
+        errors_.reject(
             has_bad_timestamp_ ? ErrorCode::kInvalidTimestamp : ErrorCode::kInvalidRecord, answer);
     }
 
@@ -64,7 +64,7 @@ bool RecordRules::are_kept_by(const record::CheckedBatch& batch) const {
     return allow(batch.min_timestamp) && allow(batch.max_timestamp);
 }
 
-void refuse_records(const RecordRules& rules, ByteView batch, const record::ProduceLimits& limits,
+void reject_records(const RecordRules& rules, ByteView batch, const record::ProduceLimits& limits,
                     codec::Decompressor& decompressor, ProduceResult& answer) {
     RuleObserver observer(rules, batch.size());
     const auto checked = record::validate_for_produce(batch, limits, decompressor, &observer);

@@ -1,4 +1,4 @@
-/// The rules of a topic for each record that a client writes.
+/// A topic's key and timestamp requirements for produced records.
 #pragma once
 
 #include "base/bytes.h"
@@ -19,7 +19,7 @@ class RecordRules {
     [[nodiscard]] bool are_kept_by(const record::CheckedBatch& batch) const;
     [[nodiscard]] bool allow(Timestamp timestamp) const;
     [[nodiscard]] bool need_keys() const { return needs_keys_; }
-    /// The values are encrypted by a key for each record key.
+    /// Whether the values are encrypted with a separate key for each record key.
     [[nodiscard]] bool is_encrypted() const { return is_encrypted_; }
 
   private:
@@ -29,9 +29,9 @@ class RecordRules {
     Timestamp newest_{INT64_MAX};
 };
 
-/// Refuses a checked batch that breaks the rules, and names the records that do (KIP-467): clients
-/// can then send the others again.
-void refuse_records(const RecordRules& rules, ByteView batch, const record::ProduceLimits& limits,
+/// Rejects a validated batch that violates the rules, and lists the offending records (KIP-467), so
+/// that clients can resend the others.
+void reject_records(const RecordRules& rules, ByteView batch, const record::ProduceLimits& limits,
                     codec::Decompressor& decompressor, ProduceResult& answer);
 
 }  // namespace dlog::kafka

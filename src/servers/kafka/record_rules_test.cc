@@ -15,7 +15,7 @@ using PartitionAnswer = protocol::ProduceResponse::PartitionProduceResponse;
 
 constexpr Timestamp kNow{1'700'000'000'000};
 
-/// The answer to a client's batch; no error if the rules allow it.
+/// Returns the response to a client's batch, which has no error if the rules allow it.
 PartitionAnswer judge(const metadata::TopicConfig& config, const Buffer& batch) {
     const RecordRules rules(config, kNow);
     codec::Decompressor decompressor;
@@ -23,7 +23,7 @@ PartitionAnswer judge(const metadata::TopicConfig& config, const Buffer& batch) 
     REQUIRE(checked);
     PartitionAnswer answer;
     if (!rules.are_kept_by(*checked)) {
-        refuse_records(rules, batch.view(), {}, decompressor, answer);
+        reject_records(rules, batch.view(), {}, decompressor, answer);
     }
     return answer;
 }

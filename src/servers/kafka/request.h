@@ -1,4 +1,4 @@
-/// A request on its way to its handler, and the response on its way back.
+/// The request that a handler receives, and the response that it returns.
 #pragma once
 
 #include <cstdint>
@@ -31,7 +31,8 @@ struct RequestQuota;
 struct RequestTrace;
 struct Trail;
 
-/// One request with the frame that its views point into. Its core is that of the connection.
+/// One request, with the frame that its string and byte views point into. `core` is the
+/// connection's core.
 struct Request {
     node::Core* core = nullptr;
     Gateway* gateway = nullptr;
@@ -41,38 +42,37 @@ struct Request {
     std::string_view client_id;
     /// The peer's address; lives as long as the connection.
     std::string_view peer;
-    /// The listener that the client came in by; null for requests that another node passes on.
+    /// The listener that accepted the client; null for requests forwarded by another node.
     const node::Listener* listener = nullptr;
     /// The caller; lives as long as the connection.
     const access::Caller* caller = nullptr;
     /// The audit trail of a request that changes something; null for others.
     Trail* trail = nullptr;
-    /// The session of a client that has signed in; null for others.
+    /// The session of an authenticated client; null for other clients.
     Member* member = nullptr;
     ByteView body;
     Frame frame;
-    /// When its last byte was there.
+    /// When the request's last byte was received.
     Instant received;
-    /// The connection's affinity, for the handler to fill in before it first waits.
+    /// The connection's core affinity. The handler must update it before it first suspends.
     Affinity* affinity = nullptr;
-    /// Where the handler of a Fetch leaves the id of its session; lives as long as the connection.
+    /// The Fetch handler stores its session id here; lives as long as the connection.
     std::int32_t* fetch_session_id = nullptr;
-    /// The quotas' verdict on this request; lives until it is answered.
+    /// The request's quota accounting; lives until the response is ready.
     RequestQuota* quota = nullptr;
-    /// The place of its trace, which is empty if the request is not measured; lives until it is
-    /// answered. Null if the connection is not traced at all.
+    /// Points to the request's trace, which is empty if the request is not sampled; lives until the
+    /// response is ready. Null if the connection is not traced at all.
     std::unique_ptr<RequestTrace>* trace = nullptr;
 };
 
-/// The bytes that are written back.
+/// The encoded response.
 struct Response {
     std::vector<port::OutPart> parts;
-    /// Why the request cannot be answered at all: the connection is closed with this in its log
-    /// line.
+    /// If not empty, no response is possible: the connection is closed and this reason is logged.
     std::string broken;
-    /// The connection ends when it is written.
+    /// Close the connection after writing this response.
     bool is_last = false;
-    /// The connection speaks SQL when it is written.
+    /// Switch the connection to SQL after writing this response.
     bool begins_sql = false;
 
     [[nodiscard]] std::size_t size_bytes() const;

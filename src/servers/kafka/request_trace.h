@@ -16,26 +16,27 @@
 
 namespace dlog::kafka {
 
-/// One batch of a produce request. The core that owns its partition fills it in.
+/// One batch of a Produce request. The core that owns its partition fills it in.
 struct AppendTrace {
     std::string topic;
     std::int32_t partition = 0;
     std::size_t size_bytes = 0;
-    /// 0 if the batch was refused, or had been appended before.
+    /// 0 if the batch was rejected or is a duplicate.
     std::int64_t records = 0;
     Offset offset = kNoOffset;
-    /// The topic has write.caching, so `stored` does not mean synced.
+    /// The topic has write.caching, so `stored` does not imply an fsync.
     bool is_cached = false;
-    /// The number of replicas, if the answer waits for others than this one. Otherwise 0.
+    /// The number of replicas if the response waits for replication; otherwise 0.
     std::size_t replicas = 0;
     protocol::ErrorCode error = protocol::ErrorCode::kNone;
 
     Instant began = {};
-    /// It is checked, and in the log's memory or refused.
+    /// When the batch was validated and either appended in memory or rejected.
     Instant appended = {};
     std::optional<Instant> stored = {};
     std::optional<Instant> committed = {};
-    /// The request waits for it no longer. Not set if the batch was refused before it was appended.
+    /// When the request stopped waiting for the batch. Not set if it was rejected before the
+    /// append.
     std::optional<Instant> ended = {};
 };
 
@@ -54,20 +55,20 @@ struct RequestTrace {
     std::string peer;
     std::size_t request_bytes = 0;
     std::size_t response_bytes = 0;
-    std::string error = {};  ///< empty if all went well
+    std::string error = {};  ///< empty on success
 
-    // These name a produce request's first refused partition, or else its first one.
+    // A Produce request's first rejected partition, or else its first partition.
     std::string topic = {};
     std::int32_t partition = 0;
     std::size_t partition_count = 0;
     /// Empty if the request was not measured from its start.
     std::vector<AppendTrace> appends = {};
 
-    /// The loop woke up to read its first byte.
+    /// When the event loop woke up to read the request's first byte.
     Instant arrived;
     Instant received;
     Instant answered = {};
-    /// The system has taken the answer's last byte. Not set if none was sent.
+    /// When the kernel accepted the response's last byte. Not set if no response was sent.
     std::optional<Instant> sent = {};
 
     [[nodiscard]] Duration duration() const { return sent.value_or(answered) - arrived; }

@@ -5,10 +5,10 @@
 
 namespace dlog::kafka {
 
-RequestRights::RequestRights(const Request& request)
+RequestPrivileges::RequestPrivileges(const Request& request)
     : view_(request.core->view), policy_(request.core->config.access), caller_(*request.caller) {}
 
-bool RequestRights::may_describe(std::string_view topic) const {
+bool RequestPrivileges::may_describe(std::string_view topic) const {
     return view_->state().rules().may(policy_, caller_, access::Operation::kDescribe,
                                       access::ResourceType::kTopic, topic);
 }

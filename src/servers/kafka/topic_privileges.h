@@ -1,4 +1,4 @@
-/// The topics that a client may hear of, for other cores to ask.
+/// Lets other cores check which topics a client may describe.
 #pragma once
 
 #include "access/principal.h"
@@ -9,14 +9,14 @@
 
 namespace dlog::kafka {
 
-/// Goes by the rules as of when the request came. The request outlives it.
-class RequestRights final : public coordination::TopicRights {
+/// Uses the ACLs as of the request's arrival. The request must outlive this object.
+class RequestPrivileges final : public coordination::TopicPrivileges {
   public:
-    explicit RequestRights(const Request& request);
+    explicit RequestPrivileges(const Request& request);
     [[nodiscard]] bool may_describe(std::string_view topic) const override;
 
   private:
-    const node::ViewPtr view_;
+    const node::MetadataPtr view_;
     const access::Policy& policy_;
     const access::Caller& caller_;
 };

@@ -12,12 +12,12 @@ namespace dlog::kafka {
 
 namespace {
 
-/// On average, so much time lies between two requests that are measured.
+/// The average interval between two measured requests.
 constexpr Duration kProducePace = milliseconds(10);
 constexpr Duration kOtherPace = milliseconds(50);
-/// After a pause, so many are measured at once.
+/// The number of requests that can be measured back to back after an idle period.
 constexpr std::int64_t kBurst = 4;
-constexpr std::size_t kClientIdBytesMost = 200;
+constexpr std::size_t kClientIdBytesMax = 200;
 
 bool take_turn(Instant& next, Instant now, Duration pace) {
     if (now < next) return false;
@@ -25,7 +25,7 @@ bool take_turn(Instant& next, Instant now, Duration pace) {
     return true;
 }
 
-/// The header's tagged fields lie between the client's id and the body.
+/// Returns the header's tagged fields, which are between the client id and the body.
 ByteView tags_of(const Request& request) {
     const ByteView client_id = as_bytes(request.client_id);
     return {client_id.data() + client_id.size(), request.body.data()};
@@ -38,7 +38,7 @@ RequestTracePtr Tracer::begin(const Request& request) {
                                  ? take_turn(next_produce_, request.received, kProducePace)
                                  : take_turn(next_other_, request.received, kOtherPace);
     const ByteView tags = tags_of(request);
-    // One byte says that there are none.
+    // A single byte means that there are no tagged fields.
     const bool looks = tags.size() > 1 && (is_measured || may_follow());
     const auto parent = looks ? protocol::find_trace_context(tags) : std::nullopt;
     if (!is_measured && !parent) return nullptr;
@@ -53,11 +53,11 @@ RequestTracePtr Tracer::make_trace(const Request& request, Instant arrived,
         RequestTrace{.api_key = request.api->key,
                      .api = request.api->name,
                      .version = request.version,
-                     .client_id = std::string(request.client_id.substr(0, kClientIdBytesMost)),
+                     .client_id = std::string(request.client_id.substr(0, kClientIdBytesMax)),
                      .user = request.caller->principal.name,
                      .peer = std::string(request.peer),
                      .request_bytes = frame_bytes,
-                     // Bytes that came along from another core have no time.
+                     // Bytes carried over from another core have no arrival time.
                      .arrived = arrived == Instant{} ? request.received : arrived,
                      .received = request.received});
 }
@@ -71,8 +71,9 @@ void Tracer::follow(RequestTrace& trace, const protocol::TraceContext& parent) {
 }
 
 bool Tracer::wants_late(Duration duration, bool has_failed) {
-    // It takes note at once: many requests end at one sync, before any of their traces is finished.
-    if (has_failed) return late_failure_count_++ < kept_most_;
+    // Update the limits now rather than when the trace is finished, because one fsync completes
+    // many requests at once.
+    if (has_failed) return late_failure_count_++ < kept_max_;
     if (duration <= late_above_) return false;
     late_above_ = duration * 2;
     return true;
@@ -82,21 +83,22 @@ void Tracer::finish(RequestTracePtr trace) {
     DLOG_ASSERT(trace->arrived <= trace->received && trace->received <= trace->answered);
     if (trace->sampling == Sampling::kFollowed) {
         followed_.push_back(std::move(trace));
-    } else if (!trace->error.empty() && failed_.size() < kept_most_) {
+    } else if (!trace->error.empty() && failed_.size() < kept_max_) {
         trace->sampling = Sampling::kFailed;
         failed_.push_back(std::move(trace));
     } else if (trace->api_key == kProduceKey) {
         offer_produce(std::move(trace));
     } else {
-        // How long these take says little: a Fetch waits for records, a JoinGroup for members.
+        // Duration means little for these APIs: a Fetch waits for records, a JoinGroup for members.
         offer(others_, std::move(trace));
     }
 }
 
 void Tracer::offer_produce(RequestTracePtr trace) {
-    // A trace without its appends says less, so it has to be much slower to take a place.
+    // A trace created only after its request ended lacks the append timings, so the request must be
+    // much slower for it to be worth keeping.
     late_above_ = std::max(late_above_, trace->duration() * 2);
-    if (slowest_.size() < kept_most_) return slowest_.push_back(std::move(trace));
+    if (slowest_.size() < kept_max_) return slowest_.push_back(std::move(trace));
     const auto fastest = std::ranges::min_element(slowest_, {}, &RequestTrace::duration);
     if (fastest == slowest_.end()) return;
     if (trace->duration() > (*fastest)->duration()) std::swap(trace, *fastest);
@@ -105,9 +107,9 @@ void Tracer::offer_produce(RequestTracePtr trace) {
 
 void Tracer::offer(Reservoir& reservoir, RequestTracePtr trace) {
     ++reservoir.offered;
-    if (reservoir.kept.size() < kept_most_) return reservoir.kept.push_back(std::move(trace));
+    if (reservoir.kept.size() < kept_max_) return reservoir.kept.push_back(std::move(trace));
     const std::uint64_t place = random_.below(reservoir.offered);
-    if (place < kept_most_) reservoir.kept[place] = std::move(trace);
+    if (place < kept_max_) reservoir.kept[place] = std::move(trace);
 }
 
 std::vector<RequestTracePtr> Tracer::take() {
@@ -121,7 +123,7 @@ std::vector<RequestTracePtr> Tracer::take() {
     others_.offered = 0;
     followed_count_ = 0;
     late_failure_count_ = 0;
-    late_above_ = kLateLeast;
+    late_above_ = kLateMin;
     return all;
 }
 

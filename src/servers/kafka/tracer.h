@@ -1,4 +1,4 @@
-/// Chooses the requests that are measured, and those among them whose traces are kept.
+/// Samples the requests to measure, and chooses which of their traces to keep.
 #pragma once
 
 #include <cstddef>
@@ -13,53 +13,55 @@ namespace dlog::kafka {
 
 struct Request;
 
-/// Belongs to one core, and reads no clock. Its cost has a bound at any rate of requests: it
-/// measures so many in a second, and keeps so many between two calls of `take`.
+/// Belongs to one core and reads no clock. Its cost is bounded at any request rate: it limits both
+/// the requests measured per second and the traces kept between two calls of `take`.
 class Tracer {
   public:
-    /// Clients may have this many times `kept_most` requests followed.
+    /// The maximum number of traces kept because the client sent a trace context, as a multiple of
+    /// `kept_max`.
     static constexpr std::size_t kFollowedTimes = 10;
 
-    /// It keeps up to `kept_most` of each kind: failed requests, the slowest produce requests,
-    /// random ones of those, and random ones of other APIs.
-    Tracer(std::size_t kept_most, std::uint64_t seed) : kept_most_(kept_most), random_(seed) {}
+    /// Keeps up to `kept_max` traces of each kind: failed requests, the slowest Produce requests,
+    /// random Produce requests, and random requests of other APIs.
+    Tracer(std::size_t kept_max, std::uint64_t seed) : kept_max_(kept_max), random_(seed) {}
 
     /// Returns null for a request that is not measured.
     [[nodiscard]] RequestTracePtr begin(const Request& request);
-    /// A trace of the request in any case. `arrived` is that of its frame.
+    /// Creates a trace regardless of sampling. `arrived` is the arrival time of the request's
+    /// frame.
     [[nodiscard]] static RequestTracePtr make_trace(const Request& request, Instant arrived,
                                                     std::size_t frame_bytes);
 
-    [[nodiscard]] bool may_follow() const { return followed_count_ < kept_most_ * kFollowedTimes; }
-    /// Makes the trace a part of the client's. It is kept for that if the bound allows.
+    [[nodiscard]] bool may_follow() const { return followed_count_ < kept_max_ * kFollowedTimes; }
+    /// Links the trace to the client's span, and keeps it if the limit on such traces allows.
     void follow(RequestTrace& trace, const protocol::TraceContext& parent);
 
-    /// Whether a produce request that was not measured is worth a trace after all.
+    /// Whether a Produce request that was not sampled should be traced anyway.
     [[nodiscard]] bool wants_late(Duration duration, bool has_failed);
 
     void finish(RequestTracePtr trace);
-    /// Returns the traces that were kept, and makes room for as many.
+    /// Returns the kept traces and resets the limits.
     [[nodiscard]] std::vector<RequestTracePtr> take();
 
   private:
-    /// A fair choice among all that were offered (Vitter's algorithm R).
+    /// A uniform random sample of the offered traces (Vitter's algorithm R).
     struct Reservoir {
         std::vector<RequestTracePtr> kept;
         std::uint64_t offered = 0;
     };
-    static constexpr Duration kLateLeast = milliseconds(10);
+    static constexpr Duration kLateMin = milliseconds(10);
 
     void offer(Reservoir& reservoir, RequestTracePtr trace);
     void offer_produce(RequestTracePtr trace);
 
-    const std::size_t kept_most_;
+    const std::size_t kept_max_;
     Random random_;
-    /// No request of that kind is measured before this time.
+    /// The earliest time at which the next request of each kind is measured.
     Instant next_produce_;
     Instant next_other_;
     std::size_t followed_count_ = 0;
     std::size_t late_failure_count_ = 0;
-    Duration late_above_ = kLateLeast;
+    Duration late_above_ = kLateMin;
     std::vector<RequestTracePtr> followed_;
     std::vector<RequestTracePtr> failed_;
     std::vector<RequestTracePtr> slowest_;

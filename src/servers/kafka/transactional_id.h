@@ -1,4 +1,4 @@
-/// A client's rights on transactional ids: the part of authorization.h that few requests need.
+/// ACL checks on transactional ids: the part of authorization.h that few requests need.
 #pragma once
 
 #include <string_view>
@@ -7,10 +7,9 @@ namespace dlog::kafka {
 
 struct Request;
 
-/// Whether the client may do to the id what the request's API does to it. A refusal is noted in the
-/// audit.
+/// Whether the ACLs allow the API's operation on the transactional id. A denial is audited.
 [[nodiscard]] bool may_use_transactional_id(const Request& request, std::string_view id);
-/// Like `may_use_transactional_id`, but without a note, for answers that list what there is.
+/// Like `may_use_transactional_id`, but a denial is not audited. For responses that list resources.
 [[nodiscard]] bool is_transactional_id_listed(const Request& request, std::string_view id);
 
 }  // namespace dlog::kafka

@@ -29,7 +29,7 @@ void LogTap::write(LogLevel level, std::string_view message, std::span<const Log
     Line line{wall_clock_(), level, std::string(message), log_attributes(fields)};
     const std::size_t size_bytes = sizeof(Line) + line.message.size() + line.attributes.size();
     const std::lock_guard lock(mutex_);
-    if (size_bytes_ + size_bytes > kBytesMost) {
+    if (size_bytes_ + size_bytes > kBytesMax) {
         ++dropped_;
         return;
     }
@@ -51,7 +51,7 @@ void LogTap::move_to(telemetry::Rows& rows, std::string_view resource) {
     if (dropped > 0) {
         const LogField count("lines", dropped);
         lines.push_back({wall_clock_(), LogLevel::kWarn,
-                         "log lines are missing here: standard error has them",
+                         "log lines were dropped here; see standard error",
                          log_attributes({&count, 1})});
     }
     for (const Line& line : lines) {

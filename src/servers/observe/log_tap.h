@@ -1,4 +1,4 @@
-/// Copies of a node's log lines, on their way to dlog_logs.
+/// Buffers copies of a node's log lines until they are written to dlog_logs.
 #pragma once
 
 #include <cstddef>
@@ -19,22 +19,22 @@ namespace dlog::observe {
 /// Returns the nanoseconds since 1970. The ports' wall clock has only milliseconds.
 using WallClock = std::function<std::int64_t()>;
 
-/// Any thread may call it.
+/// Thread-safe.
 class LogTap final : public LogSink {
   public:
-    /// Beyond this, lines are only counted until the next `move_to`.
-    static constexpr std::size_t kBytesMost = 256 << 10;
+    /// When the buffer is full, lines are dropped and counted until the next `move_to`.
+    static constexpr std::size_t kBytesMax = 256 << 10;
 
     explicit LogTap(WallClock wall_clock) : wall_clock_(std::move(wall_clock)) {}
 
     void write(LogLevel level, std::string_view message, std::span<const LogField> fields) override;
-    /// Writing a line to its topic would log more debug lines.
+    /// Debug lines are excluded, because writing a line to its topic would log more of them.
     [[nodiscard]] bool is_enabled(LogLevel level) const override {
         return level > LogLevel::kDebug;
     }
 
     [[nodiscard]] bool has_lines();
-    /// `resource` is JSON.
+    /// Moves the buffered log lines into `rows`. `resource` is the OpenTelemetry resource, as JSON.
     void move_to(telemetry::Rows& rows, std::string_view resource);
 
   private:

@@ -49,9 +49,10 @@ TEST_CASE("a node tells the lag of its own groups, where it is known") {
 }
 
 TEST_CASE("metrics name nothing that their reader may not describe") {
-    const monitor::Sight sight([](const monitor::Topic& topic) { return topic.name == "orders"; },
-                               [](std::string_view group) { return group == "billing"; }, false);
-    const std::string text = render_topic_metrics(shop(), sight);
+    const monitor::VisibleScope scope(
+        [](const monitor::Topic& topic) { return topic.name == "orders"; },
+        [](std::string_view group) { return group == "billing"; }, false);
+    const std::string text = render_topic_metrics(shop(), scope);
     CHECK(text.contains("\ndlog_topic_bytes_out_total{topic=\"orders\"} 300\n"));
     CHECK(text.contains("\ndlog_group_lag_records{group=\"billing\",topic=\"orders\"} 6\n"));
     for (const char* const hidden : {"salaries", "payroll", "size"}) CHECK(!text.contains(hidden));

@@ -22,27 +22,27 @@ using telemetry::Rows;
 using telemetry::Table;
 
 constexpr Duration kEventsInterval = seconds(1);
-constexpr Duration kFinishMost = seconds(1);
+constexpr Duration kFinishMax = seconds(1);
 
-/// Prometheus adds this series to those of each target.
+/// Prometheus adds the `up` series to every scrape target.
 constexpr std::string_view kUp =
     "# HELP up The node serves, and writes its own metrics.\n# TYPE up gauge\nup 1\n";
 
-/// Keeps a core's tracer for as long as the core has connections.
+/// Owns a core's tracer, which must live as long as the core has connections.
 struct CoreTracer final : node::Part {
-    CoreTracer(node::Core& core, std::size_t kept_most, std::uint64_t seed)
-        : tracer(kept_most, seed) {
+    CoreTracer(node::Core& core, std::size_t kept_max, std::uint64_t seed)
+        : tracer(kept_max, seed) {
         core.part<kafka::Gateway>().trace_by(tracer);
     }
 
     kafka::Tracer tracer;
 };
 
-/// Removes the oldest batches.
-void shorten(std::vector<Buffer>& batches, std::size_t bytes_most) {
+/// Drops the oldest batches until the rest fit in `bytes_max`.
+void shorten(std::vector<Buffer>& batches, std::size_t bytes_max) {
     std::size_t size_bytes = 0;
     auto first = batches.end();
-    while (first != batches.begin() && (size_bytes += std::prev(first)->size()) <= bytes_most) {
+    while (first != batches.begin() && (size_bytes += std::prev(first)->size()) <= bytes_max) {
         --first;
     }
     batches.erase(batches.begin(), first);
@@ -58,9 +58,9 @@ Observer::Observer(node::Core& home, Config config, Host host)
       random_(home.ports.entropy.next()),
       scraper_(instance_of(home.config.node_id)) {
     DLOG_ASSERT(config_.metrics_interval.ns > 0 && config_.log != nullptr);
-    if (config_.traces_most == 0) return;
+    if (config_.traces_max == 0) return;
     for (node::Core* const core : home.shared.cores) {
-        core->parts.add<CoreTracer>(*core, config_.traces_most, random_.next());
+        core->parts.add<CoreTracer>(*core, config_.traces_max, random_.next());
     }
 }
 
@@ -73,7 +73,7 @@ void Observer::start() {
 Task<void> Observer::run(Observer* self, Loop loop) {
     const port::Gate::Hold work = self->core_.work.enter();
     const port::Gate::Hold hold = self->loops_.enter();
-    // The node says that it is ready first.
+    // Yield so that the node reports readiness first.
     co_await port::yield(self->core_.ports.spawn);
     co_await (self->*loop)();
 }
@@ -81,11 +81,12 @@ Task<void> Observer::run(Observer* self, Loop loop) {
 Task<void> Observer::finish() {
     finishing_.raise();
     port::Clock& clock = core_.ports.clock;
-    const Instant deadline = clock.now() + kFinishMost;
+    const Instant deadline = clock.now() + kFinishMax;
     while (loops_.held() > 0 && clock.now() < deadline) {
         (void)co_await loops_.left().wait_until(clock, deadline);
     }
-    // The last loop has resumed this coroutine from within its end.
+    // The last background loop resumed this coroutine while exiting. Yield so that the loop can
+    // finish.
     co_await port::yield(core_.ports.spawn);
 }
 
@@ -94,7 +95,7 @@ Task<void> Observer::keep_metrics() {
     Instant next = clock.now();
     while (!finishing_.is_raised()) {
         co_await write_samples(co_await host_.metrics() + std::string(kUp));
-        // Rounds that a slow write has missed are left out.
+        // Skip any scrapes that were missed because of a slow write.
         while (next <= clock.now()) next = next + config_.metrics_interval;
         (void)co_await finishing_.pause_until(clock, next);
     }
@@ -102,7 +103,7 @@ Task<void> Observer::keep_metrics() {
 }
 
 Task<void> Observer::write_samples(std::string text) {
-    // A series has one sample for each time, also if the wall clock is set back a little.
+    // Keep sample timestamps unique, even if the wall clock is set back slightly.
     const Timestamp now{config_.wall_clock() / 1'000'000};
     const bool is_too_early = now <= scraped_at_ && now.ms > scraped_at_.ms - 1'000;
     scraped_at_ = is_too_early ? Timestamp{scraped_at_.ms + 1} : now;
@@ -129,7 +130,7 @@ Task<void> Observer::keep_events() {
 
 Task<std::vector<Buffer>> Observer::take_spans() {
     std::vector<Buffer> batches;
-    if (config_.traces_most == 0 || core_.stopping.is_raised()) co_return batches;
+    if (config_.traces_max == 0 || core_.stopping.is_raised()) co_return batches;
     std::vector<kafka::RequestTracePtr> traces;
     for (node::Core* const core : core_.shared.cores) {
         co_await node::on(&core_, core, [&](const node::Core& there) {
@@ -162,12 +163,12 @@ Task<void> Observer::write(Table table, std::vector<Buffer> batches) {
     Backlog& backlog = backlogs_[table];
     std::ranges::move(batches, std::back_inserter(backlog.batches));
     if (backlog.batches.empty() || core_.stopping.is_raised()) co_return;
-    // Copies, since an append writes into its batch and keeps it.
+    // Write copies, because an append modifies its batch and keeps it.
     batches.clear();
     for (const Buffer& batch : backlog.batches) batches.push_back(Buffer::copy_of(batch.view()));
     const client::Result<void> written = co_await host_.write(table, std::move(batches));
-    // The rows of the time when a cluster could not write are those that explain it afterwards.
-    shorten(backlog.batches, written || !written.error().is_retriable() ? 0 : kBacklogBytesMost);
+    // Keep the rows for a retry: telemetry from an outage is what explains it afterwards.
+    shorten(backlog.batches, written || !written.error().is_retriable() ? 0 : kBacklogBytesMax);
     const bool was_failing = std::exchange(backlog.is_failing, !written);
     if (written || was_failing || finishing_.is_raised()) co_return;
     core_.ports.log.warn(

@@ -1,4 +1,4 @@
-/// Writes a node's own metrics, log lines and spans to telemetry's topics.
+/// Writes a node's own metrics, log lines and spans to the telemetry topics.
 #pragma once
 
 #include <cstddef>
@@ -25,20 +25,21 @@ struct Core;
 
 namespace dlog::observe {
 
-/// Belongs to core 0. It is made before the node starts, and outlives the node's stop.
+/// Runs on core 0. Constructed before the node starts, and destroyed after it stops.
 class Observer {
   public:
-    /// Batches that cannot be written now are kept up to this size, for each topic.
-    static constexpr std::size_t kBacklogBytesMost = 2 << 20;
+    /// The per-topic limit on batches kept for retry after a failed write.
+    static constexpr std::size_t kBacklogBytesMax = 2 << 20;
 
     struct Config {
         Duration metrics_interval;
-        /// For each core, second and kind of trace (kafka/tracer.h); 0 for no traces.
-        std::size_t traces_most = 0;
+        /// The maximum number of traces kept per core, per second and per kind (kafka/tracer.h); 0
+        /// disables tracing.
+        std::size_t traces_max = 0;
         std::shared_ptr<LogTap> log;
         WallClock wall_clock;
     };
-    /// The rest of the node. A write ends soon when the core stops.
+    /// Callbacks into the rest of the node. A write returns promptly when the core stops.
     struct Host {
         std::function<port::Task<std::string>()> metrics;
         std::function<port::Task<client::Result<void>>(telemetry::Table, std::vector<Buffer>)>
@@ -50,10 +51,10 @@ class Observer {
     Observer(const Observer&) = delete;
     Observer& operator=(const Observer&) = delete;
 
-    /// The node serves.
+    /// Call once the node is serving.
     void start();
-    /// Comes before the node's stop. Writes what is left and ends all series, but waits for that no
-    /// longer than a second.
+    /// Call before the node stops. Flushes the remaining data and marks all series as stale,
+    /// waiting at most one second.
     [[nodiscard]] port::Task<void> finish();
 
   private:
@@ -69,7 +70,7 @@ class Observer {
     [[nodiscard]] port::Task<void> keep_events();
     [[nodiscard]] port::Task<std::vector<Buffer>> take_spans();
     [[nodiscard]] port::Task<std::vector<Buffer>> take_lines();
-    /// Writes them behind those that are left from earlier tries.
+    /// Writes the batches after any backlog from earlier failed attempts.
     [[nodiscard]] port::Task<void> write(telemetry::Table table, std::vector<Buffer> batches);
 
     node::Core& core_;

@@ -1,4 +1,4 @@
-/// How a node names itself in its own telemetry.
+/// The identity of a node in its own telemetry.
 #pragma once
 
 #include <string>
@@ -12,7 +12,8 @@ namespace dlog::observe {
 /// The `service` of spans and log lines, and the `job` of samples.
 inline constexpr std::string_view kService = "dlog";
 
-/// Not an address: that of HTTP is the same on all machines by default, and a node may move.
+/// Returns the `instance` label. It uses the node ID, because the HTTP address is the same on all
+/// hosts by default and changes if a node moves.
 [[nodiscard]] inline std::string instance_of(NodeId node) {
     return "node-" + std::to_string(node.value);
 }

@@ -1,7 +1,6 @@
 #include "observe/request_spans.h"
 
 #include <string>
-#include <utility>
 
 #include "base/assert.h"
 #include "kafka/api_table.h"
@@ -16,7 +15,7 @@ namespace {
 using kafka::AppendTrace;
 using kafka::RequestTrace;
 
-/// The names without "dlog." are those of OpenTelemetry's semantic conventions.
+/// Attribute names without the "dlog." prefix follow OpenTelemetry's semantic conventions.
 class Attributes {
   public:
     Attributes& text(std::string_view name, std::string_view value) {
@@ -96,7 +95,7 @@ class TraceWriter {
     void add_step(const Step& step) { add(step, "internal", new_id(), request_id_); }
 
   private:
-    /// An id of zeros is not valid.
+    /// An all-zero ID is invalid.
     std::string new_id() { return telemetry::id_bytes(1 + random_.below(UINT64_MAX)); }
 
     void add(const Step& step, std::string_view kind, std::string_view id,
@@ -138,7 +137,8 @@ void add_append(const AppendTrace& batch, TraceWriter& writer) {
     }
     writer.add_step(append);
     if (!batch.ended) return;
-    // Both waits run side by side. Other replicas may commit a batch before this one has it safe.
+    // Local sync and replication run concurrently. Other replicas may commit a batch before it is
+    // durable on this one.
     const auto wait = [&](std::string_view name, const std::optional<Instant>& reached) {
         Step step{name, batch.appended, reached.value_or(*batch.ended), place,
                   reached ? "" : error};

@@ -1,4 +1,4 @@
-/// Makes the spans of a request from its measured times. Pure.
+/// Builds a request's spans from its measured times. Performs no I/O.
 #pragma once
 
 #include <cstdint>
@@ -12,11 +12,11 @@ namespace dlog::observe {
 
 struct SpanOrigin {
     std::string_view resource;  ///< JSON
-    /// When the node's monotonic clock was 0, in nanoseconds since 1970.
+    /// The wall time at which the node's monotonic clock was 0, in nanoseconds since 1970.
     std::int64_t zero_ns = 0;
 };
 
-/// A produce request has a span for each of its steps, and other requests have one. The ids come
+/// A produce request gets a span for each step; any other request gets a single span. IDs are drawn
 /// from `random`.
 void add_spans(const kafka::RequestTrace& trace, const SpanOrigin& origin, Random& random,
                telemetry::Rows& rows);

@@ -19,7 +19,7 @@ std::string_view metric_name(std::string_view series) {
     return series.substr(0, series.find('{'));
 }
 
-/// Takes a label's value and its closing quote off the front of `text`.
+/// Consumes a label value and its closing quote from the start of `text`.
 std::string take_value(std::string_view& text) {
     std::string value;
     std::size_t at = 0;
@@ -33,7 +33,7 @@ std::string take_value(std::string_view& text) {
     return value;
 }
 
-/// The rest of a line of HELP or TYPE: a name, and the text behind it.
+/// Splits the rest of a HELP or TYPE line into the metric name and the remaining text.
 std::pair<std::string_view, std::string_view> split_comment(std::string_view rest) {
     const std::size_t blank = rest.find(' ');
     DLOG_ASSERT(blank != std::string_view::npos, rest);
@@ -68,7 +68,7 @@ void Scraper::scrape(std::string_view text, Timestamp time, telemetry::Rows& sam
 }
 
 void Scraper::add_sample(std::string_view line, Timestamp time, telemetry::Rows& samples) {
-    // No sample of ours has a time behind its value.
+    // DLog's samples have no timestamp after the value.
     const std::size_t blank = line.rfind(' ');
     DLOG_ASSERT(blank != std::string_view::npos, line);
     const std::string_view series = line.substr(0, blank);

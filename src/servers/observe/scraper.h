@@ -1,4 +1,4 @@
-/// Makes samples of a node's own metrics, as Prometheus does of a target. Pure.
+/// Converts a node's own metrics to samples, like a Prometheus scrape. Performs no I/O.
 #pragma once
 
 #include <cstdint>
@@ -14,14 +14,14 @@
 
 namespace dlog::observe {
 
-/// Remembers the series of the last text. For one thread at a time.
+/// Remembers the series of the previous scrape. Not thread-safe.
 class Scraper {
   public:
     explicit Scraper(std::string instance) : instance_(std::move(instance)) {}
 
-    /// `text` is in Prometheus' text format, as this program writes it. Adds a sample for each of
-    /// its series, and a stale marker for each series that only the last text had. `infos` gets the
-    /// metrics that no earlier text had.
+    /// `text` is in Prometheus' text format, as DLog writes it. Adds a sample for each series, and
+    /// a stale marker for each series that has disappeared since the previous scrape. `infos`
+    /// receives the metadata of metrics that are seen for the first time.
     void scrape(std::string_view text, Timestamp time, telemetry::Rows& samples,
                 telemetry::Rows& infos);
 
@@ -35,7 +35,7 @@ class Scraper {
     [[nodiscard]] std::string labels_of(std::string_view series) const;
 
     const std::string instance_;
-    /// By the text before the value.
+    /// Keyed by the metric name and labels, as they appear in the scraped text.
     std::map<std::string, Series, std::less<>> series_;
     std::set<std::string, std::less<>> described_;
     std::uint64_t scrape_count_ = 0;

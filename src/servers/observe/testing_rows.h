@@ -1,4 +1,4 @@
-/// For tests: the rows in batches of telemetry.
+/// Test helper that extracts the rows from telemetry batches.
 #pragma once
 
 #include <doctest/doctest.h>

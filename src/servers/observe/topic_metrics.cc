@@ -3,16 +3,15 @@
 #include <algorithm>
 #include <string_view>
 #include <unordered_map>
-#include <utility>
 
 #include "base/text.h"
 #include "console/viewers.h"
 #include "coordinators/groups.h"
 #include "kafka/topic_traffic.h"
 #include "node/core.h"
+#include "node/cross_core.h"
 #include "node/metric_sums.h"
 #include "node/metrics.h"
-#include "node/cross_core.h"
 #include "partition/partition.h"
 
 namespace dlog::observe {
@@ -29,16 +28,17 @@ struct TopicSeries {
 constexpr TopicSeries kTopicSeries[] = {
     {"dlog_topic_records_in_total", "counter", "Records that this node has appended as a leader.",
      &TopicNumbers::records_in},
-    {"dlog_topic_bytes_in_total", "counter", "Bytes of their batches.", &TopicNumbers::bytes_in},
-    {"dlog_topic_bytes_out_total", "counter", "Bytes of batches that clients have fetched here.",
+    {"dlog_topic_bytes_in_total", "counter", "Bytes that this node has appended as a leader.",
+     &TopicNumbers::bytes_in},
+    {"dlog_topic_bytes_out_total", "counter", "Bytes that clients have fetched from this node.",
      &TopicNumbers::bytes_out},
-    {"dlog_topic_size_bytes", "gauge", "The logs of the topic's replicas on this node.",
+    {"dlog_topic_size_bytes", "gauge", "Log size of the topic's replicas on this node.",
      &TopicNumbers::size_bytes},
 };
 
 constexpr std::string_view kLag = "dlog_group_lag_records";
-/// A client chooses the name, which stands in a line for each of the group's topics.
-constexpr std::size_t kGroupBytesMost = 1024;
+/// Limits group IDs, because clients choose them and each is repeated for every topic of the group.
+constexpr std::size_t kGroupBytesMax = 1024;
 
 std::string label_value(std::string_view text) {
     std::string value;
@@ -49,8 +49,8 @@ std::string label_value(std::string_view text) {
     return value;
 }
 
-void render_lags(std::string& out, const monitor::Look& look, const monitor::GroupLook& group,
-                 const monitor::Sight& sight) {
+void render_lags(std::string& out, const monitor::Snapshot& look,
+                 const monitor::GroupSnapshot& group, const monitor::VisibleScope& scope) {
     const std::string head =
         std::string(kLag) + "{group=\"" + label_value(group.id) + "\",topic=\"";
     for (auto commit = group.commits.begin(); commit != group.commits.end();) {
@@ -63,7 +63,7 @@ void render_lags(std::string& out, const monitor::Look& look, const monitor::Gro
             is_whole = is_whole && lag.has_value();
         }
         const monitor::Topic& topic = look.topics->all()[place];
-        if (!is_whole || !sight.sees_topic(topic)) continue;
+        if (!is_whole || !scope.sees_topic(topic)) continue;
         out.append(head).append(topic.name).append("\"} ").append(std::to_string(sum)) += '\n';
     }
 }
@@ -80,13 +80,13 @@ void add_core(const node::Core& core, ByTopic& topics, std::vector<std::string>&
         numbers.bytes_in += counts.bytes_in;
         numbers.bytes_out += counts.bytes_out;
     }
-    for (const coordination::GroupOutline& group : core.part<coordinators::Groups>().outlines()) {
+    for (const coordination::GroupOverview& group : core.part<coordinators::Groups>().outlines()) {
         if (group.offsets != nullptr) groups.emplace_back(group.id);
     }
 }
 
-/// In order of name, and without the internal topics.
-std::vector<TopicNumbers> with_names(const ByTopic& topics, const node::View& view) {
+/// Returns the topics sorted by name, excluding internal topics.
+std::vector<TopicNumbers> with_names(const ByTopic& topics, const node::MetadataSnapshot& view) {
     std::vector<TopicNumbers> named;
     for (const auto& [name, state] : view.state().topics()) {
         const auto numbers = topics.find(state->id);
@@ -98,34 +98,34 @@ std::vector<TopicNumbers> with_names(const ByTopic& topics, const node::View& vi
 
 }  // namespace
 
-std::string render_topic_metrics(const NodeNumbers& numbers, const monitor::Sight& sight) {
+std::string render_topic_metrics(const NodeNumbers& numbers, const monitor::VisibleScope& scope) {
     std::vector<const TopicNumbers*> seen;
     for (const TopicNumbers& topic : numbers.topics) {
-        if (sight.sees_topic(topic.topic)) seen.push_back(&topic);
+        if (scope.sees_topic(topic.topic)) seen.push_back(&topic);
     }
     std::string out;
     for (const TopicSeries& series : kTopicSeries) {
-        // Kafka tells sizes only to those who may describe the cluster (DescribeLogDirs).
-        if (series.member == &TopicNumbers::size_bytes && !sight.sees_nodes()) continue;
+        // Kafka reports log sizes only to users who may describe the cluster (DescribeLogDirs).
+        if (series.member == &TopicNumbers::size_bytes && !scope.sees_nodes()) continue;
         node::append_head(out, series.name, series.type, series.help);
         for (const TopicNumbers* const topic : seen) {
-            // The name of a topic has no character that needs an escape.
+            // Topic names never contain characters that need escaping.
             out.append(series.name).append("{topic=\"").append(topic->topic.name).append("\"} ");
             out.append(std::to_string(topic->*series.member)) += '\n';
         }
     }
     node::append_head(out, kLag, "gauge",
-                      "Records behind the commits of a group that this node coordinates.");
+                      "Consumer lag, in records, of a group that this node coordinates.");
     for (const std::string& id : numbers.groups) {
-        // Prometheus refuses the whole text for one label that is not UTF-8.
-        if (id.size() > kGroupBytesMost || !is_utf8(id) || !sight.sees_group(id)) continue;
-        const monitor::GroupLook* const group = numbers.look->find_group(id);
-        if (group != nullptr) render_lags(out, *numbers.look, *group, sight);
+        // Prometheus rejects the whole scrape if one label is not valid UTF-8.
+        if (id.size() > kGroupBytesMax || !is_utf8(id) || !scope.sees_group(id)) continue;
+        const monitor::GroupSnapshot* const group = numbers.look->find_group(id);
+        if (group != nullptr) render_lags(out, *numbers.look, *group, scope);
     }
     return out;
 }
 
-port::Task<std::string> topic_metrics_text(node::Core* home, TakeLook take_look,
+port::Task<std::string> topic_metrics_text(node::Core* home, TakeSnapshot take_snapshot,
                                            access::Caller caller) {
     const port::Gate::Hold hold = home->work.enter();
     ByTopic topics;
@@ -135,25 +135,26 @@ port::Task<std::string> topic_metrics_text(node::Core* home, TakeLook take_look,
             if (!there.stopping.is_raised()) add_core(there, topics, numbers.groups);
         });
     }
-    // Counters without the share of a core that has stopped would seem to begin anew.
+    // Report nothing during shutdown: totals that omit a stopped core would look like a counter
+    // reset.
     if (home->stopping.is_raised()) co_return std::string();
-    if (!numbers.groups.empty()) numbers.look = co_await take_look();
-    const node::ViewPtr view = home->view;
-    const monitor::Sight sight = console::sight_of(*home, caller);
+    if (!numbers.groups.empty()) numbers.look = co_await take_snapshot();
+    const node::MetadataPtr view = home->view;
+    const monitor::VisibleScope scope = console::scope_of(*home, caller);
     std::string text;
     co_await home->ports.spawn.offload([&] {
         numbers.topics = with_names(topics, *view);
         std::ranges::sort(numbers.groups);
-        text = render_topic_metrics(numbers, sight);
+        text = render_topic_metrics(numbers, scope);
     });
     co_return text;
 }
 
 std::string render_disk_metrics(const port::SpaceInfo& space) {
     node::MetricSums sums;
-    sums.gauge("dlog_disk_free_bytes", "Free space on the disk of the data folder.",
+    sums.gauge("dlog_disk_free_bytes", "Free space on the data directory's disk.",
                space.free_bytes);
-    sums.gauge("dlog_disk_size_bytes", "The size of that disk.", space.total_bytes);
+    sums.gauge("dlog_disk_size_bytes", "Size of the data directory's disk.", space.total_bytes);
     return sums.text();
 }
 

@@ -3,7 +3,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -19,7 +18,7 @@ struct Core;
 
 namespace dlog::observe {
 
-/// One node's share of a topic.
+/// The metrics of one topic's partitions on one node.
 struct TopicNumbers {
     monitor::Topic topic;
     std::uint64_t records_in = 0;
@@ -28,25 +27,27 @@ struct TopicNumbers {
     std::uint64_t size_bytes = 0;
 };
 
-/// All that one node reports.
+/// All topic and group metrics that one node reports.
 struct NodeNumbers {
     std::vector<TopicNumbers> topics = {};
-    /// The groups that it coordinates, and a look with their commits. Null if there are none.
+    /// The groups that this node coordinates, and a snapshot with their committed offsets. The
+    /// snapshot is null if there are no groups.
     std::vector<std::string> groups = {};
-    monitor::LookPtr look = {};
+    monitor::SnapshotPtr look = {};
 };
 
-/// Pure. Leaves out all that `sight` does not see.
+/// Omits everything that is not visible in `scope`. Performs no I/O.
 [[nodiscard]] std::string render_topic_metrics(const NodeNumbers& numbers,
-                                               const monitor::Sight& sight);
+                                               const monitor::VisibleScope& scope);
 
-using TakeLook = std::function<port::Task<monitor::LookPtr>()>;
-/// `home` is core 0 of a node that serves. The text is made on the pool.
-[[nodiscard]] port::Task<std::string> topic_metrics_text(node::Core* home, TakeLook take_look,
+using TakeSnapshot = std::function<port::Task<monitor::SnapshotPtr>()>;
+/// `home` must be core 0 of a serving node. The text is rendered on the thread pool.
+[[nodiscard]] port::Task<std::string> topic_metrics_text(node::Core* home,
+                                                         TakeSnapshot take_snapshot,
                                                          access::Caller caller);
 
 [[nodiscard]] std::string render_disk_metrics(const port::SpaceInfo& space);
-/// Empty if the system does not tell.
+/// Returns an empty string if the disk space cannot be determined.
 [[nodiscard]] port::Task<std::string> disk_metrics_text(node::Core* home);
 
 }  // namespace dlog::observe

@@ -11,7 +11,7 @@ namespace {
 /// In the order of `telemetry::Table`.
 constexpr std::array<std::string_view, Counts::kSignalCount> kSignals = {"traces", "metrics",
                                                                          "logs"};
-constexpr std::array<std::string_view, Counts::kRefusedCount> kRefusals = {
+constexpr std::array<std::string_view, Counts::kRejectedCount> kRejections = {
     "broken", "too_large", "forbidden", "throttled", "unavailable"};
 
 std::string label(std::string_view name, std::string_view value) {
@@ -48,7 +48,7 @@ std::string Counts::text() const {
         append_line(out, kAccepted, label("signal", kSignals[signal]), accepted[signal]);
     }
     node::append_head(out, kDropped, "counter",
-                      "Spans, data points and log lines that were left out of accepted requests.");
+                      "Spans, data points and log lines that were dropped from accepted requests.");
     for (std::size_t signal = 0; signal < kSignalCount; ++signal) {
         for (std::size_t reason = 0; reason < telemetry::kReasonCount; ++reason) {
             append_line(out, kDropped,
@@ -57,9 +57,9 @@ std::string Counts::text() const {
                         dropped[signal][reason]);
         }
     }
-    node::append_head(out, kRefused, "counter", "Requests with telemetry that were refused whole.");
-    for (std::size_t reason = 0; reason < kRefusedCount; ++reason) {
-        append_line(out, kRefused, label("reason", kRefusals[reason]), refused[reason]);
+    node::append_head(out, kRefused, "counter", "Telemetry requests that were entirely rejected.");
+    for (std::size_t reason = 0; reason < kRejectedCount; ++reason) {
+        append_line(out, kRefused, label("reason", kRejections[reason]), refused[reason]);
     }
     node::append_head(out, kSeries, "gauge", "Series that count against telemetry.series.max.");
     append_line(out, kSeries, "", series);

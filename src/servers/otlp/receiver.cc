@@ -18,14 +18,14 @@ using telemetry::Table;
 
 namespace {
 
-/// The node's log has at most one line about dropped items of each signal in this time.
+/// Dropped items are logged at most once per signal in this interval.
 constexpr Duration kSilence = seconds(60);
-/// Metadata is written again after this time, since its topic may have been deleted.
+/// Metadata is rewritten after this time, in case its topic was deleted.
 constexpr Duration kDescribedFor = seconds(3'600);
 constexpr std::size_t kDescribedMax = 20'000;
-/// An item is judged a while before the topic judges its batch.
+/// Safety margin: an item's timestamp is checked here some time before the topic checks its batch.
 constexpr Duration kJudgedBefore = seconds(30);
-/// The year 2200. Later times would not fit into nanoseconds for long.
+/// The year 2200. Much later times would overflow 64 bits of nanoseconds.
 constexpr std::int64_t kLatestMs = 7'258'118'400'000;
 
 bool is_temporary(const client::Error& error) {
@@ -43,7 +43,8 @@ Receiver::Receiver(node::Core& core, Store& store, Counts& counts, const Config&
       store_(store),
       counts_(counts),
       config_(config),
-      // The pool has a thread for each core. One user has an eighth of this, so half of them.
+      // Limits concurrent decoding in the thread pool, which has one thread per core. Each user may
+      // take an eighth of these slots, which equals half of the threads.
       decoders_(std::size_t{8} * std::max(core.ports.spawn.core_count() / 2, 1U)) {}
 
 web::Route Receiver::route(std::string path, Entry entry) {
@@ -70,15 +71,15 @@ std::vector<web::Route> Receiver::grpc_routes() {
         route(package + "logs.v1.LogsService/Export", {Protocol::kOtlpGrpc, Table::kLogs})};
 }
 
-std::unexpected<http::Response> Receiver::refuse(Refused reason, http::Response refusal) {
+std::unexpected<http::Response> Receiver::reject(Rejected reason, http::Response rejection) {
     counts_.add(reason);
-    return unexpected(std::move(refusal));
+    return unexpected(std::move(rejection));
 }
 
 port::Task<http::Response> Receiver::answer(Entry entry, http::Request request,
                                             access::Caller caller) {
     auto read = read_request(entry, request);
-    if (!read) co_return refuse(Refused::kBroken, std::move(read).error()).error();
+    if (!read) co_return reject(Rejected::kBroken, std::move(read).error()).error();
     auto outcome = co_await take(&*read, &caller, request.gone.get());
     if (outcome) co_return answer_of(*read, *outcome);
     if (entry.protocol != Protocol::kOtlpHttp) co_return std::move(outcome).error();
@@ -96,31 +97,32 @@ port::Task<std::expected<telemetry::Outcome, http::Response>> Receiver::take(
                                                    .action = "Telemetry",
                                                    .resources = "topic:" + topic,
                                                    .outcome = "write is not allowed"});
-        co_return refuse(
-            Refused::kForbidden,
+        co_return reject(
+            Rejected::kForbidden,
             http::say(403, caller->principal.text() + " may not write to " + topic + '.'));
     }
-    const Instant deadline = core_.ports.clock.now() + kQueueMost;
+    const Instant deadline = core_.ports.clock.now() + kQueueMax;
     const auto turn = co_await requests_.take(1, guard::share_of(*caller));
     guard::MemoryBudget::Hold decoder = co_await decoders_.take(1, guard::share_of(*caller));
-    // The request before has resumed this one, and a long queue must not grow the stack.
+    // The previous request resumed this one. Yield so that a long queue does not grow the stack.
     co_await port::yield(core_.ports.spawn);
     if (core_.stopping.is_raised() || gone->is_raised() || core_.ports.clock.now() > deadline) {
-        co_return refuse(Refused::kUnavailable,
-                         http::come_later(503, "The node has too many requests.", seconds(1)));
+        co_return reject(Rejected::kUnavailable,
+                         http::retry_later(503, "The node has too many requests.", seconds(1)));
     }
     if (const Duration wait = store_.throttle_of(*caller); wait.ns > 0) {
-        co_return refuse(Refused::kThrottled,
-                         http::come_later(429, "The quota producer_byte_rate is used up.", wait));
+        co_return reject(Rejected::kThrottled,
+                         http::retry_later(429, "The producer_byte_rate quota is exceeded.", wait));
     }
     auto outcome = co_await decode(request);
     decoder = {};
     if (!outcome) {
         auto& [is_too_large, sentence] = outcome.error();
-        co_return refuse(is_too_large ? Refused::kTooLarge : Refused::kBroken,
+        co_return reject(is_too_large ? Rejected::kTooLarge : Rejected::kBroken,
                          http::say(is_too_large ? 413 : 400, std::move(sentence)));
     }
-    // No user may write pending spans, but the user's quota counts for them.
+    // Users may not write to the topic of spans that await sampling, so write with the owner's
+    // privileges. The spans still count against the user's quota.
     access::Caller writer = *caller;
     writer.is_owner |= outcome->table == Table::kPending;
     const auto written =
@@ -129,8 +131,8 @@ port::Task<std::expected<telemetry::Outcome, http::Response>> Receiver::take(
         const std::string sentence =
             "Writing to " + topic + " failed: " + written.error().text() + '.';
         if (!is_temporary(written.error()))
-            co_return refuse(Refused::kBroken, http::say(400, sentence));
-        co_return refuse(Refused::kUnavailable, http::come_later(503, sentence, seconds(1)));
+            co_return reject(Rejected::kBroken, http::say(400, sentence));
+        co_return reject(Rejected::kUnavailable, http::retry_later(503, sentence, seconds(1)));
     }
     co_await write_metadata(*caller, std::move(outcome->metadata));
     counts_.add(request->signal, *outcome);
@@ -150,7 +152,7 @@ telemetry::Rules Receiver::rules_for(Table signal) {
         std::max<std::int64_t>(config.message_timestamp_before_max_ms - kJudgedBefore.ms(), 0));
     const std::int64_t lead_ms =
         std::min(config.message_timestamp_after_max_ms, kLatestMs - now.ms);
-    // A time of zero means that the sender has set none.
+    // A timestamp of zero means that the sender did not set one.
     telemetry::Rules rules{.now = now,
                            .earliest = {std::max<std::int64_t>(now.ms - age_ms, 1)},
                            .latest = {now.ms + lead_ms}};
@@ -161,12 +163,12 @@ telemetry::Rules Receiver::rules_for(Table signal) {
     return rules;
 }
 
-port::Task<std::expected<telemetry::Outcome, telemetry::Refusal>> Receiver::decode(
+port::Task<std::expected<telemetry::Outcome, telemetry::Rejection>> Receiver::decode(
     const telemetry::Request* request) {
     guard::MemoryBudget::Hold series_turn;
     if (request->signal == Table::kMetrics) series_turn = co_await series_turn_.take(1);
     const telemetry::Rules rules = rules_for(request->signal);
-    std::expected<telemetry::Outcome, telemetry::Refusal> outcome;
+    std::expected<telemetry::Outcome, telemetry::Rejection> outcome;
     co_await core_.ports.spawn.offload([&] { outcome = telemetry::decode(*request, rules); });
     if (rules.series != nullptr) counts_.series = rules.series->series_count();
     co_return outcome;
@@ -179,7 +181,7 @@ port::Task<void> Receiver::write_metadata(access::Caller caller,
         described_.clear();
         described_until_ = now + kDescribedFor;
     }
-    // No more than this can be new; senders repeat the rest.
+    // Write at most kDescribedMax changed entries. Senders resend the rest later.
     std::vector<telemetry::MetricInfo> changed;
     port::TimeSlice slice;
     for (telemetry::MetricInfo& received : metadata) {
@@ -199,7 +201,7 @@ port::Task<void> Receiver::write_metadata(access::Caller caller,
         batches = rows.finish();
     });
     if (co_await store_.write(std::move(caller), Table::kMetadata, std::move(batches))) co_return;
-    // The samples are written, so the request succeeds. Senders repeat their metadata.
+    // The samples were written, so the request succeeds. Senders resend their metadata.
     for (const telemetry::MetricInfo& info : metadata) described_.erase(info.name);
 }
 
@@ -209,9 +211,9 @@ void Receiver::note_drops(Table signal, const access::Caller& caller,
     const Instant now = core_.ports.clock.now();
     if (outcome.dropped_count() == 0 || now < silent_until) return;
     silent_until = now + kSilence;
-    core_.ports.log.warn("telemetry is dropped", {{"topic", topic_of(signal)},
-                                                  {"user", caller.principal.text()},
-                                                  {"reason", outcome.complaint()}});
+    core_.ports.log.warn("dropped some received telemetry", {{"topic", topic_of(signal)},
+                                                             {"user", caller.principal.text()},
+                                                             {"reason", outcome.complaint()}});
 }
 
 }  // namespace dlog::otlp

@@ -1,4 +1,4 @@
-/// Answers the requests that bring telemetry.
+/// Handles telemetry ingestion requests.
 #pragma once
 
 #include <array>
@@ -32,19 +32,20 @@ struct Config {
     telemetry::SamplingConfig sampling;
 };
 
-/// Belongs to one core, and outlives its routes.
+/// Confined to one core. Must outlive its routes.
 class Receiver {
   public:
-    /// For a body as it comes.
+    /// Limits a request body before decompression.
     static constexpr std::size_t kBodyBytesMax = 16 << 20;
-    /// The requests that are decoded or written at once. One user has an eighth of them.
+    /// Limits the requests being decoded or written concurrently. One user may use an eighth of
+    /// them.
     static constexpr std::size_t kRequestsMax = 128;
-    /// A request that has waited so long for its turn is told to come again.
-    static constexpr Duration kQueueMost = seconds(5);
+    /// A request that is queued for longer is rejected with a retriable error.
+    static constexpr Duration kQueueMax = seconds(5);
 
     Receiver(node::Core& core, Store& store, Counts& counts, const Config& config);
 
-    /// The paths of OTLP by HTTP, and of remote write.
+    /// Returns the routes for OTLP/HTTP and Prometheus remote write.
     [[nodiscard]] std::vector<web::Route> http_routes();
     [[nodiscard]] std::vector<web::Route> grpc_routes();
 
@@ -52,18 +53,18 @@ class Receiver {
     [[nodiscard]] web::Route route(std::string path, Entry entry);
     [[nodiscard]] port::Task<http::Response> answer(Entry entry, http::Request request,
                                                     access::Caller caller);
-    /// The error is a refusal in plain text.
+    /// The error is an HTTP error response with a plain text body.
     [[nodiscard]] port::Task<std::expected<telemetry::Outcome, http::Response>> take(
         const telemetry::Request* request, const access::Caller* caller,
         const port::StopSignal* gone);
-    [[nodiscard]] port::Task<std::expected<telemetry::Outcome, telemetry::Refusal>> decode(
+    [[nodiscard]] port::Task<std::expected<telemetry::Outcome, telemetry::Rejection>> decode(
         const telemetry::Request* request);
     [[nodiscard]] telemetry::Rules rules_for(telemetry::Table signal);
-    /// Writes what has changed, if the caller may.
+    /// Writes the metric metadata that has changed, if the caller is authorized to.
     [[nodiscard]] port::Task<void> write_metadata(access::Caller caller,
                                                   std::vector<telemetry::MetricInfo> metadata);
-    /// Counts the refusal, and returns it.
-    [[nodiscard]] std::unexpected<http::Response> refuse(Refused reason, http::Response refusal);
+    /// Counts the rejection, and returns it as an error.
+    [[nodiscard]] std::unexpected<http::Response> reject(Rejected reason, http::Response rejection);
     void note_drops(telemetry::Table signal, const access::Caller& caller,
                     const telemetry::Outcome& outcome);
 
@@ -75,9 +76,10 @@ class Receiver {
     guard::MemoryBudget requests_{kRequestsMax};
     guard::MemoryBudget decoders_;
     guard::MemoryBudget series_turn_{1};
-    /// Made for the first metric. It is used on the pool, by the holder of `series_turn_`.
+    /// Created for the first metrics request. Used on the thread pool by the holder of
+    /// `series_turn_`.
     std::optional<telemetry::SeriesLimit> series_;
-    /// For each metric's name, a hash of the metadata that was written for it lately.
+    /// Maps each metric name to a hash of its recently written metadata.
     std::unordered_map<std::string, std::size_t> described_;
     Instant described_until_;
     std::array<Instant, Counts::kSignalCount> silent_until_ = {};

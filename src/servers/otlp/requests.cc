@@ -2,7 +2,6 @@
 
 #include <string>
 #include <string_view>
-#include <utility>
 
 #include "base/ascii.h"
 #include "base/result.h"
@@ -29,7 +28,7 @@ std::expected<Compression, http::Response> compression_of(std::string_view name)
     if (name.empty() || name == "identity") return Compression::kNone;
     if (name == "x-snappy-framed") return Compression::kSnappy;
     if (const auto known = codec::compression_named(name)) return *known;
-    return unexpected(http::say(415, "The body may be compressed by gzip, zstd, snappy or lz4."));
+    return unexpected(http::say(415, "The compression must be gzip, zstd, snappy or lz4."));
 }
 
 std::expected<Format, http::Response> format_of(Protocol protocol, std::string_view content_type) {
@@ -38,9 +37,10 @@ std::expected<Format, http::Response> format_of(Protocol protocol, std::string_v
         if (type == kProtobuf) return Format::kOtlp;
         if (type == kJson) return Format::kOtlpJson;
         return unexpected(
-            http::say(415, "Content-Type is application/x-protobuf or application/json."));
+            http::say(415, "Content-Type must be application/x-protobuf or application/json."));
     }
-    // Remote write 2.0, "Content-Type". Senders of 1.0 name no message, and some no type.
+    // See "Content-Type" in remote write 2.0. Version 1.0 senders omit `proto=`, and some omit the
+    // header.
     if (type == kProtobuf || type.empty()) {
         if (content_type.contains("proto=io.prometheus.write.v2.request")) {
             return Format::kRemoteWrite2;
@@ -50,17 +50,17 @@ std::expected<Format, http::Response> format_of(Protocol protocol, std::string_v
         }
     }
     return unexpected(http::say(415,
-                                "Content-Type is application/x-protobuf, of the message "
+                                "Content-Type must be application/x-protobuf, with proto "
                                 "prometheus.WriteRequest or io.prometheus.write.v2.Request."));
 }
 
 std::expected<telemetry::Request, http::Response> read_call(telemetry::Table signal,
                                                             const http::Request& request) {
     if (!http::is_grpc(request.head)) {
-        return unexpected(http::say(415, "This path is for gRPC, with protobuf."));
+        return unexpected(http::say(415, "This path requires gRPC with protobuf."));
     }
     const auto message = http::grpc_message(request.body);
-    if (!message) return unexpected(http::say(400, "A call has exactly one message."));
+    if (!message) return unexpected(http::say(400, "Expected exactly one gRPC message."));
     telemetry::Request read{.signal = signal, .body = message->bytes};
     if (message->is_compressed) {
         DLOG_TRY_ASSIGN(read.compression, compression_of(field_of(request.head, "grpc-encoding")));
@@ -72,8 +72,8 @@ std::string type_of(Format format) {
     return std::string(format == Format::kOtlpJson ? kJson : kProtobuf);
 }
 
-/// The protocol has no partial success. A 400 tells the sender not to send the request again, and
-/// the headers of version 2.0 say what was written all the same.
+/// Remote write has no partial success. A 400 tells the sender not to retry, and the version 2.0
+/// headers report what was written anyway.
 http::Response answer_remote_write(const telemetry::Outcome& outcome) {
     http::Response response = outcome.dropped_count() == 0 ? http::Response{.status = 204}
                                                            : http::say(400, outcome.complaint());
@@ -104,13 +104,13 @@ http::Response answer_of(const telemetry::Request& request, const telemetry::Out
     if (request.format == Format::kRemoteWrite1 || request.format == Format::kRemoteWrite2) {
         return answer_remote_write(outcome);
     }
-    return {.content_type = type_of(request.format), .body = otlp_answer(request, outcome)};
+    return {.content_type = type_of(request.format), .body = otlp_response(request, outcome)};
 }
 
-http::Response as_status(Format format, http::Response refusal) {
-    refusal.body = otlp_status(format, trim(refusal.body, "\n"));
-    refusal.content_type = type_of(format);
-    return refusal;
+http::Response as_status(Format format, http::Response rejection) {
+    rejection.body = otlp_status(format, trim(rejection.body, "\n"));
+    rejection.content_type = type_of(format);
+    return rejection;
 }
 
 }  // namespace dlog::otlp

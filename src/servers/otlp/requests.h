@@ -1,10 +1,9 @@
-/// Reads the heads of telemetry's requests, and builds their answers. Pure.
+/// Parses the headers of telemetry requests, and builds the responses. Performs no I/O.
 #pragma once
 
 #include <cstdint>
 #include <expected>
 
-#include "http/request_head.h"
 #include "http/response.h"
 #include "http/server.h"
 #include "telemetry/decode.h"
@@ -15,21 +14,21 @@ namespace dlog::otlp {
 
 enum class Protocol : std::uint8_t { kOtlpHttp, kOtlpGrpc, kRemoteWrite };
 
-/// The protocol and the signal of a path.
+/// The protocol and the signal (traces, metrics or logs) that a URL path selects.
 struct Entry {
     Protocol protocol;
     telemetry::Table signal;
 };
 
-/// The result views the body of `request`. The error is a refusal in plain text.
+/// The result points into the body of `request`. The error is a plain text error response.
 [[nodiscard]] std::expected<telemetry::Request, http::Response> read_request(
     Entry entry, const http::Request& request);
 
-/// Answers a request whose rows are written.
+/// Builds the response to a request whose rows were written.
 [[nodiscard]] http::Response answer_of(const telemetry::Request& request,
                                        const telemetry::Outcome& outcome);
 
-/// Gives a refusal in plain text the body that OTLP by HTTP asks for.
-[[nodiscard]] http::Response as_status(telemetry::Format format, http::Response refusal);
+/// Converts a plain text error response to the Status body that OTLP/HTTP requires.
+[[nodiscard]] http::Response as_status(telemetry::Format format, http::Response rejection);
 
 }  // namespace dlog::otlp

@@ -10,7 +10,7 @@
 #include "client/admin/admin.h"
 #include "client/admin/delete_records.h"
 #include "metadata/topic_name.h"
-#include "node/first_leader.h"
+#include "node/singleton_leader.h"
 #include "port/clock.h"
 #include "port/entropy.h"
 #include "port/spawn.h"
@@ -24,12 +24,13 @@ namespace {
 
 constexpr std::string_view kTopic = metadata::kPendingSpansTopicName;
 constexpr Duration kLookInterval = milliseconds(500);
-/// The most spans that are copied between two deletions.
+/// The maximum number of spans copied between two deletions.
 constexpr std::int64_t kPieceSpansMax = 1 << 14;
-/// The margin is for spans that were written to `dlog_traces` directly.
+/// How many of the latest spans in `dlog_traces` are checked for earlier copies. The factor allows
+/// for spans that were written there directly.
 constexpr std::int64_t kRecentSpans = 4 * kPieceSpansMax;
 
-/// Calls `take` for each record with a value that lies below `end`.
+/// Calls `take` for each record that has a value and an offset below `end`.
 template <class Take>
 void for_each_value(const client::Fetched& piece, Offset end, Take take) {
     record::ReaderScratch scratch;
@@ -94,7 +95,7 @@ port::Task<void> Sampler::run([[maybe_unused]] port::Gate::Hold hold) {
         const client::Result<void> followed = co_await follow(&term);
         co_await client.close();
         if (followed || !leads()) continue;
-        core_.ports.log.warn("tail sampling has failed, and begins again",
+        core_.ports.log.warn("tail sampling failed and is restarting",
                              {{"reason", followed.error().text()}});
     }
     is_running_ = false;
@@ -169,7 +170,7 @@ port::Task<client::Result<void>> Sampler::pass(Term* term, Range range, Step ste
         }
     }
     co_await fetcher.close();
-    // The caller must not take a pass that broke off for a whole one.
+    // Return an error, so that the caller does not mistake an interrupted pass for a complete one.
     if (done && from < end) co_return unexpected(client::Error());
     co_return done;
 }

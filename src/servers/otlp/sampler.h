@@ -1,4 +1,5 @@
-/// Tail sampling: copies the pending spans that stay to `dlog_traces`.
+/// Tail sampling: spans wait in a topic of pending spans, and those of the selected traces are
+/// copied to `dlog_traces`.
 #pragma once
 
 #include <cstddef>
@@ -6,12 +7,11 @@
 #include <functional>
 #include <string_view>
 #include <unordered_set>
-#include <vector>
 
 #include "base/ids.h"
 #include "client/cluster.h"
-#include "client/error.h"
 #include "client/consumer/fetcher.h"
+#include "client/error.h"
 #include "node/core.h"
 #include "otlp/counts.h"
 #include "otlp/store.h"
@@ -20,27 +20,27 @@
 
 namespace dlog::otlp {
 
-/// Belongs to one core. It works on the node that leads the topic of pending spans, so all spans of
-/// a trace meet here, whichever nodes they were sent to. It deletes spans after it has decided on
-/// them: the start of that log is its only lasting state. After a crash between the copy and the
-/// deletion, it recognizes the copied spans at the end of `dlog_traces`.
+/// Confined to one core. It runs on the leader of the pending spans topic, so it sees all spans of
+/// a trace regardless of which node received them. It deletes spans once it has decided on them, so
+/// that topic's log start offset is its only persistent state. After a crash between the copy and
+/// the deletion, it recognizes the copied spans at the end of `dlog_traces`.
 class Sampler {
   public:
     Sampler(node::Core& core, Store& store, Counts& counts, telemetry::SamplingConfig config)
         : core_(core), store_(store), counts_(counts), config_(config) {}
 
-    /// Begins to work if there is a topic of pending spans. It does so even if sampling is off now,
-    /// since some may be left. Call it while the node serves; it ends when the core stops.
+    /// Starts sampling if the pending spans topic exists, even if sampling is now disabled, because
+    /// spans may remain. Call it while the node is serving; it runs until the core stops.
     void look();
 
   private:
-    /// The sampler's state while this node leads.
+    /// The sampler's state during one period of leadership.
     struct Term {
         client::Cluster& cluster;
         telemetry::Sampling sampling;
-        Offset marked = kNoOffset;   ///< The first pass has read up to here.
-        Offset decided = kNoOffset;  ///< The second pass has read up to here.
-        /// Hashes of the spans that the previous term may have copied without deleting them.
+        Offset marked = kNoOffset;   ///< End offset of the pass that marks the traces to keep.
+        Offset decided = kNoOffset;  ///< End offset of the pass that copies or drops their spans.
+        /// Hashes of the spans that the previous leader may have copied without deleting them.
         std::unordered_set<std::size_t> copied = {};
     };
     struct Range {
@@ -55,10 +55,10 @@ class Sampler {
     [[nodiscard]] const node::TopicView* find_topic() const;
     [[nodiscard]] bool leads() const;
     port::Task<void> run(port::Gate::Hold hold);
-    /// Returns when this node does not lead any longer.
+    /// Runs until this node loses leadership.
     [[nodiscard]] port::Task<client::Result<void>> follow(Term* term);
     [[nodiscard]] port::Task<client::Result<void>> find_copied(Term* term);
-    /// Reads the range, and calls `step` for each piece.
+    /// Reads the range, and calls `step` for each fetched chunk.
     [[nodiscard]] port::Task<client::Result<void>> pass(Term* term, Range range, Step step);
     [[nodiscard]] port::Task<client::Result<void>> note_copied(Term* term,
                                                                const client::Fetched* piece,

@@ -11,7 +11,7 @@ namespace dlog::otlp {
 
 namespace {
 
-/// Every core has one, and that of the service's core says when the topics have changed.
+/// Watches for topic changes. Every core has one, but only the service's core has a callback.
 class TopicWatch final : public node::Part {
   public:
     explicit TopicWatch(std::function<void()> changed) : changed_(std::move(changed)) {}

@@ -1,4 +1,4 @@
-/// All that a node has for telemetry that comes in.
+/// The node's telemetry ingestion service.
 #pragma once
 
 #include <expected>
@@ -19,31 +19,32 @@
 
 namespace dlog::otlp {
 
-/// One of OTLP's two ports. Each of them takes both gRPC and HTTP.
+/// One of the two OTLP ports. Each accepts both gRPC and HTTP.
 struct Port {
-    std::string flag;  ///< It chooses the address.
-    /// Not set if the port is off.
+    std::string flag;  ///< The command-line flag that sets the address.
+    /// Empty if the port is disabled.
     std::optional<web::Gateway::Config> config = {};
 };
 
-/// Belongs to the core `home`. It is made before the node starts, and outlives its stop.
+/// Runs on the core `home`. Constructed before the node starts, and destroyed after it stops.
 class Service {
   public:
-    /// `is_serving` tells whether the node serves clients.
+    /// `is_serving` returns whether the node is serving clients.
     Service(node::Core& home, const Config& config, std::vector<Port> ports,
             std::function<bool()> is_serving);
 
-    /// Opens OTLP's ports, which may happen before the node starts. The error is for the operator.
+    /// Opens the OTLP listeners, possibly before the node starts. The error is a message for the
+    /// operator.
     [[nodiscard]] port::Task<std::expected<void, std::string>> listen();
-    /// The node serves now.
+    /// Call once the node is serving.
     void start() { sampler_.look(); }
-    /// After the node's stop: returns when no request is under way any more.
+    /// Call after the node has stopped. Waits for all in-flight requests.
     [[nodiscard]] port::Task<void> stop();
 
     [[nodiscard]] Store& store() { return store_; }
-    /// For the node's HTTP port.
+    /// Returns the routes to add to the node's HTTP listener.
     [[nodiscard]] std::vector<web::Route> routes() { return receiver_.http_routes(); }
-    /// The address of the port of that index, with its real number; or "off".
+    /// Returns the bound address of the port at `index`, with the actual port number, or "off".
     [[nodiscard]] std::string address(std::size_t index) const;
     [[nodiscard]] std::string metrics_text() const { return counts_.text(); }
 

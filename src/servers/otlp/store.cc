@@ -20,16 +20,16 @@ using telemetry::Table;
 
 namespace {
 
-/// One batch on its way.
+/// One batch being produced.
 struct Delivery {
     std::string topic;
-    /// The partition is this number modulo the count of partitions.
+    /// A round-robin counter. The target partition is this number modulo the partition count.
     std::uint32_t turn = 0;
     Buffer batch = {};
     Instant deadline = {};
 };
 
-/// Returns the time that the user's quota asks for.
+/// Returns the throttle time imposed by the user's quota.
 port::Task<client::Result<Duration>> produce_once(client::Cluster* cluster,
                                                   const Delivery* delivery) {
     constexpr std::int16_t kLastVersionWithNames = 12;
@@ -37,7 +37,7 @@ port::Task<client::Result<Duration>> produce_once(client::Cluster* cluster,
                        co_await cluster->topic(delivery->topic, false, delivery->deadline));
     const std::size_t count = topic->partitions.size();
     std::size_t partition = delivery->turn % count;
-    // `Cluster::topic` has found a leader for one partition at least.
+    // `Cluster::topic` guarantees that at least one partition has a leader.
     for (std::size_t tried = 1; tried < count && topic->partitions[partition].leader.value < 0;
          ++tried) {
         partition = (partition + 1) % count;
@@ -58,7 +58,7 @@ port::Task<client::Result<Duration>> produce_once(client::Cluster* cluster,
                        co_await connection->call(std::move(request), std::move(options)));
     if (answer->responses.size() != 1 || answer->responses[0].partition_responses.size() != 1) {
         co_return unexpected(client::Error{.kind = client::ErrorKind::kBadResponse,
-                                           .detail = "Produce: a partition is missing"});
+                                           .detail = "the Produce response lacks the partition"});
     }
     const auto& outcome = answer->responses[0].partition_responses[0];
     if (outcome.error_code == ErrorCode::kNone) co_return milliseconds(answer->throttle_time_ms);
@@ -95,7 +95,7 @@ port::Task<client::Result<void>> Store::make_topic(Table table, bool is_verified
     if (co_await control::ensure_topic(core_, std::move(topic))) co_return {};
     co_return unexpected(client::broker_error(
         ErrorCode::kLeaderNotAvailable,
-        "the topic " + std::string(topic_of(table)) + " cannot be made; the node's log says why"));
+        "the topic " + std::string(topic_of(table)) + " cannot be created; see the node's log"));
 }
 
 port::Task<client::Result<void>> Store::write(access::Caller caller, Table table,
@@ -103,7 +103,7 @@ port::Task<client::Result<void>> Store::write(access::Caller caller, Table table
     if (batches.empty()) co_return {};
     if (core_.stopping.is_raised()) co_return unexpected(client::Error());
     const port::Gate::Hold hold = core_.work.enter();
-    // The sampler follows one partition.
+    // Pending spans always use partition 0, because the sampler reads only that partition.
     Delivery delivery{.topic = std::string(topic_of(table)),
                       .turn = table == Table::kPending ? 0 : write_count_++,
                       .deadline = core_.ports.clock.now() + kPatience};
@@ -121,7 +121,7 @@ port::Task<client::Result<void>> Store::write(access::Caller caller, Table table
         throttle = co_await produce(&client.cluster(), &delivery);
         if (!throttle || throttle->ns <= 0) continue;
         throttled_until_[user] = core_.ports.clock.now() + *throttle;
-        // The next batch waits for the quota, which must not make it fail.
+        // Extend the deadline, so that throttling does not make the next batch time out.
         delivery.deadline = delivery.deadline + *throttle;
     }
     co_await client.close();

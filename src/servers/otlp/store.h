@@ -1,4 +1,4 @@
-/// Writes telemetry's batches to their topics.
+/// Writes telemetry batches to their topics.
 #pragma once
 
 #include <cstdint>
@@ -16,38 +16,38 @@
 
 namespace dlog::otlp {
 
-/// Belongs to one core. Call it only once the node serves.
+/// Confined to one core. Use it only once the node is serving.
 class Store {
   public:
-    /// Exporters wait for ten seconds unless they are told otherwise.
+    /// The write timeout. It is below the exporters' default timeout of ten seconds.
     static constexpr Duration kPatience = seconds(8);
 
     explicit Store(node::Core& core) : core_(core) {}
 
-    /// The node itself, which may do everything.
+    /// Returns the node's own identity, which has all privileges.
     [[nodiscard]] static access::Caller node_caller() { return {.is_owner = true}; }
 
-    /// Whether the rules let the caller write to the table.
+    /// Returns whether the ACLs allow the caller to write to the table.
     [[nodiscard]] bool may_write(const access::Caller& caller, telemetry::Table table) const;
 
-    /// Makes the topic if there is none, and returns when the batches are committed. They go to one
-    /// partition, which is another one each time. After an error some may be written. A batch may
-    /// be written twice if its leader changes meanwhile.
+    /// Creates the topic if needed, and returns once the batches are committed. Each call writes to
+    /// one partition, chosen round-robin. After an error, some batches may have been written. A
+    /// batch may be duplicated if the partition's leader changes during the write.
     [[nodiscard]] port::Task<client::Result<void>> write(access::Caller caller,
                                                          telemetry::Table table,
                                                          std::vector<Buffer> batches);
 
-    /// Succeeds also if the topic exists, with or without verification.
+    /// Creates the topic. Also succeeds if it already exists, with or without verification.
     [[nodiscard]] port::Task<client::Result<void>> make_topic(telemetry::Table table,
                                                               bool is_verified = false);
 
-    /// How long the caller's quota asks it to wait before its next write.
+    /// Returns how long the caller must wait before its next write because of its quota.
     [[nodiscard]] Duration throttle_of(const access::Caller& caller);
 
   private:
     node::Core& core_;
     std::uint32_t write_count_ = 0;
-    /// By user. Each write has a connection of its own, so the node cannot hold that back.
+    /// Keyed by user. Each write uses a new connection, so the node cannot throttle per connection.
     std::map<std::string, Instant> throttled_until_;
 };
 

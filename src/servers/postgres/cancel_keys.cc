@@ -10,7 +10,7 @@ wire::CancelRequest CancelKeys::add(NodeId node, std::uint64_t random) {
     const auto secret = static_cast<std::int32_t>(random);
     std::int32_t process = 0;
     do {
-        last_serial_ = last_serial_ % supervisor::kClientSerialsMost + 1;
+        last_serial_ = last_serial_ % supervisor::kClientSerialsMax + 1;
         process = supervisor::process_number(node, last_serial_);
     } while (!entries_.emplace(process, Entry{.secret = secret}).second);
     return {.process = process, .secret = secret};
@@ -34,7 +34,7 @@ void CancelKeys::clear_session(const wire::CancelRequest& key) {
 }
 
 void CancelKeys::cancel(const wire::CancelRequest& key) {
-    // Within the lock, so that the session is still there.
+    // The lock is held during the interrupt, so that the session cannot be destroyed meanwhile.
     const std::lock_guard lock(mutex_);
     const auto found = entries_.find(key.process);
     if (found == entries_.end() || found->second.secret != key.secret) return;

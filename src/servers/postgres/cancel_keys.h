@@ -1,4 +1,4 @@
-/// How one connection ends what another one does.
+/// PostgreSQL cancel requests: maps cancel keys to sessions.
 #pragma once
 
 #include <cstdint>
@@ -11,24 +11,24 @@
 
 namespace dlog::postgres {
 
-/// All cores of a node share it: a client that cancels comes in by a connection of its own, which
-/// any core may have.
+/// Shared by all cores of a node, because a cancel request arrives on its own connection, which any
+/// core may accept.
 class CancelKeys {
   public:
-    /// Makes the key of a session that is about to open, whose client is told it.
+    /// Creates the cancel key for a session that is about to open. The key is sent to the client.
     [[nodiscard]] wire::CancelRequest add(NodeId node, std::uint64_t random);
     /// The key interrupts `session` from now on, until `clear_session`.
     void set_session(const wire::CancelRequest& key, supervisor::Session& session);
     void clear_session(const wire::CancelRequest& key);
-    /// Another session may get the process number from now on.
+    /// Frees the process number for reuse by another session.
     void remove(const wire::CancelRequest& key);
-    /// Does nothing for a key that is unknown.
+    /// Ignores an unknown key.
     void cancel(const wire::CancelRequest& key);
 
   private:
     struct Entry {
         std::int32_t secret = 0;
-        supervisor::Session* session = nullptr;  ///< null before it has opened
+        supervisor::Session* session = nullptr;  ///< null until the session is open
     };
     std::mutex mutex_;
     std::int32_t last_serial_ = 0;

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/sqlstate.h"
 #include "port/close_after.h"
 #include "port/spawn.h"
 #include "wire/messages.h"
@@ -15,25 +16,27 @@ namespace dlog::postgres {
 namespace {
 
 constexpr std::size_t kReadBytes = 16 << 10;
-/// While a statement runs.
-constexpr std::size_t kAheadBytesMost = 256 << 10;
-/// Larger messages wait for a part of the core's memory.
+/// The maximum read-ahead while a statement runs.
+constexpr std::size_t kAheadBytesMax = 256 << 10;
+/// Larger messages must reserve memory from the core's budget.
 constexpr std::size_t kSmallMessageBytes = 1 << 20;
-/// A message has a minute, and a second more for each MiB.
-constexpr Duration kMessageMost = seconds(60);
-/// After this time a lent connection comes back, so that a session that rests is noticed.
-constexpr Duration kLoanMost = seconds(60);
+/// The timeout for receiving a message. Each MiB adds a second.
+constexpr Duration kMessageMax = seconds(60);
+/// A socket handoff ends after this time, so that idle sessions are detected.
+constexpr Duration kLoanMax = seconds(60);
 
 }  // namespace
 
 void ClientConnection::Interrupter::fired() {
-    // If the client has gone, nobody reads that its statement has taken too long.
+    // Always report a timeout. The only other cause is a disconnect, after which no client reads
+    // the error.
     session_.interrupt(wire::Interrupt::kTimedOut);
     if (is_armed()) clock_.disarm(*this);
     clock_.arm(*this, clock_.now() + milliseconds(100));
 }
 
-ClientConnection::ClientConnection(guard::CoreGuard& guard, Client client, supervisor::Session& session)
+ClientConnection::ClientConnection(guard::CoreGuard& guard, Client client,
+                                   supervisor::Session& session)
     : guard_(guard),
       core_(guard.core),
       connection_(std::move(client.connection)),
@@ -67,7 +70,7 @@ port::Task<void> ClientConnection::read_ahead(ClientConnection* self) {
     const port::Gate::Hold hold = self->gate_.enter();
     Buffer room = Buffer::allocate(kReadBytes);
     while (!self->is_closing_) {
-        if (self->is_lent_ || self->ahead_.size() >= kAheadBytesMost) {
+        if (self->is_lent_ || self->ahead_.size() >= kAheadBytesMax) {
             (void)co_await self->changed_.wait();
             continue;
         }
@@ -77,7 +80,7 @@ port::Task<void> ClientConnection::read_ahead(ClientConnection* self) {
         self->changed_.notify_all();
     }
     self->has_client_finished_ = true;
-    // A client that has sent all its messages may go: the rest is still done.
+    // If the client disconnects with messages still queued, they are still executed.
     if (self->is_running_ && self->ahead_.empty()) self->interrupter_.fired();
     self->changed_.notify_all();
 }
@@ -98,13 +101,13 @@ Buffer ClientConnection::take_messages() {
 
 port::Task<bool> ClientConnection::await_message() {
     port::Clock& clock = core_.ports.clock;
-    Instant deadline = clock.now() + kIdleMost;
+    Instant deadline = clock.now() + kIdleMax;
     bool has_begun = false;
     while (!is_closing_) {
         take_what_came();
         const ByteView bytes = input_.view();
         const auto message = wire::first_message(bytes);
-        // The session reports what is wrong with it, or why it has ended.
+        // The session itself reports a malformed message, or the reason why it ended.
         if (!message || *message || session_.has_ended()) co_return true;
         if (has_client_finished_) co_return false;
         if (!has_begun && !bytes.empty()) {
@@ -115,10 +118,10 @@ port::Task<bool> ClientConnection::await_message() {
             if (size > kSmallMessageBytes) {
                 large_message_ = co_await guard_.budget.take(size, user_);
             }
-            deadline = clock.now() + kMessageMost + seconds(static_cast<std::int64_t>(size >> 20));
+            deadline = clock.now() + kMessageMax + seconds(static_cast<std::int64_t>(size >> 20));
         }
         if (Buffer notifications = session_.take_notifications(); !notifications.empty()) {
-            // `serve` tells the client that its sign-in has ended.
+            // `serve` reports the expired authentication to the client.
             if (clock.now() >= ends_) co_return true;
             if (!co_await send(std::move(notifications))) co_return false;
             continue;
@@ -126,23 +129,24 @@ port::Task<bool> ClientConnection::await_message() {
         if (!has_begun && session_.may_rest()) deadline = kNever;
         if (ahead_.empty() && !has_client_finished_ && !is_closing_ &&
             !co_await changed_.wait_until(clock, deadline)) {
-            co_await end_because({.sqlstate = "57P05",
-                                  .message = has_begun ? "a message did not come to its end in time"
-                                                       : "the session has rested for too long"});
+            co_await end_because({.sqlstate = sqlstate::kIdleSessionTimeout,
+                                  .message = has_begun
+                                                 ? "timed out waiting for the rest of a message"
+                                                 : "the session was idle for too long"});
             co_return false;
         }
     }
     co_return false;
 }
 
-port::Task<wire::Answer> ClientConnection::advance(Buffer messages, Duration worked) {
+port::Task<wire::Response> ClientConnection::advance(Buffer messages, Duration worked) {
     port::Clock& clock = core_.ports.clock;
-    // It is armed already if the client went while its connection was lent.
+    // The timer is already armed if the client disconnected during a socket handoff.
     if (statement_timeout_.ns > 0 && !is_closing_ && !interrupter_.is_armed()) {
         clock.arm(interrupter_, clock.now() + statement_timeout_ - worked);
     }
     is_running_ = true;
-    wire::Answer answer = co_await session_.advance(std::move(messages));
+    wire::Response answer = co_await session_.advance(std::move(messages));
     is_running_ = false;
     if (interrupter_.is_armed()) clock.disarm(interrupter_);
     statement_timeout_ = answer.statement_timeout;
@@ -150,8 +154,9 @@ port::Task<wire::Answer> ClientConnection::advance(Buffer messages, Duration wor
     co_return answer;
 }
 
-port::Task<wire::Answer> ClientConnection::lend_or_advance(Buffer messages) {
-    // This holds right after `read_ahead` has got whole messages, and before it reads on.
+port::Task<wire::Response> ClientConnection::hand_off_or_advance(Buffer messages) {
+    // The socket can be handed off only while no read is pending. That holds right after
+    // `read_ahead` has received complete messages, before it reads more.
     const bool is_at_rest = input_.empty() && ahead_.empty() && !has_client_finished_ &&
                             !is_closing_ && messages.size() <= kReadBytes;
     if (!is_at_rest || !session_.lend(*connection_, messages)) {
@@ -159,20 +164,20 @@ port::Task<wire::Answer> ClientConnection::lend_or_advance(Buffer messages) {
     }
     is_lent_ = true;
     const wire::Returned returned =
-        co_await session_.take_back(std::min(ends_, core_.ports.clock.now() + kLoanMost));
+        co_await session_.take_back(std::min(ends_, core_.ports.clock.now() + kLoanMax));
     is_lent_ = false;
     is_running_ = returned.is_answering;
     statement_timeout_ = returned.statement_timeout;
     ahead_.bytes(returned.unread.view());
     if (!core_.ports.net.adopt(*connection_)) close();
     changed_.notify_all();
-    if (!returned.is_answering) co_return wire::Answer{.next = wire::Next::kInput};
+    if (!returned.is_answering) co_return wire::Response{.next = wire::Next::kInput};
     co_return co_await advance({}, returned.worked);
 }
 
 port::Task<bool> ClientConnection::send(Buffer bytes) {
     if (bytes.empty()) co_return true;
-    // As long as a client may rest: it may be busy with the rows that it has.
+    // The write timeout equals the idle timeout, because the client may be busy with earlier rows.
     const port::CloseAfter limit(core_.ports.clock, *connection_, core_.config.connection_idle_max);
     std::vector<port::OutPart> parts;
     parts.emplace_back(std::move(bytes));
@@ -181,17 +186,18 @@ port::Task<bool> ClientConnection::send(Buffer bytes) {
 }
 
 port::Task<void> ClientConnection::serve() {
-    // The session greets its client first.
-    wire::Answer answer = co_await advance({});
+    // The session sends its startup messages first.
+    wire::Response answer = co_await advance({});
     while (co_await send(std::move(answer.bytes))) {
         if (answer.next == wire::Next::kEnd || is_closing_) co_return;
         const bool needs_input = answer.next == wire::Next::kInput;
         if (needs_input && !co_await await_message()) co_return;
         if (core_.ports.clock.now() >= ends_) {
             co_return co_await end_because(
-                {.sqlstate = "28000", .message = "the sign-in has ended: connect again"});
+                {.sqlstate = sqlstate::kInvalidAuthorizationSpecification,
+                 .message = "authentication has expired: connect again"});
         }
-        answer = co_await (needs_input ? lend_or_advance(take_messages()) : advance({}));
+        answer = co_await (needs_input ? hand_off_or_advance(take_messages()) : advance({}));
     }
 }
 

@@ -1,4 +1,4 @@
-/// One client's connection after it came in.
+/// One PostgreSQL client connection after the startup phase.
 #pragma once
 
 #include <string>
@@ -17,30 +17,31 @@
 
 namespace dlog::postgres {
 
-/// Belongs to its core. Reads ahead while a statement runs, so that a client that goes away ends
-/// it. A client that does not take its rows holds what fits into one answer, and no thread. While
-/// statements are short, the engine has the connection, and this core nothing to do.
+/// Reads ahead while a statement runs, so that a client disconnect cancels it. A client that does
+/// not read its rows holds one response buffer and no thread. While statements are short, the
+/// socket is handed off to the SQL engine and this core does no work for it. Belongs to its core.
 class ClientConnection {
   public:
-    /// A session may rest for so long, unless it listens or holds a lock.
-    static constexpr Duration kIdleMost = seconds(3600);
+    /// The idle timeout of a session that neither listens for notifications nor holds a lock.
+    static constexpr Duration kIdleMax = seconds(3600);
 
-    /// `session` has not been used yet, and outlives the connection.
+    /// `session` must be unused, and must outlive the connection.
     ClientConnection(guard::CoreGuard& guard, Client client, supervisor::Session& session);
     ClientConnection(const ClientConnection&) = delete;
     ClientConnection& operator=(const ClientConnection&) = delete;
     ~ClientConnection();
 
-    /// Serves until either side closes. Nothing of this connection is under way afterwards.
+    /// Serves until either side closes. No operation of this connection is pending afterwards.
     [[nodiscard]] port::Task<void> run();
-    /// Ends `run` soon.
+    /// Makes `run` return promptly.
     void close();
 
   private:
-    /// Interrupts what runs, again and again until it has ended: one statement may follow another.
+    /// Interrupts the session repeatedly until it stops, because one statement may follow another.
     class Interrupter final : public port::Timer {
       public:
-        Interrupter(port::Clock& clock, supervisor::Session& session) : clock_(clock), session_(session) {}
+        Interrupter(port::Clock& clock, supervisor::Session& session)
+            : clock_(clock), session_(session) {}
         void fired() override;
 
       private:
@@ -50,14 +51,15 @@ class ClientConnection {
 
     static port::Task<void> read_ahead(ClientConnection* self);
     [[nodiscard]] port::Task<void> serve();
-    /// Returns false when no message comes any more.
+    /// Returns false if no more messages will arrive.
     [[nodiscard]] port::Task<bool> await_message();
-    /// Takes all whole messages that have come.
+    /// Takes all complete messages that have arrived.
     [[nodiscard]] Buffer take_messages();
-    /// `worked` is the time that the session has spent on the answer already.
-    [[nodiscard]] port::Task<wire::Answer> advance(Buffer messages, Duration worked = {});
-    /// Like `advance`, but lends the connection if it can: then it returns what is left to do.
-    [[nodiscard]] port::Task<wire::Answer> lend_or_advance(Buffer messages);
+    /// `worked` is the time that the session has already spent on this response.
+    [[nodiscard]] port::Task<wire::Response> advance(Buffer messages, Duration worked = {});
+    /// Like `advance`, but hands the socket off to the engine if possible, and then completes any
+    /// work that remains when the socket comes back.
+    [[nodiscard]] port::Task<wire::Response> hand_off_or_advance(Buffer messages);
     [[nodiscard]] port::Task<bool> send(Buffer bytes);
     [[nodiscard]] port::Task<void> end_because(wire::Error error);
     void take_what_came();
@@ -71,8 +73,8 @@ class ClientConnection {
     Interrupter interrupter_;
     Duration statement_timeout_;
 
-    wire::Output ahead_;  ///< bytes that nobody has looked at
-    wire::Output input_;  ///< the bytes before them, which the session has not taken yet
+    wire::Output ahead_;  ///< bytes read ahead and not yet parsed
+    wire::Output input_;  ///< earlier bytes that the session has not consumed yet
     guard::MemoryBudget::Hold large_message_;
 
     port::Gate gate_;

@@ -14,12 +14,13 @@
 
 namespace dlog::postgres {
 
-Gateway::Gateway(node::Core& core, supervisor::Service& service, CancelKeys& keys, StartupRules rules)
+Gateway::Gateway(node::Core& core, supervisor::Service& service, CancelKeys& keys,
+                 StartupRules rules)
     : guard_(core.part<guard::CoreGuard>()),
       service_(service),
       keys_(keys),
       connections_(core.metrics.connections_open) {
-    door_.emplace(guard_, [this, rules](guard::AcceptedClient accepted_client) {
+    acceptor_.emplace(guard_, [this, rules](guard::AcceptedClient accepted_client) {
         receive(std::move(accepted_client), rules);
     });
 }
@@ -47,7 +48,7 @@ port::Task<void> Gateway::serve(Gateway* self, guard::AcceptedClient accepted_cl
         self->keys_.remove(cancel_key);
         if (!self->service_.is_compiling()) {
             core.ports.log.warn(
-                "a session of SQL could not be opened",
+                "could not open an SQL session",
                 {{"peer", client->connection->peer()}, {"reason", session.error().message}});
         }
         wire::Output output;
@@ -76,7 +77,7 @@ port::Task<void> Gateway::serve(Gateway* self, guard::AcceptedClient accepted_cl
 }
 
 void Gateway::close() {
-    door_->close();
+    acceptor_->close();
     connections_.close_all();
 }
 

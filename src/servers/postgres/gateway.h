@@ -1,10 +1,10 @@
-/// Serves PostgreSQL's protocol on one core.
+/// Serves the PostgreSQL protocol on one core.
 #pragma once
 
 #include <optional>
 
-#include "guard/core_guard.h"
 #include "guard/acceptor.h"
+#include "guard/core_guard.h"
 #include "guard/open_connections.h"
 #include "node/part.h"
 #include "port/task.h"
@@ -15,20 +15,21 @@
 
 namespace dlog::postgres {
 
-/// Belongs to its core, and has the connections that came in there.
+/// Holds the PostgreSQL connections of one core. Belongs to that core.
 class Gateway final : public node::Part {
   public:
-    /// `service` and `keys` outlive it; the keys are those of all cores. `rules` are for clients
-    /// that come in by the door.
+    /// `service` and `keys` must outlive the gateway; `keys` is shared by all cores. `rules` apply
+    /// to clients of the PostgreSQL listener.
     Gateway(node::Core& core, supervisor::Service& service, CancelKeys& keys, StartupRules rules);
 
     void close() override;
-    void release() override { door_.reset(); }
+    void release() override { acceptor_.reset(); }
 
-    /// There until the core has stopped.
-    [[nodiscard]] guard::Door& door() { return *door_; }
-    /// Serves a connection that a door let in. Without rules it is known who calls.
+    /// Serves an accepted connection. With the default `rules`, the caller must already be
+    /// identified.
     void receive(guard::AcceptedClient accepted_client, StartupRules rules = {});
+    /// Valid until the core has stopped.
+    [[nodiscard]] guard::Acceptor& acceptor() { return *acceptor_; }
 
   private:
     static port::Task<void> serve(Gateway* self, guard::AcceptedClient accepted_client,
@@ -37,7 +38,7 @@ class Gateway final : public node::Part {
     guard::CoreGuard& guard_;
     supervisor::Service& service_;
     CancelKeys& keys_;
-    std::optional<guard::Door> door_;
+    std::optional<guard::Acceptor> acceptor_;
     guard::OpenConnections<ClientConnection> connections_;
 };
 

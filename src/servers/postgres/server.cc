@@ -9,11 +9,12 @@
 
 namespace dlog::postgres {
 
-Server::Server(supervisor::Service& service, std::optional<node::Listener> listener) : service_(service) {
+Server::Server(supervisor::Service& service, std::optional<node::Listener> listener)
+    : service_(service) {
     if (!listener) return;
-    rules_ = {.asks_to_sign_in = asks_to_sign_in(listener->protocol),
+    rules_ = {.requires_sasl = requires_sasl(listener->protocol),
               .needs_encryption = is_encrypted(listener->protocol)};
-    // A connection begins in the clear, and goes over to TLS when its client asks for it.
+    // A connection starts in plaintext and switches to TLS when its client requests it.
     listener->protocol = protocol::SecurityProtocol::kPlaintext;
     listeners_.push_back(*std::move(listener));
 }
@@ -21,7 +22,7 @@ Server::Server(supervisor::Service& service, std::optional<node::Listener> liste
 port::Task<port::NetResult<port::Endpoint>> Server::open(node::Core* home) {
     DLOG_ASSERT(listeners_.size() == 1, listeners_.size());
     DLOG_CO_TRY(co_await guard::listen_on_all_cores<Gateway>(home, &listeners_.front()));
-    co_await guard::open_doors<Gateway>(home, &listeners_);
+    co_await guard::open_acceptors<Gateway>(home, &listeners_);
     co_return listeners_.front().listen;
 }
 

@@ -1,4 +1,4 @@
-/// PostgreSQL's protocol on all cores of a node.
+/// Serves the PostgreSQL protocol on all cores of a node.
 #pragma once
 
 #include <optional>
@@ -14,13 +14,12 @@
 
 namespace dlog::postgres {
 
-/// The state that the gateways of a node share. Made and destroyed on core 0, like the node that
-/// has it.
+/// The state that the gateways of a node share. Created and destroyed on core 0, like its node.
 class Server {
   public:
-    /// `service` has the sessions, and outlives the gateways, as this does. The protocol of
-    /// `listener` says whether its clients sign in, and have to encrypt; without one, connections
-    /// come from Kafka's port alone.
+    /// `service` owns the sessions. It and this server must outlive the gateways. The security
+    /// protocol of `listener` determines whether clients must authenticate and use TLS. Without a
+    /// listener, connections arrive only through the Kafka port.
     Server(supervisor::Service& service, std::optional<node::Listener> listener);
     Server(const Server&) = delete;
     Server& operator=(const Server&) = delete;
@@ -29,8 +28,8 @@ class Server {
     Gateway& join(node::Core& core) {
         return core.parts.add<Gateway>(core, service_, keys_, rules_);
     }
-    /// Takes connections from now on. Called once, on core 0, if there is a listener and all cores
-    /// have joined. Returns the address with its real port.
+    /// Starts accepting connections, and returns the address with the bound port. Call it once, on
+    /// core 0, if there is a listener and after all cores have joined.
     [[nodiscard]] port::Task<port::NetResult<port::Endpoint>> open(node::Core* home);
 
   private:

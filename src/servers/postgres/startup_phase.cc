@@ -8,10 +8,11 @@
 
 #include "base/assert.h"
 #include "base/log.h"
+#include "base/sqlstate.h"
 #include "guard/authentication.h"
 #include "node/core.h"
 #include "port/close_after.h"
-#include "port/secured.h"
+#include "port/secure_connection.h"
 #include "wire/messages.h"
 #include "wire/output.h"
 #include "wire/report.h"
@@ -21,15 +22,15 @@ namespace dlog::postgres {
 
 namespace {
 
-using guard::SignIn;
+using guard::Authenticator;
 
-/// A client asks for encryption of two kinds before it says who it is.
-constexpr int kOpeningsMost = 4;
+/// A client may request both GSS and TLS encryption before its startup message.
+constexpr int kOpeningsMax = 4;
 constexpr std::size_t kAnswerBytesMax = sasl::kMessageBytesMax;
 constexpr std::string_view kScram = "SCRAM-SHA-256";
 constexpr std::int32_t kProtocol = 3 << 16;
 
-/// The subject of a request for a password or a proof.
+/// The type codes of Authentication messages.
 enum class Authentication : std::int32_t {
     kOk = 0,
     kPassword = 3,
@@ -38,7 +39,7 @@ enum class Authentication : std::int32_t {
     kSaslFinal = 12,
 };
 
-wire::Error refusal(std::string_view sqlstate, std::string message, std::string hint = {}) {
+wire::Error rejection(std::string_view sqlstate, std::string message, std::string hint = {}) {
     return {
         .sqlstate = std::string(sqlstate), .message = std::move(message), .hint = std::move(hint)};
 }
@@ -49,7 +50,7 @@ class StartupPhase {
         : guard_(guard), keys_(keys), rules_(rules), client_(std::move(client)) {}
 
     [[nodiscard]] port::Task<std::optional<Client>> let_in() {
-        for (int opening = 0; opening < kOpeningsMost; ++opening) {
+        for (int opening = 0; opening < kOpeningsMax; ++opening) {
             const Buffer body = co_await read_opening();
             const auto kind = wire::parse_opening(body.view());
             if (!kind) break;
@@ -64,7 +65,8 @@ class StartupPhase {
             }
             const auto startup = wire::parse_startup(body.view());
             if (!startup) {
-                (void)co_await refuse(wire::protocol_violation("its first", startup.error()));
+                (void)co_await reject(
+                    wire::protocol_violation("the startup packet", startup.error()));
                 co_return std::nullopt;
             }
             if (!co_await greet(&*startup)) co_return std::nullopt;
@@ -83,8 +85,8 @@ class StartupPhase {
         co_return sent.has_value();
     }
 
-    /// Reads the body behind `length_at` bytes and a length, and nothing after it: that may be
-    /// encrypted. Empty if the client has gone, or its length is impossible.
+    /// Reads `length_at` bytes, a length and the body, but no further, because the next bytes may
+    /// be encrypted. Returns an empty buffer if the client disconnected or the length is invalid.
     port::Task<Buffer> read_body(std::size_t length_at, char* type, std::size_t bytes_max) {
         std::uint8_t head[wire::kHeadBytes];
         const std::size_t head_bytes = length_at + sizeof(std::uint32_t);
@@ -99,7 +101,7 @@ class StartupPhase {
         co_return has_body && *has_body ? std::move(body) : Buffer();
     }
     port::Task<Buffer> read_opening() { return read_body(0, nullptr, wire::kStartupBytesMax); }
-    /// Reads a message of the only type that a client sends while it signs in.
+    /// Reads a password or SASL response message, the only type allowed during authentication.
     port::Task<Buffer> read_answer() {
         char type = 0;
         Buffer body = co_await read_body(1, &type, kAnswerBytesMax);
@@ -126,24 +128,26 @@ class StartupPhase {
         co_return true;
     }
 
-    /// The client has said who it wants to be. Returns false when it may not.
+    /// Handles the startup message and authenticates the client. Returns false if it is rejected.
     port::Task<bool> greet(const wire::Startup* startup) {
         if (startup->major != 3) {
-            co_return co_await refuse(
-                refusal("0A000", "this server speaks version 3 of the protocol"));
+            co_return co_await reject(
+                rejection(sqlstate::kFeatureNotSupported,
+                          "unsupported frontend protocol: the server supports version 3"));
         }
         if (startup->user.empty()) {
-            co_return co_await refuse(refusal("28000", "the first message names no user"));
+            co_return co_await reject(rejection(sqlstate::kInvalidAuthorizationSpecification,
+                                                "no user name specified in startup packet"));
         }
         for (const auto& [name, value] : startup->parameters) {
             if (name == "replication" && value != "false") {
-                co_return co_await refuse(refusal("0A000",
-                                                  "there is no replication by this protocol",
-                                                  "Topics are followed with Kafka's clients."));
+                co_return co_await reject(rejection(sqlstate::kFeatureNotSupported,
+                                                    "replication connections are not supported",
+                                                    "Use a Kafka consumer to follow a topic."));
             }
         }
         if (const auto started = wire::Settings().start(startup->parameters); !started) {
-            co_return co_await refuse(started.error());
+            co_return co_await reject(started.error());
         }
         for (const auto& [name, value] : startup->parameters) {
             client_.parameters.emplace_back(name, value);
@@ -154,11 +158,11 @@ class StartupPhase {
             if (!co_await send(&output)) co_return false;
         }
         if (rules_.needs_encryption && !is_encrypted_) {
-            co_return co_await refuse(refusal("28000",
-                                              "this server takes encrypted connections only",
-                                              "Connect with sslmode=require."));
+            co_return co_await reject(rejection(sqlstate::kInvalidAuthorizationSpecification,
+                                                "this server accepts only encrypted connections",
+                                                "Connect with sslmode=require."));
         }
-        if (rules_.asks_to_sign_in) {
+        if (rules_.requires_sasl) {
             if (!co_await sign_in(std::string(startup->user))) co_return false;
         } else if (!co_await name_by_certificate()) {
             co_return false;
@@ -168,7 +172,8 @@ class StartupPhase {
         co_return co_await send(&output);
     }
 
-    /// The newest version that is spoken here, and the extensions that are not known.
+    /// Writes NegotiateProtocolVersion: the newest supported version and the unrecognized
+    /// extensions.
     static void write_negotiation(wire::Output& output, const wire::Startup& startup) {
         output.begin('v');
         output.number(kProtocol);
@@ -189,47 +194,49 @@ class StartupPhase {
         if (subject_.empty()) co_return true;
         auto name = guard_.node.names.name_of(subject_);
         if (!name) {
-            co_return co_await refuse(refusal(
-                "28000", "no rule of ssl.principal.mapping.rules names the certificate's owner"));
+            co_return co_await reject(
+                rejection(sqlstate::kInvalidAuthorizationSpecification,
+                          "no rule in ssl.principal.mapping.rules matches the client certificate"));
         }
         client_.caller.principal.name = *std::move(name);
         co_return true;
     }
 
     port::Task<bool> sign_in(std::string user) {
-        // A password is said only where nobody can listen.
-        SignIn sign_in(guard_, client_.caller.host, is_encrypted_);
+        // Cleartext passwords are allowed only over TLS.
+        Authenticator sign_in(guard_, client_.caller.host, is_encrypted_);
         const auto offered = sign_in.mechanisms();
         const auto offers = [&](sasl::Mechanism mechanism) {
             return std::ranges::find(offered, mechanism) != offered.end();
         };
-        // The directory checks passwords, which it has to be told.
+        // The LDAP directory needs the cleartext password to verify it.
         const bool is_by_password = is_encrypted_ && offers(sasl::Mechanism::kPlain) &&
                                     (guard_.core.config.sign_in.directory != nullptr ||
                                      !offers(sasl::Mechanism::kScramSha256));
-        SignIn::Answer answer;
+        Authenticator::StepResult answer;
         if (is_by_password) {
             answer = co_await ask_password(&sign_in, user);
         } else if (offers(sasl::Mechanism::kScramSha256)) {
             answer = co_await exchange_proofs(&sign_in, user);
         } else {
-            co_return co_await refuse(
-                refusal("28000", "sasl.enabled.mechanisms leaves no way to sign in here",
-                        "PostgreSQL's clients know SCRAM-SHA-256, and PLAIN where they encrypt."));
+            co_return co_await reject(
+                rejection(sqlstate::kInvalidAuthorizationSpecification,
+                          "no mechanism in sasl.enabled.mechanisms is usable on this connection",
+                          "PostgreSQL clients can use SCRAM-SHA-256, or PLAIN over TLS."));
         }
         if (!answer.caller) {
-            const bool is_refused = answer.outcome == SignIn::Outcome::kRefused;
-            co_return is_refused&& co_await refuse(refusal("28P01", answer.error_message.empty()
-                                                                        ? "the sign-in has failed"
-                                                                        : answer.error_message));
+            const bool is_rejected = answer.outcome == Authenticator::Outcome::kRefused;
+            co_return is_rejected&& co_await reject(
+                rejection(sqlstate::kInvalidPassword,
+                          answer.error_message.empty() ? "login failed" : answer.error_message));
         }
         client_.caller = *std::move(answer.caller);
         client_.ends = answer.session.ends;
         co_return true;
     }
 
-    port::Task<SignIn::Answer> ask_password(SignIn* sign_in, std::string user) {
-        const SignIn::Answer gone{.outcome = SignIn::Outcome::kNobodyKnows};
+    port::Task<Authenticator::StepResult> ask_password(Authenticator* sign_in, std::string user) {
+        const Authenticator::StepResult gone{.outcome = Authenticator::Outcome::kUnverifiable};
         wire::Output output;
         write_authentication(output, Authentication::kPassword, {});
         if (!co_await send(&output)) co_return gone;
@@ -243,8 +250,9 @@ class StartupPhase {
         co_return co_await sign_in->answer(std::move(message));
     }
 
-    port::Task<SignIn::Answer> exchange_proofs(SignIn* sign_in, std::string user) {
-        const SignIn::Answer gone{.outcome = SignIn::Outcome::kNobodyKnows};
+    port::Task<Authenticator::StepResult> exchange_proofs(Authenticator* sign_in,
+                                                          std::string user) {
+        const Authenticator::StepResult gone{.outcome = Authenticator::Outcome::kUnverifiable};
         wire::Output output;
         write_authentication(output, Authentication::kSasl, std::string(kScram) + '\0' + '\0');
         if (!co_await send(&output)) co_return gone;
@@ -256,8 +264,8 @@ class StartupPhase {
         }
         std::string message(initial->message);
         while (true) {
-            SignIn::Answer answer = co_await sign_in->answer(std::move(message));
-            if (answer.outcome != SignIn::Outcome::kGoesOn) co_return answer;
+            Authenticator::StepResult answer = co_await sign_in->answer(std::move(message));
+            if (answer.outcome != Authenticator::Outcome::kContinue) co_return answer;
             write_authentication(
                 output, answer.caller ? Authentication::kSaslFinal : Authentication::kSaslContinue,
                 answer.message);
@@ -269,8 +277,8 @@ class StartupPhase {
         }
     }
 
-    /// Always false.
-    port::Task<bool> refuse(wire::Error error) {
+    /// Sends a fatal error to the client. Always returns false.
+    port::Task<bool> reject(wire::Error error) {
         wire::Output output;
         write_report(output, wire::Severity::kFatal, error);
         (void)co_await send(&output);
@@ -282,7 +290,7 @@ class StartupPhase {
     const StartupRules rules_;
     Client client_;
     bool is_encrypted_ = false;
-    std::string subject_;  ///< of the client's certificate
+    std::string subject_;  ///< the subject of the client's certificate
 };
 
 }  // namespace
@@ -291,7 +299,7 @@ port::Task<std::optional<Client>> let_in(guard::CoreGuard* guard, CancelKeys* ke
                                          StartupRules rules, port::ConnectionPtr connection,
                                          access::Caller caller) {
     node::Core& core = guard->core;
-    // Encrypted or not, it is the same connection below.
+    // The underlying connection stays the same after a switch to TLS.
     port::Connection& below = *connection;
     const port::CloseAtStop at_stop(core.stopping, below);
     const port::CloseAfter closer(core.ports.clock, below, core.config.sign_in.limit);

@@ -1,4 +1,4 @@
-/// How a client comes in: what it says before its first query (PostgreSQL's documentation, chapter
+/// The startup phase of a connection, before the first query (PostgreSQL's documentation, chapter
 /// 55.2.1).
 #pragma once
 
@@ -9,32 +9,32 @@
 
 #include "access/principal.h"
 #include "base/time.h"
-#include "guard/core_guard.h"
 #include "guard/acceptor.h"
+#include "guard/core_guard.h"
 #include "port/net.h"
 #include "port/task.h"
 #include "postgres/cancel_keys.h"
 
 namespace dlog::postgres {
 
-/// The demands on clients.
+/// The listener's authentication and encryption requirements.
 struct StartupRules {
-    bool asks_to_sign_in = false;
+    bool requires_sasl = false;
     bool needs_encryption = false;
 };
 
 struct Client {
     port::ConnectionPtr connection;
     access::Caller caller;
-    /// The parameters of its first message, which `wire::Settings` accepts.
+    /// The startup message's parameters, validated by `wire::Settings`.
     std::vector<std::pair<std::string, std::string>> parameters = {};
-    /// When the client's sign-in ends.
+    /// When the client's authentication expires.
     Instant ends = kNever;
 };
 
-/// Returns nothing when the client did not come in, within the time that a sign-in may take or at
-/// all, or only wanted to cancel something. `guard` and `keys` outlive it. Takes little memory,
-/// whatever the client sends.
+/// Runs the startup phase. Returns nothing if it fails or exceeds the authentication timeout, or if
+/// the client only sent a cancel request. `guard` and `keys` must outlive the call. Memory use is
+/// small regardless of what the client sends.
 [[nodiscard]] port::Task<std::optional<Client>> let_in(guard::CoreGuard* guard, CancelKeys* keys,
                                                        StartupRules rules,
                                                        port::ConnectionPtr connection,

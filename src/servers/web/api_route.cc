@@ -12,8 +12,8 @@
 #include "base/bytes.h"
 #include "http/request_head.h"
 #include "port/clock.h"
-#include "web/response_stream.h"
 #include "web/json_response.h"
+#include "web/response_stream.h"
 #include "wire/frames.h"
 
 namespace dlog::web {
@@ -21,11 +21,12 @@ namespace dlog::web {
 namespace {
 
 constexpr std::size_t kFormBytesMax = 1 << 20;
-/// As Prometheus' --query.timeout.
+/// The default of Prometheus' --query.timeout.
 constexpr Duration kTimeLimit = seconds(120);
 
-/// Runs the request until its response is made. The error is the response if the engine made none.
-port::Task<std::expected<std::unique_ptr<AnswerStream>, api::Response>> run_request(
+/// Runs the request until its response starts. If the engine produces none, the error is the
+/// response to send.
+port::Task<std::expected<std::unique_ptr<ResponseStream>, api::Response>> run_request(
     supervisor::Service* service, port::Spawn* home, access::Caller caller, api::Request request,
     std::shared_ptr<port::StopSignal> gone) {
     const std::string path = request.path;
@@ -35,7 +36,7 @@ port::Task<std::expected<std::unique_ptr<AnswerStream>, api::Response>> run_requ
     auto session = co_await service->connect(*home, std::move(caller), std::move(kind));
     if (!session) co_return std::unexpected(api::failure(path, session.error()));
     auto stream =
-        std::make_unique<AnswerStream>(*home, *std::move(session), std::move(gone), std::nullopt);
+        std::make_unique<ResponseStream>(*home, *std::move(session), std::move(gone), std::nullopt);
     const auto begun = co_await stream->begin();
     if (!begun) co_return std::unexpected(api::failure(path, begun.error()));
     co_return stream;
@@ -44,7 +45,7 @@ port::Task<std::expected<std::unique_ptr<AnswerStream>, api::Response>> run_requ
 http::Response response_of(std::string_view path, api::Response made) {
     const bool is_text = made.status >= 400 && api::product_of(path) == api::Product::kLoki;
     if (is_text) return {.status = made.status, .body = std::move(made.body)};
-    return json_answer(std::move(made.body), made.status);
+    return json_response(std::move(made.body), made.status);
 }
 
 port::Task<http::Response> handle_api(supervisor::Service* service, const port::Ports* home,
@@ -54,7 +55,9 @@ port::Task<http::Response> handle_api(supervisor::Service* service, const port::
     const std::string* const type = request.head.header("content-type");
     if (type != nullptr && type->starts_with("application/x-www-form-urlencoded")) {
         auto form = http::parse_parameters(request.body);
-        if (!form) co_return response_of(path, api::refusal(path, 400, "the form cannot be read"));
+        if (!form)
+            co_return response_of(
+                path, api::rejection(path, 400, "the form data in the request body is malformed"));
         asked.parameters = *std::move(form);
     }
     std::ranges::move(request.head.query, std::back_inserter(asked.parameters));
@@ -83,8 +86,9 @@ Route api_route(supervisor::Service& service, const port::Ports& home, std::stri
             }};
 }
 
-port::Task<api::Response> ask_api(supervisor::Service* service, port::Spawn* home, access::Caller caller,
-                                  api::Request request, std::shared_ptr<port::StopSignal> gone) {
+port::Task<api::Response> ask_api(supervisor::Service* service, port::Spawn* home,
+                                  access::Caller caller, api::Request request,
+                                  std::shared_ptr<port::StopSignal> gone) {
     const std::string path = request.path;
     if (gone == nullptr) gone = std::make_shared<port::StopSignal>();
     auto stream =
@@ -92,7 +96,9 @@ port::Task<api::Response> ask_api(supervisor::Service* service, port::Spawn* hom
     if (!stream) co_return std::move(stream).error();
     api::Response response{.status = (*stream)->http_status()};
     while (const std::optional<Buffer> piece = co_await (*stream)->next()) {
-        if (piece->empty()) co_return api::refusal(path, 503, "the SQL engine has ended");
+        if (piece->empty())
+            co_return api::rejection(path, 503,
+                                     "the SQL engine stopped before the response was complete");
         response.body += as_text(piece->view());
     }
     co_return response;

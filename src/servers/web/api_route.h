@@ -1,4 +1,5 @@
-/// The HTTP APIs of Prometheus, Jaeger and Loki. The engine answers them, with the caller's rights.
+/// The HTTP APIs of Prometheus, Jaeger and Loki. The SQL engine serves them with the caller's
+/// privileges.
 #pragma once
 
 #include <memory>
@@ -15,13 +16,14 @@
 
 namespace dlog::web {
 
-/// Answers all below `path` that no route with a longer path has. `service` and `home` outlive the
-/// route.
-[[nodiscard]] Route api_route(supervisor::Service& service, const port::Ports& home, std::string method,
-                              std::string path);
+/// Handles all paths under `path`, unless a route with a longer path matches. `service` and `home`
+/// must outlive the route.
+[[nodiscard]] Route api_route(supervisor::Service& service, const port::Ports& home,
+                              std::string method, std::string path);
 
-/// Returns the whole response, also if it is an error. `home` is of the calling core, and `gone`,
-/// which may be null, cancels the request. It has two minutes, or less by its parameter `timeout`.
+/// Returns the complete response, including error responses. `home` belongs to the calling core.
+/// `gone` cancels the request and may be null. The timeout is two minutes, or the parameter
+/// `timeout` if that is less.
 [[nodiscard]] port::Task<api::Response> ask_api(supervisor::Service* service, port::Spawn* home,
                                                 access::Caller caller, api::Request request,
                                                 std::shared_ptr<port::StopSignal> gone);

@@ -26,7 +26,8 @@ constexpr std::string_view kSignInPath = "/v1/sign-in";
 constexpr std::size_t kSignInBodyBytesMax = 16 << 10;
 constexpr Duration kCookieLifetime = seconds(12 * 3'600);
 constexpr std::string_view kChallenge = "WWW-Authenticate";
-/// The client's reply to a refused token, to hear the reason (RFC 7628 §3.2.3).
+/// The client's reply to a rejected token, which makes the server report the failure (RFC 7628
+/// §3.2.3).
 constexpr std::string_view kAcknowledgement = "\x01";
 
 void set_cookie(const node::Core& core, Response& response, std::string_view value,
@@ -56,26 +57,28 @@ Task<Response> give_cookie(guard::CoreGuard* guard, http::Request request,
     const port::Gate::Hold hold = core.work.enter();
     auto credentials = credentials_in(request.body);
     if (!credentials)
-        co_return json_refusal(400, R"(Send {"user": …, "password": …} or {"token": …}.)");
-    // A node may take passwords on any connection, if it is told so. It never sends a cookie there.
+        co_return json_rejection(400, R"(Send {"user": …, "password": …} or {"token": …}.)");
+    // A node can be configured to accept passwords on any connection, but it sends cookies only on
+    // private ones.
     if (!client->is_private())
-        co_return json_refusal(403, "A password could be read on its way.",
-                               "Ask by HTTPS, or on the node's own machine.");
-    // If the password changes during the check, the cookie ends with the old one.
-    const node::ViewPtr view = core.view;
+        co_return json_rejection(403, "Passwords require an encrypted connection.",
+                                 "Use HTTPS, or connect from the node's own machine.");
+    // If the password changes during the check, the cookie is bound to the old one and so is
+    // invalid.
+    const node::MetadataPtr view = core.view;
     auto user = co_await sign_in(guard, client, *std::move(credentials));
-    if (!user) co_return leave_to_page(std::move(user).error());
+    if (!user) co_return suppress_auth_dialog(std::move(user).error());
     const Duration lifetime = std::min(user->ends - core.ports.clock.now(), kCookieLifetime);
     const Timestamp end{core.ports.clock.wall_now().ms + lifetime.ms()};
     const auto cookie = make_cookie(view->state(), user->caller, end);
     if (!cookie) {
-        co_return json_refusal(
-            503, "The node cannot make a cookie for you.",
-            "Either not all nodes are upgraded yet, or too many of your groups have roles.");
+        co_return json_rejection(503, "The node cannot create a session cookie.",
+                                 "Either some nodes are not upgraded yet, or you are in too many "
+                                 "groups that have roles.");
     }
     Response response =
-        json_answer(json_object({{"user", json_string(user->caller.principal.name)}}));
-    // A proxy on the same machine may do the encryption.
+        json_response(json_object({{"user", json_string(user->caller.principal.name)}}));
+    // A proxy on the same machine may terminate TLS.
     const std::string* const origin = request.head.header("origin");
     const bool is_https = is_encrypted(client->listener->protocol) ||
                           (origin != nullptr && origin->starts_with("https://"));
@@ -91,31 +94,32 @@ Task<Response> take_cookie(const node::Core* core) {
 
 }  // namespace
 
-Task<std::expected<SignedIn, Response>> sign_in(guard::CoreGuard* guard,
-                                                const guard::AcceptedClient* client,
-                                                Credentials credentials) {
-    using Outcome = guard::SignIn::Outcome;
-    guard::SignIn exchange(*guard, client->caller.host, client->is_private());
+Task<std::expected<Authenticated, Response>> sign_in(guard::CoreGuard* guard,
+                                                     const guard::AcceptedClient* client,
+                                                     Credentials credentials) {
+    using Outcome = guard::Authenticator::Outcome;
+    guard::Authenticator exchange(*guard, client->caller.host, client->is_private());
     if (!exchange.begin(sasl::name_of(credentials.mechanism), {})) {
         co_return std::unexpected(
-            ask_who(*guard, *client, "That way of signing in is not taken here."));
+            ask_who(*guard, *client, "This authentication method is not enabled here."));
     }
-    guard::SignIn::Answer answer = co_await exchange.answer(std::move(credentials.message));
-    if (answer.outcome == Outcome::kGoesOn && !answer.caller) {
+    guard::Authenticator::StepResult answer =
+        co_await exchange.answer(std::move(credentials.message));
+    if (answer.outcome == Outcome::kContinue && !answer.caller) {
         answer = co_await exchange.answer(std::string(kAcknowledgement));
     }
-    if (answer.outcome == Outcome::kNobodyKnows) {
+    if (answer.outcome == Outcome::kUnverifiable) {
         co_return std::unexpected(
-            http::come_later(503, "The directory of users does not answer.", Duration{}));
+            http::retry_later(503, "The LDAP directory does not respond.", Duration{}));
     }
     if (!answer.caller)
         co_return std::unexpected(ask_who(*guard, *client, std::move(answer.error_message)));
-    co_return SignedIn{.caller = *std::move(answer.caller), .ends = answer.session.ends};
+    co_return Authenticated{.caller = *std::move(answer.caller), .ends = answer.session.ends};
 }
 
 Response ask_who(guard::CoreGuard& guard, const guard::AcceptedClient& client,
                  std::string sentence) {
-    const guard::SignIn exchange(guard, client.caller.host, client.is_private());
+    const guard::Authenticator exchange(guard, client.caller.host, client.is_private());
     std::string schemes;
     for (const sasl::Mechanism mechanism : exchange.mechanisms()) {
         const bool is_token = mechanism == sasl::Mechanism::kOauthBearer;
@@ -124,21 +128,20 @@ Response ask_who(guard::CoreGuard& guard, const guard::AcceptedClient& client,
         schemes += is_token ? R"(Bearer realm="dlog")" : R"(Basic realm="dlog", charset="UTF-8")";
     }
     if (schemes.empty()) {
-        return http::say(
-            403, client.is_private()
-                     ? "This node lets nobody sign in by HTTP: sasl.enabled.mechanisms has "
-                       "neither PLAIN nor OAUTHBEARER."
-                     : "A password could be read on its way: ask by HTTPS, or on the node's "
-                       "own machine.");
+        return http::say(403, client.is_private()
+                                  ? "HTTP authentication is disabled: sasl.enabled.mechanisms has "
+                                    "neither PLAIN nor OAUTHBEARER."
+                                  : "Passwords require encryption: use HTTPS, or connect from the "
+                                    "node's own machine.");
     }
     Response response = http::say(401, std::move(sentence));
     response.headers.emplace_back(kChallenge, std::move(schemes));
     return response;
 }
 
-Response leave_to_page(Response response) {
+Response suppress_auth_dialog(Response response) {
     for (auto& [name, value] : response.headers) {
-        // Browsers show their own dialog for Basic. The page has a form for each of these ways.
+        // Browsers show their own dialog for Basic. The page has a form for each of these methods.
         if (name != kChallenge) continue;
         const std::string ways = std::string(value.contains("Basic") ? " password" : "") +
                                  (value.contains("Bearer") ? " token" : "");
@@ -155,16 +158,18 @@ Route sign_in_route(guard::CoreGuard& guard) {
     return {.method = "POST",
             .path = std::string(kSignInPath),
             .body_bytes_max = kSignInBodyBytesMax,
-            .answer_unknown = [&guard](http::Request request, const guard::AcceptedClient* client) {
+            .answer_unauthenticated = [&guard](http::Request request,
+                                               const guard::AcceptedClient* client) {
                 return give_cookie(&guard, std::move(request), client);
             }};
 }
 
 Route sign_out_route(guard::CoreGuard& guard) {
-    return {
-        .method = "DELETE",
-        .path = std::string(kSignInPath),
-        .answer_unknown = [&guard](const auto&, const auto*) { return take_cookie(&guard.core); }};
+    return {.method = "DELETE",
+            .path = std::string(kSignInPath),
+            .answer_unauthenticated = [&guard](const auto&, const auto*) {
+                return take_cookie(&guard.core);
+            }};
 }
 
 }  // namespace dlog::web

@@ -1,5 +1,5 @@
-/// Signing in by HTTP: the check of a password or a token, and the routes that give and take the
-/// console's cookie.
+/// HTTP authentication: verifies passwords and tokens, and provides the routes that set and remove
+/// the console's cookie.
 #pragma once
 
 #include <expected>
@@ -7,8 +7,8 @@
 
 #include "access/principal.h"
 #include "base/time.h"
-#include "guard/core_guard.h"
 #include "guard/acceptor.h"
+#include "guard/core_guard.h"
 #include "http/response.h"
 #include "port/task.h"
 #include "web/authorization.h"
@@ -16,26 +16,26 @@
 
 namespace dlog::web {
 
-struct SignedIn {
+struct Authenticated {
     access::Caller caller;
     Instant ends = kNever;
 };
 
-/// The error is the answer to the client.
-[[nodiscard]] port::Task<std::expected<SignedIn, http::Response>> sign_in(
+/// On failure, the error is the response to send to the client.
+[[nodiscard]] port::Task<std::expected<Authenticated, http::Response>> sign_in(
     guard::CoreGuard* guard, const guard::AcceptedClient* client, Credentials credentials);
 
-/// 401 with the ways to sign in that this connection allows (RFC 9110 §11.6.1), or 403 if there are
-/// none.
+/// Returns 401 with the authentication schemes that this connection allows (RFC 9110 §11.6.1), or
+/// 403 if there are none.
 [[nodiscard]] http::Response ask_who(guard::CoreGuard& guard, const guard::AcceptedClient& client,
                                      std::string sentence);
-/// Changes a 401 so that a browser leaves it to the page, and does not ask for a password itself.
-[[nodiscard]] http::Response leave_to_page(http::Response response);
-/// Lets the answer remove the cookie from the browser.
+/// Rewrites a 401 response so that the console's page handles it and the browser shows no password
+/// dialog.
+[[nodiscard]] http::Response suppress_auth_dialog(http::Response response);
+/// Adds a header that removes the cookie from the browser.
 void remove_cookie(const node::Core& core, http::Response& response);
 
-/// `POST /v1/sign-in` takes {"user": …, "password": …} or {"token": …}, and answers with the
-/// cookie.
+/// `POST /v1/sign-in` takes {"user": …, "password": …} or {"token": …}, and sets the cookie.
 [[nodiscard]] Route sign_in_route(guard::CoreGuard& guard);
 /// `DELETE /v1/sign-in`.
 [[nodiscard]] Route sign_out_route(guard::CoreGuard& guard);

@@ -5,7 +5,6 @@
 #include "base/ascii.h"
 #include "base/bytes.h"
 #include "digest/base64.h"
-#include "http/request_head.h"
 #include "sasl/bearer.h"
 #include "sasl/plain.h"
 
@@ -21,7 +20,7 @@ std::expected<Credentials, std::string> parse_authorization(std::string_view val
                            .message = sasl::BearerClient(std::string(rest)).begin()};
     }
     if (scheme != "basic") {
-        return std::unexpected("Authorization takes Basic and Bearer.");
+        return std::unexpected("The Authorization header must use the Basic or Bearer scheme.");
     }
     const auto decoded = digest::from_base64(rest);
     const std::string_view text = decoded ? as_text(*decoded) : std::string_view();

@@ -1,4 +1,4 @@
-/// The Authorization header of HTTP: a user's password (RFC 7617) or token (RFC 6750).
+/// Parses the HTTP Authorization header: a password (RFC 7617) or a bearer token (RFC 6750).
 #pragma once
 
 #include <expected>
@@ -9,13 +9,13 @@
 
 namespace dlog::web {
 
-/// The credentials in the header, as the first message of a sign-in.
+/// The header's credentials, as the first message of a SASL exchange.
 struct Credentials {
     sasl::Mechanism mechanism{};
     std::string message;
 };
 
-/// The error is a sentence for the client.
+/// The error is a message for the client.
 [[nodiscard]] std::expected<Credentials, std::string> parse_authorization(std::string_view value);
 
 }  // namespace dlog::web

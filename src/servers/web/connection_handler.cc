@@ -6,29 +6,29 @@
 #include "digest/hash.h"
 #include "node/core.h"
 #include "port/clock.h"
+#include "web/authentication.h"
 #include "web/authorization.h"
 #include "web/cookie.h"
 #include "web/gateway.h"
-#include "web/authentication.h"
 
 namespace dlog::web {
 
-using http::come_later;
 using http::Response;
+using http::retry_later;
 using http::say;
 
 namespace {
 
-/// After it a user's password or token is checked again.
+/// How long a verified password or token is cached.
 constexpr Duration kKnownFor = seconds(60);
-/// How long a request waits for a node that starts, and how often it looks.
-constexpr Duration kStartMost = seconds(2);
+/// How long a request waits for a starting node, and the polling interval.
+constexpr Duration kStartMax = seconds(2);
 constexpr Duration kStartLook = milliseconds(10);
-/// Larger bodies wait for a part of the core's memory.
+/// Larger bodies must reserve memory from the core's budget.
 constexpr std::uint64_t kSmallBodyBytes = 64 << 10;
 
 Response not_serving() {
-    return come_later(503, "The node does not serve clients now.", Duration{});
+    return retry_later(503, "The node is not serving clients now.", Duration{});
 }
 
 }  // namespace
@@ -51,7 +51,7 @@ std::unique_ptr<http::Handler> ConnectionHandler::for_stream() {
     return std::unique_ptr<http::Handler>(new ConnectionHandler(gateway_, shared_));
 }
 
-port::Task<std::optional<Response>> ConnectionHandler::refuse(const http::RequestHead* head) {
+port::Task<std::optional<Response>> ConnectionHandler::reject(const http::RequestHead* head) {
     if (auto refused = find_route(*head)) co_return refused;
     caller_ = shared_->client.caller;
     if (route_->is_open) co_return co_await greet(head);
@@ -61,14 +61,14 @@ port::Task<std::optional<Response>> ConnectionHandler::refuse(const http::Reques
 }
 
 port::Task<std::optional<Response>> ConnectionHandler::admit(const http::RequestHead* head) {
-    if (auto reason = gateway_.site().refuse(*head)) co_return say(403, *std::move(reason));
+    if (auto reason = gateway_.site().reject(*head)) co_return say(403, *std::move(reason));
     if (!co_await await_service()) co_return not_serving();
     if (auto refused = count_in()) co_return refused;
-    if (route_->answer_unknown) co_return std::nullopt;
+    if (route_->answer_unauthenticated) co_return std::nullopt;
     if (auto refused = co_await identify(head)) {
-        // By custom, the scripts of a page send this header.
+        // By convention, a web page's scripts send the X-Requested-With header.
         const bool is_script = head->header("x-requested-with") != nullptr;
-        co_return is_script ? leave_to_page(*std::move(refused)) : *std::move(refused);
+        co_return is_script ? suppress_auth_dialog(*std::move(refused)) : *std::move(refused);
     }
     co_await make_room(head);
     co_return std::nullopt;
@@ -76,10 +76,10 @@ port::Task<std::optional<Response>> ConnectionHandler::admit(const http::Request
 
 port::Task<std::optional<Response>> ConnectionHandler::greet(const http::RequestHead* head) {
     is_user_ = false;
-    if (!route_->answer_user || !gateway_.is_serving() || gateway_.site().refuse(*head)) {
+    if (!route_->answer_user || !gateway_.is_serving() || gateway_.site().reject(*head)) {
         co_return std::nullopt;
     }
-    // Guessing passwords meets the same limits here as on other routes.
+    // Password guessing is subject to the same limits here as on protected routes.
     const bool signs_in = head->header("authorization") != nullptr;
     std::optional<Response> refused = co_await (signs_in ? admit(head) : identify(head));
     is_user_ = !refused;
@@ -87,11 +87,11 @@ port::Task<std::optional<Response>> ConnectionHandler::greet(const http::Request
     co_return refused;
 }
 
-/// A client that has just started the node may ask before it serves.
+/// A client that has just started the node may send a request before the node is serving.
 port::Task<bool> ConnectionHandler::await_service() {
     node::Core& core = gateway_.guard().core;
     port::Clock& clock = core.ports.clock;
-    const Instant deadline = clock.now() + kStartMost;
+    const Instant deadline = clock.now() + kStartMax;
     while (!gateway_.is_serving() && clock.now() < deadline && !core.stopping.is_raised()) {
         (void)co_await core.stopping.pause_for(clock, kStartLook);
     }
@@ -107,10 +107,10 @@ port::Task<void> ConnectionHandler::make_room(const http::RequestHead* head) {
 
 port::Task<Response> ConnectionHandler::answer(http::Request request) {
     const guard::MemoryBudget::Hold body = std::exchange(body_, {});
-    // The node may have begun to stop while the body came.
+    // The node may have begun to stop while the body was being received.
     if (!route_->is_open && !gateway_.is_serving()) co_return not_serving();
-    if (route_->answer_unknown)
-        co_return co_await route_->answer_unknown(std::move(request), &shared_->client);
+    if (route_->answer_unauthenticated)
+        co_return co_await route_->answer_unauthenticated(std::move(request), &shared_->client);
     if (route_->is_open && is_user_ && gateway_.is_serving())
         co_return co_await route_->answer_user(std::move(request), caller_);
     co_return co_await route_->answer(std::move(request), caller_);
@@ -123,7 +123,7 @@ std::size_t ConnectionHandler::body_bytes_max(const http::RequestHead& /*head*/)
 std::optional<Response> ConnectionHandler::find_route(const http::RequestHead& head) {
     std::string methods;
     std::string paths;
-    // Only the routes with the longest path that fits count, wherever they stand in the list.
+    // Only the routes with the longest matching path count, regardless of their order.
     std::size_t longest = 0;
     for (const Route& route : gateway_.routes()) {
         if (route.has(head.path)) longest = std::max(longest, route.path.size());
@@ -140,16 +140,16 @@ std::optional<Response> ConnectionHandler::find_route(const http::RequestHead& h
         methods += route.method == "GET" ? "GET, HEAD" : route.method;
     }
     if (!methods.empty()) return http::method_not_allowed(std::move(methods));
-    // In one line, since `dlog` and others show no more of a refusal.
+    // Keep the message on one line: `dlog` and other clients show only the first line of an error.
     if (!paths.empty()) paths.back() = '.';
-    return say(404, "There is no such path. There are" + paths);
+    return say(404, "There is no such path. Available paths:" + paths);
 }
 
 std::optional<Response> ConnectionHandler::count_in() {
     if (shared_->is_counted) return std::nullopt;
-    auto place = gateway_.door().count_in(shared_->peer);
+    auto place = gateway_.acceptor().count_in(shared_->peer);
     if (!place) {
-        return come_later(
+        return retry_later(
             place.error().wait.ns > 0 ? 429 : 503,
             "Too many connections: " + std::string(place.error().limit) + " is reached.",
             place.error().wait);
@@ -164,23 +164,24 @@ port::Task<std::optional<Response>> ConnectionHandler::identify(const http::Requ
     const std::string* const authorization = head->header("authorization");
     if (authorization != nullptr) co_return co_await take_header(*authorization);
     const std::string* const cookies = head->header("cookie");
-    // Like a password, a cookie counts only where nobody can have read it on its way.
+    // Like a password, a cookie is accepted only on a connection that no third party can read.
     if (cookies != nullptr && shared_->client.is_private()) {
         const auto cookie = find_cookie(*cookies, cookie_name(gateway_.guard().core.view->state()));
         if (cookie) co_return take_cookie(*cookie);
     }
     const bool is_known = !caller_.principal.is_anonymous() || gateway_.admits_anonymous();
     if (is_known) co_return std::nullopt;
-    co_return ask_who(gateway_.guard(), shared_->client, "Say who you are.");
+    co_return ask_who(gateway_.guard(), shared_->client, "Authentication is required.");
 }
 
 std::optional<Response> ConnectionHandler::take_cookie(std::string_view value) {
     const node::Core& core = gateway_.guard().core;
     auto caller = read_cookie(core.view->state(), value, core.ports.clock.wall_now());
     if (!caller) {
-        Response refusal = ask_who(gateway_.guard(), shared_->client, "Your sign-in has ended.");
-        remove_cookie(core, refusal);
-        return refusal;
+        Response rejection =
+            ask_who(gateway_.guard(), shared_->client, "Your session has expired.");
+        remove_cookie(core, rejection);
+        return rejection;
     }
     caller_ = *std::move(caller);
     caller_.host = shared_->client.caller.host;

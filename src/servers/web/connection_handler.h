@@ -21,16 +21,17 @@ namespace dlog::web {
 
 class Gateway;
 
-/// Finds the route of each request, and knows who asks before the body comes.
+/// Finds the route of each request, and authenticates the caller before the body is read.
 class ConnectionHandler final : public http::Handler {
   public:
-    /// `accepted_client` without its connection, which comes from `peer`.
+    /// `accepted_client` no longer holds its connection. `peer` is that connection's remote
+    /// address.
     ConnectionHandler(Gateway& gateway, std::string peer, guard::AcceptedClient accepted_client);
     ConnectionHandler(const ConnectionHandler&) = delete;
     ConnectionHandler& operator=(const ConnectionHandler&) = delete;
     ~ConnectionHandler() override;
 
-    [[nodiscard]] port::Task<std::optional<http::Response>> refuse(
+    [[nodiscard]] port::Task<std::optional<http::Response>> reject(
         const http::RequestHead* head) override;
     [[nodiscard]] port::Task<http::Response> answer(http::Request request) override;
     [[nodiscard]] std::size_t body_bytes_max(const http::RequestHead& head) const override;
@@ -43,9 +44,10 @@ class ConnectionHandler final : public http::Handler {
         const std::string peer;
         guard::AcceptedClient client;
         bool is_counted = false;
-        /// The last user who signed in: not every request costs the check of a password.
+        /// The last authenticated user, cached so that not every request needs a password check.
         access::Caller known = {};
-        digest::Bytes known_by = {};  ///< A hash of the header.
+        /// A hash of the Authorization header that authenticated `known`.
+        digest::Bytes known_by = {};
         Instant known_until = {};
     };
 
@@ -53,15 +55,16 @@ class ConnectionHandler final : public http::Handler {
         : gateway_(gateway), shared_(std::move(shared)) {}
 
     [[nodiscard]] std::optional<http::Response> find_route(const http::RequestHead& head);
-    /// Returns the refusal of a request for a route that is not open.
+    /// Admits and authenticates a request for a protected route. Returns the rejection, if any.
     [[nodiscard]] port::Task<std::optional<http::Response>> admit(const http::RequestHead* head);
-    /// Finds out whether the client of an open route is a user.
+    /// Tries to authenticate the client on a route that does not require authentication.
     [[nodiscard]] port::Task<std::optional<http::Response>> greet(const http::RequestHead* head);
-    /// Returns false if the node does not begin to serve soon.
+    /// Waits briefly for the node to start serving. Returns false on timeout.
     [[nodiscard]] port::Task<bool> await_service();
-    /// Among the connections that are open, once it asks for more than what is open to everybody.
+    /// Counts the connection against the connection limits, on its first request for a protected
+    /// route.
     [[nodiscard]] std::optional<http::Response> count_in();
-    /// Waits until there is room for the body, and holds it until the request is answered.
+    /// Reserves memory for the request body, waiting if necessary, until the request is handled.
     [[nodiscard]] port::Task<void> make_room(const http::RequestHead* head);
     [[nodiscard]] port::Task<std::optional<http::Response>> identify(const http::RequestHead* head);
     [[nodiscard]] port::Task<std::optional<http::Response>> take_header(std::string authorization);
@@ -69,9 +72,10 @@ class ConnectionHandler final : public http::Handler {
 
     Gateway& gateway_;
     const std::shared_ptr<Shared> shared_;
-    const Route* route_ = nullptr;  ///< of the request under way
-    access::Caller caller_;         ///< of the request under way
-    bool is_user_ = false;          ///< that caller, if its route is open
+    const Route* route_ = nullptr;  ///< the route of the current request
+    access::Caller caller_;         ///< the caller of the current request
+    /// Whether the caller was authenticated on a route that does not require it.
+    bool is_user_ = false;
     guard::MemoryBudget::Hold body_;
 };
 

@@ -1,7 +1,6 @@
 #include "web/cookie.h"
 
 #include <algorithm>
-#include <utility>
 #include <vector>
 
 #include "base/bytes.h"
@@ -18,10 +17,11 @@ namespace {
 
 using digest::Hash;
 
-/// Browsers keep 4,096 bytes with the name (RFC 6265 §6.1).
+/// Browsers store 4,096 bytes per cookie, including the name (RFC 6265 §6.1).
 constexpr std::size_t kValueBytesMax = 4'000;
 
-/// Covers the user's credentials too, so a new password, or the user's end, ends the cookie.
+/// The signature covers the user's credentials, so changing the password or deleting the user
+/// invalidates the cookie.
 digest::Bytes signature_of(const metadata::State& state, std::string_view user,
                            std::string_view claims) {
     digest::Bytes key =
@@ -73,7 +73,7 @@ std::optional<std::string> make_cookie(const metadata::State& state, access::Cal
     if (state.secret().empty()) return std::nullopt;
     std::string value = signed_value(state, caller, end);
     if (value.size() <= kValueBytesMax) return value;
-    // Directories give some users hundreds of groups. Only those with a role give rights.
+    // Some LDAP users have hundreds of groups. Only groups with a role grant privileges.
     std::erase_if(caller.groups, [&](const std::string& group) {
         return state.rules().roles_of({.principal = {.name = ""}, .groups = {group}}).empty();
     });

@@ -14,10 +14,10 @@ Gateway::Gateway(node::Core& core, std::vector<Route> routes, std::function<bool
     : guard_(core.part<guard::CoreGuard>()),
       routes_(std::move(routes)),
       is_serving_(std::move(is_serving)),
-      door_(
+      acceptor_(
           guard_,
           [this](guard::AcceptedClient accepted_client) { receive(std::move(accepted_client)); },
-          guard::Door::Limits::kLater),
+          guard::Acceptor::Limits::kLater),
       server_(core.ports) {}
 
 port::Task<port::NetResult<port::Endpoint>> Gateway::start(Config config) {
@@ -25,11 +25,11 @@ port::Task<port::NetResult<port::Endpoint>> Gateway::start(Config config) {
     admits_anonymous_ = config.admits_anonymous;
     speaks_http2_ = config.speaks_http2;
     site_ = std::move(config.site);
-    DLOG_CO_TRY_ASSIGN(config.listener.listen, co_await door_.listen(config.listener));
+    DLOG_CO_TRY_ASSIGN(config.listener.listen, co_await acceptor_.listen(config.listener));
     if (guard_.core.stopping.is_raised()) co_return unexpected(port::NetError::kClosed);
     listeners_.push_back(std::move(config.listener));
     guard_.core.stopping.add(*this);
-    door_.open(listeners_);
+    acceptor_.open(listeners_);
     co_return listeners_.front().listen;
 }
 
@@ -41,14 +41,14 @@ void Gateway::receive(guard::AcceptedClient accepted_client) {
 }
 
 void Gateway::close() {
-    door_.close();
+    acceptor_.close();
     server_.close();
 }
 
 port::Task<void> Gateway::stop() {
     stop_listening();
     close();
-    co_await door_.drain();
+    co_await acceptor_.drain();
     co_await server_.drain();
 }
 

@@ -2,18 +2,17 @@
 #pragma once
 
 #include <functional>
-#include <string_view>
 #include <vector>
 
-#include "guard/core_guard.h"
 #include "guard/acceptor.h"
+#include "guard/core_guard.h"
 #include "http/server.h"
 #include "node/listener.h"
 #include "port/net.h"
 #include "port/sync.h"
 #include "port/task.h"
-#include "web/route.h"
 #include "web/origin_policy.h"
+#include "web/route.h"
 
 namespace dlog::web {
 
@@ -23,25 +22,25 @@ class Gateway final : private port::Notifier::Listener {
   public:
     struct Config {
         node::Listener listener;
-        /// Clients that do not say who they are may ask for everything as User:ANONYMOUS.
+        /// Unauthenticated clients may use all routes as User:ANONYMOUS.
         bool admits_anonymous = false;
-        /// The site whose pages may ask for what is not open to everybody.
+        /// The origins whose pages may call protected routes.
         Site site = Site();
-        /// Only for routes whose answers have no stream.
+        /// Enable only if no route streams its response.
         bool speaks_http2 = false;
     };
-    /// `core` outlives it. `is_serving` tells whether the node serves clients.
+    /// `core` must outlive the gateway. `is_serving` returns whether the node is serving clients.
     Gateway(node::Core& core, std::vector<Route> routes, std::function<bool()> is_serving);
     Gateway(const Gateway&) = delete;
     Gateway& operator=(const Gateway&) = delete;
 
-    /// Returns the address with the real port.
+    /// Returns the address with the bound port.
     [[nodiscard]] port::Task<port::NetResult<port::Endpoint>> start(Config config);
-    /// Ends all connections, and returns when nothing is under way any more.
+    /// Closes all connections, and returns when no work is pending.
     [[nodiscard]] port::Task<void> stop();
 
     [[nodiscard]] guard::CoreGuard& guard() { return guard_; }
-    [[nodiscard]] guard::Door& door() { return door_; }
+    [[nodiscard]] guard::Acceptor& acceptor() { return acceptor_; }
     [[nodiscard]] const std::vector<Route>& routes() const { return routes_; }
     [[nodiscard]] bool is_serving() const { return is_serving_(); }
     [[nodiscard]] bool admits_anonymous() const { return admits_anonymous_; }
@@ -56,9 +55,9 @@ class Gateway final : private port::Notifier::Listener {
     guard::CoreGuard& guard_;
     const std::vector<Route> routes_;
     const std::function<bool()> is_serving_;
-    guard::Door door_;
+    guard::Acceptor acceptor_;
     http::Server server_;
-    std::vector<node::Listener> listeners_;  ///< has one after the start
+    std::vector<node::Listener> listeners_;  ///< one entry after `start`
     bool admits_anonymous_ = false;
     bool speaks_http2_ = false;
     Site site_;

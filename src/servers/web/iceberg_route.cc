@@ -23,10 +23,10 @@ using iceberg::CatalogPath;
 using port::Task;
 
 constexpr std::string_view kIcebergPath = "/iceberg/v1/";
-/// Of a report of metrics, or of a write that is refused.
+/// The body limit for a metrics report, or for a write, which is rejected.
 constexpr std::size_t kIcebergBodyBytesMax = 1 << 20;
 constexpr std::uint64_t kEntryBytesMax = 64 << 20;
-/// How long a request waits for a table that is not published yet, and how often it looks.
+/// How long a request waits for a table to be published, and the polling interval.
 constexpr Duration kPublicationTimeout = seconds(5);
 constexpr Duration kLook = milliseconds(50);
 
@@ -34,16 +34,16 @@ Response catalog_response(std::string json, int status = 200) {
     return {.status = status, .content_type = "application/json", .body = std::move(json)};
 }
 
-Response refuse(int status, std::string_view type, std::string_view message) {
+Response reject(int status, std::string_view type, std::string_view message) {
     return catalog_response(iceberg::error_json(status, type, message), status);
 }
 
-/// Gives a refusal of the connection the catalog's shape.
+/// Converts a generic HTTP rejection to the catalog's error format.
 Response reword(Response plain) {
     const std::string_view type = plain.status == 401   ? "NotAuthorizedException"
                                   : plain.status == 403 ? "ForbiddenException"
                                                         : "ServiceUnavailableException";
-    Response response = refuse(plain.status, type, trim(plain.body));
+    Response response = reject(plain.status, type, trim(plain.body));
     response.headers = std::move(plain.headers);
     return response;
 }
@@ -65,26 +65,26 @@ Response list_tables(const node::Core& core, const access::Caller& caller) {
     return catalog_response(iceberg::tables_json(names));
 }
 
-/// Returns the topic's id, or the refusal.
+/// Returns the topic's id, or the error response.
 std::expected<std::string, Response> find_table(const node::Core& core,
                                                 const access::Caller& caller,
                                                 const std::string& name) {
     const node::TopicView* const topic = core.view->find(std::string_view(name));
     if (topic == nullptr || !may_access_topic(core, caller, Operation::kDescribe, name))
-        return std::unexpected(refuse(404, "NoSuchTableException",
-                                      "There is no such topic, or you may not know of it."));
+        return std::unexpected(reject(404, "NoSuchTableException",
+                                      "The topic does not exist, or you may not describe it."));
     if (!may_access_topic(core, caller, Operation::kRead, name))
         return std::unexpected(
-            refuse(403, "ForbiddenException", "You may not read the topic " + name + "."));
+            reject(403, "ForbiddenException", "You may not read the topic " + name + "."));
     if (supervisor::is_iceberg_table(*topic)) return supervisor::id_text(topic->topic->id);
-    return std::unexpected(refuse(
+    return std::unexpected(reject(
         404, "NoSuchTableException",
         "The topic " + name + " is not an Iceberg table. To make it one, run: dlog topic alter " +
             name + " --config columns=always. That has no effect on a view, on an internal or " +
             "encrypted topic, or on a compacted one without a PRIMARY KEY."));
 }
 
-Task<Response> load_table(node::Core* core, std::string folder, access::Caller caller,
+Task<Response> load_table(node::Core* core, std::string dir, access::Caller caller,
                           std::string name) {
     port::Clock& clock = core->ports.clock;
     const Instant deadline = clock.now() + kPublicationTimeout;
@@ -92,33 +92,33 @@ Task<Response> load_table(node::Core* core, std::string folder, access::Caller c
         auto id = find_table(*core, caller, name);
         if (!id) co_return std::move(id).error();
         const auto entry = co_await port::read_file(
-            core->ports.disk, folder + '/' + iceberg::catalog_entry_name(*id), kEntryBytesMax);
+            core->ports.disk, dir + '/' + iceberg::catalog_entry_name(*id), kEntryBytesMax);
         if (entry && entry->size() > 0)
             co_return catalog_response(std::string(as_text(entry->view())));
         if (!entry && entry.error() != port::DiskError::kNotFound)
-            co_return refuse(500, "ServiceFailureException",
+            co_return reject(500, "ServiceFailureException",
                              "The table's metadata cannot be read: " +
                                  std::string(port::disk_error_name(entry.error())) + ".");
     } while (clock.now() < deadline && co_await core->stopping.pause_for(clock, kLook));
-    Response response = refuse(503, "ServiceUnavailableException",
-                               "The table is not published yet. If that lasts, look at the node's "
-                               "log and at its setting sql.columns.bytes.");
+    Response response = reject(503, "ServiceUnavailableException",
+                               "The table is not published yet. If this persists, check the node's "
+                               "log and its setting sql.columns.bytes.");
     response.headers.emplace_back("Retry-After", "1");
     co_return response;
 }
 
-Task<Response> handle_iceberg(node::Core* core, std::string folder, http::Request request,
+Task<Response> handle_iceberg(node::Core* core, std::string dir, http::Request request,
                               access::Caller caller) {
     using enum CatalogPath::Kind;
     const http::RequestHead& head = request.head;
     CatalogPath path = iceberg::parse_catalog_path(head.path.substr(kIcebergPath.size()));
     if (head.method == "POST" && path.kind == kMetrics) co_return catalog_response("", 204);
     if (head.method != "GET")
-        co_return refuse(406, "UnsupportedOperationException",
-                         "This catalog is for reading only, and issues no tokens. Write to the "
-                         "topic with a Kafka client or in SQL.");
+        co_return reject(406, "UnsupportedOperationException",
+                         "This catalog is read-only and issues no tokens. Write to the topic with "
+                         "a Kafka client or in SQL.");
     if (!path.name_space.empty() && path.name_space != iceberg::kNamespace)
-        co_return refuse(404,
+        co_return reject(404,
                          path.kind == kTable ? "NoSuchTableException" : "NoSuchNamespaceException",
                          "The only namespace is " + std::string(iceberg::kNamespace) + ".");
     switch (path.kind) {
@@ -134,23 +134,23 @@ Task<Response> handle_iceberg(node::Core* core, std::string folder, http::Reques
         case kTables:
             co_return list_tables(*core, caller);
         case kTable:
-            co_return co_await load_table(core, std::move(folder), std::move(caller),
+            co_return co_await load_table(core, std::move(dir), std::move(caller),
                                           std::move(path.table));
         default:
-            co_return refuse(404, "NotFoundException",
+            co_return reject(404, "NotFoundException",
                              "There is no such path. /iceberg/v1/config lists the paths.");
     }
 }
 
 }  // namespace
 
-Route iceberg_route(node::Core& home, std::string folder, std::string method) {
+Route iceberg_route(node::Core& home, std::string dir, std::string method) {
     return {.method = std::move(method),
             .path = std::string(kIcebergPath),
             .body_bytes_max = kIcebergBodyBytesMax,
             .answer =
-                [&home, folder = std::move(folder)](http::Request request, access::Caller caller) {
-                    return handle_iceberg(&home, folder, std::move(request), std::move(caller));
+                [&home, dir = std::move(dir)](http::Request request, access::Caller caller) {
+                    return handle_iceberg(&home, dir, std::move(request), std::move(caller));
                 },
             .reword = reword};
 }

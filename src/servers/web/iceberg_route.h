@@ -1,4 +1,4 @@
-/// /iceberg/v1/: the read half of Iceberg's REST catalog (docs/iceberg.md).
+/// /iceberg/v1/: a read-only Iceberg REST catalog (docs/iceberg.md).
 #pragma once
 
 #include <string>
@@ -8,7 +8,7 @@
 
 namespace dlog::web {
 
-/// `folder` is where the engine publishes the tables. `home` outlives the route.
-[[nodiscard]] Route iceberg_route(node::Core& home, std::string folder, std::string method);
+/// `dir` is where the engine publishes the tables. `home` outlives the route.
+[[nodiscard]] Route iceberg_route(node::Core& home, std::string dir, std::string method);
 
 }  // namespace dlog::web

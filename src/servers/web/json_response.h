@@ -1,4 +1,4 @@
-/// Answers in JSON, and the parameter `at` that many routes take.
+/// JSON responses, and the `at` parameter that many routes accept.
 #pragma once
 
 #include <expected>
@@ -12,17 +12,17 @@
 
 namespace dlog::web {
 
-/// No cache keeps it: it is for one user, and soon out of date.
-[[nodiscard]] http::Response json_answer(std::string json, int status = 200);
+/// The response is marked as not cacheable, because it is user-specific and soon stale.
+[[nodiscard]] http::Response json_response(std::string json, int status = 200);
 /// {"error": …, "hint": …}; the hint says what to do, and may be empty.
-[[nodiscard]] http::Response json_refusal(int status, std::string_view error,
-                                          std::string_view hint = {});
-/// 410. `what` begins the sentence: "The rules are known". The answer has that time as its member
-/// `earliest`.
+[[nodiscard]] http::Response json_rejection(int status, std::string_view error,
+                                            std::string_view hint = {});
+/// Returns 410 for a time before `earliest`, which the response includes. `what` begins the
+/// message, as in "Records are available only".
 [[nodiscard]] http::Response too_early(std::string_view what, Timestamp earliest,
                                        std::string_view hint);
 
-/// Returns the time of `at=`, as `parse_time` reads it, or nothing if the request is about now.
+/// Returns the `at=` parameter as parsed by `parse_time`, or nothing if it is absent.
 [[nodiscard]] std::expected<std::optional<Timestamp>, http::Response> time_asked(
     const http::RequestHead& head, Timestamp now);
 

@@ -1,4 +1,4 @@
-/// Work on the text of a request, such as decoding or quoting it.
+/// Offloads work on large request bodies, such as decoding or quoting.
 #pragma once
 
 #include <cstddef>
@@ -10,10 +10,11 @@
 
 namespace dlog::web {
 
-/// Runs `work` in the compute pool if the text is large, and at once otherwise.
-[[nodiscard]] inline port::Task<void> work_on_text(node::Core* home, const access::Caller* caller,
-                                                   std::size_t size_bytes,
-                                                   std::move_only_function<void()> work) {
+/// Runs `work` in the compute pool if the text is large, and inline otherwise.
+[[nodiscard]] inline port::Task<void> offload_if_large(node::Core* home,
+                                                       const access::Caller* caller,
+                                                       std::size_t size_bytes,
+                                                       std::move_only_function<void()> work) {
     constexpr std::size_t kOnLoopBytes = 256 << 10;
     if (size_bytes <= kOnLoopBytes) co_return work();
     co_await kafka::offload_for(*home, *caller)(std::move(work));

@@ -14,8 +14,7 @@ namespace {
 constexpr std::string_view kMarkOfScheme = "://";
 
 bool is_port(std::string_view text) {
-    return !text.empty() &&
-           std::ranges::all_of(text, [](char digit) { return digit >= '0' && digit <= '9'; });
+    return !text.empty() && std::ranges::all_of(text, is_digit);
 }
 
 bool contains(const std::vector<std::string>& names, std::string_view name) {
@@ -35,7 +34,7 @@ std::optional<std::string> host_of(std::string_view authority) {
         rest.remove_prefix(1);
     }
     if (!rest.empty() && (rest[0] != ':' || !is_port(rest.substr(1)))) return std::nullopt;
-    // "localhost." is the same name, written out.
+    // "localhost." is the fully qualified form of the same name.
     if (host.ends_with('.')) host.remove_suffix(1);
     if (host.empty() || host.find_first_of("/ @\\") != host.npos) return std::nullopt;
     return lower_ascii(host);
@@ -51,28 +50,28 @@ Site::Site(std::vector<std::string> hosts, std::vector<std::string> origins)
     }
 }
 
-/// An address is the node's own if the request came here by it. A name may be anybody's, who had it
-/// lead to this node after the page was loaded (DNS rebinding).
+/// An IP address is always accepted, because the request arrived through it. A name must be listed,
+/// because an attacker can point it at this node after the page has loaded (DNS rebinding).
 bool Site::is_called(std::string_view host) const {
     const auto name = host_of(host);
     if (!name) return false;
     return contains(hosts_, *name) || access::is_normal_address(access::normal_host(*name));
 }
 
-/// Returns true if the page was loaded from where the request goes to, or through a known proxy.
+/// Returns true if the page was loaded from the request's host, or through a known proxy.
 bool Site::has_page(std::string_view origin, const std::string* host) const {
     const std::size_t mark = origin.find(kMarkOfScheme);
-    // Pages without a place of their own say "null".
+    // Pages with an opaque origin send "null".
     if (mark == origin.npos) return false;
     const std::string place = lower_ascii(origin.substr(mark + kMarkOfScheme.size()));
     return (host != nullptr && place == lower_ascii(*host)) || contains(origins_, place);
 }
 
-std::optional<std::string> Site::refuse(const http::RequestHead& head) const {
+std::optional<std::string> Site::reject(const http::RequestHead& head) const {
     const std::string* const host = head.header("host");
     if (host != nullptr && !is_called(*host)) {
-        return "This node is not known by the name that it is called by here. If the name is the "
-               "node's, add it to the setting http.allowed.hosts.";
+        return "The Host header is not a known name of this node. If the name is correct, add it "
+               "to the setting http.allowed.hosts.";
     }
     const std::string* const origin = head.header("origin");
     const std::string* const relation = head.header("sec-fetch-site");
@@ -80,8 +79,8 @@ std::optional<std::string> Site::refuse(const http::RequestHead& head) const {
                              (relation == nullptr || *relation == "same-origin" ||
                               *relation == "none");  // typed by the user
     if (is_own_page) return std::nullopt;
-    return "Only the node's own pages may ask it. If this is one behind a proxy, add its host to "
-           "the setting http.allowed.hosts.";
+    return "Cross-origin requests are not allowed. If the node is behind a proxy, add the proxy's "
+           "host to the setting http.allowed.hosts.";
 }
 
 }  // namespace dlog::web

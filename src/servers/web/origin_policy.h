@@ -1,4 +1,5 @@
-/// Which web pages may ask the node (docs/security.md, "Web pages"). Pure.
+/// Decides which web origins may send requests to the node. Pure.
+/// See docs/security.md, "Cross-origin requests".
 #pragma once
 
 #include <optional>
@@ -10,17 +11,17 @@
 
 namespace dlog::web {
 
-/// A browser sends requests for any page that it shows, also to addresses that only its own machine
-/// reaches. Only pages of the node itself may ask; other programs say of no page that it asks.
+/// A browser sends requests for any page that it shows, even to addresses that only its own machine
+/// can reach. So only the node's own pages are allowed. Clients other than browsers send no origin
+/// and pass that check.
 class Site {
   public:
-    /// `hosts` are the names that the node is called by, without ports. `origins` are what browsers
-    /// show before the path of the node's pages where a proxy stands before it, as
-    /// "db.example.org" or "db.example.org:8443".
+    /// `hosts` are the node's host names, without ports. `origins` are the public addresses of
+    /// proxies in front of the node, such as "db.example.org" or "db.example.org:8443".
     explicit Site(std::vector<std::string> hosts = {}, std::vector<std::string> origins = {});
 
-    /// Returns a sentence for the client if the request is refused.
-    [[nodiscard]] std::optional<std::string> refuse(const http::RequestHead& head) const;
+    /// Returns an error message for the client if the request is rejected.
+    [[nodiscard]] std::optional<std::string> reject(const http::RequestHead& head) const;
 
   private:
     [[nodiscard]] bool is_called(std::string_view host) const;
@@ -30,8 +31,8 @@ class Site {
     std::vector<std::string> origins_;
 };
 
-/// The host of "HOST" or "HOST:PORT" in lower case; an IPv6 address stands in brackets there.
-/// Returns nothing if the text is neither.
+/// Returns the lowercase host of "HOST" or "HOST:PORT", or nothing if the input is malformed. An
+/// IPv6 address in the input must be in brackets.
 [[nodiscard]] std::optional<std::string> host_of(std::string_view authority);
 
 }  // namespace dlog::web

@@ -17,7 +17,7 @@ const Site& site() {
 bool is_let_in(Headers headers) {
     http::RequestHead head;
     head.headers = std::move(headers);
-    return !site().refuse(head);
+    return !site().reject(head);
 }
 
 TEST_CASE("programs ask the node by its names and by any address") {

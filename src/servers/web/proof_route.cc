@@ -19,7 +19,7 @@
 #include "node/cross_core.h"
 #include "node/metadata_snapshot.h"
 #include "port/clock.h"
-#include "proof/growth.h"
+#include "proof/consistency_proof.h"
 #include "proof/lines.h"
 #include "proof/tiles.h"
 #include "web/json_response.h"
@@ -43,13 +43,13 @@ Response answer_of(ledger::Result<std::string> text) {
     return {.body = *std::move(text)};
 }
 
-/// Returns the text behind `prefix`.
+/// Returns the text after `prefix`, or nothing if it does not start with `prefix`.
 std::optional<std::string_view> rest_of(std::string_view text, std::string_view prefix) {
     if (!text.starts_with(prefix)) return std::nullopt;
     return text.substr(prefix.size());
 }
 
-/// Takes the text up to the next "/" off the front.
+/// Removes and returns the first segment of `path`.
 std::string_view take_part(std::string_view& path) {
     const std::size_t end = std::min(path.find('/'), path.size());
     const std::string_view part = path.substr(0, end);
@@ -69,7 +69,8 @@ Task<Response> tell_tile(LedgerPtr ledger, proof::TileId tile) {
     co_return tell_for_ever(std::string(as_text(bytes->view())));
 }
 
-/// Only the log of checkpoints has entries that other programs can hash.
+/// Serves entry bundles. Only the checkpoint log, which stores the signed Merkle roots of other
+/// logs, has entries that third-party tools can hash.
 Task<Response> tell_entries(node::Core* core, LedgerPtr ledger, proof::TileId tile) {
     if (ledger->hashing() != proof::Hashing::kSha256) {
         co_return say(404, "The records of this log are at records/OFFSET.");
@@ -79,7 +80,7 @@ Task<Response> tell_entries(node::Core* core, LedgerPtr ledger, proof::TileId ti
     co_return tell_for_ever(std::string(as_text(*bundle)));
 }
 
-/// Record batches as they lie in the log, from the one with this record on.
+/// Returns record batches as stored, starting with the one that contains `from`.
 Task<Response> tell_records(LedgerPtr ledger, Offset from) {
     const auto bytes = co_await ledger->log()->read_records(
         {.from = from, .max_bytes = kRecordsBytes, .at_least_one = true});
@@ -91,8 +92,9 @@ Task<Response> tell_records(LedgerPtr ledger, Offset from) {
                        .body = std::string(as_text(bytes->view()))};
 }
 
-/// The key that signs the log's checkpoints. One key of the cluster signs those of all logs, except
-/// the log of checkpoints: other programs read it, and want a key that is named after the log.
+/// Returns the public key for the log's checkpoints (signed Merkle roots). One cluster key signs
+/// all logs. It is returned under the cluster's name, except for the checkpoint log, because the
+/// third-party tools that read that log expect a key named after it.
 Response tell_key(const node::Core& core, const ledger::Ledger& ledger) {
     const std::string origin = ledger::origin_of(core, ledger.log()->key());
     const bool is_for_others = ledger.hashing() == proof::Hashing::kSha256;
@@ -102,7 +104,8 @@ Response tell_key(const node::Core& core, const ledger::Ledger& ledger) {
     return Response{.body = signer->verifier().text() + "\n"};
 }
 
-/// All keys that the cluster has had. A reader who trusts an old one finds the newest by them.
+/// Returns all keys that the cluster has had, so that a reader who trusts an old key can verify the
+/// newest.
 Response tell_keys(const node::Core& core, const ledger::Ledger& ledger) {
     const auto chain =
         core.part<ledger::Ledgers>().keys().get(ledger::origin_of(core, ledger.log()->key()));
@@ -110,34 +113,34 @@ Response tell_keys(const node::Core& core, const ledger::Ledger& ledger) {
     return Response{.body = (*chain)->text()};
 }
 
-/// Whether this node has found one of its records changed.
+/// Returns whether this node has detected a modified record in the partition.
 Response tell_changed(const ledger::Ledger& ledger) {
     return Response{.body = ledger.has_changed_record() ? "yes\n" : "no\n"};
 }
 
-/// The key by which this node countersigns.
+/// Returns the public key with which this node, as a witness, adds its own signature to
+/// checkpoints.
 Task<Response> tell_witness(node::Core* core) {
     const auto key = co_await core->part<ledger::Ledgers>().witness().get();
     if (!key) co_return answer_of(std::unexpected(key.error()));
     co_return Response{.body = (*key)->verifier().text() + "\n"};
 }
 
-/// On the partition's core. `what` follows the partition in the path.
+/// Runs on the partition's core. `what` is the rest of the path after the partition.
 Task<Response> answer_there(node::Core* core, TopicId topic, PartitionId partition,
                             std::string_view what, const access::Caller* caller) {
     const LedgerPtr ledger = core->part<ledger::Ledgers>().find(topic, partition);
     if (ledger == nullptr) {
-        co_return say(
-            404,
-            "This node has no proofs of the partition. Either its topic was created without "
-            "verification=true, or it is on other nodes.");
+        co_return say(404,
+                      "This node has no proofs for the partition. Either the topic was created "
+                      "without verification=true, or the partition is on other nodes.");
     }
     if (what == "key") co_return tell_key(*core, *ledger);
     if (what == "keys") co_return tell_keys(*core, *ledger);
     if (what == "witness") co_return co_await tell_witness(core);
     if (what == "changed") co_return tell_changed(*ledger);
-    // The answer covers all records that were acknowledged before the question, if the tree gets to
-    // them in time.
+    // The response covers all records acknowledged before the request, if the Merkle tree catches
+    // up in time.
     const Instant deadline = core->ports.clock.now() + kProofTimeout;
     const Offset end = ledger->log()->high_watermark();
     (void)co_await ledger->reach(end - 1, deadline);
@@ -149,7 +152,7 @@ Task<Response> answer_there(node::Core* core, TopicId topic, PartitionId partiti
         if (!newest) co_return answer_of(std::unexpected(newest.error()));
         if (!older) co_return Response{.body = (*newest)->checkpoint};
         const auto number = proof::number_in(*older);
-        if (!number) co_return say(400, "That is no number of leaves.");
+        if (!number) co_return say(400, "Invalid number of leaves.");
         const auto growth = co_await ledger::prove_growth(ledger, *newest, *number);
         if (!growth) co_return answer_of(std::unexpected(growth.error()));
         co_return Response{.body = growth->to_text()};
@@ -157,19 +160,20 @@ Task<Response> answer_there(node::Core* core, TopicId topic, PartitionId partiti
     const bool tells_records = what.starts_with("receipt/") || what.starts_with("records/");
     if (tells_records && topic == ledger::kMetadataLog) {
         co_return say(403,
-                      "The cluster's metadata has secrets in it, and is told here by its hashes "
-                      "only. `dlog prove` gets a receipt for a super user.");
+                      "The metadata log contains secrets, so only its hashes are served here. A "
+                      "super user can get a receipt with `dlog prove`.");
     }
     if (const auto offset = rest_of(what, "receipt/")) {
         const auto number = proof::number_in(*offset);
-        if (!number || *number >= proof::kLeavesMax) co_return say(400, "That is no offset.");
+        if (!number || *number >= proof::kLeavesMax) co_return say(400, "Invalid offset.");
         co_return answer_of(co_await ledger::make_receipt(
             *core, ledger, Offset{static_cast<std::int64_t>(*number)},
             core->ports.clock.now() + kProofTimeout, kafka::offload_for(*core, *caller)));
     }
     if (const auto offset = rest_of(what, "records/")) {
         const auto number = proof::number_in(*offset);
-        if (!number || *number >= ledger->head().size) co_return say(404, "It is not there yet.");
+        if (!number || *number >= ledger->head().size)
+            co_return say(404, "No such offset in the tree.");
         co_return co_await tell_records(ledger, Offset{static_cast<std::int64_t>(*number)});
     }
     if (const auto tile = proof::parse_tile_path(what)) {
@@ -177,13 +181,14 @@ Task<Response> answer_there(node::Core* core, TopicId topic, PartitionId partiti
         co_return co_await tell_entries(core, ledger, tile->tile);
     }
     co_return say(404,
-                  "There is no such path. There are checkpoint, key, keys, witness, changed, "
-                  "tile/LEVEL/NUMBER, records/OFFSET, receipt/OFFSET and growth/LEAVES.");
+                  "There is no such path. Available paths: checkpoint, key, keys, witness, "
+                  "changed, tile/LEVEL/NUMBER, records/OFFSET, receipt/OFFSET and growth/LEAVES.");
 }
 
 bool may_read(const node::Core& core, const access::Caller& caller, std::string_view topic) {
     if (topic == metadata::kMetadataTopicName) {
-        // Hashes and signatures only.
+        // Proofs of the metadata log reveal only hashes and signatures, so Describe on the cluster
+        // is enough.
         return may(core, caller, access::Operation::kDescribe, access::ResourceType::kCluster,
                    access::kClusterName);
     }
@@ -191,22 +196,22 @@ bool may_read(const node::Core& core, const access::Caller& caller, std::string_
 }
 
 /// One record, and the time as of which it is to be proven.
-struct Asked {
+struct ProofRequest {
     std::string topic;
     std::int32_t partition = 0;
     Offset offset;
     std::optional<Timestamp> at;
 };
 
-/// A receipt is signed now, whenever its record was written. So the time only decides which records
-/// there are.
-Task<Response> ask_leader(client::Cluster& cluster, Asked asked) {
+/// Fetches a receipt (inclusion proof) from the partition's leader. A receipt is always signed at
+/// the current time, so `at` only determines which records exist.
+Task<Response> ask_leader(client::Cluster& cluster, ProofRequest asked) {
     const Instant deadline = cluster.ports().clock.now() + kProofTimeout;
     if (asked.at) {
         const auto later =
             co_await client::list_offsets(cluster, asked.topic, std::vector(1, asked.partition),
                                           Timestamp{asked.at->ms + 1}, deadline);
-        if (!later) co_return refusal_of(later.error());
+        if (!later) co_return rejection_of(later.error());
         const auto is_later = [&](const client::ListedOffset& one) {
             return one.offset != kNoOffset && one.offset <= asked.offset;
         };
@@ -217,7 +222,7 @@ Task<Response> ask_leader(client::Cluster& cluster, Asked asked) {
     }
     auto receipt = co_await client::prove_record(cluster, asked.topic, asked.partition,
                                                  asked.offset, deadline);
-    co_return receipt ? Response{.body = *std::move(receipt)} : refusal_of(receipt.error());
+    co_return receipt ? Response{.body = *std::move(receipt)} : rejection_of(receipt.error());
 }
 
 Task<Response> handle_proof(node::Core* home, http::Request request, access::Caller caller) {
@@ -230,7 +235,7 @@ Task<Response> handle_proof(node::Core* home, http::Request request, access::Cal
     const bool is_there = may_read(*home, caller, name) && partition &&
                           *partition < static_cast<std::uint64_t>(count);
     if (!is_there) {
-        co_return say(404, "There is no such partition, or you may not read it. A path is " +
+        co_return say(404, "There is no such partition, or you may not read it. Use " +
                                std::string(kProofsPath) + "TOPIC/PARTITION/checkpoint.");
     }
     auto at = time_asked(request.head, home->ports.clock.wall_now());
@@ -238,7 +243,8 @@ Task<Response> handle_proof(node::Core* home, http::Request request, access::Cal
     const PartitionId number(static_cast<std::int32_t>(*partition));
     const auto offset = rest_of(path, "receipt/").and_then(proof::number_in);
     const bool is_receipt = offset && *offset < proof::kLeavesMax && !is_metadata;
-    // A browser stays with one node, so that node fetches the receipts that it cannot make.
+    // A browser talks to only one node, so that node fetches from the leader any receipt (inclusion
+    // proof) that it cannot create itself.
     if (is_receipt && (*at || !topic->is_held(number.value))) {
         UserClient client(*home, std::move(caller), *request.gone);
         Response response = co_await ask_leader(

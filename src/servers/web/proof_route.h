@@ -1,5 +1,5 @@
-/// `GET /v1/proofs/TOPIC/PARTITION/...`: a verified partition's tree, as c2sp.org/tlog-tiles has
-/// it, and receipts.
+/// `GET /v1/proofs/TOPIC/PARTITION/...`: a verified partition's Merkle tree in the format of
+/// c2sp.org/tlog-tiles, and receipts.
 #pragma once
 
 #include "node/core.h"

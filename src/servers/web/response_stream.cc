@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/sqlstate.h"
 #include "base/text.h"
 
 namespace dlog::web {
@@ -11,10 +12,11 @@ namespace dlog::web {
 namespace {
 
 int sql_error_status(const wire::Error& error) {
-    if (error.sqlstate == "42501") return 403;
-    if (error.sqlstate == "72000") return 410;  // snapshot_too_old
+    if (error.sqlstate == sqlstate::kInsufficientPrivilege) return 403;
+    if (error.sqlstate == sqlstate::kSnapshotTooOld) return 410;  // snapshot_too_old
     const std::string_view group = std::string_view(error.sqlstate).substr(0, 2);
-    // Errors of the node, or of an operator who stopped it; all else is about the statement.
+    // These classes are node errors or operator intervention; all others are errors in the
+    // statement.
     const bool is_ours = group == "XX" || group == "58" || group == "57" || group == "53";
     return is_ours ? 503 : 400;
 }
@@ -40,9 +42,9 @@ http::Response sql_error_response(const wire::Error& error) {
 
 }  // namespace
 
-AnswerStream::AnswerStream(port::Spawn& home, std::unique_ptr<supervisor::Session> session,
-                           std::shared_ptr<port::StopSignal> gone,
-                           std::optional<wire::RowFormat> format)
+ResponseStream::ResponseStream(port::Spawn& home, std::unique_ptr<supervisor::Session> session,
+                               std::shared_ptr<port::StopSignal> gone,
+                               std::optional<wire::RowFormat> format)
     : home_(home), gone_(std::move(gone)), format_(format), session_(std::move(session)) {
     if (gone_->is_raised())
         notified();
@@ -50,27 +52,27 @@ AnswerStream::AnswerStream(port::Spawn& home, std::unique_ptr<supervisor::Sessio
         gone_->add(*this);
 }
 
-void AnswerStream::notified() {
+void ResponseStream::notified() {
     session_->interrupt(wire::Interrupt::kUnwanted);
 }
 
-AnswerStream::~AnswerStream() {
+ResponseStream::~ResponseStream() {
     stop_listening();
     session_->interrupt(wire::Interrupt::kUnwanted);
     home_.spawn(close(std::move(session_)));
 }
 
-port::Task<void> AnswerStream::close(std::unique_ptr<supervisor::Session> session) {
+port::Task<void> ResponseStream::close(std::unique_ptr<supervisor::Session> session) {
     co_await session->close();
 }
 
-port::Task<wire::Result<void>> AnswerStream::begin() {
+port::Task<wire::Result<void>> ResponseStream::begin() {
     answer_ = co_await session_->advance({});
     if (answer_.error) co_return std::unexpected(*answer_.error);
     co_return wire::Result<void>();
 }
 
-port::Task<std::optional<Buffer>> AnswerStream::next() {
+port::Task<std::optional<Buffer>> ResponseStream::next() {
     if (answer_.bytes.empty() && answer_.next == wire::Next::kOutput) {
         answer_ = co_await session_->advance({});
     }
@@ -81,20 +83,21 @@ port::Task<std::optional<Buffer>> AnswerStream::next() {
         answer_ = {};
         co_return Buffer::copy_of(as_bytes(line));
     }
-    // Half of the rows must not look like all.
+    // An empty buffer aborts the response, so that a partial result does not look complete.
     if (answer_.error) co_return Buffer();
     if (answer_.bytes.empty()) co_return std::nullopt;
     co_return std::exchange(answer_.bytes, {});
 }
 
-port::Task<std::expected<std::unique_ptr<AnswerStream>, http::Response>> run_statement(
-    supervisor::Service* service, port::Spawn* home, access::Caller caller, wire::HttpStatement statement,
-    std::shared_ptr<port::StopSignal> gone) {
+port::Task<std::expected<std::unique_ptr<ResponseStream>, http::Response>> run_statement(
+    supervisor::Service* service, port::Spawn* home, access::Caller caller,
+    wire::HttpStatement statement, std::shared_ptr<port::StopSignal> gone) {
     const auto* const format = std::get_if<wire::RowFormat>(&statement.format);
     const auto rows = format == nullptr ? std::nullopt : std::optional(*format);
     auto session = co_await service->connect(*home, std::move(caller), std::move(statement));
     if (!session) co_return std::unexpected(sql_error_response(session.error()));
-    auto stream = std::make_unique<AnswerStream>(*home, *std::move(session), std::move(gone), rows);
+    auto stream =
+        std::make_unique<ResponseStream>(*home, *std::move(session), std::move(gone), rows);
     const auto begun = co_await stream->begin();
     if (!begun) co_return std::unexpected(sql_error_response(begun.error()));
     co_return stream;

@@ -1,4 +1,4 @@
-/// The answer to a statement by HTTP, whose rows are sent as they come.
+/// Streams the result of an HTTP statement, sending rows as they are produced.
 #pragma once
 
 #include <cstdint>
@@ -19,20 +19,20 @@
 
 namespace dlog::web {
 
-class AnswerStream final : public http::BodySource, private port::Notifier::Listener {
+class ResponseStream final : public http::BodySource, private port::Notifier::Listener {
   public:
-    /// `session` is that of a `wire::HttpStatement` or a `wire::ApiRequest`. `home` outlives it.
-    /// `gone` ends the statement. Some formats can say that the statement has failed after its
-    /// first rows.
-    AnswerStream(port::Spawn& home, std::unique_ptr<supervisor::Session> session,
-                 std::shared_ptr<port::StopSignal> gone, std::optional<wire::RowFormat> format);
-    AnswerStream(const AnswerStream&) = delete;
-    AnswerStream& operator=(const AnswerStream&) = delete;
-    ~AnswerStream() override;
+    /// `session` must be for a `wire::HttpStatement` or a `wire::ApiRequest`. `home` must outlive
+    /// the stream. `gone` cancels the statement. Some formats can report a failure after the first
+    /// rows.
+    ResponseStream(port::Spawn& home, std::unique_ptr<supervisor::Session> session,
+                   std::shared_ptr<port::StopSignal> gone, std::optional<wire::RowFormat> format);
+    ResponseStream(const ResponseStream&) = delete;
+    ResponseStream& operator=(const ResponseStream&) = delete;
+    ~ResponseStream() override;
 
     /// Runs the statement up to its first rows.
     [[nodiscard]] port::Task<wire::Result<void>> begin();
-    /// These are as in `wire::Answer`. Only after `begin`.
+    /// See `wire::Response`. Valid only after `begin`.
     [[nodiscard]] std::optional<std::uint64_t> changed_rows() const { return answer_.changed_rows; }
     [[nodiscard]] int http_status() const { return answer_.http_status; }
     [[nodiscard]] bool has_more_pieces() const { return answer_.next == wire::Next::kOutput; }
@@ -47,12 +47,12 @@ class AnswerStream final : public http::BodySource, private port::Notifier::List
     const std::shared_ptr<port::StopSignal> gone_;
     const std::optional<wire::RowFormat> format_;
     std::unique_ptr<supervisor::Session> session_;
-    wire::Answer answer_;  ///< the last one, without the bytes that were sent
+    wire::Response answer_;  ///< the latest response, minus the bytes already sent
 };
 
-/// Runs a statement up to its first rows. The error is the response to one that has failed: while
-/// no rows are sent, its status can say so. `service` and `home` outlive the answer.
-[[nodiscard]] port::Task<std::expected<std::unique_ptr<AnswerStream>, http::Response>>
+/// Runs a statement up to its first rows. If it fails before any row is sent, the error is a
+/// response with the matching HTTP status. `service` and `home` must outlive the stream.
+[[nodiscard]] port::Task<std::expected<std::unique_ptr<ResponseStream>, http::Response>>
 run_statement(supervisor::Service* service, port::Spawn* home, access::Caller caller,
               wire::HttpStatement statement, std::shared_ptr<port::StopSignal> gone);
 

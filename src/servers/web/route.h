@@ -1,4 +1,4 @@
-/// A path of the HTTP port, and its answer.
+/// An HTTP route: a method, a path and its handlers.
 #pragma once
 
 #include <cstddef>
@@ -18,22 +18,23 @@ struct AcceptedClient;
 namespace dlog::web {
 
 struct Route {
-    std::string method;  ///< GET answers HEAD too.
-    std::string path;    ///< ends with "/" to stand for all below it, unless it is the root
-    /// Anybody may ask for an open route, even before the node serves. For any other route the
-    /// caller is known, and the node serves.
+    std::string method;  ///< A GET route also serves HEAD.
+    std::string path;    ///< a trailing "/" matches all subpaths, except for the root
+    /// An open route needs no authentication, and is served even before the node is ready. On any
+    /// other route the caller is identified and the node is serving.
     bool is_open = false;
     std::size_t body_bytes_max = 0;
-    /// The caller of an open route is nobody in particular.
+    /// The handler. On an open route, the caller is not authenticated.
     std::function<port::Task<http::Response>(http::Request, access::Caller)> answer;
-    /// If it is set, it answers in the place of `answer`, also to clients who have not said who
-    /// they are. Other sites are refused as ever. The client outlives the answer.
+    /// If set, replaces `answer` and also serves unauthenticated clients. Cross-origin requests are
+    /// still rejected. The client outlives the call.
     std::function<port::Task<http::Response>(http::Request, const guard::AcceptedClient*)>
-        answer_unknown = {};
-    /// If it is set, it answers for an open route in the place of `answer`, to callers who would be
-    /// let in to other routes. A wrong password or token is refused.
+        answer_unauthenticated = {};
+    /// If set on a route with `is_open`, replaces `answer` for callers that pass authentication as
+    /// on other routes. A wrong password or token is rejected.
     std::function<port::Task<http::Response>(http::Request, access::Caller)> answer_user = {};
-    /// If it is set, it gives the route's own shape to refusals from before `answer`, such as 401.
+    /// If set, converts rejections that occur before `answer`, such as 401, to the route's error
+    /// format.
     http::Response (*reword)(http::Response) = nullptr;
 
     [[nodiscard]] bool has(std::string_view asked) const {

@@ -5,9 +5,9 @@
 #include "http/response.h"
 #include "node/cross_core.h"
 #include "web/api_route.h"
+#include "web/authentication.h"
 #include "web/iceberg_route.h"
 #include "web/proof_route.h"
-#include "web/authentication.h"
 #include "web/sparql_route.h"
 #include "web/sql_route.h"
 
@@ -38,7 +38,7 @@ Route metrics_route(const Status& status) {
                 }};
 }
 
-/// Every loop takes its turn: a stuck one keeps the answer away.
+/// Visits every event loop, so a stuck loop blocks the response.
 port::Task<http::Response> tell_health(node::Core* home) {
     for (node::Core* const core : home->shared.cores) {
         co_await node::on(home, core, [](node::Core& /*core*/) {});
@@ -52,8 +52,8 @@ port::Task<http::Response> text_response(int status, std::string text) {
 
 }  // namespace
 
-std::vector<Route> routes(node::Core& home, supervisor::Service& sql, const std::string& iceberg_folder,
-                          Status status) {
+std::vector<Route> routes(node::Core& home, supervisor::Service& sql,
+                          const std::string& iceberg_dir, Status status) {
     return {metrics_route(status),
             {.method = "GET",
              .path = "/healthz",
@@ -79,9 +79,9 @@ std::vector<Route> routes(node::Core& home, supervisor::Service& sql, const std:
             api_route(sql, home.ports, "GET", "/loki/api/v1/"),
             api_route(sql, home.ports, "POST", "/loki/api/v1/"),
             proof_route(home),
-            iceberg_route(home, iceberg_folder, "GET"),
-            iceberg_route(home, iceberg_folder, "POST"),
-            iceberg_route(home, iceberg_folder, "DELETE"),
+            iceberg_route(home, iceberg_dir, "GET"),
+            iceberg_route(home, iceberg_dir, "POST"),
+            iceberg_route(home, iceberg_dir, "DELETE"),
             {.method = "GET",
              .path = "/v1/whoami",
              .answer = [](const auto&, const access::Caller& caller) {

@@ -1,4 +1,4 @@
-/// Every path of the HTTP port, but for those of the console.
+/// All routes of the HTTP port except the console's.
 #pragma once
 
 #include <functional>
@@ -12,20 +12,20 @@
 
 namespace dlog::web {
 
-/// The state of the whole process, for the pages that show it.
+/// Callbacks that report the process's state to the status endpoints.
 struct Status {
     /// Whether the node serves clients.
     std::function<bool()> is_ready;
-    /// The metrics as Prometheus reads them. Asked before the node serves too.
+    /// Returns the metrics in Prometheus format. May be called before the node is serving.
     std::function<port::Task<std::string>()> metrics;
-    /// The metrics of topics and groups that the caller may describe. Asked only while the node
-    /// serves.
+    /// Returns the metrics of the topics and groups that the caller may describe. Called only while
+    /// the node is serving.
     std::function<port::Task<std::string>(access::Caller)> topic_metrics;
 };
 
 /// `home` is the core that serves HTTP; it outlives the routes, and so does `sql`.
-/// `iceberg_folder` is where the engine publishes Iceberg's tables.
+/// `iceberg_dir` is where the engine publishes Iceberg's tables.
 [[nodiscard]] std::vector<Route> routes(node::Core& home, supervisor::Service& sql,
-                                        const std::string& iceberg_folder, Status status);
+                                        const std::string& iceberg_dir, Status status);
 
 }  // namespace dlog::web

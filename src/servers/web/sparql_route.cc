@@ -14,8 +14,8 @@
 #include "kafka/compute_pool.h"
 #include "sparql/parser.h"
 #include "sparql/results.h"
-#include "web/response_stream.h"
 #include "web/large_text.h"
+#include "web/response_stream.h"
 #include "wire/frames.h"
 
 namespace dlog::web {
@@ -28,15 +28,15 @@ namespace {
 
 constexpr std::string_view kSparqlPath = "/v1/sparql/";
 
-/// A request of the protocol (https://www.w3.org/TR/sparql11-protocol/ §2).
-struct Question {
+/// A SPARQL protocol request (https://www.w3.org/TR/sparql11-protocol/ §2).
+struct SparqlRequest {
     std::string table;
     std::string text;
     bool is_update = false;
     std::vector<std::string> default_graphs = {};
     std::vector<std::string> named_graphs = {};
     bool has_using = false;
-    /// The query reads the table as it was at this time. If it is empty, the present counts.
+    /// The time as of which the query reads the table. Empty means now.
     std::string at = {};
 };
 
@@ -52,15 +52,15 @@ constexpr SparqlEncoding kOfSolutions[] = {
     {"text/csv", ResultFormat::kCsv},
     {"text/tab-separated-values", ResultFormat::kTsv},
 };
-/// N-Triples is Turtle as well.
+/// N-Triples is valid Turtle.
 constexpr SparqlEncoding kOfTriples[] = {
     {"text/turtle", ResultFormat::kNTriples},
     {"application/n-triples", ResultFormat::kNTriples},
 };
 
-/// Fills in what the parameters say. Returns how many queries and updates are among them.
+/// Copies the parameters into `question`. Returns the number of queries and updates among them.
 int take_parameters(const std::vector<std::pair<std::string, std::string>>& parameters,
-                    Question& question) {
+                    SparqlRequest& question) {
     int texts = 0;
     for (const auto& [name, value] : parameters) {
         if (name == "query" || name == "update") {
@@ -80,17 +80,18 @@ int take_parameters(const std::vector<std::pair<std::string, std::string>>& para
     return texts;
 }
 
-std::expected<Question, Response> read_question(const http::Request& request) {
-    Question question{.table = request.head.path.substr(kSparqlPath.size()), .text = {}};
+std::expected<SparqlRequest, Response> read_question(const http::Request& request) {
+    SparqlRequest question{.table = request.head.path.substr(kSparqlPath.size()), .text = {}};
     if (question.table.empty() || question.table.contains('/'))
-        return std::unexpected(say(404, "A path is " + std::string(kSparqlPath) + "TABLE."));
+        return std::unexpected(say(404, "The path must be " + std::string(kSparqlPath) + "TABLE."));
     int texts = take_parameters(request.head.query, question);
     if (request.head.method == "POST") {
         const std::string* const type = request.head.header("content-type");
         const std::string sent = type == nullptr ? std::string() : *type;
         if (sent.starts_with("application/x-www-form-urlencoded")) {
             const auto form = http::parse_parameters(request.body);
-            if (!form) return std::unexpected(say(400, "The form cannot be decoded."));
+            if (!form)
+                return std::unexpected(say(400, "The form data in the request body is malformed."));
             texts += take_parameters(*form, question);
         } else if (sent.starts_with("application/sparql-query") ||
                    sent.starts_with("application/sparql-update")) {
@@ -104,13 +105,16 @@ std::expected<Question, Response> read_question(const http::Request& request) {
                     "field query or update."));
         }
     } else if (question.is_update) {
-        return std::unexpected(say(400, "An update is sent by POST."));
+        return std::unexpected(say(400, "An update must be sent by POST."));
     }
     if (question.has_using)
-        return std::unexpected(say(400, "Write USING <graph> in the update, not in the request."));
+        return std::unexpected(say(
+            400,
+            "Specify the graph with USING <graph> in the update, not with a request parameter."));
     if (question.is_update && !question.at.empty())
-        return std::unexpected(say(400, "The past cannot be changed: `at` is for queries."));
-    if (texts != 1) return std::unexpected(say(400, "Send one query, or one update."));
+        return std::unexpected(say(400, "`at` is allowed only for queries, not for updates."));
+    if (texts != 1)
+        return std::unexpected(say(400, "The request must contain exactly one query or update."));
     return question;
 }
 
@@ -119,7 +123,7 @@ std::string list_sql(const std::vector<std::string>& texts) {
     return "[" + joined(texts, ", ", in_sql) + "]";
 }
 
-std::string statement_for(const Question& question) {
+std::string statement_for(const SparqlRequest& question) {
     const std::string start =
         "sparql(" + in_quotes(question.table, '\'') + ", " + in_quotes(question.text, '\'');
     if (question.is_update) return "CALL " + start + ")";
@@ -137,8 +141,9 @@ struct Form {
     wire::SparqlFormat format;
 };
 
-/// How the answer to a query is written, or why the text is refused.
-std::expected<Form, Response> form_of(const Question& question, const http::RequestHead& head) {
+/// Returns the result format for a query, or the error response if the query is rejected.
+std::expected<Form, Response> form_of(const SparqlRequest& question,
+                                      const http::RequestHead& head) {
     const auto request = sparql::parse(question.text);
     if (!request) {
         return std::unexpected(say(400, "Invalid SPARQL at byte " +
@@ -147,19 +152,20 @@ std::expected<Form, Response> form_of(const Question& question, const http::Requ
     }
     const auto* const query = std::get_if<sparql::Query>(&*request);
     if (query == nullptr)
-        return std::unexpected(say(400, "This is an update: send it as one, by POST."));
+        return std::unexpected(
+            say(400, "A SPARQL update was sent as a query. Send it as an update, by POST."));
     const bool has_triples = query->form == sparql::Query::Form::kConstruct ||
                              query->form == sparql::Query::Form::kDescribe;
     const std::string* const header = head.header("accept");
     const std::string_view accept = header == nullptr ? std::string_view() : *header;
-    const SparqlEncoding* const shape = has_triples ? http::most_wanted(kOfTriples, accept)
-                                                    : http::most_wanted(kOfSolutions, accept);
+    const SparqlEncoding* const shape = has_triples ? http::most_preferred(kOfTriples, accept)
+                                                    : http::most_preferred(kOfSolutions, accept);
     if (shape == nullptr) {
-        return std::unexpected(say(406, has_triples
-                                            ? "There are text/turtle and application/n-triples."
-                                            : "There are application/sparql-results+json, "
-                                              "application/sparql-results+xml, text/csv and "
-                                              "text/tab-separated-values."));
+        return std::unexpected(say(
+            406, has_triples
+                     ? "Accept must allow text/turtle or application/n-triples."
+                     : "Accept must allow application/sparql-results+json, "
+                       "application/sparql-results+xml, text/csv or text/tab-separated-values."));
     }
     Form form{.content_type = shape->content_type, .format = {.format = shape->format}};
     std::vector<std::string>& variables = form.format.variables;
@@ -172,9 +178,10 @@ std::expected<Form, Response> form_of(const Question& question, const http::Requ
     return form;
 }
 
-port::Task<Response> answer_query(supervisor::Service* service, node::Core* home, http::Request request,
-                                  access::Caller caller, Question question, std::string statement) {
-    // A long text takes longer to parse than the core's loop may stand still.
+port::Task<Response> answer_query(supervisor::Service* service, node::Core* home,
+                                  http::Request request, access::Caller caller,
+                                  SparqlRequest question, std::string statement) {
+    // Parsing a long query would stall the event loop.
     std::expected<Form, Response> form;
     co_await kafka::offload_for(*home, caller)([&] { form = form_of(question, request.head); });
     if (!form) co_return std::move(form).error();
@@ -188,24 +195,25 @@ port::Task<Response> answer_query(supervisor::Service* service, node::Core* home
     co_return response;
 }
 
-port::Task<Response> answer_update(supervisor::Service* service, port::Spawn* home, http::Request request,
-                                   access::Caller caller, std::string statement) {
+port::Task<Response> answer_update(supervisor::Service* service, port::Spawn* home,
+                                   http::Request request, access::Caller caller,
+                                   std::string statement) {
     auto done = co_await run_statement(
         service, home, std::move(caller),
         wire::HttpStatement{.text = std::move(statement), .format = wire::NoRows()},
         std::move(request.gone));
     if (!done) co_return std::move(done).error();
     const auto changed = (*done)->changed_rows();
-    if (!changed) co_return say(400, "This is a query: send it as one.");
+    if (!changed) co_return say(400, "A SPARQL query was sent as an update.");
     co_return Response{.content_type = "application/json",
                        .body = "{\"changed\":" + std::to_string(*changed) + "}\n"};
 }
 
-port::Task<Response> handle_sparql(supervisor::Service* service, node::Core* home, http::Request request,
-                                   access::Caller caller) {
-    std::expected<Question, Response> question;
+port::Task<Response> handle_sparql(supervisor::Service* service, node::Core* home,
+                                   http::Request request, access::Caller caller) {
+    std::expected<SparqlRequest, Response> question;
     std::string statement;
-    co_await work_on_text(home, &caller, request.body.size(), [&] {
+    co_await offload_if_large(home, &caller, request.body.size(), [&] {
         question = read_question(request);
         if (question) statement = statement_for(*question);
     });
@@ -224,7 +232,7 @@ Route sparql_route(supervisor::Service& service, node::Core& home, std::string m
     const bool has_body = method == "POST";
     return {.method = std::move(method),
             .path = std::string(kSparqlPath),
-            .body_bytes_max = has_body ? sparql::kTextBytesMost : 0,
+            .body_bytes_max = has_body ? sparql::kTextBytesMax : 0,
             .answer = [&service, &home](http::Request request, access::Caller caller) {
                 return handle_sparql(&service, &home, std::move(request), std::move(caller));
             }};

@@ -1,4 +1,4 @@
-/// `/v1/sparql/TABLE`: the SPARQL 1.1 protocol over a table of facts.
+/// `/v1/sparql/TABLE`: the SPARQL 1.1 protocol over a table of RDF triples.
 #pragma once
 
 #include <string>
@@ -9,7 +9,8 @@
 
 namespace dlog::web {
 
-/// For `method` GET, which takes queries only, or POST. `service` outlives it.
-[[nodiscard]] Route sparql_route(supervisor::Service& service, node::Core& home, std::string method);
+/// `method` is GET, which accepts only queries, or POST. `service` must outlive the route.
+[[nodiscard]] Route sparql_route(supervisor::Service& service, node::Core& home,
+                                 std::string method);
 
 }  // namespace dlog::web

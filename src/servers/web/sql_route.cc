@@ -8,9 +8,9 @@
 #include "http/accept.h"
 #include "http/response.h"
 #include "port/clock.h"
-#include "web/response_stream.h"
 #include "web/json_response.h"
 #include "web/large_text.h"
+#include "web/response_stream.h"
 #include "wire/frames.h"
 
 namespace dlog::web {
@@ -19,7 +19,7 @@ namespace {
 
 constexpr std::size_t kStatementBytesMax = 16 << 20;
 
-/// How rows are written, by what the client accepts.
+/// A row format and the content type that selects it.
 struct RowEncoding {
     std::string_view content_type;
     wire::RowFormat format;
@@ -37,13 +37,13 @@ constexpr RowEncoding kShapes[] = {
 port::Task<http::Response> handle_sql(supervisor::Service* service, const port::Ports* home,
                                       http::Request request, access::Caller caller) {
     const std::string* const accept = request.head.header("accept");
-    const RowEncoding* const shape = http::most_wanted(kShapes, accept == nullptr ? "" : *accept);
+    const RowEncoding* const shape =
+        http::most_preferred(kShapes, accept == nullptr ? "" : *accept);
     if (shape == nullptr) {
-        co_return http::say(406,
-                            "there are application/json, application/x-ndjson, "
-                            "application/vnd.dlog.rows, text/csv, "
-                            "application/vnd.apache.parquet and "
-                            "application/vnd.apache.arrow.stream");
+        co_return http::say(
+            406,
+            "Accept must allow application/json, application/x-ndjson, application/vnd.dlog.rows, "
+            "text/csv, application/vnd.apache.parquet or application/vnd.apache.arrow.stream");
     }
     auto at = time_asked(request.head, home->clock.wall_now());
     if (!at) co_return std::move(at).error();
@@ -58,7 +58,7 @@ port::Task<http::Response> handle_sql(supervisor::Service* service, const port::
     co_return response;
 }
 
-/// The query is the body; `graph` and `params` stand in the address.
+/// The query is the body; `graph` and `params` are URL parameters.
 port::Task<http::Response> answer_cypher(supervisor::Service* service, node::Core* home,
                                          http::Request request, access::Caller caller) {
     const std::string* const graph = request.head.parameter("graph");
@@ -66,7 +66,7 @@ port::Task<http::Response> answer_cypher(supervisor::Service* service, node::Cor
     if (graph == nullptr) {
         co_return http::say(400, "name the graph, as in /v1/cypher?graph=social");
     }
-    co_await work_on_text(home, &caller, request.body.size(), [&] {
+    co_await offload_if_large(home, &caller, request.body.size(), [&] {
         request.body = "CALL cypher(" + in_quotes(*graph, '\'') + ", " +
                        in_quotes(request.body, '\'') + ", " +
                        in_quotes(parameters == nullptr ? "{}" : *parameters, '\'') + ')';
@@ -82,7 +82,7 @@ port::Task<http::Response> subscribe(supervisor::Service* service, const port::P
         co_return http::say(400, "name a table or a SELECT, as in /v1/subscribe?query=orders");
     }
     if (snapshot != nullptr && *snapshot != "true" && *snapshot != "false") {
-        co_return http::say(400, "snapshot is true or false");
+        co_return http::say(400, "snapshot must be true or false");
     }
     const std::string options = snapshot == nullptr ? "" : "WITH (snapshot = " + *snapshot + ") ";
     auto rows = co_await run_statement(service, &home->spawn, std::move(caller),

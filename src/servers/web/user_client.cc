@@ -2,8 +2,8 @@
 
 #include <string>
 
-#include "kafka/gateway.h"
 #include "kafka/authorization.h"
+#include "kafka/gateway.h"
 #include "port/spawn.h"
 #include "protocol/error_code.h"
 #include "web/json_response.h"
@@ -14,14 +14,14 @@ namespace {
 
 using protocol::ErrorCode;
 
-/// Quotas and the audit know requests by HTTP by it.
+/// The client id that identifies HTTP requests in quotas and in the audit log.
 constexpr std::string_view kClientId = "dlog-http";
 
 int client_error_status(const client::Error& error) {
     if (error.kind != client::ErrorKind::kBroker) {
-        const bool is_refused = error.kind == client::ErrorKind::kRefused ||
-                                error.kind == client::ErrorKind::kBadRequest;
-        return is_refused ? 400 : 503;
+        const bool is_rejected = error.kind == client::ErrorKind::kRefused ||
+                                 error.kind == client::ErrorKind::kBadRequest;
+        return is_rejected ? 400 : 503;
     }
     switch (error.code) {
         case ErrorCode::kTopicAuthorizationFailed:
@@ -62,7 +62,7 @@ port::Task<void> UserClient::close() {
     // A signal may have resumed the caller from within `cluster_.close`.
     co_await port::yield(ports_.spawn);
     cluster_.close();
-    // Connections that were closed above end by themselves on this core.
+    // Yield so that the connections closed above can finish on this core.
     co_await port::yield(ports_.spawn);
 }
 
@@ -71,10 +71,10 @@ bool may(const node::Core& core, const access::Caller& caller, access::Operation
     return core.view->state().rules().may(core.config.access, caller, operation, type, name);
 }
 
-http::Response refusal_of(const client::Error& error) {
+http::Response rejection_of(const client::Error& error) {
     const int status = client_error_status(error);
-    return json_refusal(status, error.text(),
-                        status == 403 ? "`dlog acl test` shows the rule that decides." : "");
+    return json_rejection(status, error.text(),
+                          status == 403 ? "`dlog acl test` shows which ACL applies." : "");
 }
 
 }  // namespace dlog::web

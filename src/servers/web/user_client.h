@@ -1,5 +1,5 @@
-/// The Kafka client through which a route acts for its user: with that user's rights and quotas, on
-/// whichever node leads, and with a trace in the audit.
+/// The Kafka client through which a route acts on its user's behalf. It reaches any leader, and its
+/// requests are subject to the user's ACLs and quotas and are audited.
 #pragma once
 
 #include <functional>
@@ -8,7 +8,6 @@
 
 #include "access/principal.h"
 #include "access/rule.h"
-#include "base/time.h"
 #include "client/cluster.h"
 #include "client/error.h"
 #include "http/response.h"
@@ -21,7 +20,8 @@
 
 namespace dlog::web {
 
-/// While it lives, it calls a function when a signal is raised, or at once if it is.
+/// Calls a function when a signal is raised during its lifetime, or immediately if it is already
+/// raised.
 class OnSignal final : private port::Notifier::Listener {
   public:
     OnSignal(port::StopSignal& signal, std::function<void()> act) : act_(std::move(act)) {
@@ -38,7 +38,8 @@ class OnSignal final : private port::Notifier::Listener {
     std::function<void()> act_;
 };
 
-/// Belongs to its core, whose work it holds. `co_await close()` before it is destroyed.
+/// Belongs to its core, and delays that core's shutdown. Call `co_await close()` before destroying
+/// it.
 class UserClient {
   public:
     /// Its calls fail once `gone` is raised, or the core stops.
@@ -51,19 +52,19 @@ class UserClient {
 
   private:
     port::Gate::Hold hold_;
-    kafka::InnerNet net_;
+    kafka::InternalNet net_;
     const port::Ports ports_;
     client::Cluster cluster_;
     OnSignal on_gone_;
     OnSignal on_stop_;
 };
 
-/// Whether the rules allow it now.
+/// Whether the current ACLs allow the operation.
 [[nodiscard]] bool may(const node::Core& core, const access::Caller& caller,
                        access::Operation operation, access::ResourceType type,
                        std::string_view name);
 
-/// The answer to a request for which a call has failed.
-[[nodiscard]] http::Response refusal_of(const client::Error& error);
+/// Converts a Kafka client error to an HTTP error response.
+[[nodiscard]] http::Response rejection_of(const client::Error& error);
 
 }  // namespace dlog::web

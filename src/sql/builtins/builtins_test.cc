@@ -1,5 +1,5 @@
-/// The bounds of this room, and the stand-ins. tests/clients/functions_test.py compares the results
-/// with PostgreSQL's.
+/// Tests this module's limits and the operator placeholders. tests/clients/functions_test.py
+/// compares the results with PostgreSQL's.
 #include <doctest/doctest.h>
 
 #include <string>
@@ -7,8 +7,8 @@
 #include "base/random.h"
 #include "builtins/jsonb.h"
 #include "builtins/number_template.h"
+#include "builtins/operator_syntax.h"
 #include "builtins/regexp.h"
-#include "builtins/spelling.h"
 #include "builtins/texts.h"
 #include "builtins/time_template.h"
 
@@ -16,7 +16,7 @@ namespace dlog::builtins {
 namespace {
 
 std::string spelt(std::string_view text) {
-    return with_stand_ins(text).value_or("as it is");
+    return with_placeholders(text).value_or("as it is");
 }
 
 TEST_CASE("operators get stand-ins of their own length") {
@@ -39,8 +39,8 @@ TEST_CASE("a jsonb has bounded levels and digits") {
     const auto nested = [](std::size_t levels) {
         return to_jsonb(std::string(levels, '[') + std::string(levels, ']'));
     };
-    CHECK(nested(kJsonbLevelsMost + 1).error().sqlstate == "54001");
-    const std::string deepest = nested(kJsonbLevelsMost).value();
+    CHECK(nested(kJsonbLevelsMax + 1).error().sqlstate == "54001");
+    const std::string deepest = nested(kJsonbLevelsMax).value();
     CHECK(contains(deepest, deepest));
     CHECK(edited("{}", std::vector<Step>{"a"}, Edit::kReplaceOrAdd, deepest).error().sqlstate ==
           "54001");
@@ -56,7 +56,7 @@ TEST_CASE("any text is an argument, and a jsonb is read as itself") {
         "0",   "9",  ".",     "e",  "-",   " ", "%",  "$",    "*",     "(",         ")",
         "?",   "s",  "FM",    "S",  "PR",  "V", "RN", "EEEE", "th",    "MM",        "J",
         "TZH", "IW", "Y,YYY", "CC", "DDD", "é", "u",  "#",    "^",     "2147483647"};
-    const HasRoom has_room = [](std::size_t bytes) { return bytes < 1000; };
+    const FitsMemory has_room = [](std::size_t bytes) { return bytes < 1000; };
     Random random(1);
     const auto some_text = [&] {
         std::string text;
@@ -69,7 +69,7 @@ TEST_CASE("any text is an argument, and a jsonb is read as itself") {
         const std::string pattern = some_text();
         if (const auto jsonb = to_jsonb(text)) REQUIRE(to_jsonb(*jsonb).value() == *jsonb);
         REQUIRE(without_nulls(text).size() <= text.size());
-        REQUIRE(with_stand_ins(text).value_or(text).size() == text.size());
+        REQUIRE(with_placeholders(text).value_or(text).size() == text.size());
         for (const JsonChild& child : children_of(text)) REQUIRE(text.contains(child.value));
         (void)parse_moment(text, pattern);
         (void)format_interval({.months = INT32_MIN, .days = -1, .micros = INT64_MIN}, pattern);

@@ -3,14 +3,14 @@
 #include <algorithm>
 #include <charconv>
 
-#include "builtins/characters.h"
+#include "base/ascii.h"
 
 namespace dlog::builtins {
 namespace {
 
 // PostgreSQL 15 §8.1.2
-constexpr std::int64_t kWholeDigitsMost = 131'072;
-constexpr std::int64_t kFractionDigitsMost = 16'383;
+constexpr std::int64_t kWholeDigitsMax = 131'072;
+constexpr std::int64_t kFractionDigitsMax = 16'383;
 
 std::string_view take_digits(std::string_view& text) {
     const std::string_view digits(text.begin(), std::ranges::find_if_not(text, is_digit));
@@ -18,7 +18,7 @@ std::string_view take_digits(std::string_view& text) {
     return digits;
 }
 
-/// Returns whether there was a minus.
+/// Consumes an optional sign. Returns true if it was a minus.
 bool take_sign(std::string_view& text) {
     const bool is_minus = text.starts_with('-');
     if (is_minus || text.starts_with('+')) text.remove_prefix(1);
@@ -45,8 +45,8 @@ std::optional<Decimal> Decimal::parse(std::string_view text) {
             return std::nullopt;
         if (is_small) exponent = -exponent;
     }
-    if (!text.empty() || std::ssize(number.whole) + exponent > kWholeDigitsMost ||
-        std::ssize(number.fraction) - exponent > kFractionDigitsMost)
+    if (!text.empty() || std::ssize(number.whole) + exponent > kWholeDigitsMax ||
+        std::ssize(number.fraction) - exponent > kFractionDigitsMax)
         return std::nullopt;
     number.shift(exponent);
     if (number.is_zero()) number.is_negative = false;

@@ -14,13 +14,13 @@ struct Decimal {
     std::string whole;         ///< without leading zeros: empty for a number below 1
     std::string fraction;      ///< with its trailing zeros
 
-    /// Reads "-1.50" or "15e-1". Returns nothing for other texts, and for a number with more digits
-    /// than PostgreSQL's `numeric` has room for.
+    /// Parses "-1.50" or "15e-1". Returns `nullopt` for invalid input, and for more digits than
+    /// PostgreSQL's `numeric` allows.
     [[nodiscard]] static std::optional<Decimal> parse(std::string_view text);
 
     /// Multiplies by ten to this power.
     void shift(std::int64_t places);
-    /// Rounds half away from zero, or fills with zeros, to so many digits behind the point.
+    /// Rounds half away from zero, or pads with zeros, to `places` fractional digits.
     void round(std::size_t places);
     void trim_zeros();
     [[nodiscard]] bool is_zero() const;

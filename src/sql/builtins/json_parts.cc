@@ -4,10 +4,11 @@
 #include <array>
 #include <charconv>
 
+#include "base/ascii.h"
 #include "base/hex.h"
+#include "base/parse_number.h"
 #include "base/trim.h"
 #include "base/utf8.h"
-#include "builtins/characters.h"
 
 namespace dlog::builtins {
 namespace {
@@ -15,7 +16,7 @@ namespace {
 constexpr std::string_view kEscaped = "\"\\\b\f\n\r\t";
 constexpr std::string_view kEscapes = "\"\\bfnrt";
 
-/// The size of the string that the text begins with.
+/// Returns the byte length of the JSON string at the start of `text`.
 std::size_t string_size(std::string_view text) {
     for (std::size_t at = 1; at < text.size(); ++at) {
         if (text[at] == '"') return at + 1;
@@ -24,7 +25,7 @@ std::size_t string_size(std::string_view text) {
     return text.size();
 }
 
-/// The size of the value that the text begins with; at least 1, unless the text is empty.
+/// Returns the byte length of the first JSON value: at least 1, unless `text` is empty.
 std::size_t value_size(std::string_view text) {
     if (text.empty() || text[0] == '"') return string_size(text);
     if (text[0] != '[' && text[0] != '{')
@@ -39,9 +40,9 @@ std::size_t value_size(std::string_view text) {
     return text.size();
 }
 
-/// Skips the blanks, commas and colons before the value too.
+/// Consumes a value and any preceding whitespace, commas and colons.
 std::string_view take_value(std::string_view& text) {
-    while (!text.empty() && (is_blank(text[0]) || text[0] == ',' || text[0] == ':'))
+    while (!text.empty() && (is_space(text[0]) || text[0] == ',' || text[0] == ':'))
         text.remove_prefix(1);
     if (text.starts_with(']') || text.starts_with('}')) return {};
     const std::string_view value = text.substr(0, value_size(text));
@@ -49,7 +50,7 @@ std::string_view take_value(std::string_view& text) {
     return value;
 }
 
-/// Takes the four digits behind \u.
+/// Consumes the four hex digits after \u.
 char32_t take_unit(std::string_view& text) {
     const std::string_view digits = text.substr(0, 4);
     std::uint32_t unit = 0;
@@ -66,7 +67,7 @@ bool is_key(std::string_view quoted, std::string_view key) {
 }  // namespace
 
 JsonKind kind_of(std::string_view json) {
-    const auto first = std::ranges::find_if_not(json, is_blank);
+    const auto first = std::ranges::find_if_not(json, is_space);
     switch (first == json.end() ? 'n' : *first) {
         case '{':
             return JsonKind::kObject;
@@ -156,12 +157,9 @@ std::optional<std::string> as_text(std::string_view json) {
 }
 
 std::optional<std::int32_t> index_in(std::string_view step) {
-    while (!step.empty() && is_blank(step[0])) step.remove_prefix(1);
+    while (!step.empty() && is_space(step[0])) step.remove_prefix(1);
     if (step.starts_with('+')) step.remove_prefix(1);
-    std::int32_t index = 0;
-    const auto [end, error] = std::from_chars(step.begin(), step.end(), index);
-    if (error != std::errc() || end != step.end()) return std::nullopt;
-    return index;
+    return parse_as<std::int32_t>(step);
 }
 
 std::optional<std::string_view> member_of(std::string_view json, std::string_view key) {
@@ -202,8 +200,8 @@ std::string without_nulls(std::string_view json) {
         } else if (c == 'n' && kept.ends_with(':')) {
             kept.resize(std::min(last_string, kept.size()));
             at += 3;
-        } else if (!is_blank(c)) {
-            // A member that has gone may have left a comma.
+        } else if (!is_space(c)) {
+            // A removed member may have left a comma.
             if (c == ',' && (kept.ends_with(',') || kept.ends_with('{'))) continue;
             if (c == '}' && kept.ends_with(',')) kept.pop_back();
             kept += c;

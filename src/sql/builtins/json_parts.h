@@ -1,5 +1,5 @@
-/// The parts of a JSON text, found without building a tree. Results are views into the text. If it
-/// is no JSON they mean nothing, but they are still within it.
+/// Accesses parts of a JSON document without building a tree. Results are views into the input. For
+/// invalid JSON they are meaningless, but still in bounds.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,7 @@
 
 namespace dlog::builtins {
 
-/// In the order in which `jsonb` sorts them.
+/// Declared in `jsonb` sort order.
 enum class JsonKind : std::uint8_t { kNull, kString, kNumber, kBoolean, kArray, kObject };
 
 [[nodiscard]] JsonKind kind_of(std::string_view json);
@@ -25,7 +25,7 @@ struct JsonChild {
     std::string_view value;
 };
 
-/// The elements of an array or the members of an object. A scalar has none.
+/// Iterates over the elements of an array or the members of an object. A scalar has none.
 class JsonChildren {
   public:
     explicit JsonChildren(std::string_view json);
@@ -39,9 +39,9 @@ class JsonChildren {
 [[nodiscard]] std::vector<JsonChild> children_of(std::string_view json);
 [[nodiscard]] std::size_t count_children(std::string_view json);
 
-/// The characters of a string, which has its quotes. A lone surrogate becomes U+FFFD.
+/// Unquotes and unescapes a JSON string. A lone surrogate becomes U+FFFD.
 [[nodiscard]] std::string string_in(std::string_view quoted);
-/// Appends the text as a string, with PostgreSQL's escapes.
+/// Appends `text` as a JSON string, escaped as PostgreSQL does.
 void append_string(std::string& to, std::string_view text);
 /// Converts a value as `->>` does: a string loses its quotes, and null gives `nullopt`.
 [[nodiscard]] std::optional<std::string> as_text(std::string_view json);
@@ -49,7 +49,7 @@ void append_string(std::string& to, std::string_view text);
 /// A step of a path: a key, or an index as text. `nullopt` means NULL.
 using Step = std::optional<std::string>;
 
-/// Returns nothing if the step is no integer.
+/// Returns `nullopt` if the path step is not an integer.
 [[nodiscard]] std::optional<std::int32_t> index_in(std::string_view step);
 /// The last member with this key.
 [[nodiscard]] std::optional<std::string_view> member_of(std::string_view json,
@@ -59,7 +59,7 @@ using Step = std::optional<std::string>;
 [[nodiscard]] std::optional<std::string_view> value_at(std::string_view json,
                                                        std::span<const Step> path);
 
-/// The value without blanks, and without the members that are null.
+/// Returns the value without whitespace and without null object members.
 [[nodiscard]] std::string without_nulls(std::string_view json);
 
 }  // namespace dlog::builtins

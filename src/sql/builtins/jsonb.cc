@@ -5,8 +5,9 @@
 #include <set>
 #include <vector>
 
+#include "base/ascii.h"
 #include "base/hex.h"
-#include "builtins/characters.h"
+#include "base/sqlstate.h"
 #include "builtins/decimal.h"
 #include "builtins/result.h"
 
@@ -15,8 +16,8 @@ namespace {
 
 using enum JsonKind;
 
-/// Exponents may add so many digits to one value: 1e99999 is short, and its digits are not.
-constexpr std::size_t kAddedDigitsMost = std::size_t{1} << 20;
+/// Limits the digits that exponents add to one value, since a short 1e99999 expands hugely.
+constexpr std::size_t kAddedDigitsMax = std::size_t{1} << 20;
 
 struct ShorterFirst {
     bool operator()(const std::string& one, const std::string& other) const {
@@ -31,24 +32,25 @@ class Parser {
     Result<std::string> parse() {
         std::string jsonb;
         DLOG_TRY(read_value(jsonb, 0));
-        skip_blanks();
+        skip_whitespace();
         if (!rest_.empty()) return invalid();
         return jsonb;
     }
 
   private:
     [[nodiscard]] std::unexpected<contract::Error> invalid() const {
-        auto error = fail("22P02", "invalid input syntax for type json");
+        auto error =
+            fail(sqlstate::kInvalidTextRepresentation, "invalid input syntax for type json");
         error.error().detail = rest_.empty() ? "The input string ended unexpectedly."
-                                             : "It cannot go on with " + cited(rest_) + ".";
+                                             : "Unexpected input at " + cited(rest_) + ".";
         return error;
     }
 
-    void skip_blanks() {
+    void skip_whitespace() {
         rest_.remove_prefix(std::min(rest_.find_first_not_of(" \t\r\n"), rest_.size()));
     }
     bool take(std::string_view word) {
-        skip_blanks();
+        skip_whitespace();
         if (!rest_.starts_with(word)) return false;
         rest_.remove_prefix(word.size());
         return true;
@@ -58,10 +60,11 @@ class Parser {
     }
 
     Done read_value(std::string& to, std::size_t level) {
-        skip_blanks();
-        if ((at(0) == '[' || at(0) == '{') && level == kJsonbLevelsMost)
-            return fail("54001", "the JSON has more than " + std::to_string(kJsonbLevelsMost) +
-                                     " levels, one within the other");
+        skip_whitespace();
+        if ((at(0) == '[' || at(0) == '{') && level == kJsonbLevelsMax)
+            return fail(
+                sqlstate::kStatementTooComplex,
+                "the JSON has more than " + std::to_string(kJsonbLevelsMax) + " nesting levels");
         if (take("[")) return read_array(to, level + 1);
         if (take("{")) return read_object(to, level + 1);
         if (at(0) == '"') {
@@ -108,7 +111,7 @@ class Parser {
         return {};
     }
 
-    /// The unit of UTF-16 in the \uXXXX at this place, or kNoCharacter.
+    /// Returns the UTF-16 code unit of the \uXXXX escape at this position, or kNoCharacter.
     [[nodiscard]] char32_t unit_at(std::size_t place) const {
         if (at(place) != '\\' || at(place + 1) != 'u') return kNoCharacter;
         char32_t unit = 0;
@@ -119,7 +122,7 @@ class Parser {
         }
         return unit;
     }
-    /// Returns 0 if there is no valid escape at this place.
+    /// Returns 0 if there is no valid escape at this position.
     [[nodiscard]] std::size_t escape_size(std::size_t place) const {
         if (std::string_view("\"\\/bfnrt").contains(at(place + 1))) return 2;
         if (is_character(unit_at(place))) return 6;
@@ -127,7 +130,7 @@ class Parser {
     }
 
     Result<std::string> read_string() {
-        skip_blanks();
+        skip_whitespace();
         if (at(0) != '"') return invalid();
         std::size_t end = 1;
         while (at(end) != '"') {
@@ -160,8 +163,8 @@ class Parser {
         const auto number = Decimal::parse(rest_.substr(0, end));
         const std::string text = number ? number->text() : "";
         added_digits_ += std::max(text.size(), end) - end;
-        if (!number || added_digits_ > kAddedDigitsMost)
-            return fail("22003", "value overflows numeric format");
+        if (!number || added_digits_ > kAddedDigitsMax)
+            return fail(sqlstate::kNumericValueOutOfRange, "value overflows numeric format");
         to += text;
         rest_.remove_prefix(end);
         return {};
@@ -177,7 +180,7 @@ void append_count(std::string& key, std::size_t count) {
     for (int shift = 24; shift >= 0; shift -= 8) key += static_cast<char>(count >> shift);
 }
 
-/// Ends with two zeros, which no text has within it.
+/// The key ends with two zero bytes, which cannot occur inside an encoded string.
 void append_text_key(std::string& key, std::string_view quoted) {
     for (const char c : string_in(quoted)) {
         key += c;
@@ -213,13 +216,14 @@ void append_key(std::string& key, std::string_view jsonb) {
 
 // ---- Containment
 
-/// Below the top, an array does not contain a scalar.
+/// Implements `@>` for values of the same JSON type. Only at the top level can an array contain a
+/// scalar, as in `[1] @> 1`.
 bool contains_alike(std::string_view whole, std::string_view part) {
     const JsonKind kind = kind_of(part);
     if (kind_of(whole) != kind) return false;
     if (is_scalar(kind)) return whole == part || sort_key(whole) == sort_key(part);
     if (kind == kObject) {
-        // Both have their keys in the same order.
+        // Both objects have their keys in the same order.
         JsonChildren members(whole);
         for (JsonChildren wanted(part); const auto child = wanted.next();) {
             auto member = members.next();
@@ -248,7 +252,7 @@ bool contains_alike(std::string_view whole, std::string_view part) {
 
 // ---- Changes
 
-/// The text is JSON, and a `jsonb` too unless a key was added.
+/// The result is valid JSON, and also normalized `jsonb` unless a key was added.
 std::string joined(JsonKind kind, std::span<const JsonChild> children) {
     std::string json = kind == kObject ? "{" : "[";
     for (const JsonChild& child : children) {
@@ -272,7 +276,7 @@ class Editor {
 
     [[nodiscard]] Result<std::string> edit(std::string_view json, std::size_t level) const {
         const std::string position = "path element at position " + std::to_string(level + 1);
-        if (!path_[level]) return fail("22004", position + " is null");
+        if (!path_[level]) return fail(sqlstate::kNullValueNotAllowed, position + " is null");
         const JsonKind kind = kind_of(json);
         if (is_scalar(kind)) return std::string(json);
         std::vector<JsonChild> children = children_of(json);
@@ -281,7 +285,8 @@ class Editor {
         if (kind == kArray) {
             const auto given = index_in(*path_[level]);
             if (!given)
-                return fail("22P02", position + " is not an integer: " + cited(*path_[level]));
+                return fail(sqlstate::kInvalidTextRepresentation,
+                            position + " is not an integer: " + cited(*path_[level]));
             index = *given < 0 ? *given + std::ssize(children) : *given;
         }
         const bool is_there = index >= 0 && index < std::ssize(children);
@@ -299,7 +304,7 @@ class Editor {
         } else if (edit_ <= Edit::kReplaceOrAdd) {
             place->value = value_;
         } else if (kind == kObject) {
-            return fail("22023", "cannot replace existing key",
+            return fail(sqlstate::kInvalidParameterValue, "cannot replace existing key",
                         "Try using the function jsonb_set to replace key value.");
         } else {
             children.insert(place + (edit_ == Edit::kInsertAfter ? 1 : 0), {key, value_});
@@ -313,7 +318,8 @@ class Editor {
     std::string_view value_;
 };
 
-Done append_pretty(std::string& to, std::string_view jsonb, std::size_t level, HasRoom has_room) {
+Done append_pretty(std::string& to, std::string_view jsonb, std::size_t level,
+                   FitsMemory has_room) {
     constexpr std::size_t kIndent = 4;
     if (is_scalar(kind_of(jsonb))) {
         to += jsonb;
@@ -339,7 +345,7 @@ Result<std::string> to_jsonb(std::string_view json) {
 
 std::string sort_key(std::string_view jsonb) {
     std::string key;
-    // PostgreSQL 15 §8.14.4 has all arrays behind null, but an empty one at the top comes first.
+    // PostgreSQL 15 §8.14.4 sorts arrays after null, but an empty top-level array sorts first.
     if (jsonb != "[]") append_key(key, jsonb);
     return key;
 }
@@ -373,7 +379,8 @@ Result<std::string> concatenated(std::string_view first, std::string_view second
 }
 
 Result<std::string> without_keys(std::string_view jsonb, std::span<const Step> keys) {
-    if (is_scalar(kind_of(jsonb))) return fail("22023", "cannot delete from scalar");
+    if (is_scalar(kind_of(jsonb)))
+        return fail(sqlstate::kInvalidParameterValue, "cannot delete from scalar");
     std::set<std::string, std::less<>> strings;
     for (const Step& key : keys)
         if (key) strings.insert(quoted(*key));
@@ -385,9 +392,11 @@ Result<std::string> without_keys(std::string_view jsonb, std::span<const Step> k
 }
 
 Result<std::string> without_element(std::string_view jsonb, std::int64_t index) {
-    if (is_scalar(kind_of(jsonb))) return fail("22023", "cannot delete from scalar");
+    if (is_scalar(kind_of(jsonb)))
+        return fail(sqlstate::kInvalidParameterValue, "cannot delete from scalar");
     if (kind_of(jsonb) == kObject)
-        return fail("22023", "cannot delete from object using integer index");
+        return fail(sqlstate::kInvalidParameterValue,
+                    "cannot delete from object using integer index");
     std::vector<JsonChild> children = children_of(jsonb);
     if (index < 0) index += std::ssize(children);
     if (index >= 0 && index < std::ssize(children)) children.erase(children.begin() + index);
@@ -397,15 +406,16 @@ Result<std::string> without_element(std::string_view jsonb, std::int64_t index) 
 Result<std::string> edited(std::string_view jsonb, std::span<const Step> path, Edit edit,
                            std::string_view value) {
     if (is_scalar(kind_of(jsonb)))
-        return fail("22023", edit == Edit::kDelete ? "cannot delete path in scalar"
-                                                   : "cannot set path in scalar");
+        return fail(sqlstate::kInvalidParameterValue, edit == Edit::kDelete
+                                                          ? "cannot delete path in scalar"
+                                                          : "cannot set path in scalar");
     const bool is_empty = !JsonChildren(jsonb).next();
     if (path.empty() || (is_empty && edit < Edit::kReplaceOrAdd)) return std::string(jsonb);
     DLOG_TRY_ASSIGN(const std::string json, Editor(path, edit, value).edit(jsonb, 0));
     return to_jsonb(json);
 }
 
-Result<std::string> pretty(std::string_view jsonb, HasRoom has_room) {
+Result<std::string> pretty(std::string_view jsonb, FitsMemory has_room) {
     std::string text;
     DLOG_TRY(append_pretty(text, jsonb, 0, has_room));
     return text;

@@ -1,6 +1,6 @@
-/// Values of the type `jsonb` (PostgreSQL 15 §8.14, §9.16.1). A value is the text that PostgreSQL
-/// prints for it: members sorted by the length and then the bytes of their keys, no key twice, one
-/// blank behind commas and colons, and numbers without exponents. Only `to_jsonb` makes one.
+/// Values of type `jsonb` (PostgreSQL 15 §8.14, §9.16.1), stored as PostgreSQL's output text:
+/// members sorted by key length and then key bytes, no duplicate keys, one space after commas and
+/// colons, and no exponents. Only `to_jsonb` creates such values.
 #pragma once
 
 #include <cstddef>
@@ -14,14 +14,14 @@
 
 namespace dlog::builtins {
 
-/// The functions here call themselves for each level.
-inline constexpr std::size_t kJsonbLevelsMost = 1000;
+/// These functions are recursive, so nesting depth is limited.
+inline constexpr std::size_t kJsonbLevelsMax = 1000;
 
-/// Fails with 22P02 if the text is no JSON (RFC 8259), 54001 if it has too many levels, and 22003
-/// if its numbers have too many digits. The text is UTF-8.
+/// Normalizes UTF-8 JSON. Fails with 22P02 if it is invalid (RFC 8259), 54001 if it is nested too
+/// deeply, and 22003 if its numbers have too many digits.
 [[nodiscard]] Result<std::string> to_jsonb(std::string_view json);
 
-/// Bytes that compare as the values do: 1.0 and 1 have the same ones.
+/// Returns a key whose byte order is the `jsonb` order. 1.0 and 1 have the same key.
 [[nodiscard]] std::string sort_key(std::string_view jsonb);
 
 /// `whole @> part`
@@ -41,6 +41,6 @@ enum class Edit : std::uint8_t { kDelete, kReplace, kReplaceOrAdd, kInsertBefore
 [[nodiscard]] Result<std::string> edited(std::string_view jsonb, std::span<const Step> path,
                                          Edit edit, std::string_view value = {});
 
-[[nodiscard]] Result<std::string> pretty(std::string_view jsonb, HasRoom has_room);
+[[nodiscard]] Result<std::string> pretty(std::string_view jsonb, FitsMemory has_room);
 
 }  // namespace dlog::builtins

@@ -8,7 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include "builtins/characters.h"
+#include "base/ascii.h"
+#include "base/sqlstate.h"
 #include "builtins/decimal.h"
 #include "builtins/result.h"
 #include "builtins/time_fields.h"
@@ -53,13 +54,13 @@ struct Part {
 
 struct Template {
     std::vector<Part> parts;
-    std::uint32_t marks = 0;  ///< a bit for each that it has
-    int whole = 0;            ///< digits before the point
+    std::uint32_t marks = 0;  ///< one bit for each Mark in the template
+    int whole = 0;            ///< number of digits before the decimal point
     int fraction = 0;
-    int shift = 0;                  ///< digits behind V
-    std::optional<int> first_zero;  ///< among the digits before the point
-    int zeros_end = 0;              ///< among all digits
-    /// How many digits stand before an S that stands before the point.
+    int shift = 0;                  ///< number of digits after the pattern V
+    std::optional<int> first_zero;  ///< index among the digits before the point
+    int zeros_end = 0;              ///< index among all digits
+    /// The number of digits before S, if S precedes the decimal point.
     std::optional<int> sign_place;
 
     [[nodiscard]] bool has(Mark mark) const { return (marks >> static_cast<int>(mark) & 1) != 0; }
@@ -86,7 +87,8 @@ struct Template {
     Done add(const Part& part) {
         parts.push_back(part);
         if (part.mark == kLiteralMark) return {};
-        if (const char* const conflict = conflict_with(part.mark)) return fail("42601", conflict);
+        if (const char* const conflict = conflict_with(part.mark))
+            return fail(sqlstate::kSyntaxError, conflict);
         if (part.mark == kZero && !has(kPoint) && !first_zero) first_zero = whole;
         if (part.mark == kNine && has(kShift))
             ++shift;
@@ -100,7 +102,8 @@ struct Template {
 };
 
 Result<Template> parse_template(std::string_view rest) {
-    if (rest.size() > kNumberPatternBytesMax) return fail("54000", "the template is too long");
+    if (rest.size() > kNumberPatternBytesMax)
+        return fail(sqlstate::kProgramLimitExceeded, "the number format template is too long");
     Template shape;
     bool is_quoted = false;
     while (!rest.empty()) {
@@ -158,10 +161,10 @@ std::string scientific(std::optional<Decimal> number, const Template& shape) {
            (std::abs(exponent) < 10 ? "0" : "") + std::to_string(std::abs(exponent));
 }
 
-/// Puts the characters of a number into the places of a template, from left to right.
+/// Writes a number into the digit positions of a template, from left to right.
 class Writer {
   public:
-    /// `digits` has no sign, and as many digits behind its point as the template.
+    /// `digits` is unsigned, and has as many fractional digits as the template.
     Writer(const Template& shape, std::string digits, bool is_negative)
         : shape_(shape),
           digits_(std::move(digits)),
@@ -238,7 +241,7 @@ class Writer {
         }
     }
 
-    /// Whether the next character is the 0 of 0.5, which only a 0 of the template shows.
+    /// Whether the next character is the leading 0 of 0.5, which only the pattern `0` prints.
     [[nodiscard]] bool is_at_bare_zero() const {
         return !shape_.first_zero && next_ == 0 && digits_[0] == '0' && shape_.fraction > 0;
     }
@@ -258,7 +261,7 @@ class Writer {
     }
 
     void write_digit(bool is_zero) {
-        // As in PostgreSQL, a place beyond the number ends the text.
+        // As in PostgreSQL, a digit position past the end of the number ends the output.
         is_over_ = next_ == digits_.size() && (last_ == std::string::npos || is_zero);
         if (next_ == digits_.size()) return;
         if (digits_[next_] == '.') {
@@ -299,12 +302,12 @@ class Writer {
     const bool is_negative_;
     const bool is_filled_;
     const bool has_brackets_;
-    int blanks_ = 0;  ///< places before the first digit
-    int end_ = 0;     ///< the place that a trailing sign follows
+    int blanks_ = 0;  ///< positions before the first digit
+    int end_ = 0;     ///< the position that a trailing sign follows
     int place_ = 0;
     std::size_t next_ = 0;                  ///< in `digits_`
-    std::size_t last_ = std::string::npos;  ///< in `digits_`: FM leaves out the zeros behind it
-    bool is_signed_ = false;                ///< no sign is due before the digits
+    std::size_t last_ = std::string::npos;  ///< in `digits_`: FM omits the zeros after it
+    bool is_signed_ = false;                ///< no leading sign remains to be written
     bool is_in_number_ = false;
     bool is_over_ = false;
     std::string text_;
@@ -320,10 +323,12 @@ class NumberReader {
             read_part(part.mark);
         }
         auto number = Decimal::parse((sign_ == '-' ? "-" : "") + digits_);
-        if (!number) return fail("22P02", "invalid input syntax for type numeric: \" \"");
+        if (!number)
+            return fail(sqlstate::kInvalidTextRepresentation,
+                        "invalid input syntax for type numeric: \" \"");
         if (std::ssize(number->whole) >
             shape_.whole + shape_.shift + shape_.fraction - std::ssize(number->fraction))
-            return fail("22003", "numeric field overflow");
+            return fail(sqlstate::kNumericValueOutOfRange, "numeric field overflow");
         number->shift(-shape_.shift);
         return number->text();
     }
@@ -423,7 +428,8 @@ Result<std::string> format_number(std::string_view number, std::string_view patt
 Result<std::string> parse_number(std::string_view text, std::string_view pattern) {
     DLOG_TRY_ASSIGN(const Template shape, parse_template(pattern));
     if (shape.has(kExponent) || shape.has(kRoman))
-        return fail("0A000", "\"EEEE\" and \"RN\" are not supported for input");
+        return fail(sqlstate::kFeatureNotSupported,
+                    "\"EEEE\" and \"RN\" are not supported for input");
     return NumberReader(shape, text).read();
 }
 

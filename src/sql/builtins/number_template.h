@@ -10,8 +10,8 @@
 
 namespace dlog::builtins {
 
-/// `number` is decimal text, or "NaN", "Infinity" or "-Infinity". A float says how many of its
-/// `digits` are significant: no more are shown behind the point.
+/// `number` is decimal text, "NaN", "Infinity" or "-Infinity". For a float, `digits` is its number
+/// of significant digits, which limits the fractional digits shown.
 [[nodiscard]] Result<std::string> format_number(std::string_view number, std::string_view pattern,
                                                 std::optional<std::size_t> digits = std::nullopt);
 

@@ -2,11 +2,12 @@
 
 #include <algorithm>
 
+#include "base/ascii.h"
 #include "base/hex.h"
-#include "builtins/characters.h"
+#include "base/sqlstate.h"
 #include "builtins/result.h"
 #include "builtins/texts.h"
-#include "builtins/word_edges.h"
+#include "builtins/word_boundaries.h"
 
 namespace dlog::builtins {
 namespace {
@@ -16,8 +17,8 @@ constexpr std::size_t kRegexpBytesMax = std::size_t{1} << 20;
 struct Flags {
     bool is_global = false;
     bool ignores_case = false;
-    bool stops_at_newline = false;  ///< of . and [^...]
-    bool has_lines = false;         ///< of ^ and $
+    bool stops_at_newline = false;  ///< affects . and [^...]
+    bool has_lines = false;         ///< affects ^ and $
     bool is_expanded = false;
     bool is_literal = false;
 
@@ -36,15 +37,16 @@ struct Flags {
 };
 
 std::unexpected<contract::Error> invalid(const std::string& reason) {
-    return fail("2201B", "invalid regular expression: " + reason);
+    return fail(sqlstate::kInvalidRegularExpression, "invalid regular expression: " + reason);
 }
 
 std::unexpected<contract::Error> unsupported(const std::string& what) {
-    return fail("0A000", "regular expressions have no " + what,
-                "They are run by RE2, in a time that grows only with the length of the text.");
+    return fail(
+        sqlstate::kFeatureNotSupported, "regular expressions do not support " + what,
+        "They are executed by RE2, which guarantees time linear in the length of the input.");
 }
 
-/// Writes a pattern in RE2's syntax.
+/// Translates a pattern to RE2 syntax.
 class Translator {
   public:
     Translator(std::string_view pattern, Flags flags) : rest_(pattern), flags_(flags) {}
@@ -101,7 +103,7 @@ class Translator {
 
     Done read_atom() {
         const char c = rest_[0];
-        if (flags_.is_expanded && (is_blank(c) || c == '#')) {
+        if (flags_.is_expanded && (is_space(c) || c == '#')) {
             skip_past(c == '#' ? '\n' : c);
         } else if (rest_.starts_with("(?#")) {
             skip_past(')');
@@ -192,7 +194,7 @@ class Translator {
 
 /// `\1` to `\9` are groups, and `\&` is the whole match.
 Done append_replacement(std::string& to, std::string_view replacement, const Regexp::Match& match,
-                        HasRoom has_room) {
+                        FitsMemory has_room) {
     for (std::size_t at = 0; at < replacement.size(); ++at) {
         const bool is_escape = replacement[at] == '\\' && at + 1 < replacement.size();
         const char next = is_escape ? replacement[at + 1] : '\0';
@@ -222,7 +224,8 @@ Result<Regexp> Regexp::make(std::string_view pattern, std::string_view flags) {
     while (!flags.empty()) {
         const std::string_view flag = take_character(flags).bytes;
         if (!given.set(flag[0]))
-            return fail("22023", "invalid regular expression option: " + cited(flag));
+            return fail(sqlstate::kInvalidParameterValue,
+                        "invalid regular expression option: " + cited(flag));
     }
     DLOG_TRY_ASSIGN(pattern::Search search, Translator(pattern, given).translate());
     return Regexp(std::move(search), given.is_global);
@@ -233,12 +236,13 @@ std::optional<Regexp::Match> Regexp::next(std::string_view text, std::size_t& fr
     if (!search_.find(text, from, match)) return std::nullopt;
     from = offset_in(text, match[0]) + match[0].size();
     if (match[0].empty())
-        from += std::max<std::size_t>(place_of_character(text.substr(from), 1), 1);
+        from += std::max<std::size_t>(character_position(text.substr(from), 1), 1);
     return match;
 }
 
 Result<std::string> Regexp::replace(std::string_view text, std::string_view replacement,
-                                    std::size_t from, std::int64_t number, HasRoom has_room) const {
+                                    std::size_t from, std::int64_t number,
+                                    FitsMemory has_room) const {
     std::string result;
     std::size_t copied = 0;
     for (std::int64_t count = 1; number == 0 || count <= number; ++count) {
@@ -253,13 +257,14 @@ Result<std::string> Regexp::replace(std::string_view text, std::string_view repl
     return result.append(text.substr(copied));
 }
 
-Result<std::vector<std::string_view>> Regexp::split(std::string_view text, HasRoom has_room) const {
+Result<std::vector<std::string_view>> Regexp::split(std::string_view text,
+                                                    FitsMemory has_room) const {
     std::vector<std::string_view> parts;
     std::size_t taken = 0;
     for (std::size_t from = 0; const auto match = next(text, from);) {
         const std::size_t start = offset_in(text, match->front());
         const std::size_t end = start + match->front().size();
-        // An empty match splits nothing at the ends of the text, or right behind another match.
+        // An empty match at either end of the input, or right after another match, is ignored.
         if (start == text.size() || end == taken) continue;
         if (!has_room(parts.size() * kElementBytes)) return too_long();
         parts.push_back(text.substr(taken, start - taken));
@@ -271,7 +276,7 @@ Result<std::vector<std::string_view>> Regexp::split(std::string_view text, HasRo
 
 Result<std::string> similar_to_regexp(std::string_view pattern, std::string_view escape) {
     if (count_characters(escape) > 1)
-        return fail("22025", "invalid escape string",
+        return fail(sqlstate::kInvalidEscapeSequence, "invalid escape string",
                     "Escape string must be empty or one character.");
     std::string regexp = "^(?:";
     int quotes = 0;
@@ -287,7 +292,7 @@ Result<std::string> similar_to_regexp(std::string_view pattern, std::string_view
             else if (++quotes <= 2)
                 regexp += quotes == 1 ? "){1,1}?(" : "){1,1}(?:";
             else
-                return fail("2200C",
+                return fail(sqlstate::kInvalidUseOfEscapeCharacter,
                             "SQL regular expression may not contain more than two "
                             "escape-double-quote separators");
         } else if (is_in_brackets || c == '[') {

@@ -1,5 +1,5 @@
-/// PostgreSQL's regular expressions (PostgreSQL 15 §9.7.2, §9.7.3), run by RE2. RE2 has no back
-/// references and no lookaround, so these are refused with 0A000.
+/// PostgreSQL's regular expressions (PostgreSQL 15 §9.7.2, §9.7.3), executed by RE2. RE2 has no
+/// back references or lookaround, so these are rejected with 0A000.
 #pragma once
 
 #include <cstddef>
@@ -16,23 +16,23 @@ namespace dlog::builtins {
 
 class Regexp {
   public:
-    /// The whole match, then each group. The data of a group that took no part is null.
+    /// The whole match, then each capture group. An unmatched group has null data.
     using Match = std::vector<std::string_view>;
 
-    /// `flags` are those of table 9.24, and g.
+    /// `flags` accepts the letters of PostgreSQL's table 9.24, and `g`.
     [[nodiscard]] static Result<Regexp> make(std::string_view pattern, std::string_view flags);
 
     [[nodiscard]] bool is_global() const { return is_global_; }
     [[nodiscard]] bool is_in(std::string_view text) const { return search_.find(text, 0, {}); }
-    /// Finds the first match from the byte `from` on, and moves `from` to where the next may begin.
+    /// Finds the first match at or after byte `from`, and advances `from` for the next search.
     [[nodiscard]] std::optional<Match> next(std::string_view text, std::size_t& from) const;
 
-    /// Replaces the match of this `number` from the byte `from` on, or all of them for 0.
+    /// Replaces the `number`th match at or after byte `from`, or all matches if `number` is 0.
     [[nodiscard]] Result<std::string> replace(std::string_view text, std::string_view replacement,
                                               std::size_t from, std::int64_t number,
-                                              HasRoom has_room) const;
+                                              FitsMemory has_room) const;
     [[nodiscard]] Result<std::vector<std::string_view>> split(std::string_view text,
-                                                              HasRoom has_room) const;
+                                                              FitsMemory has_room) const;
 
   private:
     Regexp(pattern::Search search, bool is_global)
@@ -42,8 +42,8 @@ class Regexp {
     bool is_global_;
 };
 
-/// The regular expression for a pattern of SIMILAR TO. Its group is what stands between two
-/// escaped double quotes.
+/// Converts a SIMILAR TO pattern to a regular expression. The part between two escaped double
+/// quotes becomes the capture group.
 [[nodiscard]] Result<std::string> similar_to_regexp(std::string_view pattern,
                                                     std::string_view escape);
 

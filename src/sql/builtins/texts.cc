@@ -6,18 +6,20 @@
 #include <cmath>
 #include <cstdlib>
 
+#include "base/ascii.h"
 #include "base/bytes.h"
 #include "base/hex.h"
+#include "base/parse_number.h"
 #include "base/quotes.h"
+#include "base/sqlstate.h"
 #include "base/text.h"
 #include "base/trim.h"
-#include "builtins/characters.h"
 #include "digest/base64.h"
 
 namespace dlog::builtins {
 namespace {
 
-/// The key words that are not "non-reserved" in PostgreSQL 15 appendix C, each between blanks.
+/// The keywords not listed as "non-reserved" in PostgreSQL 15 appendix C, delimited by spaces.
 constexpr std::string_view kQuotedKeywords =
     " "
     "all analyse analyze and any array as asc asymmetric authorization between bigint binary bit "
@@ -38,7 +40,7 @@ bool begins_name(char c) {
     return is_letter(c) || c == '_' || static_cast<std::uint8_t>(c) >= 0x80;
 }
 
-/// Takes a name, which is in double quotes or is folded to small letters.
+/// Consumes an identifier, and lowercases it unless it is double-quoted.
 std::optional<std::string> take_name(std::string_view& text) {
     if (text.empty() || (text[0] != '"' && !begins_name(text[0]))) return std::nullopt;
     std::string name;
@@ -64,7 +66,7 @@ class Formatter {
     Formatter(std::string_view pattern, std::span<const OptionalText> values)
         : rest_(pattern), values_(values) {}
 
-    Result<std::string> write(HasRoom has_room) {
+    Result<std::string> write(FitsMemory has_room) {
         std::string text;
         while (true) {
             const std::size_t mark = rest_.find('%');
@@ -101,7 +103,8 @@ class Formatter {
         std::int32_t number = 0;
         if (rest_.empty() || !is_digit(rest_[0])) return 0;
         const auto [end, error] = std::from_chars(rest_.begin(), rest_.end(), number);
-        if (error != std::errc()) return fail("22003", "number is out of range");
+        if (error != std::errc())
+            return fail(sqlstate::kNumericValueOutOfRange, "number is out of range");
         rest_ = {end, rest_.end()};
         return number;
     }
@@ -112,13 +115,15 @@ class Formatter {
         DLOG_TRY_ASSIGN(const std::int64_t number, take_number());
         take('$');
         if (number == 0)
-            return fail("22023", "format specifies argument 0, but arguments are numbered from 1");
+            return fail(sqlstate::kInvalidParameterValue,
+                        "format specifies argument 0, but arguments are numbered from 1");
         return static_cast<std::size_t>(number - 1);
     }
 
     Result<const OptionalText*> argument(std::optional<std::size_t> position) {
         next_ = position.value_or(next_);
-        if (next_ >= values_.size()) return fail("22023", "too few arguments for format()");
+        if (next_ >= values_.size())
+            return fail(sqlstate::kInvalidParameterValue, "too few arguments for format()");
         return &values_[next_++];
     }
 
@@ -129,22 +134,27 @@ class Formatter {
         if (!*given) return 0;
         const std::string_view digits = **given;
         std::int32_t width = 0;
-        const auto [end, error] = std::from_chars(digits.begin(), digits.end(), width);
-        if (error != std::errc() || end != digits.end())
-            return fail("22P02", "invalid input syntax for type integer: " + cited(digits));
+        if (!parse_into(digits, width))
+            return fail(sqlstate::kInvalidTextRepresentation,
+                        "invalid input syntax for type integer: " + cited(digits));
         return width;
     }
 
     Result<std::string> take_value(std::optional<std::size_t> position) {
         constexpr const char* kHint = R"(For a single "%" use "%%".)";
-        if (rest_.empty()) return fail("22023", "unterminated format() type specifier", kHint);
+        if (rest_.empty())
+            return fail(sqlstate::kInvalidParameterValue, "unterminated format() type specifier",
+                        kHint);
         const std::string_view type = take_character(rest_).bytes;
         if (type != "s" && type != "I" && type != "L")
-            return fail("22023", "unrecognized format() type specifier " + cited(type), kHint);
+            return fail(sqlstate::kInvalidParameterValue,
+                        "unrecognized format() type specifier " + cited(type), kHint);
         DLOG_TRY_ASSIGN(const OptionalText* const given, argument(position));
         if (type == "s") return given->value_or("");
         if (type == "L") return *given ? quote_literal(**given) : "NULL";
-        if (!*given) return fail("22004", "null values cannot be formatted as an SQL identifier");
+        if (!*given)
+            return fail(sqlstate::kNullValueNotAllowed,
+                        "null values cannot be formatted as an SQL identifier");
         return quote_ident(**given);
     }
 
@@ -153,10 +163,10 @@ class Formatter {
     std::size_t next_ = 0;
 };
 
-/// The byte at which the unit of this number begins, counted from 1.
+/// Returns the byte offset of the character or byte with this 1-based number.
 std::size_t place_of(std::string_view text, Unit unit, std::int64_t number) {
     const auto before = static_cast<std::size_t>(std::max<std::int64_t>(number, 1) - 1);
-    return unit == Unit::kByte ? std::min(before, text.size()) : place_of_character(text, before);
+    return unit == Unit::kByte ? std::min(before, text.size()) : character_position(text, before);
 }
 
 std::int64_t saturated_sum(std::int64_t first, std::int64_t second) {
@@ -189,9 +199,9 @@ Result<std::string> unescaped(std::string_view text) {
         }
         const std::string_view digits = text.substr(1, 3);
         std::uint8_t byte = 0;
-        const auto [end, error] = std::from_chars(digits.begin(), digits.end(), byte, 8);
-        if (digits.size() != 3 || error != std::errc() || end != digits.end())
-            return fail("22P02", "invalid input syntax for type bytea");
+        if (digits.size() != 3 || !parse_into(digits, byte, 8))
+            return fail(sqlstate::kInvalidTextRepresentation,
+                        "invalid input syntax for type bytea");
         bytes += static_cast<char>(byte);
         text.remove_prefix(4);
     }
@@ -201,9 +211,9 @@ Result<std::string> unescaped(std::string_view text) {
 Result<std::string> from_hex(std::string_view text) {
     std::string bytes;
     for (std::size_t at = 0; at < text.size(); ++at) {
-        if (is_blank(text[at])) continue;
+        if (is_space(text[at])) continue;
         if (at + 1 == text.size() || hex_value(text[at]) < 0 || hex_value(text[at + 1]) < 0)
-            return fail("22023", "invalid hexadecimal data");
+            return fail(sqlstate::kInvalidParameterValue, "invalid hexadecimal data");
         bytes += static_cast<char>(hex_value(text[at]) * 16 + hex_value(text[at + 1]));
         ++at;
     }
@@ -217,8 +227,8 @@ Result<Encoding> encoding_named(std::string_view name) {
     std::erase_if(plain, [](char c) { return !is_letter(c) && !is_digit(c); });
     if (plain == "utf8" || plain == "unicode" || plain == "sqlascii") return Encoding::kUtf8;
     if (plain == "latin1" || plain == "iso88591") return Encoding::kLatin1;
-    return fail("22023", "invalid encoding name " + cited(name),
-                "There are UTF8, SQL_ASCII and LATIN1.");
+    return fail(sqlstate::kInvalidParameterValue, "invalid encoding name " + cited(name),
+                "Supported encodings are UTF8, SQL_ASCII and LATIN1.");
 }
 
 constexpr std::array<std::string_view, 6> kSizeUnits = {"bytes", "kB", "MB", "GB", "TB", "PB"};
@@ -240,21 +250,22 @@ std::string quote_literal(std::string_view text) {
 }
 
 Result<std::vector<std::string>> parse_ident(std::string_view text, bool is_strict) {
-    constexpr std::size_t kNamesMost = 10'000;
+    constexpr std::size_t kNamesMax = 10'000;
     std::vector<std::string> names;
     std::string_view rest = trim(text);
     while (auto name = take_name(rest)) {
         names.push_back(*std::move(name));
         rest = trim(rest);
         if (rest.empty() || (!is_strict && rest[0] != '.')) return names;
-        if (rest[0] != '.' || names.size() == kNamesMost) break;
+        if (rest[0] != '.' || names.size() == kNamesMax) break;
         rest = trim(rest.substr(1));
     }
-    return fail("22023", "string is not a valid identifier: " + cited(text));
+    return fail(sqlstate::kInvalidParameterValue,
+                "string is not a valid identifier: " + cited(text));
 }
 
 Result<std::string> format(std::string_view pattern, std::span<const OptionalText> values,
-                           HasRoom has_room) {
+                           FitsMemory has_room) {
     return Formatter(pattern, values).write(has_room);
 }
 
@@ -272,14 +283,15 @@ std::string initcap(std::string_view upper, std::string_view lower) {
 
 Result<std::string_view> substring(std::string_view text, Unit unit, std::int64_t start,
                                    std::optional<std::int64_t> count) {
-    if (count && *count < 0) return fail("22011", "negative substring length not allowed");
+    if (count && *count < 0)
+        return fail(sqlstate::kSubstringError, "negative substring length not allowed");
     if (count) text = text.substr(0, place_of(text, unit, saturated_sum(start, *count)));
     return text.substr(place_of(text, unit, start));
 }
 
 Result<std::string> overlay(std::string_view text, Unit unit, std::string_view placed,
                             std::int64_t start, std::optional<std::int64_t> count) {
-    if (start < 1) return fail("22011", "negative substring length not allowed");
+    if (start < 1) return fail(sqlstate::kSubstringError, "negative substring length not allowed");
     const std::size_t size = unit == Unit::kByte ? placed.size() : count_characters(placed);
     const std::int64_t end = saturated_sum(start, count.value_or(static_cast<std::int64_t>(size)));
     return std::string(text.substr(0, place_of(text, unit, start)))
@@ -289,7 +301,8 @@ Result<std::string> overlay(std::string_view text, Unit unit, std::string_view p
 
 Result<std::string_view> split_part(std::string_view text, std::string_view delimiter,
                                     std::int64_t number) {
-    if (number == 0) return fail("22023", "field position must not be zero");
+    if (number == 0)
+        return fail(sqlstate::kInvalidParameterValue, "field position must not be zero");
     if (delimiter.empty()) return number == 1 || number == -1 ? text : "";
     const auto skip_field = [&](std::string_view& rest) {
         const std::size_t end = rest.find(delimiter);
@@ -315,7 +328,7 @@ std::string reverse(std::string_view text) {
 
 Result<std::vector<std::string_view>> split(std::string_view text,
                                             std::optional<std::string_view> delimiter,
-                                            HasRoom has_room) {
+                                            FitsMemory has_room) {
     std::vector<std::string_view> parts;
     if (text.empty()) return parts;
     while (has_room(parts.size() * kElementBytes)) {
@@ -336,7 +349,7 @@ Result<std::string> encode(std::string_view bytes, std::string_view form) {
     if (equal_ignoring_case(form, "hex")) return hex(as_bytes(bytes));
     if (equal_ignoring_case(form, "escape")) return escaped(bytes);
     if (!equal_ignoring_case(form, "base64"))
-        return fail("22023", "unrecognized encoding: " + cited(form));
+        return fail(sqlstate::kInvalidParameterValue, "unrecognized encoding: " + cited(form));
     constexpr std::size_t kLineBytes = 57;  // 76 characters (RFC 2045 §6.8)
     std::string text;
     for (std::size_t at = 0; at < bytes.size(); at += kLineBytes) {
@@ -351,18 +364,19 @@ Result<std::string> decode(std::string_view text, std::string_view form) {
     if (equal_ignoring_case(form, "hex")) return from_hex(text);
     if (equal_ignoring_case(form, "escape")) return unescaped(text);
     if (!equal_ignoring_case(form, "base64"))
-        return fail("22023", "unrecognized encoding: " + cited(form));
+        return fail(sqlstate::kInvalidParameterValue, "unrecognized encoding: " + cited(form));
     std::string dense(text);
-    std::erase_if(dense, is_blank);
+    std::erase_if(dense, is_space);
     const auto bytes = digest::from_base64(dense);
-    if (!bytes) return fail("22023", "invalid base64 sequence");
+    if (!bytes) return fail(sqlstate::kInvalidParameterValue, "invalid base64 sequence");
     return std::string(bytes->begin(), bytes->end());
 }
 
 Result<std::string> convert_from(std::string_view bytes, std::string_view encoding) {
     DLOG_TRY_ASSIGN(const Encoding from, encoding_named(encoding));
     if (bytes.contains('\0') || (from == Encoding::kUtf8 && !is_utf8(bytes)))
-        return fail("22021", "invalid byte sequence for encoding " + cited(encoding));
+        return fail(sqlstate::kCharacterNotInRepertoire,
+                    "invalid byte sequence for encoding " + cited(encoding));
     if (from == Encoding::kUtf8) return std::string(bytes);
     std::string text;
     for (const char c : bytes) append_utf8(text, static_cast<std::uint8_t>(c));
@@ -376,20 +390,20 @@ Result<std::string> convert_to(std::string_view text, std::string_view encoding)
     while (!text.empty()) {
         const Character character = take_character(text);
         if (character.code > 0xff)
-            return fail("22P05", "character " + cited(character.bytes) +
-                                     " has no equivalent in encoding \"LATIN1\"");
+            return fail(sqlstate::kUntranslatableCharacter,
+                        "character " + cited(character.bytes) +
+                            " has no equivalent in encoding \"LATIN1\"");
         bytes += static_cast<char>(character.code);
     }
     return bytes;
 }
 
 std::string size_text(std::int64_t bytes) {
-    constexpr std::int64_t kShownMost = 10 * 1024 - 1;
-    if (bytes >= -kShownMost && bytes <= kShownMost) return std::to_string(bytes) + " bytes";
+    constexpr std::int64_t kShownMax = 10 * 1024 - 1;
+    if (bytes >= -kShownMax && bytes <= kShownMax) return std::to_string(bytes) + " bytes";
     std::int64_t halves = bytes / 512;
     std::size_t unit = 1;
-    for (; unit + 1 < kSizeUnits.size() && std::abs(halves) > 2 * kShownMost; ++unit)
-        halves /= 1024;
+    for (; unit + 1 < kSizeUnits.size() && std::abs(halves) > 2 * kShownMax; ++unit) halves /= 1024;
     return std::to_string((halves + (halves < 0 ? -1 : 1)) / 2) + ' ' +
            std::string(kSizeUnits[unit]);
 }
@@ -404,10 +418,11 @@ Result<std::int64_t> parse_size(std::string_view text) {
         return name.empty() || equal_ignoring_case(name, known);
     });
     if (error != std::errc() || !std::isfinite(number) || unit == kSizeUnits.end())
-        return fail("22023", "invalid size: " + cited(text),
+        return fail(sqlstate::kInvalidParameterValue, "invalid size: " + cited(text),
                     R"(Valid units are "bytes", "kB", "MB", "GB", "TB", and "PB".)");
     const double bytes = std::ldexp(number, 10 * static_cast<int>(unit - kSizeUnits.begin()));
-    if (std::abs(bytes) >= 0x1p63) return fail("22003", "bigint out of range");
+    if (std::abs(bytes) >= 0x1p63)
+        return fail(sqlstate::kNumericValueOutOfRange, "bigint out of range");
     return std::llround(bytes);
 }
 

@@ -1,4 +1,4 @@
-/// Functions of texts and bytes (PostgreSQL 15 §9.4, §9.5).
+/// String and binary string functions (PostgreSQL 15 §9.4, §9.5).
 #pragma once
 
 #include <cstdint>
@@ -19,14 +19,14 @@ using OptionalText = std::optional<std::string>;
 [[nodiscard]] std::string quote_literal(std::string_view text);
 [[nodiscard]] Result<std::vector<std::string>> parse_ident(std::string_view text, bool is_strict);
 [[nodiscard]] Result<std::string> format(std::string_view pattern,
-                                         std::span<const OptionalText> values, HasRoom has_room);
+                                         std::span<const OptionalText> values, FitsMemory has_room);
 
-/// Takes the same text in capital and in small letters, character for character.
+/// Takes the uppercase and lowercase forms of one string, which must align by character.
 [[nodiscard]] std::string initcap(std::string_view upper, std::string_view lower);
 
 enum class Unit : std::uint8_t { kCharacter, kByte };
 
-/// The units from `start` on, which counts from 1 and may lie before the text.
+/// `start` is a 1-based character or byte position, and may be less than 1.
 [[nodiscard]] Result<std::string_view> substring(std::string_view text, Unit unit,
                                                  std::int64_t start,
                                                  std::optional<std::int64_t> count);
@@ -36,7 +36,7 @@ enum class Unit : std::uint8_t { kCharacter, kByte };
 /// `string_to_array`. Without a delimiter each character is a part.
 [[nodiscard]] Result<std::vector<std::string_view>> split(std::string_view text,
                                                           std::optional<std::string_view> delimiter,
-                                                          HasRoom has_room);
+                                                          FitsMemory has_room);
 /// The overhead of each element of a list, in bytes.
 inline constexpr std::size_t kElementBytes = 64;
 
@@ -52,7 +52,7 @@ inline constexpr std::size_t kElementBytes = 64;
 /// `pg_size_bytes`
 [[nodiscard]] Result<std::int64_t> parse_size(std::string_view text);
 
-/// The field with this number, from 1 on. A negative number counts from the end.
+/// Returns the field with this 1-based number. A negative number counts from the end.
 [[nodiscard]] Result<std::string_view> split_part(std::string_view text, std::string_view delimiter,
                                                   std::int64_t number);
 /// Reverses code points, not graphemes.

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "base/ascii.h"
 #include "base/calendar.h"
 #include "base/utf8.h"
-#include "builtins/characters.h"
 
 namespace dlog::builtins {
 namespace {
@@ -17,7 +17,7 @@ struct Keyword {
     int width = 0;
 };
 
-/// A keyword stands before those that it begins with.
+/// A keyword must precede any keyword that is a prefix of it.
 constexpr Keyword kTimeKeywords[] = {
     {"A.D.", kEra},
     {"A.M.", kMeridiem},
@@ -79,7 +79,7 @@ constexpr Keyword kTimeKeywords[] = {
     {"Y", kYear, 1},
 };
 
-/// Takes the word as it is, or all in small letters. Returns what it has taken.
+/// Consumes `word`, either as given or all lowercase, and returns the consumed text.
 std::string_view take(std::string_view& text, std::string_view word) {
     const std::string_view start = text.substr(0, word.size());
     const auto is_lower = [](char given, char known) { return given == lower_ascii(known); };

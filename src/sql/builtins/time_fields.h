@@ -1,4 +1,4 @@
-/// The parts of a template for times (PostgreSQL 15 table 9.26), which writing and reading share.
+/// Date/time template patterns (PostgreSQL 15 table 9.26), shared by formatting and parsing.
 #pragma once
 
 #include <array>
@@ -11,9 +11,9 @@ namespace dlog::builtins {
 
 enum class TimeField : std::uint8_t {
     kLiteral,    ///< a letter, a digit, or anything in quotes
-    kSeparator,  ///< a blank or another sign
+    kSeparator,  ///< whitespace or punctuation
     kFixed,      ///< FX
-    // Words
+    // Fields that are written as words.
     kMeridiem,
     kEra,
     kMonthName,
@@ -21,7 +21,7 @@ enum class TimeField : std::uint8_t {
     kRomanMonth,
     kZoneName,
     kOffset,
-    // Numbers
+    // Fields that are written as numbers.
     kOffsetHours,
     kOffsetMinutes,
     kHour12,
@@ -49,7 +49,7 @@ enum class TimeField : std::uint8_t {
 
 struct TimePart {
     TimeField field = TimeField::kLiteral;
-    /// As it is written, without modifiers. Its case is the case of a word.
+    /// The pattern as written, without modifiers. Its case determines the case of the output.
     std::string_view text;
     /// The count of digits of a number, or of letters of a name. 0 keeps the whole name.
     int width = 0;
@@ -59,7 +59,7 @@ struct TimePart {
     [[nodiscard]] bool is_number() const { return field >= TimeField::kOffsetHours; }
 };
 
-/// Cuts a template into its parts. A literal is one character. A copy is a way to look ahead.
+/// Tokenizes a template. Each literal is one character. Copy the object to look ahead.
 class TimeParts {
   public:
     explicit TimeParts(std::string_view pattern) : rest_(pattern) {}
@@ -81,7 +81,7 @@ inline constexpr std::array<std::string_view, 12> kRomanMonths = {
     "I", "II", "III", "IV", "V", "VI", "VII", "VIII", "IX", "X", "XI", "XII"};
 inline constexpr std::int64_t kJulianDayOf1970 = 2'440'588;
 
-/// 1 for Monday to 7 for Sunday. Days count from 1970 on.
+/// Returns 1 for Monday through 7 for Sunday. `days` counts from 1970-01-01.
 [[nodiscard]] constexpr std::int64_t iso_weekday(std::int64_t days) {
     return ((days + 3) % 7 + 7) % 7 + 1;
 }

@@ -1,10 +1,11 @@
-/// The half of `time_template.h` that reads. PostgreSQL 15 §9.8 says how lenient it is.
+/// Implements parsing for `time_template.h`, with the leniency rules of PostgreSQL 15 §9.8.
 #include <algorithm>
 #include <charconv>
 #include <span>
 
+#include "base/ascii.h"
 #include "base/calendar.h"
-#include "builtins/characters.h"
+#include "base/sqlstate.h"
 #include "builtins/result.h"
 #include "builtins/time_fields.h"
 #include "builtins/time_template.h"
@@ -14,9 +15,9 @@ namespace {
 
 using enum TimeField;
 
-/// Microseconds since 1970 have room for these years.
-constexpr std::int64_t kYearLeast = -4713;
-constexpr std::int64_t kYearMost = 294'246;
+/// The range of years that fits in microseconds since 1970.
+constexpr std::int64_t kYearMin = -4713;
+constexpr std::int64_t kYearMax = 294'246;
 
 enum class Calendar : std::uint8_t { kAny, kGregorian, kIsoWeeks };
 
@@ -27,7 +28,7 @@ Calendar calendar_of(TimeField field) {
     return is_date ? Calendar::kGregorian : Calendar::kAny;
 }
 
-/// The field that holds what this one says.
+/// Maps equivalent fields to the one under which their value is stored.
 TimeField slot_of(TimeField field) {
     switch (field) {
         case kMonthName:
@@ -57,7 +58,7 @@ std::int64_t full_year(std::int64_t year) {
 }
 
 bool is_separator(char c) {
-    return is_blank(c) || (c > ' ' && c < 0x7f && !is_letter(c) && !is_digit(c));
+    return is_space(c) || (c > ' ' && c < 0x7f && !is_letter(c) && !is_digit(c));
 }
 
 class TimeReader {
@@ -70,24 +71,24 @@ class TimeReader {
             const auto part = parts_.next();
             if (!part) break;
             if (!is_fixed_ && (part->field > kFixed || (is_first && part->field != kFixed)))
-                spare_blanks_ += skip_blanks();
+                spare_blanks_ += skip_whitespace();
             if (part->field <= kSeparator) {
                 pass(*part);
                 continue;
             }
             DLOG_TRY(read_field(*part));
-            if (!is_fixed_) spare_blanks_ = skip_blanks();
+            if (!is_fixed_) spare_blanks_ = skip_whitespace();
         }
         return moment();
     }
 
   private:
-    /// Zero stands for a field that was not given.
+    /// Returns the field's parsed value, which is 0 if the input did not have the field.
     std::int64_t& at(TimeField field) { return values_.at(static_cast<std::size_t>(field)); }
 
-    int skip_blanks() {
+    int skip_whitespace() {
         int count = 0;
-        for (; !rest_.empty() && is_blank(rest_[0]); ++count) rest_.remove_prefix(1);
+        for (; !rest_.empty() && is_space(rest_[0]); ++count) rest_.remove_prefix(1);
         return count;
     }
     void skip_character() {
@@ -107,20 +108,21 @@ class TimeReader {
     }
 
     [[nodiscard]] std::unexpected<contract::Error> invalid(const TimePart& part) const {
-        return fail("22007", "invalid value " + cited(rest_) + " for " + cited(part.text));
+        return fail(sqlstate::kInvalidDatetimeFormat,
+                    "invalid value " + cited(rest_) + " for " + cited(part.text));
     }
 
     Done set(const TimePart& part, std::int64_t value) {
         std::int64_t& slot = at(slot_of(part.field));
         if (slot != 0 && slot != value)
-            return fail("22007", "conflicting values for " + cited(part.text) +
-                                     " field in formatting string");
+            return fail(
+                sqlstate::kInvalidDatetimeFormat,
+                "conflicting values for " + cited(part.text) + " field in formatting string");
         slot = value;
         return {};
     }
 
-    /// Takes the longest of the words that the text goes on with. Its value is its place plus
-    /// `first`.
+    /// Consumes the longest matching entry of `words`. The field's value is its index plus `first`.
     Done read_word(const TimePart& part, std::span<const std::string_view> words, int first) {
         std::size_t size = 0;
         std::int64_t found = 0;
@@ -138,7 +140,7 @@ class TimeReader {
         return set(part, found);
     }
 
-    /// Whether a number takes all digits that there are, since no other number follows at once.
+    /// Whether a number may consume all available digits, because no number directly follows.
     [[nodiscard]] bool is_open_ended(const TimePart& part) const {
         const auto next = TimeParts(parts_).next();
         if (part.is_unpadded || part.ordinal != 0 || !next) return true;
@@ -146,10 +148,10 @@ class TimeReader {
     }
 
     Result<std::int64_t> take_number(const TimePart& part, bool is_open) {
-        skip_blanks();
+        skip_whitespace();
         const auto width = static_cast<std::size_t>(part.width);
         if (!is_open && rest_.size() < width)
-            return fail("22007",
+            return fail(sqlstate::kInvalidDatetimeFormat,
                         "source string too short for " + cited(part.text) + " formatting field",
                         "If your source string is not fixed-width, try using the \"FM\" modifier.");
         const std::string_view digits = is_open ? rest_ : rest_.substr(0, width);
@@ -157,7 +159,7 @@ class TimeReader {
         const auto [end, error] = std::from_chars(
             digits.begin() + (digits.starts_with('+') ? 1 : 0), digits.end(), number);
         if (error == std::errc::result_out_of_range)
-            return fail("22008",
+            return fail(sqlstate::kDatetimeFieldOverflow,
                         "value for " + cited(part.text) + " in source string is out of range");
         if (error != std::errc() || (!is_open && end != digits.end())) return invalid(part);
         rest_ = {end, rest_.end()};
@@ -166,7 +168,7 @@ class TimeReader {
 
     void read_offset_sign() {
         const bool has_sign = rest_.starts_with('+') || rest_.starts_with('-');
-        // A separator of the template may have taken the minus.
+        // A separator in the template may have consumed the minus sign.
         const bool was_minus = spare_blanks_ > 0 && rest_.size() < text_.size() &&
                                text_[text_.size() - rest_.size() - 1] == '-';
         offset_sign_ = (has_sign ? rest_[0] == '-' : was_minus) ? -1 : 1;
@@ -205,7 +207,8 @@ class TimeReader {
             for (std::size_t i = is_millis ? std::min<std::size_t>(size, 3) : size; i < 6; ++i)
                 number *= 10;
             if (lower_ascii(part.text[0]) == 'f') fraction_digits_ = part.width;
-            // MS and US add up.
+            // Milliseconds (MS) are stored separately, because they are added to the microseconds
+            // (US).
             (is_millis ? millis_micros_ : at(kFraction)) = number;
             return {};
         }
@@ -216,7 +219,7 @@ class TimeReader {
     Done read_field(const TimePart& part) {
         const Calendar calendar = calendar_of(part.field);
         if (calendar != Calendar::kAny && calendar_ != Calendar::kAny && calendar != calendar_)
-            return fail("22007", "invalid combination of date conventions",
+            return fail(sqlstate::kInvalidDatetimeFormat, "invalid combination of date conventions",
                         "Do not mix Gregorian and ISO week date conventions in a formatting "
                         "template.");
         if (calendar != Calendar::kAny) calendar_ = calendar;
@@ -239,18 +242,19 @@ class TimeReader {
                 return read_word(part, kRomanMonths, 1);
             case kZoneName:
             case kOffset:
-                return fail("0A000", "formatting field " + cited(part.text) +
-                                         " is only supported in to_char");
+                return fail(sqlstate::kFeatureNotSupported, "formatting field " + cited(part.text) +
+                                                                " is only supported in to_char");
             default:
                 return read_number(part);
         }
     }
 
     [[nodiscard]] std::unexpected<contract::Error> out_of_range() const {
-        return fail("22008", "date/time field value out of range: " + cited(text_));
+        return fail(sqlstate::kDatetimeFieldOverflow,
+                    "date/time field value out of range: " + cited(text_));
     }
 
-    /// With 0 for 1 BC.
+    /// Returns the year, where 0 means 1 BC.
     std::int64_t year() {
         const std::int64_t sign = at(kEra) == 0 ? 1 : -1;
         const std::int64_t century = sign * at(kCentury);
@@ -280,7 +284,8 @@ class TimeReader {
         if (at(kMonth) != 0) date.month = at(kMonth);
         if (at(kDayOfYear) != 0 && (date.month <= 1 || date.day <= 1)) {
             if (date.year == 0 && at(kEra) == 0)
-                return fail("22007", "cannot calculate day of year without year information");
+                return fail(sqlstate::kInvalidDatetimeFormat,
+                            "cannot calculate day of year without year information");
             const std::int64_t first =
                 is_iso ? first_iso_day(date.year) : days_of({.year = date.year});
             const CivilDate found = date_of(first + at(kDayOfYear) - 1);
@@ -289,7 +294,7 @@ class TimeReader {
                     .month = is_iso || date.month <= 1 ? found.month : date.month,
                     .day = is_iso || date.day <= 1 ? found.day : date.day};
         }
-        if (date.year < kYearLeast || date.year > kYearMost || date.month < 1 || date.month > 12 ||
+        if (date.year < kYearMin || date.year > kYearMax || date.month < 1 || date.month > 12 ||
             date.day < 1 || date.day > days_in_month(date.year, date.month))
             return out_of_range();
         return days_of(date);
@@ -305,7 +310,7 @@ class TimeReader {
         if (has_12_hours_) {
             if (hour < 1 || hour > 12)
                 return fail(
-                    "22007",
+                    sqlstate::kInvalidDatetimeFormat,
                     "hour " + cited(std::to_string(hour)) + " is invalid for the 12-hour clock",
                     "Use the 24-hour clock, or give an hour between 1 and 12.");
             hour = hour % 12 + 12 * at(kMeridiem);
@@ -328,7 +333,8 @@ class TimeReader {
         const std::int64_t hours = at(kOffsetHours);
         const std::int64_t minutes = at(kOffsetMinutes);
         if (hours < 0 || hours > 15 || minutes < 0 || minutes > 59)
-            return fail("22009", "time zone displacement out of range: " + cited(text_));
+            return fail(sqlstate::kInvalidTimeZoneDisplacementValue,
+                        "time zone displacement out of range: " + cited(text_));
         result.offset = static_cast<std::int32_t>(offset_sign_ * (hours * 3600 + minutes * 60));
         return result;
     }
@@ -338,7 +344,7 @@ class TimeReader {
     TimeParts parts_;
     std::array<std::int64_t, static_cast<std::size_t>(kQuarter) + 1> values_{};
     std::int64_t millis_micros_ = 0;
-    /// Blanks that were skipped since the last field, less the separators that found nothing.
+    /// Whitespace characters skipped since the last field, minus unmatched template separators.
     int spare_blanks_ = 0;
     int year_width_ = 0;
     int fraction_digits_ = 6;

@@ -9,7 +9,8 @@
 
 namespace dlog::builtins {
 
-/// `zone` is the abbreviation for `TZ`, which fails for a moment with an offset if that is empty.
+/// `zone` is the abbreviation printed for `TZ`. If it is empty and the moment has an offset, `TZ`
+/// fails.
 [[nodiscard]] Result<std::string> format_moment(const Moment& moment, std::string_view pattern,
                                                 std::string_view zone);
 [[nodiscard]] Result<std::string> format_interval(const Interval& interval,

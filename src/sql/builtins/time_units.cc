@@ -7,6 +7,7 @@
 #include "base/ascii.h"
 #include "base/assert.h"
 #include "base/calendar.h"
+#include "base/sqlstate.h"
 #include "builtins/time_fields.h"
 
 namespace dlog::builtins {
@@ -157,7 +158,8 @@ Result<std::int64_t> date_trunc(TimeUnit unit, std::int64_t local_micros) {
 
 Result<Interval> date_trunc(TimeUnit unit, Interval interval) {
     if (unit == TimeUnit::kWeek)
-        return fail("0A000", "unit \"week\" not supported for type interval");
+        return fail(sqlstate::kFeatureNotSupported,
+                    "unit \"week\" not supported for type interval");
     if (unit > TimeUnit::kWeek)
         return make_interval(interval.months - interval.months % unit_length(unit), 0, 0);
     interval.micros -=

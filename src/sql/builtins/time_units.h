@@ -10,7 +10,7 @@
 namespace dlog::builtins {
 
 enum class TimeUnit : std::uint8_t {
-    // `date_trunc` takes these. They are in ascending order.
+    // Units that `date_trunc` accepts, in ascending order.
     kMicrosecond,
     kMillisecond,
     kSecond,
@@ -24,7 +24,7 @@ enum class TimeUnit : std::uint8_t {
     kDecade,
     kCentury,
     kMillennium,
-    // Only `extract` takes these.
+    // Units that only `extract` accepts.
     kIsoYear,
     kJulian,
     kEpoch,
@@ -46,13 +46,13 @@ enum class TimeUnit : std::uint8_t {
 /// Fields with a fraction are extracted in microseconds. Returns the divisor that gives the value.
 [[nodiscard]] std::int64_t divisor_of(TimeUnit unit);
 
-/// These three return nothing if the type has no such field, or if the field is out of range.
+/// The extract functions return `nullopt` if the type lacks the field or it is out of range.
 [[nodiscard]] std::optional<std::int64_t> extract(TimeUnit unit, const Moment& moment);
 [[nodiscard]] std::optional<std::int64_t> extract(TimeUnit unit, const Interval& interval);
 /// `time` counts from midnight.
 [[nodiscard]] std::optional<std::int64_t> extract_from_time(TimeUnit unit, const Moment& time);
 
-/// These two take units up to `kMillennium`.
+/// Both overloads accept units up to `kMillennium`.
 [[nodiscard]] Result<std::int64_t> date_trunc(TimeUnit unit, std::int64_t local_micros);
 [[nodiscard]] Result<Interval> date_trunc(TimeUnit unit, Interval interval);
 

@@ -1,9 +1,10 @@
-/// The half of `time_template.h` that writes.
+/// Implements formatting for `time_template.h`.
 #include <algorithm>
 #include <cstdlib>
 
 #include "base/ascii.h"
 #include "base/calendar.h"
+#include "base/sqlstate.h"
 #include "builtins/time_fields.h"
 #include "builtins/time_template.h"
 
@@ -12,7 +13,7 @@ namespace {
 
 using enum TimeField;
 
-/// A moment or an interval in its parts. Those of an interval may be negative, and its hours many.
+/// The fields of a timestamp or interval. Interval fields may be negative, and hours may exceed 23.
 struct Clock {
     CivilDate date;
     std::int64_t micros = 0;  ///< of the day
@@ -36,7 +37,7 @@ std::int64_t power_of_ten(int exponent) {
     return exponent == 0 ? 1 : 10 * power_of_ten(exponent - 1);
 }
 
-/// At least `width` characters, of which the sign is one.
+/// Zero-pads to at least `width` characters, including the sign.
 std::string padded(std::int64_t number, int width) {
     std::string text = std::to_string(number);
     const auto zeros =
@@ -84,7 +85,7 @@ std::int64_t date_number(const Clock& clock, const TimePart& part) {
 }
 
 std::string number_text(const Clock& clock, const TimePart& part) {
-    // Most fields have their digits beside the sign.
+    // For most fields, the width excludes the sign.
     const auto digits = [&](std::int64_t number, bool is_negative) {
         return padded(number, part.is_unpadded ? 0 : part.width + (is_negative ? 1 : 0));
     };
@@ -131,7 +132,7 @@ std::string offset_text(std::int32_t offset, int width) {
     return text;
 }
 
-/// The word in the case of the keyword, and filled to `width` with blanks.
+/// Returns `word` in the case of the template pattern, padded with spaces to `width`.
 std::string spelt(std::string_view word, const TimePart& part, std::size_t width = 0) {
     if (part.width > 0) word = word.substr(0, width = static_cast<std::size_t>(part.width));
     const auto is_lower = [](char c) { return c != upper_ascii(c); };
@@ -209,7 +210,7 @@ Result<std::string> format_moment(const Moment& moment, std::string_view pattern
     for (TimeParts parts(pattern); const auto part = parts.next();) {
         if (part->field == kZoneName && moment.offset && zone.empty())
             return fail(
-                "0A000",
+                sqlstate::kFeatureNotSupported,
                 "TZ is not supported for this time zone and date: the abbreviation is unknown",
                 "Use OF or TZH:TZM for the offset.");
         text += text_of(clock, *part);
@@ -226,7 +227,8 @@ Result<std::string> format_interval(const Interval& interval, std::string_view p
     std::string text;
     for (TimeParts parts(pattern); const auto part = parts.next();) {
         if (needs_calendar(part->field))
-            return fail("22007", "invalid format specification for an interval value",
+            return fail(sqlstate::kInvalidDatetimeFormat,
+                        "invalid format specification for an interval value",
                         "Intervals are not tied to specific calendar dates.");
         text += text_of(clock, *part);
     }

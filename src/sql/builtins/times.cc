@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/calendar.h"
+#include "base/sqlstate.h"
 
 namespace dlog::builtins {
 namespace {
@@ -23,13 +24,14 @@ void carry(std::int64_t& large, std::int64_t& small, std::int64_t unit) {
 }  // namespace
 
 Result<std::int32_t> make_date(std::int64_t year, std::int64_t month, std::int64_t day) {
-    constexpr std::int64_t kYearMin = -4713;
-    constexpr std::int64_t kYearMax = 5'874'897;
+    constexpr std::int64_t kDateYearMin = -4713;
+    constexpr std::int64_t kDateYearMax = 5'874'897;
     const CivilDate date{.year = year < 0 ? year + 1 : year, .month = month, .day = day};
-    if (year == 0 || year < kYearMin || year > kYearMax || month < 1 || month > 12 || day < 1 ||
-        day > days_in_month(date.year, month))
-        return fail("22008", "date field value out of range: " + std::to_string(year) + '-' +
-                                 std::to_string(month) + '-' + std::to_string(day));
+    if (year == 0 || year < kDateYearMin || year > kDateYearMax || month < 1 || month > 12 ||
+        day < 1 || day > days_in_month(date.year, month))
+        return fail(sqlstate::kDatetimeFieldOverflow,
+                    "date field value out of range: " + std::to_string(year) + '-' +
+                        std::to_string(month) + '-' + std::to_string(day));
     return static_cast<std::int32_t>(days_of(date));
 }
 
@@ -39,12 +41,14 @@ Result<std::int64_t> make_time(std::int64_t hour, std::int64_t minute, double se
             hour * kHourMicros + minute * kMinuteMicros + std::llrint(second * 1e6);
         if (micros <= kDayMicros) return micros;
     }
-    return fail("22008", "time field value out of range: " + std::to_string(hour) + ':' +
-                             std::to_string(minute) + ':' + std::to_string(second));
+    return fail(sqlstate::kDatetimeFieldOverflow,
+                "time field value out of range: " + std::to_string(hour) + ':' +
+                    std::to_string(minute) + ':' + std::to_string(second));
 }
 
 Result<std::int64_t> make_timestamp(std::int64_t days, std::int64_t micros) {
-    if (std::abs(days) > kTimestampMax / kDayMicros) return fail("22008", "timestamp out of range");
+    if (std::abs(days) > kTimestampMax / kDayMicros)
+        return fail(sqlstate::kDatetimeFieldOverflow, "timestamp out of range");
     return add_micros(days * kDayMicros, micros);
 }
 
@@ -52,12 +56,13 @@ Result<std::int64_t> add_micros(std::int64_t timestamp, std::int64_t micros) {
     std::int64_t sum = 0;
     if (__builtin_add_overflow(timestamp, micros, &sum) || sum > kTimestampMax ||
         sum < -kTimestampMax)
-        return fail("22008", "timestamp out of range");
+        return fail(sqlstate::kDatetimeFieldOverflow, "timestamp out of range");
     return sum;
 }
 
 Result<std::int64_t> round_micros(std::int64_t micros, std::int64_t digits) {
-    if (digits < 0) return fail("22008", "a precision must not be negative");
+    if (digits < 0)
+        return fail(sqlstate::kDatetimeFieldOverflow, "a precision must not be negative");
     std::int64_t step = 1;
     for (; digits < kMicrosDigits; ++digits) step *= 10;
     DLOG_TRY_ASSIGN(const std::int64_t moved, add_micros(micros, (micros < 0 ? -step : step) / 2));
@@ -78,7 +83,7 @@ std::optional<bool> overlaps(Period first, Period second) {
 
 Result<Interval> make_interval(std::int64_t months, std::int64_t days, std::int64_t micros) {
     if (!std::in_range<std::int32_t>(months) || !std::in_range<std::int32_t>(days))
-        return fail("22008", "interval out of range");
+        return fail(sqlstate::kDatetimeFieldOverflow, "interval out of range");
     return Interval{.months = static_cast<std::int32_t>(months),
                     .days = static_cast<std::int32_t>(days),
                     .micros = micros};
@@ -107,18 +112,19 @@ Result<Interval> justify_interval(const Interval& interval) {
 
 Result<std::int64_t> date_bin(const Interval& stride, std::int64_t micros, std::int64_t origin) {
     if (stride.months != 0)
-        return fail("0A000",
+        return fail(sqlstate::kFeatureNotSupported,
                     "timestamps cannot be binned into intervals containing months or years");
     std::int64_t step = 0;
     std::int64_t distance = 0;
     if (__builtin_mul_overflow(stride.days, kDayMicros, &step) ||
         __builtin_add_overflow(step, stride.micros, &step) ||
         __builtin_sub_overflow(micros, origin, &distance))
-        return fail("22008", "interval out of range");
-    if (step <= 0) return fail("22008", "stride must be greater than zero");
+        return fail(sqlstate::kDatetimeFieldOverflow, "interval out of range");
+    if (step <= 0)
+        return fail(sqlstate::kDatetimeFieldOverflow, "stride must be greater than zero");
     const std::int64_t rest = distance % step + (distance % step < 0 ? step : 0);
     if (__builtin_sub_overflow(micros, rest, &micros))
-        return fail("22008", "timestamp out of range");
+        return fail(sqlstate::kDatetimeFieldOverflow, "timestamp out of range");
     return micros;
 }
 

@@ -1,9 +1,10 @@
-/// Times and intervals as numbers, and what PostgreSQL computes with them (PostgreSQL 15 §9.9).
+/// Numeric representations of times and intervals, and their functions (PostgreSQL 15 §9.9).
 #pragma once
 
 #include <cstdint>
 #include <optional>
 
+#include "base/calendar.h"
 #include "builtins/result.h"
 
 namespace dlog::builtins {
@@ -22,17 +23,12 @@ struct Interval {
     std::int64_t micros = 0;
 };
 
-/// A time as a clock shows it.
+/// A local date and time, with an optional UTC offset.
 struct Moment {
     std::int64_t local_micros = 0;  ///< since 1970
-    /// Seconds that the clock is ahead of UTC, if that is known.
+    /// Seconds ahead of UTC, if known.
     std::optional<std::int32_t> offset = std::nullopt;
 };
-
-/// Rounds towards negative infinity. The divisor is positive.
-[[nodiscard]] constexpr std::int64_t floor_divide(std::int64_t number, std::int64_t divisor) {
-    return number / divisor - (number % divisor < 0 ? 1 : 0);
-}
 
 [[nodiscard]] constexpr std::int64_t time_of_day(std::int64_t micros) {
     return (micros % kDayMicros + kDayMicros) % kDayMicros;
@@ -44,23 +40,23 @@ struct Moment {
 [[nodiscard]] Result<std::int64_t> make_time(std::int64_t hour, std::int64_t minute, double second);
 [[nodiscard]] Result<std::int64_t> make_timestamp(std::int64_t days, std::int64_t micros);
 [[nodiscard]] Result<std::int64_t> add_micros(std::int64_t timestamp, std::int64_t micros);
-/// Keeps so many digits of the fraction of a second. Ties are rounded away from zero.
+/// Rounds to `digits` fractional digits of a second. Ties are rounded away from zero.
 [[nodiscard]] Result<std::int64_t> round_micros(std::int64_t micros, std::int64_t digits);
 
-/// Its ends may come in either order, or be NULL.
+/// The endpoints may be in either order, or NULL.
 struct Period {
     std::optional<std::int64_t> start;
     std::optional<std::int64_t> end;
 };
 
-/// SQL's OVERLAPS. Returns nothing if a NULL leaves the result open.
+/// SQL's OVERLAPS. Returns `nullopt` if a NULL makes the result unknown.
 [[nodiscard]] std::optional<bool> overlaps(Period first, Period second);
 
 /// Fails with 22008 if the months or the days do not fit.
 [[nodiscard]] Result<Interval> make_interval(std::int64_t months, std::int64_t days,
                                              std::int64_t micros);
 
-/// `justify_hours` makes days of 24 hours, `justify_days` months of 30 days, and
+/// `justify_hours` converts each 24 hours to a day, `justify_days` each 30 days to a month, and
 /// `justify_interval` does both.
 [[nodiscard]] Result<Interval> justify_hours(const Interval& interval);
 [[nodiscard]] Result<Interval> justify_days(const Interval& interval);

@@ -18,10 +18,10 @@ std::size_t bytes_of(const NewRecord& record) {
     return bytes;
 }
 
-/// Views of records, and the batches that they lie in.
+/// Record views, together with the batches that own their memory.
 class ShownRecords : public Records {
   public:
-    void add(const std::shared_ptr<HeldRecords::Batch>& batch, const NewRecord& record,
+    void add(const std::shared_ptr<BufferedRecords::Batch>& batch, const NewRecord& record,
              std::int64_t offset) {
         if (batches_.empty() || batches_.back() != batch) batches_.push_back(batch);
         Record& view = views_.emplace_back();
@@ -39,14 +39,14 @@ class ShownRecords : public Records {
     }
 
   private:
-    std::vector<std::shared_ptr<const HeldRecords::Batch>> batches_;
+    std::vector<std::shared_ptr<const BufferedRecords::Batch>> batches_;
     std::deque<std::vector<Header>> headers_;
     std::vector<Record> views_;
 };
 
 }  // namespace
 
-void HeldRecords::add(Batch batch) {
+void BufferedRecords::add(Batch batch) {
     DLOG_ASSERT(batches_.empty() || batches_.back()->number < batch.number, batch.number);
     batch.bytes = sizeof(batch);
     for (const NewRecord& record : batch.records) batch.bytes += bytes_of(record);
@@ -54,13 +54,13 @@ void HeldRecords::add(Batch batch) {
     bytes_ += batches_.back()->bytes;
 }
 
-void HeldRecords::roll_back_to(Step step) {
+void BufferedRecords::roll_back_to(Step step) {
     for (; !batches_.empty() && batches_.back()->step >= step; batches_.pop_back())
         bytes_ -= batches_.back()->bytes;
     shown_ = std::min(shown_, batches_.size());
 }
 
-std::vector<HeldRecords::Batch> HeldRecords::take() {
+std::vector<BufferedRecords::Batch> BufferedRecords::take() {
     std::vector<Batch> taken;
     for (const auto& batch : batches_) {
         if (batch.use_count() == 1)
@@ -72,8 +72,8 @@ std::vector<HeldRecords::Batch> HeldRecords::take() {
     return taken;
 }
 
-RecordsPtr HeldRecords::read(std::uint64_t first, std::int32_t partition, std::int64_t base,
-                             const OffsetRange& wanted) const {
+RecordsPtr BufferedRecords::read(std::uint64_t first, std::int32_t partition, std::int64_t base,
+                                 const OffsetRange& wanted) const {
     auto shown = std::make_shared<ShownRecords>();
     std::int64_t offset = base;
     for (std::size_t i = 0; i < shown_ && offset < wanted.end; ++i) {
@@ -88,8 +88,8 @@ RecordsPtr HeldRecords::read(std::uint64_t first, std::int32_t partition, std::i
     return shown->all().empty() ? nullptr : shown;
 }
 
-std::vector<std::int64_t> HeldRecords::count(std::uint64_t first,
-                                             std::size_t partition_count) const {
+std::vector<std::int64_t> BufferedRecords::count(std::uint64_t first,
+                                                 std::size_t partition_count) const {
     std::vector<std::int64_t> counts(partition_count);
     for (std::size_t i = 0; i < shown_; ++i) {
         if (batches_[i]->number < first) continue;

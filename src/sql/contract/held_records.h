@@ -1,52 +1,51 @@
-/// The records that a transaction has written to one topic, and keeps in memory to read them.
+/// Buffers the records that a transaction writes to one topic, so that it can read its own writes.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <vector>
 
 #include "contract/log.h"
 
 namespace dlog::contract {
 
-/// Counts the savepoints that a transaction has set. What it changes is marked with the count, so
-/// going back to savepoint n undoes all that has n or more.
+/// The number of savepoints that a transaction has set. Each change is tagged with it, so rolling
+/// back to savepoint n undoes all changes tagged n or higher.
 using Step = std::uint64_t;
 
-/// Until the log gives the records their places, they follow the committed ones in the partition
-/// that they name, or else in partition 0. Functions with `first` leave out the batches with a
-/// lower number.
-class HeldRecords {
+/// Until the log assigns offsets, buffered records appear after the committed ones in their
+/// specified partition, or else in partition 0. A `first` parameter skips batches with a lower
+/// number.
+class BufferedRecords {
   public:
     struct Batch {
         std::vector<NewRecord> records;
-        /// Stands in for the timestamps that the log will give.
+        /// A provisional timestamp, used until the log assigns one.
         std::int64_t time_ms = 0;
         Step step = 0;
-        /// Greater than that of each earlier batch.
+        /// Strictly increases from batch to batch.
         std::uint64_t number = 0;
         std::size_t bytes = 0;
     };
 
-    /// Counts the batch's `bytes`.
+    /// Appends the batch and computes its `bytes`.
     void add(Batch batch);
-    /// Readers see the batches that were added so far.
+    /// Makes all batches added so far visible to readers.
     void show() { shown_ = batches_.size(); }
     void roll_back_to(Step step);
-    /// Leaves none. Cursors that are open keep their records.
+    /// Removes and returns all batches. Open cursors keep their records.
     [[nodiscard]] std::vector<Batch> take();
 
     [[nodiscard]] bool is_empty() const { return batches_.empty(); }
     [[nodiscard]] bool has_shown() const { return shown_ > 0; }
     [[nodiscard]] std::size_t bytes() const { return bytes_; }
 
-    /// The records of a partition that readers see, with offsets from `base` on. Only those within
-    /// `wanted` are returned. Null if there are none.
+    /// Returns a partition's visible records within `wanted`, with offsets starting at `base`.
+    /// Returns null if there are none.
     [[nodiscard]] RecordsPtr read(std::uint64_t first, std::int32_t partition, std::int64_t base,
                                   const OffsetRange& wanted) const;
-    /// The number of records that readers see, by partition.
+    /// Returns the number of visible records in each partition.
     [[nodiscard]] std::vector<std::int64_t> count(std::uint64_t first,
                                                   std::size_t partition_count) const;
 

@@ -1,9 +1,10 @@
 #include "contract/log.h"
 
-#include <charconv>
 #include <utility>
 
+#include "base/parse_number.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "base/trim.h"
 
 namespace dlog::contract {
@@ -12,7 +13,8 @@ Topic changed_topic(Topic topic, const TopicChange& change) {
     if (change.fields) topic.fields = *change.fields;
     for (const auto& [name, value] : change.settings) {
         if (name == "model") topic.model = value;
-        // The node reports the keyring's version only once the topic exists.
+        // The node reports the encryption keyring's version only once the topic exists, so use a
+        // placeholder.
         if (name == "encryption" && trim(value) == "per-key" && topic.secrecy.empty())
             topic.secrecy = "new";
         if (name == "view") topic.view = value;
@@ -23,17 +25,13 @@ Topic changed_topic(Topic topic, const TopicChange& change) {
         if (name == "live.query") topic.live.query = value;
         if (name == "live.inputs") topic.live.inputs = value;
         if (name == "live.error") topic.live.error = value;
-        if (name == "min.compaction.lag.ms") {
-            topic.history_ms = 0;
-            std::from_chars(value.data(), value.data() + value.size(), topic.history_ms);
-        }
+        if (name == "min.compaction.lag.ms") topic.history_ms = parse_prefix<std::int64_t>(value);
     }
     return topic;
 }
 
 Result<void> Writer::commit_if_unchanged(std::span<const TopicEnds> /*read*/) {
-    return std::unexpected(
-        Error{.sqlstate = "0A000", .message = "this log cannot tell what others have written"});
+    return fail(sqlstate::kFeatureNotSupported, "this log cannot detect concurrent writes");
 }
 
 Result<OffsetRange> Log::range_of(const TopicPtr& topic, std::int32_t partition) {

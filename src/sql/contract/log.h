@@ -1,4 +1,4 @@
-/// The engine's interface to the log: topics, ranges of committed records, and a place to write.
+/// The engine's interface to the log: topic metadata, reads of committed records, and writes.
 #pragma once
 
 #include <algorithm>
@@ -20,11 +20,11 @@
 
 namespace dlog::contract {
 
-/// A column that a topic declares. The type is SQL, "BIGINT" or "DECIMAL(18,2)".
+/// A column of a topic's schema. The type is SQL text, such as "BIGINT" or "DECIMAL(18,2)".
 struct Field {
     std::string name;
     std::string type;
-    /// Part of the PRIMARY KEY, which is the records' key.
+    /// Part of the PRIMARY KEY, which is stored as the record key.
     bool is_key = false;
     /// NOT NULL. False for the columns of the PRIMARY KEY, which are never NULL anyway.
     bool is_required = false;
@@ -33,19 +33,19 @@ struct Field {
     bool operator==(const Field&) const = default;
 };
 
-/// When a topic's records get column files: its setting `columns`.
+/// The topic setting `columns`, which controls when column files are built.
 enum class ColumnPolicy : std::uint8_t {
-    kNever,  ///< also if a file could outlive a record, or show what the log has encrypted
-    kAuto,   ///< once statements have read them several times
+    kNever,  ///< forced if a file could outlive a record or expose encrypted data
+    kAuto,   ///< after statements have read the records several times
     kAlways,
 };
 
-/// The settings of a topic that the node keeps up to date by a query (schema/live.h).
+/// The settings of a topic that the node maintains from a live query (schema/live.h).
 struct Live {
     std::string query = {};  ///< empty for all other topics
     std::string inputs = {};
     std::string error = {};
-    /// The session's user is its owner.
+    /// The session's user owns the live query.
     bool is_own = false;
     std::string owner = {};
 
@@ -55,58 +55,61 @@ struct Live {
 struct Topic {
     std::string name;
     std::int32_t partition_count = 1;
-    /// Found as members of the JSON object in a record's value; none: the topic has no schema.
+    /// The columns, stored as members of a JSON object in the record value. Empty if the topic has
+    /// no schema.
     std::vector<Field> fields = {};
-    /// The nodes write it for themselves.
+    /// The topic is written by the nodes for their own use.
     bool is_internal = false;
-    /// No other topic has it, nor a later one of this name. Letters, digits, "-" and "_".
+    /// Unique, even if the name is reused later. Contains only letters, digits, "-" and "_".
     std::string id = {};
-    /// The kind of its records: "log", "table", "document", "facts" or "graph".
+    /// The data model: "log", "table", "document", "facts" or "graph".
     std::string model = {};
     /// The user may read its records.
     bool is_readable = true;
-    /// How long compaction leaves a record that has a newer one of its key.
+    /// How long compaction retains a record that a newer record of its key has superseded.
     std::int64_t history_ms = 0;
-    /// Not empty if the node stores the values encrypted: then rows are not written to disk either.
-    /// It changes when values were made unreadable, which ends the use of rows read before.
+    /// Non-empty if values are encrypted at rest, in which case the engine does not write rows to
+    /// disk. It changes when values are made unreadable, which invalidates cached rows.
     std::string secrecy = {};
-    /// A SELECT, whose rows SQL shows instead of the topic's own; empty if it is no view.
+    /// For a view, the SELECT whose rows replace the topic's own in SQL. Otherwise empty.
     std::string view = {};
-    /// How long compaction leaves a record that deletes its key, beyond `history_ms`.
-    /// If it is not set, such records stay for ever.
+    /// How long compaction retains a tombstone, in addition to `history_ms`. If unset, tombstones
+    /// are retained forever.
     std::optional<std::int64_t> deletions_ms = {};
-    /// The setting `indexes` as it is (schema/indexes.h).
+    /// The raw `indexes` setting (schema/indexes.h).
     std::string indexes = {};
     ColumnPolicy columns = ColumnPolicy::kAuto;
-    /// The setting `clustering.columns` as it is: names with commas between them.
+    /// The raw `clustering.columns` setting: comma-separated column names.
     std::string clustering = {};
-    /// The settings of these names as they are: schema/constraints.h, comments.h and sequence.h.
+    /// The raw settings of the same names (schema/constraints.h, comments.h and sequence.h).
     std::string constraints = {};
     std::string comments = {};
     std::string sequence = {};
     Live live = {};
-    /// The id of the topic of which this one was made as a copy; empty for other topics.
+    /// For a mirror topic or restored topic, the id of the original. Otherwise empty.
     std::string origin_id = {};
-    /// Decides which record of a key is its row.
+    /// Determines which record of a key is the current row.
     CompactionStrategy strategy = {};
     std::string authors = {};  ///< the setting `sql.authors` (schema/authors.h)
-    /// The cluster may have nodes that write hashes of encrypted values to constraint topics.
+    /// True if some nodes may write hashes of this topic's encrypted values to conflict tables,
+    /// which detect concurrent constraint violations.
     bool needs_hashed_claims = false;
-    /// Column files of another generation may contain records that compaction has removed.
+    /// The topic's cleanup generation. Column files that were built in another one may contain
+    /// records that compaction has removed.
     std::int64_t cleanup_generation = 0;
 
-    /// The id by which live queries remember how far they have read the topic.
+    /// The id under which live queries store their read position in this topic.
     [[nodiscard]] const std::string& first_id() const { return origin_id.empty() ? id : origin_id; }
     [[nodiscard]] bool is_live() const { return !live.query.empty(); }
-    /// It is keyed, but no column is part of the key.
+    /// A materialized view is keyed, although none of its columns is part of the key.
     [[nodiscard]] bool is_materialized() const { return is_live() && model == "table"; }
-    /// The newest record of each key is a row of the table; else each record is one.
+    /// If true, the latest record of each key is a row. Otherwise every record is a row.
     [[nodiscard]] bool is_keyed() const {
         return std::ranges::any_of(fields, &Field::is_key) || is_materialized();
     }
-    /// The one column beside the key is the record's value as it is, not a member of it.
+    /// The single non-key column holds the whole record value, rather than one JSON member.
     [[nodiscard]] bool is_document() const { return model == "document"; }
-    /// Finds a field as SQL does, in upper or lower case. Returns null if there is none.
+    /// Finds a field by case-insensitive name. Returns null if there is none.
     [[nodiscard]] const Field* find_field(std::string_view wanted) const {
         for (const Field& field : fields)
             if (equal_ignoring_case(field.name, wanted)) return &field;
@@ -123,14 +126,14 @@ struct Header {
 struct Record {
     std::int64_t offset = 0;
     std::int64_t timestamp_ms = 0;
-    /// Without data there is none; an empty one has data.
+    /// A null `data()` means a null key or value, as distinct from an empty one.
     std::string_view key;
     std::string_view value;
-    /// Only where the scan asked for them.
+    /// Set only if `Scan::needs_headers` is true.
     std::span<const Header> headers;
 };
 
-/// Some records of one partition in their order, with the memory that they lie in.
+/// Records of one partition in offset order. Owns the memory that they point to.
 class Records {
   public:
     virtual ~Records() = default;
@@ -141,11 +144,11 @@ class Records {
 };
 using RecordsPtr = std::shared_ptr<const Records>;
 
-/// Reads one range in order, ahead of whoever asks. For one thread at a time.
+/// Reads one offset range in order, with read-ahead. Not thread-safe.
 class Cursor {
   public:
     virtual ~Cursor() = default;
-    /// At least one record; null at the end of the range. Waits for the log.
+    /// Blocks until at least one record is available. Returns null at the end of the range.
     [[nodiscard]] virtual Result<RecordsPtr> next() = 0;
 };
 
@@ -156,11 +159,11 @@ struct Scan {
     bool needs_headers = false;
 };
 
-/// For `NewRecord::expected`: the key is not there, or was deleted.
+/// A value for `NewRecord::expected`: the key must be absent or deleted.
 constexpr std::int64_t kNoRecord = -1;
 
-/// A record to be written. Nothing for a partition: by the key, as Kafka's clients do; nothing for
-/// the time: now.
+/// A record to write. By default the partition is chosen by key, as Kafka clients do, and the
+/// timestamp is the current time.
 struct NewRecord {
     TopicPtr topic;
     std::optional<std::int32_t> partition = {};
@@ -168,19 +171,19 @@ struct NewRecord {
     std::optional<std::string> key = {};
     std::optional<std::string> value = {};
     std::vector<std::pair<std::string, std::optional<std::string>>> headers = {};
-    /// The offset that the newest record of the key must have when this one is written. If it has
-    /// another, the whole transaction is refused (40001).
+    /// Makes the write conditional: the key's latest record must have this offset, or the whole
+    /// transaction fails with 40001.
     std::optional<std::int64_t> expected = {};
 };
 
-/// All records that a commit has written to one topic. They have consecutive offsets in one
-/// partition, in the order in which they were added.
+/// The location of all records that a commit wrote to one topic. They have consecutive offsets in
+/// one partition, in the order in which they were added.
 struct Appended {
     std::string topic_id;
     std::int32_t partition = 0;
     std::int64_t first = 0;  ///< the offset of the first record
     std::int32_t epoch = kNoEpoch;
-    std::vector<std::int64_t> timestamps_ms = {};  ///< one for each record, as the log has it
+    std::vector<std::int64_t> timestamps_ms = {};  ///< the stored timestamp of each record
 };
 
 /// A topic, and an offset in each of its partitions.
@@ -189,19 +192,20 @@ struct TopicEnds {
     std::vector<std::int64_t> ends;
 };
 
-/// The writes of one transaction. If it is destroyed without a commit, no reader ever sees them.
+/// The writes of one transaction. Destroying the writer without a commit aborts them.
 class Writer {
   public:
     virtual ~Writer() = default;
-    /// May wait for room: large writes are on their way before the commit.
+    /// May block on backpressure, because large writes are sent before the commit.
     [[nodiscard]] virtual Result<void> add(std::vector<NewRecord> records) = 0;
-    /// When it returns, every reader sees all records; after an error, none.
+    /// On success, all records are visible to every reader. On error, none are.
     [[nodiscard]] virtual Result<void> commit() = 0;
-    /// Like `commit`, but fails (40001) if others have written behind these ends, committed or not.
-    /// It looks when its own records are in the log, so of two such commits one sees the other.
+    /// Like `commit`, but fails with 40001 if other writers have appended records, committed or
+    /// not, past these end offsets. The check runs after this writer's records are in the log, so
+    /// at least one of two concurrent commits detects the other.
     [[nodiscard]] virtual Result<void> commit_if_unchanged(std::span<const TopicEnds> read);
-    /// Where a successful commit has put the records. A topic is missing if its records are not
-    /// consecutive, or if the log does not know their place: the caller then has to read them.
+    /// Returns where a successful commit put the records. A topic is omitted if its offsets are not
+    /// consecutive or not known, and the caller must then read the records back.
     [[nodiscard]] virtual std::span<const Appended> appended() const { return {}; }
 };
 
@@ -212,7 +216,7 @@ struct NewTopic {
     std::map<std::string, std::string> settings;
 };
 
-/// All that changes in a topic at one moment.
+/// A set of changes that is applied to one topic atomically.
 struct TopicChange {
     std::optional<std::vector<Field>> fields = {};
     /// Kafka's topic settings. An empty value removes the setting.
@@ -223,72 +227,73 @@ struct TopicChange {
 
 class Node;
 
-/// `kSession` covers what a session sees besides topics: its catalog and its temporary objects.
+/// `kSession` covers session state other than topics: the catalog and temporary objects.
 enum class Privilege : std::int8_t { kDescribe, kRead, kWrite, kAlter, kSession };
 
-/// The log as one user may see it: what the user may not read or write is refused here (42501),
-/// whatever the statement looks like. May be called from any thread; calls wait.
+/// The log as seen by one user. Privileges are enforced here (42501), so no statement can bypass
+/// them. Thread-safe; calls block.
 class Log {
   public:
     virtual ~Log() = default;
 
-    /// The topics that the user may know of, in order of name.
+    /// Returns the topics that are visible to the user, sorted by name.
     [[nodiscard]] virtual Result<std::vector<TopicPtr>> topics() = 0;
-    /// Null when there is no such topic, or the user may not know of it.
+    /// Returns null if the topic does not exist or is not visible to the user.
     [[nodiscard]] virtual Result<TopicPtr> find(std::string_view name) = 0;
 
-    /// The committed records, by partition of each topic. A write that was acknowledged before is
-    /// in it.
+    /// Returns the committed offset range of each partition of each topic. It includes every write
+    /// that was acknowledged before the call.
     [[nodiscard]] virtual Result<std::vector<std::vector<OffsetRange>>> ranges(
         std::span<const TopicPtr> topics) = 0;
-    /// Like `ranges`, for one partition. It needs no leader of the others.
+    /// Like `ranges`, for one partition. The other partitions need not have a leader.
     [[nodiscard]] virtual Result<OffsetRange> range_of(const TopicPtr& topic,
                                                        std::int32_t partition);
-    /// The first offset of each partition whose record has this timestamp or a later one; the end
-    /// where there is none. Every record before it is older.
+    /// Returns each partition's first offset with a timestamp at or after `timestamp_ms`, or its
+    /// end offset if there is none. All earlier records are older.
     [[nodiscard]] virtual Result<std::vector<std::int64_t>> first_at(const TopicPtr& topic,
                                                                      std::int64_t timestamp_ms) = 0;
     [[nodiscard]] virtual std::unique_ptr<Cursor> read(Scan scan) = 0;
-    /// Whether the partition still has all records that were read of it. To be asked before the
-    /// reader goes on, unless the epoch of its mark is that of the range's end: then it has.
+    /// Whether the partition still contains all records up to `ReadMark`'s offset, that is, it was
+    /// not truncated. A reader must check this before continuing, unless the mark has the leader
+    /// epoch of the range's end.
     [[nodiscard]] virtual Result<bool> still_has(const TopicPtr& topic, std::int32_t partition,
                                                  const ReadMark& read) = 0;
-    /// Another engine's file with the rows of a keyed topic, as `Engine::copy_table` makes it: the
-    /// copy with the most records. Null if none has the records before `least`.
+    /// Fetches the most up-to-date row store file of a keyed topic from another engine (see
+    /// `Engine::copy_table`). Returns null if no file has all records before offset `least`.
     [[nodiscard]] virtual std::unique_ptr<TableCopy> find_copy(const TopicPtr& /*topic*/,
                                                                const std::string& /*version*/,
                                                                std::int64_t /*least*/) {
         return nullptr;
     }
 
-    /// A statement has read so many bytes of column files. They count like fetched ones, so the
-    /// call may wait for the user's quota.
+    /// Counts bytes read from column files against the user's fetch quota. May block to throttle.
     virtual void charge(std::int64_t /*bytes*/) {}
 
     [[nodiscard]] virtual std::unique_ptr<Writer> write() = 0;
     [[nodiscard]] virtual Result<void> create(NewTopic topic) = 0;
     [[nodiscard]] virtual Result<void> drop(const TopicPtr& topic) = 0;
     [[nodiscard]] virtual Result<void> alter(const TopicPtr& topic, TopicChange change) = 0;
-    /// Deletes the records that `ranges` shows of a topic without a key.
+    /// Deletes the records within the current `ranges` of a topic that has no key.
     [[nodiscard]] virtual Result<void> truncate(const TopicPtr& topic);
     [[nodiscard]] virtual Result<void> delete_before(const TopicEnds& ends) = 0;
-    // These change nothing, and return the error that the change would have now.
+    // The check functions are dry runs: they return the error that the change would cause now.
     [[nodiscard]] virtual Result<void> check_create(const NewTopic& topic) = 0;
     [[nodiscard]] virtual Result<void> check_drop(const TopicPtr& topic) = 0;
     [[nodiscard]] virtual Result<void> check_alter(const TopicPtr& topic, TopicChange change) = 0;
-    /// Topics may have changed: `find` gives no answer again that it has given before.
+    /// Invalidates cached topic metadata, so that `find` returns fresh results.
     virtual void forget_topics() {}
-    /// The topic declares these columns from now on.
+    /// Replaces the topic's columns.
     [[nodiscard]] Result<void> set_fields(const TopicPtr& topic, std::vector<Field> fields);
     /// Replaces `Topic::indexes`.
     [[nodiscard]] Result<void> set_indexes(const TopicPtr& topic, std::string indexes);
 
-    /// Whether the user may know if there is a topic of this name, whether there is one or not.
+    /// Whether the user may learn if this topic exists. The result does not depend on whether it
+    /// does.
     [[nodiscard]] virtual Result<bool> may_know(std::string_view /*name*/) { return true; }
     /// `user` is an author or an owner of stored SQL, or empty for the session's user.
     [[nodiscard]] virtual Result<bool> is_granted(std::string_view user, Privilege privilege,
                                                   std::string_view topic);
-    /// Null if the log is not that of a node.
+    /// Null if this log is not backed by a node.
     [[nodiscard]] virtual Node* node() { return nullptr; }
 };
 

@@ -1,5 +1,5 @@
-/// The questions of a session that only its node can answer: locks, other sessions, notifications,
-/// roles and rights.
+/// Session requests that only the node can serve: advisory locks, other sessions, notifications,
+/// roles and privileges.
 #pragma once
 
 #include <cstddef>
@@ -13,7 +13,7 @@
 
 namespace dlog::contract {
 
-/// An advisory lock. A pair of 32-bit numbers is another key than the 64-bit number that it makes.
+/// An advisory lock. Keys given as two 32-bit numbers are distinct from 64-bit keys.
 struct Lock {
     std::int64_t key = 0;
     bool is_pair = false;
@@ -30,27 +30,27 @@ struct SessionLock {
 };
 
 enum class SessionPhase : std::int8_t {
-    kUnknown,  ///< Its engine has not answered.
+    kUnknown,  ///< The session's engine has not responded.
     kActive,
     kIdle,
     kInTransaction,
     kInFailedTransaction,
 };
 
-/// A session's work, as its engine tells it. Times are in microseconds since 1970; 0 is none.
+/// A session's activity, as its engine reports it. Times are microseconds since 1970; 0 is unset.
 struct Activity {
-    /// Texts are cut to this size.
-    static constexpr std::size_t kTextBytesMost = 1023;
+    /// Strings are truncated to this size.
+    static constexpr std::size_t kTextBytesMax = 1023;
 
     SessionPhase phase = SessionPhase::kUnknown;
     std::string application = {};
-    std::string statement = {};  ///< the one that runs, or else the last
+    std::string statement = {};  ///< the running or most recent statement
     std::int64_t transaction_start_us = 0;
     std::int64_t statement_start_us = 0;
     std::int64_t change_us = 0;
 };
 
-/// The two ends of a client's connection. An empty host and the port 0 are not known.
+/// The endpoints of a client connection. An empty host or port 0 means unknown.
 struct Addresses {
     std::string client_host = {};
     std::int32_t client_port = 0;
@@ -58,7 +58,7 @@ struct Addresses {
     std::int32_t server_port = 0;
 };
 
-/// A session of the node. If it `is_hidden`, only its process is set, and perhaps its user.
+/// A session on this node. If `is_hidden`, only `process` and possibly `user` are set.
 struct SessionInfo {
     std::int32_t process = 0;
     std::string user = {};
@@ -67,7 +67,7 @@ struct SessionInfo {
     Addresses addresses = {};
     std::int64_t start_ms = 0;
     bool waits_for_lock = false;
-    std::vector<std::int32_t> blockers = {};  ///< the processes of this node that it waits for
+    std::vector<std::int32_t> blockers = {};  ///< process IDs of the local sessions that block it
     Activity activity = {};
 };
 
@@ -79,13 +79,13 @@ inline constexpr std::string_view kOwnerName = "dlog";
 struct Role {
     std::string name;
     std::int32_t oid = 0;
-    bool is_super = false;  ///< It may change the rules, and so give itself every right.
+    bool is_super = false;  ///< It may change ACLs, and so grant itself any privilege.
     bool can_login = false;
     std::vector<std::int32_t> member_of = {};
 };
 
-/// The rights of one user or role to one topic.
-struct TableRights {
+/// The privileges of one user or role on one topic.
+struct TablePrivileges {
     std::string table;
     std::string grantee = {};  ///< only in `Node::grants`
     bool may_read = false;
@@ -93,31 +93,31 @@ struct TableRights {
     bool may_empty = false;  ///< TRUNCATE
 };
 
-/// The rights of one user or role to the topics that the session may know of.
-struct UserRights {
+/// The privileges of one user or role on the topics that are visible to the session.
+struct UserPrivileges {
     bool may_create = false;
-    std::vector<TableRights> tables = {};
+    std::vector<TablePrivileges> tables = {};
 };
 
 /// A statement about roles or privileges (grants/statement.h).
 struct AccessChange {
     std::string text;
-    /// The number of the session's earlier changes that still wait for their commit.
+    /// The number of the session's earlier access changes that are still uncommitted.
     std::int32_t earlier_count = 0;
-    /// In a transaction: the tables that it sees, of those that the statement may mean. The node
-    /// does not know them before the commit.
+    /// Inside a transaction, the tables visible to it that the statement could refer to. The node
+    /// does not learn of new tables until the commit.
     std::optional<std::vector<std::string>> seen_tables = {};
 };
 
 /// Notifications are the records of this topic: the key is the channel, the value is the payload.
 inline constexpr std::string_view kNotificationsTopic = "__notifications";
-/// The header with the sender's process number, as decimal digits.
+/// The record header that holds the sender's process ID in decimal.
 inline constexpr std::string_view kSenderHeader = "pid";
-inline constexpr std::size_t kChannelBytesMost = 63;
-inline constexpr std::size_t kPayloadBytesMost = 7999;
+inline constexpr std::size_t kChannelBytesMax = 63;
+inline constexpr std::size_t kPayloadBytesMax = 7999;
 
-/// The node as one session sees it. The node decides by the session's user. May be called from any
-/// thread; calls wait.
+/// The node as seen by one session. Requests are authorized as the session's user. Thread-safe;
+/// calls block.
 class Node {
   public:
     static constexpr std::int64_t kNoTimeLimit = INT32_MAX;
@@ -128,37 +128,37 @@ class Node {
     /// times.
     [[nodiscard]] virtual Result<bool> lock(const Lock& lock, bool is_for_transaction,
                                             std::int64_t wait_ms) = 0;
-    /// Returns false if the session has not taken the lock, or only for its transaction.
+    /// Returns false if the session does not hold the lock, or holds it only at transaction level.
     [[nodiscard]] virtual Result<bool> unlock(const Lock& lock) = 0;
-    /// Releases all locks of the transaction, or all others. Costs nothing if there are none.
+    /// Releases all transaction-level or all session-level locks. Free if none are held.
     [[nodiscard]] virtual Result<void> unlock_all(bool is_for_transaction) = 0;
     [[nodiscard]] virtual Result<std::vector<SessionLock>> locks() = 0;
 
-    /// These two keep the session's `Activity`. They do not ask the node.
+    /// These two functions update the session's `Activity` locally, without contacting the node.
     virtual void note_statement(std::string_view text) = 0;
-    virtual void note_rest(SessionPhase phase, std::string_view application) = 0;
+    virtual void note_idle(SessionPhase phase, std::string_view application) = 0;
     [[nodiscard]] virtual Result<std::vector<SessionInfo>> sessions() = 0;
     /// This session, without its activity.
     [[nodiscard]] virtual Result<SessionInfo> own_session() = 0;
-    /// Cancels a session's statement, or ends the session. Returns false if there is no such one.
+    /// Cancels a session's statement or terminates the session. Returns false if it does not exist.
     [[nodiscard]] virtual Result<bool> signal(std::int32_t process, bool is_termination) = 0;
 
-    /// Creates `kNotificationsTopic` if it is missing. The error: the user may not write to it.
+    /// Creates `kNotificationsTopic` if it is missing. Fails if the user may not write to it.
     [[nodiscard]] virtual Result<void> prepare_to_notify() = 0;
-    /// From now on the node sends the channel's notifications to the client, or no longer does.
+    /// Starts or stops delivery of the channel's notifications to the client.
     [[nodiscard]] virtual Result<void> set_listening(const std::string& channel, bool is_on) = 0;
     [[nodiscard]] virtual bool is_listening(const std::string& channel) = 0;
     [[nodiscard]] virtual std::vector<std::string> channels() = 0;
 
-    /// Those that the user may know of. The first is the session's own.
+    /// Returns the roles that are visible to the user, starting with the session's own.
     [[nodiscard]] virtual Result<std::vector<Role>> roles() = 0;
-    /// The rights that rules give to these roles by name, or to everybody: "PUBLIC".
-    [[nodiscard]] virtual Result<std::vector<TableRights>> grants() = 0;
+    /// Returns the privileges that ACLs grant to the visible roles by name, or to "PUBLIC".
+    [[nodiscard]] virtual Result<std::vector<TablePrivileges>> grants() = 0;
     /// `role` is a name of `roles`, "public", or empty for the session itself.
-    [[nodiscard]] virtual Result<UserRights> rights_of(const std::string& role) = 0;
-    /// Checks the change, and keeps it for `commit_access`. Returns its warnings.
+    [[nodiscard]] virtual Result<UserPrivileges> privileges_of(const std::string& role) = 0;
+    /// Validates the change and stages it for `commit_access`. Returns its warnings.
     [[nodiscard]] virtual Result<std::vector<Error>> stage_access(const AccessChange& change) = 0;
-    /// Makes the first `count` changes that wait, and forgets all.
+    /// Applies the first `count` staged changes and discards the rest.
     [[nodiscard]] virtual Result<void> commit_access(std::int32_t count) = 0;
 };
 

@@ -1,5 +1,5 @@
-/// The wait of a statement that has no end, such as SUBSCRIBE. The node waits in its place, so that
-/// the statement holds no thread of the engine meanwhile.
+/// The wake-up condition of an unbounded statement, such as SUBSCRIBE. The node does the waiting,
+/// so that an idle statement holds no engine thread.
 #pragma once
 
 #include <cstdint>
@@ -11,17 +11,17 @@ namespace dlog::contract {
 struct Pause {
     struct Watched {
         std::string topic;
-        /// The ends of its partitions' committed records, as the statement has seen them.
+        /// The committed end offset of each partition, as last seen by the statement.
         std::vector<std::int64_t> ends;
     };
 
-    /// The statement goes on after `least_ms` at the earliest: when one of the ends has moved, or
-    /// `kPauseIdleMs` later.
+    /// The minimum wait. The statement then resumes when a watched end offset moves, or after
+    /// another `kPauseIdleMs`.
     std::int64_t least_ms = 0;
     std::vector<Watched> watched = {};
 };
 
 inline constexpr std::int64_t kPauseIdleMs = 1000;
-inline constexpr std::int64_t kPauseLeastMostMs = 600'000;
+inline constexpr std::int64_t kPauseDelayMaxMs = 600'000;
 
 }  // namespace dlog::contract

@@ -1,31 +1,50 @@
-/// How a `StagedLog` commits. The log changes records atomically, but topics one by one. So the
-/// steps come in an order in which a crash between two of them loses no committed row:
+/// Commits a `StagedLog`. The log writes records atomically across topics, but creates, alters and
+/// drops topics one at a time. The commit therefore makes reversible changes before it writes the
+/// records, and irreversible changes afterwards:
 ///
-/// 1. New topics, and changes that can be taken back.
-/// 2. All records, in one transaction of the log. If it fails, step 1 is taken back.
-/// 3. What cannot be taken back: deleted records, other changes, dropped topics.
-/// 4. New topics whose names step 3 has freed, and their records. If these may stem from the
-///    dropped topic, step 2 has also put them into a spare topic, which is dropped last.
+/// 1. Validate (`check_definitions`). Claim each topic to be altered or dropped, which excludes
+///    other commits in this process. Fail with 40001 if a claim is taken, or if a staged topic's
+///    definition has changed since the transaction read it.
+/// 2. Make the reversible changes (`prepare`). Create new topics, and apply each alteration that
+///    has an inverse, recording the inverse for rollback.
+/// 3. Write the records in one log transaction (`write_records`). Fail with 40001 if a concurrent
+///    write or schema change conflicts with it. This is the commit point. If there are no records,
+///    the commit point is the first change that succeeds in step 4.
+/// 4. Make the irreversible changes (`finish`): truncations, the remaining alterations, then drops.
+/// 5. Create replacements (`replace`), which are new topics that reuse a name freed in step 4, and
+///    write their records in a second log transaction. If the transaction read the dropped topic,
+///    these rows may derive from it, so step 3 also saved them in a spare topic, dropped last.
+///
+/// Invariants:
+/// - A crash between two steps loses no committed row, but can leave the schema changes incomplete.
+/// - Before the commit point, no new row is visible and `roll_back` can undo every change. The undo
+///   is best effort: a new topic that it fails to drop remains, empty.
+/// - After the commit point (`is_decided_`), nothing is undone. A later failure is reported as a
+///   partial commit (40003), and the error names any spare topics.
+/// - If the outcome of step 3 is unknown (08007), the records may be committed, so step 2 is not
+///   undone. Steps 4 and 5 do not run.
 #include <algorithm>
 #include <iterator>
 #include <utility>
 
 #include "base/assert.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "contract/staged_log.h"
 
 namespace dlog::contract {
 namespace {
 
-Error changed_meanwhile(const Topic& topic) {
-    return {.sqlstate = "40001",
+Error concurrent_change(const Topic& topic) {
+    return {.sqlstate = sqlstate::kSerializationFailure,
             .message = "could not serialize access: another transaction has altered or dropped \"" +
                        topic.name + '"',
             .hint = "Run the transaction again."};
 }
 
-/// Under a ranked strategy a row's new record could lose against its old one. A deletion before it
-/// ends the key's contest, and takes over the expectation.
+/// If compaction keeps the record with the highest rank (such as a timestamp), an update could rank
+/// below the old record and be ignored. So each update is preceded by a tombstone, which resets the
+/// key's rank and carries the expected offset.
 std::vector<NewRecord> with_deletions(std::vector<NewRecord> records) {
     const auto could_lose = [](const NewRecord& record) {
         return record.topic->strategy.is_ranked() && record.value &&
@@ -45,23 +64,23 @@ std::vector<NewRecord> with_deletions(std::vector<NewRecord> records) {
     return all;
 }
 
-/// The settings whose values a `Topic` tells.
+/// Returns the settings whose current values are available from a `Topic`.
 std::map<std::string, std::string> known_settings(const Topic& topic) {
     return {{"model", topic.model},       {"view", topic.view},
             {"indexes", topic.indexes},   {"constraints", topic.constraints},
             {"comments", topic.comments}, {"sequence", topic.sequence}};
 }
 
-/// The change may write definitions of `seen` that the topic has lost since. Unless it names their
-/// authors, this user would become the author.
+/// Preserves `sql.authors`. The change may restore definitions from `seen` that the topic has since
+/// lost, and the current user would otherwise become their author.
 TopicChange with_authors(const Topic& seen, TopicChange change) {
     const bool writes_sql = change.fields || change.settings.contains("view");
     if (writes_sql && !seen.authors.empty()) change.settings.emplace("sql.authors", seen.authors);
     return change;
 }
 
-/// The change that takes this one back. Returns nothing if there is none. A new key has none: it
-/// hides the rows that are there, until the records that replace them are committed.
+/// Returns the inverse of the change, or `nullopt` if it is irreversible. Adding a primary key is
+/// irreversible, because it hides the existing rows until their keyed replacements are committed.
 std::optional<TopicChange> revert_of(const Topic& topic, const TopicChange& change) {
     if (changed_topic(topic, change).is_keyed() != topic.is_keyed()) return std::nullopt;
     const auto known = known_settings(topic);
@@ -74,7 +93,7 @@ std::optional<TopicChange> revert_of(const Topic& topic, const TopicChange& chan
     return with_authors(topic, std::move(revert));
 }
 
-/// Whether rows that were written for the first definition may be wrong for the second.
+/// Whether rows written under the definition `before` may be invalid under `after`.
 bool outdates_rows(const Topic& before, const Topic& after) {
     const auto stays = [&](const Field& field) {
         const Field* const now = after.find_field(field.name);
@@ -90,8 +109,8 @@ bool outdates_rows(const Topic& before, const Topic& after) {
            std::ranges::any_of(after.fields, asks_more);
 }
 
-/// The topics whose definitions commits of this process are changing. The log has no conditional
-/// change of settings, so two commits at one moment would both pass their checks.
+/// Process-wide locks on the topics that a commit alters or drops. The log has no compare-and-set
+/// for settings, so two concurrent commits would otherwise both pass validation.
 class Claims {
   public:
     Claims() = default;
@@ -103,7 +122,7 @@ class Claims {
         for (const std::string& id : own_) all().ids.erase(id);
     }
 
-    /// Returns false if another commit has the topic.
+    /// Returns false if another commit has claimed the topic.
     [[nodiscard]] bool take(const Topic& topic) {
         const std::lock_guard lock(all().mutex);
         if (!all().ids.insert(topic.id).second) return false;
@@ -126,7 +145,7 @@ class Claims {
 
 }  // namespace
 
-/// No other thread uses the `StagedLog` meanwhile.
+/// One commit attempt. No other thread may use the `StagedLog` while it runs.
 class StagedLog::Commit {
   public:
     Commit(StagedLog& staged, const CommitRequest& request)
@@ -143,10 +162,10 @@ class StagedLog::Commit {
     }
 
   private:
-    /// A new topic with the name of one that is dropped.
+    /// A new topic that reuses the name of a topic that this transaction drops.
     struct Replacement {
         std::vector<NewRecord> records;
-        TopicPtr spare;  ///< null if there is none
+        TopicPtr spare;  ///< Holds the new rows during the commit; may be null.
     };
 
     std::span<const StagedTopic> all() const { return staged_.staged_.all(); }
@@ -155,7 +174,7 @@ class StagedLog::Commit {
         for (const StagedTopic& topic : all()) {
             const bool changes = topic.is_dropped || topic.is_altered();
             if (topic.committed && changes && !claims_.take(*topic.committed))
-                return std::unexpected(changed_meanwhile(*topic.committed));
+                return std::unexpected(concurrent_change(*topic.committed));
         }
         if (!all().empty()) log_.forget_topics();
         for (const StagedTopic& topic : all()) {
@@ -164,17 +183,17 @@ class StagedLog::Commit {
             DLOG_TRY_ASSIGN(const TopicPtr now, log_.find(seen.name));
             if (!now || now->id != seen.id || now->fields != seen.fields ||
                 known_settings(*now) != known_settings(seen))
-                return std::unexpected(changed_meanwhile(seen));
+                return std::unexpected(concurrent_change(seen));
         }
         return {};
     }
 
-    /// The rows were not made for a definition that is newer than the transaction.
+    /// Fails with 40001 if a concurrent schema change may have invalidated the rows to be written.
     Result<void> check_constraints(const Topic& topic) {
         if (!request_.checks_constraints || staged_.staged_.find(topic.id) != nullptr) return {};
         DLOG_TRY_ASSIGN(const TopicPtr now, log_.find(topic.name));
         if (now && now->id == topic.id && outdates_rows(topic, *now))
-            return std::unexpected(changed_meanwhile(topic));
+            return std::unexpected(concurrent_change(topic));
         return {};
     }
 
@@ -199,7 +218,8 @@ class StagedLog::Commit {
         return {};
     }
 
-    /// Keeps the records for step 4. Returns the spare topic, or null if they need none.
+    /// Saves a replacement topic's records for step 5. Returns the temporary topic that holds a
+    /// durable copy of them, or null if none is needed.
     Result<TopicPtr> keep_for_later(const StagedTopic& topic,
                                     const std::vector<NewRecord>& records) {
         Replacement& replacement = replacements_.at(topic.now->id);
@@ -208,7 +228,7 @@ class StagedLog::Commit {
             return replacement.spare;
         NewTopic spare = topic.to_create();
         spare.name = spare_name(topic);
-        // They would name the same indexes and constraints twice.
+        // Omit these settings, which would duplicate index and constraint names.
         for (const char* const name : {"indexes", "constraints"}) spare.settings.erase(name);
         if (Result<void> checked = log_.check_create(spare); !checked) {
             checked.error().hint = "COMMIT keeps the new rows of \"" + topic.now->name +
@@ -224,12 +244,13 @@ class StagedLog::Commit {
         const bool is_keyed = topic->is_keyed();
         for (NewRecord& record : records) {
             record.topic = topic;
-            // Only a compacted topic compares. `unchanged` stands in for that.
+            // Only compacted topics support conditional writes. For others, `unchanged()` detects
+            // conflicts.
             if (!is_keyed) record.expected.reset();
         }
     }
 
-    /// All records are of one topic.
+    /// All records must belong to one topic.
     Result<void> write(std::vector<NewRecord> records) {
         const TopicPtr& topic = records.front().topic;
         DLOG_ASSERT(records.back().topic->id == topic->id, topic->name);
@@ -245,8 +266,9 @@ class StagedLog::Commit {
         return staged_.writer().add(std::move(records));
     }
 
-    /// Rows that others have written to a topic would be lost or wrong if the transaction has
-    /// copied, rewritten or checked its rows, and then drops or alters it.
+    /// Returns the snapshot end offsets of topics that must have no concurrent writes. If the
+    /// transaction has read a topic and then drops or alters it, such rows would be lost or
+    /// invalid.
     std::vector<TopicEnds> unchanged() const {
         std::map<std::string, TopicPtr> topics;
         for (const TopicPtr& topic : request_.unchanged) topics.emplace(topic->id, topic);
@@ -265,7 +287,7 @@ class StagedLog::Commit {
     Result<void> write_records() {
         for (auto& [id, own] : staged_.own_) {
             DLOG_TRY(check_constraints(*own.topic));
-            for (HeldRecords::Batch& batch : own.held.take())
+            for (BufferedRecords::Batch& batch : own.held.take())
                 if (batch.number >= staged_.first_batch(*own.topic))
                     DLOG_TRY(write(std::move(batch.records)));
         }
@@ -280,12 +302,14 @@ class StagedLog::Commit {
         Writer& writer = staged_.writer();
         const Result<void> committed =
             read.empty() ? writer.commit() : writer.commit_if_unchanged(read);
-        // If the end is unknown, the new topics may have rows.
-        if (has_records && (committed || committed.error().sqlstate == "08007")) decide();
+        // If the outcome is unknown, the new topics may contain rows and must not be dropped.
+        if (has_records &&
+            (committed || committed.error().sqlstate == sqlstate::kTransactionResolutionUnknown))
+            decide();
         return committed;
     }
 
-    /// Nothing is taken back from now on.
+    /// Marks the commit point: nothing is rolled back after this.
     void decide() {
         is_decided_ = true;
         made_.merge(staged_.made_);
@@ -326,16 +350,16 @@ class StagedLog::Commit {
             DLOG_TRY(writer->add(std::move(replacement.records)));
         }
         DLOG_TRY(writer->commit());
-        // The transaction is complete whether that works or not.
+        // The transaction is complete even if a temporary (spare) topic cannot be dropped.
         for (const auto& [id, replacement] : replacements_)
             if (replacement.spare) (void)log_.drop(replacement.spare);
         return {};
     }
 
     Error partly_committed(const Error& cause) const {
-        Error error{.sqlstate = "40003",  // statement_completion_unknown
-                    .message = "the transaction is committed only in part: " + cause.message,
-                    .detail = "Not all tables are emptied, altered, dropped or replaced."};
+        Error error{.sqlstate = sqlstate::kStatementCompletionUnknown,
+                    .message = "the transaction was only partially committed: " + cause.message,
+                    .detail = "Some tables were not truncated, altered, dropped or replaced."};
         for (const auto& [id, replacement] : replacements_)
             if (replacement.spare)
                 error.detail += " The topic " + replacement.spare->name + " has the new rows.";
@@ -347,14 +371,14 @@ class StagedLog::Commit {
     const CommitRequest& request_;
     Claims claims_;
     std::vector<const StagedTopic*> late_changes_;
-    // By the id of the staged topic.
+    // Keyed by the id of the staged topic.
     std::map<std::string, Replacement> replacements_;
-    std::map<std::string, TopicPtr> made_;  ///< those that no rollback drops any more
+    std::map<std::string, TopicPtr> made_;  ///< created topics that a rollback no longer drops
     bool is_decided_ = false;
 };
 
 Result<void> StagedLog::commit(const CommitRequest& request) {
-    // Without the mutex: the request's functions may read.
+    // Runs without the mutex, because the request's callbacks may read from this log.
     return Commit(*this, request).run();
 }
 

@@ -8,11 +8,12 @@
 
 #include "base/assert.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 
 namespace dlog::contract {
 namespace {
 
-/// Records that cannot go to the log before COMMIT may take so many times the usual limit.
+/// Records that cannot be sent before COMMIT may use this multiple of the normal memory limit.
 constexpr std::size_t kWaitingFactor = 8;
 constexpr std::int64_t kNoOffset = std::numeric_limits<std::int64_t>::max();
 
@@ -22,11 +23,11 @@ std::int64_t now_ms() {
 }
 
 Error too_many_rows(const std::string& action, std::string hint) {
-    return {.sqlstate = "54000",
+    return {.sqlstate = sqlstate::kProgramLimitExceeded,
             .message = "cannot " + action + ": this transaction has inserted too many rows",
             .detail =
-                "Rows of tables without a PRIMARY KEY stay in memory up to a limit. Beyond "
-                "it they go to the log, which shows them at COMMIT.",
+                "Rows of tables without a PRIMARY KEY are buffered up to a limit. Further rows are "
+                "sent to the log and become visible at COMMIT.",
             .hint = std::move(hint)};
 }
 
@@ -34,7 +35,7 @@ Error unreadable(const Topic& topic) {
     return too_many_rows("read \"" + topic.name + '"', "COMMIT first.");
 }
 
-/// The committed records of a range, then the transaction's own.
+/// Reads the committed records of a range, then the transaction's own records.
 class JoinedCursor : public Cursor {
   public:
     JoinedCursor(std::unique_ptr<Cursor> committed, Result<RecordsPtr> own)
@@ -92,7 +93,7 @@ Result<TopicPtr> StagedLog::find(std::string_view name) {
     if (known != found_.end()) return staged_.find_name(name, known->second);
     DLOG_TRY_ASSIGN(TopicPtr topic, log_->find(name));
     if (topic) {
-        // If the transaction knows the topic by another spelling, its columns stay as they were.
+        // If the topic is already cached under another spelling, keep the cached columns.
         topic = found_.try_emplace(topic->name, topic).first->second;
         if (topic->name != name) found_.emplace(name, topic);
     }
@@ -115,8 +116,7 @@ Result<StagedTopic> StagedLog::entry_for(const TopicPtr& topic) const {
     if (staged != nullptr && !staged->is_dropped) return *staged;
     if (staged == nullptr && !staged_.hides(*topic) && !StagedTopic::is_new(*topic))
         return StagedTopic{.committed = topic, .now = topic};
-    return std::unexpected(
-        Error{.sqlstate = "42P01", .message = "relation \"" + topic->name + "\" does not exist"});
+    return fail(sqlstate::kUndefinedTable, "relation \"" + topic->name + "\" does not exist");
 }
 
 void StagedLog::put(StagedTopic topic) {
@@ -140,18 +140,20 @@ Result<void> StagedLog::check_new(const StagedTopic& topic) {
     NewTopic wanted = topic.to_create();
     const Result<void> checked = log_->check_create(wanted);
     const bool is_own_name = in_log(topic) || replaced_by(topic) != nullptr;
-    if (checked || checked.error().sqlstate != "42P07" || !is_own_name) return checked;
-    // The log has judged the rights, but judges the settings only under a name that is free.
+    if (checked || checked.error().sqlstate != sqlstate::kDuplicateTable || !is_own_name)
+        return checked;
+    // The name is still in use, so the log checked privileges but not settings. Check those under
+    // an unused name.
     wanted.name = spare_name(topic);
     const Result<void> spare = log_->check_create(wanted);
-    return spare || spare.error().sqlstate != "22023" ? Result<void>() : spare;
+    return spare || spare.error().sqlstate != sqlstate::kInvalidParameterValue ? Result<void>()
+                                                                               : spare;
 }
 
 Result<void> StagedLog::check_create(const NewTopic& topic) {
     const std::lock_guard lock(mutex_);
     if (const TopicPtr own = staged_.find_name(topic.name, nullptr); own && own->name == topic.name)
-        return std::unexpected(Error{.sqlstate = "42P07",
-                                     .message = "relation \"" + topic.name + "\" already exists"});
+        return fail(sqlstate::kDuplicateTable, "relation \"" + topic.name + "\" already exists");
     return check_new(StagedTopic::of(topic));
 }
 
@@ -201,11 +203,11 @@ Result<void> StagedLog::truncate(const TopicPtr& topic) {
     const std::lock_guard lock(mutex_);
     DLOG_TRY_ASSIGN(StagedTopic staged, entry_for(topic));
     if (staged.now->is_keyed())
-        return std::unexpected(Error{.sqlstate = "0A000",
-                                     .message = "only DELETE empties a table with a PRIMARY KEY"});
+        return fail(sqlstate::kFeatureNotSupported,
+                    "cannot truncate a table with a PRIMARY KEY here: use DELETE");
     if (const auto own = own_.find(topic->id); own != own_.end() && own->second.has_sent)
-        return std::unexpected(too_many_rows("empty \"" + topic->name + '"', "COMMIT first."));
-    // No record is before offset 0, so this only checks the rights and the topic's settings.
+        return std::unexpected(too_many_rows("truncate \"" + topic->name + '"', "COMMIT first."));
+    // No record precedes offset 0, so this only checks privileges and the topic's settings.
     if (staged.committed) DLOG_TRY(log_->delete_before({.topic = topic, .ends = {0}}));
     DLOG_TRY(fix_ranges({&topic, 1}));
     staged.is_truncated = true;
@@ -215,8 +217,8 @@ Result<void> StagedLog::truncate(const TopicPtr& topic) {
 }
 
 Result<void> StagedLog::delete_before(const TopicEnds& /*ends*/) {
-    return std::unexpected(
-        Error{.sqlstate = "0A000", .message = "a transaction can only delete all records"});
+    return fail(sqlstate::kFeatureNotSupported,
+                "cannot delete records up to an offset in a transaction");
 }
 
 std::vector<TopicPtr> StagedLog::dropped() {
@@ -345,7 +347,7 @@ Result<std::vector<std::int64_t>> StagedLog::first_at(const TopicPtr& topic,
     DLOG_TRY(fix_ranges({&topic, 1}));
     const std::vector<std::int64_t> ends = ends_of(topic).ends;
     for (std::size_t i = 0; i < std::min(offsets.size(), ends.size()); ++i) {
-        // Behind the snapshot, the log's offsets are those of records that the transaction misses.
+        // Past the snapshot, the log's offsets refer to records that this transaction cannot see.
         if (offsets[i] < ends[i]) continue;
         offsets[i] = ends[i];
         const RecordsPtr records = own->held.read(first_batch(*topic), static_cast<std::int32_t>(i),
@@ -403,9 +405,11 @@ Writer& StagedLog::writer() {
 
 Result<void> StagedLog::check_right(const TopicPtr& topic) {
     if (writable_.contains(topic->id)) return {};
-    // Nothing is written without a commit. Rights go by the name, so the topic need not exist.
+    // This trial write only checks privileges and is never committed. The check is by name, so the
+    // topic need not exist.
     const Result<void> checked = log_->write()->add({{.topic = topic}});
-    if (!checked && (checked.error().sqlstate == "42501" || !StagedTopic::is_new(*topic)))
+    if (!checked && (checked.error().sqlstate == sqlstate::kInsufficientPrivilege ||
+                     !StagedTopic::is_new(*topic)))
         return checked;
     writable_.insert(topic->id);
     return {};
@@ -453,7 +457,7 @@ Result<void> StagedLog::make_room() {
     for (;;) {
         std::size_t bytes = 0;
         for (const auto& [id, own] : own_) bytes += own.held.bytes();
-        if (bytes <= held_bytes_most_) return {};
+        if (bytes <= held_bytes_max_) return {};
         std::size_t waiting_bytes = 0;
         OwnRecords* largest = nullptr;
         for (auto& [id, own] : own_) {
@@ -462,10 +466,10 @@ Result<void> StagedLog::make_room() {
             else if (largest == nullptr || own.held.bytes() > largest->held.bytes())
                 largest = &own;
         }
-        if (waiting_bytes > kWaitingFactor * held_bytes_most_)
+        if (waiting_bytes > kWaitingFactor * held_bytes_max_)
             return std::unexpected(too_many_rows("fill a table that was dropped and created again",
                                                  "COMMIT after DROP TABLE."));
-        if (bytes - waiting_bytes <= held_bytes_most_) return {};
+        if (bytes - waiting_bytes <= held_bytes_max_) return {};
         DLOG_TRY(send_early(*largest));
     }
 }
@@ -475,20 +479,23 @@ Result<void> StagedLog::send_early(OwnRecords& own) {
     const bool is_dropped = staged != nullptr && staged->is_dropped;
     TopicPtr target = staged == nullptr ? own.topic : in_log(*staged);
     if (!target && !is_dropped) {
-        // A savepoint may yet undo the later changes, so COMMIT applies those.
+        // A rollback to a savepoint may still undo later alterations, so COMMIT applies them.
         DLOG_TRY_ASSIGN(target, make(own.topic->id, staged->created));
     }
     own.has_sent = true;
     own.is_unreadable = own.is_unreadable || own.held.has_shown();
-    std::vector<HeldRecords::Batch> batches = own.held.take();
+    std::vector<BufferedRecords::Batch> batches = own.held.take();
     DLOG_ASSERT(!batches.empty(), own.topic->name);
     SentSteps steps = sent_.value_or(SentSteps{.least = last_step_});
-    for (const HeldRecords::Batch& batch : batches) steps.least = std::min(steps.least, batch.step);
-    // If the writer fails, records may be missing in it: no savepoint may keep any of them.
+    for (const BufferedRecords::Batch& batch : batches)
+        steps.least = std::min(steps.least, batch.step);
+    // A failed write may lose any of these records, so mark them such that no savepoint rollback
+    // can retain them.
     sent_ = SentSteps{.least = steps.least, .most = last_step_};
-    for (HeldRecords::Batch& batch : batches) {
+    for (BufferedRecords::Batch& batch : batches) {
         const bool is_void = is_dropped || batch.number < first_batch(*own.topic);
-        // Going back could make rows of void records again.
+        // A discarded batch counts as sent up to the latest savepoint, because a rollback to a
+        // savepoint could need its records again.
         steps.most = std::max(steps.most, is_void ? last_step_ : batch.step);
         if (is_void) continue;
         for (NewRecord& record : batch.records) record.topic = target;
@@ -501,13 +508,14 @@ Result<void> StagedLog::send_early(OwnRecords& own) {
 Result<TopicPtr> StagedLog::make(const std::string& id, NewTopic topic) {
     const std::string name = topic.name;
     if (Result<void> created = log_->create(std::move(topic)); !created) {
-        if (created.error().sqlstate != "42P07") return std::unexpected(std::move(created).error());
-        return std::unexpected(
-            Error{.sqlstate = "40001",
-                  .message = "could not serialize access: \"" + name + "\" was created meanwhile",
-                  .hint = "Run the transaction again."});
+        if (created.error().sqlstate != sqlstate::kDuplicateTable)
+            return std::unexpected(std::move(created).error());
+        return fail(sqlstate::kSerializationFailure,
+                    "could not serialize access: \"" + name + "\" was created concurrently",
+                    "Run the transaction again.");
     }
-    // A user may have the right to create a topic, and none to see it.
+    // The user may be allowed to create the topic but not to describe it, so record it by name
+    // first.
     TopicPtr& made = made_[id] = std::make_shared<const Topic>(Topic{.name = name});
     DLOG_TRY_ASSIGN(const TopicPtr found, log_->find(name));
     if (found && found->name == name) made = found;
@@ -533,7 +541,7 @@ std::span<const Appended> StagedLog::appended() const {
     return writer_ ? writer_->appended() : std::span<const Appended>();
 }
 
-// ---- Going back
+// ---- Savepoints and rollback
 
 Step StagedLog::set_savepoint() {
     const std::lock_guard lock(mutex_);
@@ -557,8 +565,8 @@ Result<void> StagedLog::roll_back_to(Step step) {
     DLOG_ASSERT(has_savepoints_ && 0 < step && step <= last_step_, step, last_step_);
     if (sent_ && sent_->most >= step) {
         if (sent_->least < step)
-            return std::unexpected(
-                too_many_rows("go back to the savepoint", "ROLLBACK takes back all of them."));
+            return std::unexpected(too_many_rows("roll back to the savepoint",
+                                                 "Use ROLLBACK to undo the whole transaction."));
         take_back();
     }
     staged_.roll_back_to(step);
@@ -573,7 +581,7 @@ void StagedLog::take_back() {
     writer_.reset();
     sent_.reset();
     for (auto& [id, own] : own_) own.has_sent = own.is_unreadable = false;
-    // Nobody could do anything about an error here. A topic that stays is empty.
+    // Errors are ignored because no caller could handle them. A leftover topic is empty.
     for (auto& [topic, change] : std::exchange(reverts_, {})) (void)log_->alter(topic, change);
     for (const auto& [id, topic] : std::exchange(made_, {})) (void)log_->drop(topic);
 }

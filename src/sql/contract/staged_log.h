@@ -1,5 +1,5 @@
-/// The log as one transaction sees it: a snapshot with the transaction's own changes. Others see
-/// none of them before `commit`.
+/// The log as seen by one transaction: a snapshot plus the transaction's own changes, which are
+/// invisible to other sessions until `commit`.
 #pragma once
 
 #include <cstddef>
@@ -21,31 +21,31 @@
 
 namespace dlog::contract {
 
-/// What a transaction knows beyond its `StagedLog` when it commits.
+/// Commit inputs that the transaction holds outside its `StagedLog`.
 struct CommitRequest {
-    /// Returns more records at each call, and none at the end.
+    /// Returns the next batch of records to write, or an empty batch at the end.
     std::function<std::vector<NewRecord>()> more = [] { return std::vector<NewRecord>(); };
-    /// The commit fails if others have written to these since the snapshot.
+    /// The commit fails if other transactions have written to these topics since the snapshot.
     std::vector<TopicPtr> unchanged = {};
     /// Whether statements have read the topic's rows.
     std::function<bool(const Topic&)> was_read = [](const Topic&) { return false; };
-    /// The commit fails if a topic that it writes has other constraints or another key by now.
+    /// If true, the commit fails if the constraints or key of a written topic have since changed.
     bool checks_constraints = false;
 };
 
-/// `create`, `alter`, `truncate` and `drop` check the change with the log, and keep it for
-/// `commit`. A topic and its ranges stay as they were when they were first asked for. The
-/// transaction's own records of topics without a key follow the committed ones. Any thread may call
-/// it, but nothing else runs during a commit or a rollback.
+/// `create`, `alter`, `truncate` and `drop` validate the change against the log and stage it for
+/// `commit`. A topic's metadata and offset ranges are fixed at first access. In topics without a
+/// key, the transaction's own records appear after the committed ones. Thread-safe, except that no
+/// other call may overlap a commit or rollback.
 ///
-/// Records beyond a limit go to the log early, in an open transaction of the log. Their topic
-/// cannot be read from then on. If the transaction creates it, others see it early, without rows.
+/// Records beyond a memory limit are sent to the log early, in an open log transaction, after which
+/// this transaction cannot read their topic. A new topic then becomes visible early, but empty.
 class StagedLog final : public Log {
   public:
-    static constexpr std::size_t kHeldBytesMost = std::size_t{32} << 20;
+    static constexpr std::size_t kHeldBytesMax = std::size_t{32} << 20;
 
-    explicit StagedLog(std::shared_ptr<Log> log, std::size_t held_bytes_most = kHeldBytesMost)
-        : log_(std::move(log)), held_bytes_most_(held_bytes_most) {}
+    explicit StagedLog(std::shared_ptr<Log> log, std::size_t held_bytes_max = kHeldBytesMax)
+        : log_(std::move(log)), held_bytes_max_(held_bytes_max) {}
 
     Result<std::vector<TopicPtr>> topics() override;
     Result<TopicPtr> find(std::string_view name) override;
@@ -64,7 +64,7 @@ class StagedLog final : public Log {
     Result<void> drop(const TopicPtr& topic) override;
     Result<void> alter(const TopicPtr& topic, TopicChange change) override;
     Result<void> truncate(const TopicPtr& topic) override;
-    /// Refused: a transaction deletes all records that it sees, or none.
+    /// Always fails: a transaction can truncate a topic, but cannot delete records up to an offset.
     Result<void> delete_before(const TopicEnds& ends) override;
     Result<void> check_create(const NewTopic& topic) override;
     Result<void> check_drop(const TopicPtr& topic) override;
@@ -76,45 +76,45 @@ class StagedLog final : public Log {
     }
     Node* node() override { return log_->node(); }
 
-    /// The next `find` asks the log for the topic again, unless it is staged.
+    /// Evicts the topic from the cache, so the next `find` queries the log unless it is staged.
     void forget(std::string_view name);
     /// The topic without this transaction's changes; null if the transaction creates it.
     [[nodiscard]] TopicPtr committed(const TopicPtr& topic);
 
-    /// Fixes the ranges of those that have none yet, as of one moment.
+    /// Fixes the offset ranges of the topics that have no snapshot yet, at one point in time.
     [[nodiscard]] Result<void> take_snapshot(std::span<const TopicPtr> topics);
     [[nodiscard]] bool has_snapshot(const Topic& topic);
     [[nodiscard]] bool has_any_snapshot();
-    /// Like `ranges`. The result holds until the transaction's next change.
+    /// Like `ranges`. The result is valid until the transaction's next change.
     [[nodiscard]] Result<const std::vector<OffsetRange>*> ranges_of(const TopicPtr& topic);
     /// The offsets at which the transaction's own records begin. Needs a snapshot of the topic.
     [[nodiscard]] std::vector<std::int64_t> committed_ends(const Topic& topic);
-    /// Changes whenever readers may see other records.
+    /// A counter that changes whenever the set of visible records may have changed.
     [[nodiscard]] std::uint64_t version();
 
     [[nodiscard]] Result<void> check_write(const TopicPtr& topic);
-    /// Without `may_be_read` the records need not be kept, since no other statement follows.
+    /// If `may_be_read` is false, no statement follows, so the records need not be buffered.
     [[nodiscard]] Result<void> add(std::vector<NewRecord> records, bool may_be_read);
-    /// Readers see the records that were added. A statement calls it when it has written all, so
-    /// that it does not read its own rows.
+    /// Makes the added records visible within the transaction. A statement calls this after its
+    /// last write, so that it does not read its own rows.
     void show_added();
 
     [[nodiscard]] Step set_savepoint();
-    /// The step of the changes that are made now; 0 if there is no savepoint.
+    /// The savepoint step with which new changes are tagged; 0 if there is no savepoint.
     [[nodiscard]] Step step();
-    /// Fails if that would take back some of the records that have gone to the log, but not all.
+    /// Fails if it would have to undo some, but not all, of the records already sent to the log.
     [[nodiscard]] Result<void> roll_back_to(Step step);
     void release_savepoints();
 
-    /// Whether `commit` has anything of its own to write or to change.
+    /// Whether any records or topic changes are staged for `commit`.
     [[nodiscard]] bool has_changes();
-    /// The topics of the log that `commit` drops.
+    /// Returns the existing topics that `commit` will drop.
     [[nodiscard]] std::vector<TopicPtr> dropped();
-    /// `staged_commit.cc` says in which order. After an error the caller calls `roll_back`.
+    /// See `staged_commit.cc` for the algorithm. After an error, the caller must call `roll_back`.
     [[nodiscard]] Result<void> commit(const CommitRequest& request);
-    /// As `Writer::appended`.
+    /// See `Writer::appended`.
     [[nodiscard]] std::span<const Appended> appended() const;
-    /// Takes back what has reached the log, as far as it can.
+    /// Undoes the changes that have already reached the log, on a best-effort basis.
     void roll_back();
 
   private:
@@ -122,29 +122,29 @@ class StagedLog final : public Log {
 
     struct Snapshot {
         std::vector<OffsetRange> committed;
-        /// With the transaction's changes, if `version` is the present one.
+        /// The ranges including the transaction's changes. Valid only if `version` is current.
         std::vector<OffsetRange> shown = {};
         std::uint64_t version = 0;
     };
     struct OwnRecords {
         TopicPtr topic;
-        HeldRecords held = {};
+        BufferedRecords held = {};
         bool has_sent = false;
-        /// Readers would miss records that were sent.
+        /// Reads would miss records that were sent to the log early.
         bool is_unreadable = false;
     };
-    /// The least and the greatest step of the records that are no longer held.
+    /// The lowest and highest savepoint step among the records already sent to the log.
     struct SentSteps {
         Step least = 0;
         Step most = 0;
     };
 
-    // These need the mutex.
+    // The functions below require the mutex.
     [[nodiscard]] Step present_step() const { return has_savepoints_ ? last_step_ : 0; }
     /// A copy of the topic's entry, or a new one. Fails if the topic was dropped.
     [[nodiscard]] Result<StagedTopic> entry_for(const TopicPtr& topic) const;
     void put(StagedTopic topic);
-    /// The dropped entry whose topic has the name in the log until COMMIT; null if there is none.
+    /// Returns the dropped entry whose topic occupies this name in the log until COMMIT, or null.
     [[nodiscard]] const StagedTopic* replaced_by(const StagedTopic& topic) const;
     /// The topic in the log; null if there is none yet.
     [[nodiscard]] TopicPtr in_log(const StagedTopic& topic) const;
@@ -152,7 +152,7 @@ class StagedLog final : public Log {
     [[nodiscard]] Result<void> check_right(const TopicPtr& topic);
     [[nodiscard]] Result<void> fix_ranges(std::span<const TopicPtr> topics);
     [[nodiscard]] Result<const std::vector<OffsetRange>*> shown_ranges(const TopicPtr& topic);
-    /// Null if readers see no records of the transaction in the topic.
+    /// Returns null if none of the transaction's own records in the topic are visible.
     [[nodiscard]] const OwnRecords* readable_records(const Topic& topic) const;
     [[nodiscard]] std::uint64_t first_batch(const Topic& topic) const;
     [[nodiscard]] TopicEnds ends_of(const TopicPtr& topic) const;
@@ -160,23 +160,23 @@ class StagedLog final : public Log {
     [[nodiscard]] Result<void> make_room();
     [[nodiscard]] bool can_send(const Topic& topic) const;
     [[nodiscard]] Result<void> send_early(OwnRecords& own);
-    /// Creates the topic in the log, and notes it in `made_` under `id`.
+    /// Creates the topic in the log, and records it in `made_` under `id`.
     [[nodiscard]] Result<TopicPtr> make(const std::string& id, NewTopic topic);
     [[nodiscard]] Writer& writer();
     void take_back();
 
     const std::shared_ptr<Log> log_;
-    const std::size_t held_bytes_most_;
+    const std::size_t held_bytes_max_;
     std::mutex mutex_;
-    std::map<std::string, TopicPtr, std::less<>> found_;  ///< by the name that was asked for
+    std::map<std::string, TopicPtr, std::less<>> found_;  ///< keyed by the requested name
     StagedTopics staged_;
-    // By the topic's id.
+    // Keyed by topic id.
     std::map<std::string, Snapshot> snapshots_;
     std::map<std::string, OwnRecords> own_;
     std::set<std::string> writable_;
-    /// The topics that the log has created for staged ones. A rollback drops them.
+    /// Staged topics that already exist in the log. A rollback drops them.
     std::map<std::string, TopicPtr> made_;
-    /// The changes that a rollback applies to topics which a commit has altered.
+    /// The inverse changes that a rollback applies to topics altered by a failed commit.
     std::vector<std::pair<TopicPtr, TopicChange>> reverts_;
     std::unique_ptr<Writer> writer_;
     std::optional<SentSteps> sent_;

@@ -10,10 +10,10 @@
 namespace dlog::contract {
 namespace {
 
-/// Room for about twenty small records.
+/// A buffer limit of about twenty small records.
 constexpr std::size_t kSmall = 4000;
 
-/// Makes `changes_left` changes, and refuses all later ones, as if its node had died.
+/// Accepts `changes_left` changes and rejects all later ones, as if its node had crashed.
 class DyingLog : public TestingLog {
   public:
     int changes_left = std::numeric_limits<int>::max();
@@ -61,7 +61,7 @@ void add(StagedLog& log, const std::string& topic, const std::string& value,
     log.show_added();
 }
 
-/// The values one after another, or the error's code.
+/// Returns the concatenated values, or the SQLSTATE on error.
 std::string values_of(Log& log, const std::string& name) {
     const TopicPtr topic = *log.find(name);
     if (!topic) return "absent";

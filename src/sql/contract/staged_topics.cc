@@ -2,22 +2,22 @@
 
 #include <algorithm>
 #include <atomic>
-#include <charconv>
 #include <map>
 #include <utility>
 
 #include "base/ascii.h"
 #include "base/assert.h"
+#include "base/parse_number.h"
 #include "base/rank.h"
 #include "contract/topic_name.h"
 
 namespace dlog::contract {
 namespace {
 
-/// The ids of the log's topics do not begin so.
+/// The prefix of provisional ids, which no real topic id has.
 constexpr const char* kNewId = "staged-";
-/// Kafka's names have at most 249 characters.
-constexpr std::size_t kSpareStemMost = 200;
+/// Kafka topic names have at most 249 characters.
+constexpr std::size_t kSpareStemMax = 200;
 
 std::string_view setting_of(const NewTopic& topic, const std::string& name) {
     const auto found = topic.settings.find(name);
@@ -34,14 +34,13 @@ Topic with_model(Topic topic) {
 }  // namespace
 
 StagedTopic StagedTopic::of(NewTopic topic) {
-    // Sessions share caches by the id.
+    // Ids must be unique in the process, because sessions share caches keyed by topic id.
     static std::atomic<std::uint64_t> made = 0;
     Topic now = changed_topic({.name = topic.name, .id = kNewId + std::to_string(++made)},
                               {.fields = topic.fields, .settings = topic.settings});
     now.authors = setting_of(topic, "sql.authors");
     const std::string_view partitions = setting_of(topic, "partitions");
-    std::from_chars(partitions.begin(), partitions.end(), now.partition_count);
-    now.partition_count = std::max(now.partition_count, 1);
+    now.partition_count = std::max(parse_prefix(partitions, now.partition_count), 1);
     const auto setting = [&](std::string_view name) {
         return setting_of(topic, std::string(name));
     };
@@ -77,7 +76,7 @@ NewTopic StagedTopic::to_create() const {
 }
 
 std::string spare_name(const StagedTopic& topic) {
-    return topic.now->name.substr(0, kSpareStemMost) + "__replacement";
+    return topic.now->name.substr(0, kSpareStemMax) + "__replacement";
 }
 
 const StagedTopic* StagedTopics::find(std::string_view id) const {
@@ -130,7 +129,8 @@ void StagedTopics::overlay(std::vector<TopicPtr>& topics) const {
         const auto listed = by_name.extract(topic.now->name);
         if (topic.is_dropped) continue;
         staged[topic.now->name] = topic.now;
-        // Only the list tells whether the user may read a topic.
+        // Copy `is_readable` from the topic listing, the only source that reports whether the user
+        // may read a topic.
         if (!topic.committed || listed.empty() || listed.mapped()->is_readable) continue;
         auto unreadable = std::make_shared<Topic>(*topic.now);
         unreadable->is_readable = false;

@@ -1,4 +1,4 @@
-/// The topics that a transaction creates, alters, empties or drops when it commits.
+/// The topics that a transaction creates, alters, truncates or drops when it commits.
 #pragma once
 
 #include <cstdint>
@@ -14,55 +14,55 @@
 namespace dlog::contract {
 
 struct StagedTopic {
-    /// As the log had it when the transaction first changed it. Null if the transaction creates it.
+    /// The topic before the transaction first changed it. Null if the transaction creates it.
     TopicPtr committed = nullptr;
-    /// As the transaction sees it. Its id stays the same.
+    /// The topic as the transaction currently sees it. Its id never changes.
     TopicPtr now = nullptr;
-    /// What CREATE asked for, if `committed` is null.
+    /// The original CREATE request, if `committed` is null.
     NewTopic created = {};
-    /// All later changes together.
+    /// All subsequent alterations, merged.
     TopicChange change = {};
     bool is_truncated = false;
     bool is_dropped = false;
-    /// The transaction's own batches with a lower number are no rows any more.
+    /// The transaction's record batches with a number below this one are discarded.
     std::uint64_t first_batch = 0;
 
-    /// A topic that is not in the log yet. It gets an id that no other topic has.
+    /// Stages a topic that is not in the log yet, under a unique provisional id.
     [[nodiscard]] static StagedTopic of(NewTopic topic);
-    /// Whether `of` has made the topic's id. A savepoint may have undone its creation since.
+    /// Whether the topic's id came from `of`, even if a savepoint rollback has undone its creation.
     [[nodiscard]] static bool is_new(const Topic& topic);
     [[nodiscard]] bool is_altered() const { return change.fields || !change.settings.empty(); }
     void alter(const TopicChange& more);
-    /// `created` with the later changes.
+    /// Returns `created` with the subsequent alterations applied.
     [[nodiscard]] NewTopic to_create() const;
 };
 
-/// The name of a topic that keeps the rows for `name` while COMMIT drops and creates that.
+/// Names the topic that holds the new rows while COMMIT drops and recreates `topic`.
 [[nodiscard]] std::string spare_name(const StagedTopic& topic);
 
 class StagedTopics {
   public:
-    /// In the order in which they were first changed.
+    /// Returns the topics in the order in which they were first changed.
     [[nodiscard]] std::span<const StagedTopic> all() const { return topics_; }
     /// Null if the topic is not staged.
     [[nodiscard]] const StagedTopic* find(std::string_view id) const;
-    /// Replaces the one with the same id. `step` is 0 if the transaction has no savepoint.
+    /// Adds the entry or replaces the one with the same id. `step` is 0 if there is no savepoint.
     void put(StagedTopic topic, Step step);
     void roll_back_to(Step step);
     void forget_history() { history_.clear(); }
 
-    /// Whether the transaction sees another version of this topic of the log, or none.
+    /// Whether a staged entry shadows this committed topic, by changing, replacing or dropping it.
     [[nodiscard]] bool hides(const Topic& committed) const;
-    /// Finds a name as `Log::find` does. `committed` is what the log finds, and may be null.
+    /// Resolves a name like `Log::find`. `committed` is the log's own result, and may be null.
     [[nodiscard]] TopicPtr find_name(std::string_view name, const TopicPtr& committed) const;
-    /// Turns the log's topics into those that the transaction sees.
+    /// Applies the staged changes to a list of committed topics.
     void overlay(std::vector<TopicPtr>& topics) const;
 
   private:
     struct Earlier {
         Step step = 0;
         std::size_t place = 0;
-        std::optional<StagedTopic> topic;  ///< nothing if it was not staged
+        std::optional<StagedTopic> topic;  ///< `nullopt` if it was not staged
     };
 
     std::vector<StagedTopic> topics_;

@@ -1,5 +1,4 @@
-/// The files in which engines keep the rows of tables with a PRIMARY KEY, on their way between
-/// nodes.
+/// Transfer of row store files (the rows of tables with a PRIMARY KEY) between nodes.
 #pragma once
 
 #include <optional>
@@ -9,12 +8,12 @@
 
 namespace dlog::contract {
 
-/// A copy of such a file. For one thread at a time.
+/// A streamed copy of a row store file. Not thread-safe.
 class TableCopy {
   public:
     virtual ~TableCopy() = default;
-    /// The next bytes of the file, which live until the next call; nothing at its end. They are
-    /// empty if more is to come, but not yet: the caller may ask again at once.
+    /// Returns the next bytes, valid until the next call, or `nullopt` at the end of the file. An
+    /// empty result means that no data is ready yet, and the caller may retry immediately.
     [[nodiscard]] virtual Result<std::optional<std::string_view>> next() = 0;
 };
 

@@ -1,7 +1,6 @@
 #include "contract/testing_log.h"
 
 #include <algorithm>
-#include <functional>
 #include <utility>
 
 #include "base/key_partition.h"
@@ -27,7 +26,7 @@ std::string new_id() {
 
 }  // namespace
 
-/// Hands out the records that lay in the range when it was opened.
+/// Returns the records that were in the range when the cursor was opened.
 class TestingCursor : public Cursor {
   public:
     TestingCursor(TestingLog& log, std::vector<TestingLog::StoredPtr> records)

@@ -1,4 +1,4 @@
-/// A small log in memory, for tests of the SQL engine and of the doors that lead to it.
+/// A small in-memory log for tests of the SQL engine and its front ends.
 #pragma once
 
 #include <atomic>
@@ -17,29 +17,29 @@
 
 namespace dlog::contract {
 
-/// Any thread may call it. Offsets are dense until `erase` makes gaps, as compaction does.
+/// Thread-safe. Offsets are dense until `erase` makes gaps, as compaction does.
 class TestingLog : public Log {
   public:
-    /// Records of 2020-01-01T00:00:00Z, a second apart, unless they say when they are of.
+    /// Records without a timestamp start at 2020-01-01T00:00:00Z and are one second apart.
     static constexpr std::int64_t kStartMs = 1577836800000;
 
     void add_topic(Topic topic);
-    /// To the end of one partition, seen at once.
+    /// Appends to one partition. The records are visible immediately.
     void append(std::string_view topic, std::int32_t partition, std::vector<NewRecord> records);
-    /// A record with this value alone.
+    /// Appends a record that has only a value.
     void append(std::string_view topic, std::int32_t partition, std::string value);
     /// Removes one record, as compaction does.
     void erase(std::string_view topic, std::int32_t partition, std::int64_t offset);
-    /// The effect of a node that is restored from an old copy: the records from `end` on are gone,
-    /// and another leader epoch begins.
+    /// Simulates a restore from an old copy: truncates the partition at `end` and starts a new
+    /// leader epoch.
     void lose_end(std::string_view topic, std::int32_t partition, std::int64_t end);
     /// Every later call for this topic fails with 42501.
     void forbid(std::string_view topic);
 
-    /// Records that cursors have handed out.
+    /// The number of records that cursors have returned.
     [[nodiscard]] std::int64_t records_read() const { return records_read_; }
     [[nodiscard]] std::int64_t calls_of_ranges() const { return calls_of_ranges_; }
-    /// The most records that a writer has been given at once.
+    /// The largest batch passed to a writer in one call.
     [[nodiscard]] std::size_t greatest_write() const { return greatest_write_; }
     /// The records of all partitions, in the order of partitions.
     [[nodiscard]] std::vector<NewRecord> records(std::string_view topic);
@@ -66,7 +66,7 @@ class TestingLog : public Log {
     friend class TestingWriter;
     friend class TestingCursor;
 
-    /// A record and the memory that it lies in.
+    /// A record that owns its memory.
     struct Stored {
         std::int32_t epoch = 0;
         NewRecord source;
@@ -86,7 +86,7 @@ class TestingLog : public Log {
     };
 
     std::vector<StoredPtr> append_locked(std::vector<NewRecord> records);
-    /// Whether the newest records of their keys are those that the records expect.
+    /// Checks each record's expected offset against the latest record of its key.
     Result<void> check_locked(const std::vector<NewRecord>& records);
     Result<State*> state_locked(std::string_view topic);
 

@@ -1,4 +1,4 @@
-/// Time zones. Only the engine has their rules.
+/// Time zone interfaces. Only the engine has the time zone database.
 #pragma once
 
 #include <cstdint>
@@ -8,23 +8,23 @@
 
 namespace dlog::contract {
 
-/// For one thread at a time.
+/// Not thread-safe.
 class TimeZone {
   public:
     virtual ~TimeZone() = default;
-    /// As it is spelt correctly: "Europe/Rome".
+    /// The canonical spelling, such as "Europe/Rome".
     [[nodiscard]] virtual const std::string& name() const = 0;
-    /// The seconds by which its clocks are ahead of UTC, so many microseconds after 1970-01-01.
+    /// Returns the zone's offset in seconds ahead of UTC, at `utc_us` microseconds since 1970.
     [[nodiscard]] virtual std::int32_t offset_s(std::int64_t utc_us) = 0;
 };
 
-/// The zones of one session.
+/// Time zone lookup and selection for one session.
 class TimeZones {
   public:
     virtual ~TimeZones() = default;
-    /// Any thread. Returns null if no zone has this name.
+    /// Returns null if no zone has this name. Thread-safe.
     [[nodiscard]] virtual std::shared_ptr<TimeZone> find(std::string_view name) = 0;
-    /// The session's next statements are in the zone, which `find` knows by this name.
+    /// Sets the time zone for the session's later statements. `name` must be known to `find`.
     virtual void use(const std::string& name) = 0;
 };
 

@@ -1,4 +1,4 @@
-/// Which topic a name in SQL means: SQL is blind to case, topics are not.
+/// Resolves SQL names, which are case-insensitive, to topic names, which are case-sensitive.
 #pragma once
 
 #include <string>
@@ -8,9 +8,9 @@
 
 namespace dlog::contract {
 
-/// Returns the name of the topic that is called `name` exactly, else of the one called so in small
-/// letters, else of the only one that differs in nothing but case; an empty name if there is none.
-/// `topics` is a map by name. Topics for which `may_know` returns false count as absent.
+/// Returns the exact match for `name`, else the lowercase match, else the only case-insensitive
+/// match, else an empty name. `topics` is a map keyed by name. Topics for which `may_know` returns
+/// false are ignored.
 template <class Topics, class MayKnow>
 std::string_view name_of_topic(const Topics& topics, std::string_view name, MayKnow may_know) {
     const std::string small = lower_ascii(name);
@@ -18,7 +18,7 @@ std::string_view name_of_topic(const Topics& topics, std::string_view name, MayK
         const auto found = topics.find(exact);
         if (found != topics.end() && may_know(found->first)) return found->first;
     }
-    // Most names are found above: only here is there work for each topic.
+    // This linear scan is rare, because the lookups above resolve most names.
     std::string_view only;
     for (const auto& [other, topic] : topics) {
         if (!equal_ignoring_case(other, small) || !may_know(other)) continue;

@@ -1,4 +1,4 @@
-/// The statements that begin, end and steer a transaction, in all of PostgreSQL's forms.
+/// Transaction control statements, in all of PostgreSQL's forms.
 #pragma once
 
 #include <cstdint>
@@ -13,13 +13,13 @@ namespace dlog::contract {
 
 inline constexpr std::string_view kSerializable = "serializable";
 
-/// What a statement does not name is empty.
+/// Modes that the statement does not specify are empty.
 struct TransactionModes {
-    std::string isolation = {};  ///< "read committed", as SHOW gives it
+    std::string isolation = {};  ///< "read committed", as SHOW prints it
     std::optional<bool> is_read_only = {};
     std::optional<bool> is_deferrable = {};
 
-    /// As they stand behind BEGIN, with a blank before each.
+    /// Returns the modes as written after BEGIN, each preceded by a space.
     [[nodiscard]] std::string text() const;
 };
 
@@ -41,12 +41,12 @@ struct TransactionCommand {
     };
 
     Kind kind = Kind::kBegin;
-    /// PostgreSQL's word for the statement.
+    /// PostgreSQL's command tag.
     std::string_view tag = {};
     TransactionModes modes = {};
     bool is_chained = false;  ///< AND CHAIN
     std::string savepoint = {};
-    /// The tables of LOCK, and whether its mode keeps others from writing to them.
+    /// For LOCK: the tables, and whether the lock mode blocks concurrent writers.
     std::vector<TableName> tables = {};
     bool excludes_writers = false;
 };

@@ -3,14 +3,15 @@
 
 #include "base/ascii.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "ddl/column_types.h"
 #include "ddl/columns.h"
 #include "ddl/constraints.h"
 #include "ddl/rewrites.h"
 #include "ddl/sequences.h"
+#include "ddl/syntax.h"
 #include "ddl/tables.h"
 #include "ddl/views.h"
-#include "ddl/syntax.h"
 #include "schema/sql_parts.h"
 
 namespace dlog::ddl {
@@ -20,7 +21,7 @@ using schema::ConstraintKind;
 
 namespace {
 
-/// Carries out the actions of one statement. The table is saved after each.
+/// Executes the actions of one ALTER TABLE statement, saving the table after each.
 class Alteration {
   public:
     Alteration(Database& database, SqlReader& reader, Table table)
@@ -51,19 +52,19 @@ class Alteration {
         }
         if (reader_.take({"alter"}) && !reader_.peek().is("constraint")) return alter_field();
         if (reader_.peek().kind != SqlToken::Kind::kWord) return syntax_error(reader_);
-        return refuse_action();
+        return reject_action();
     }
 
-    Failure refuse_action() const {
-        return refuse("ALTER TABLE cannot do this: " + upper_ascii(reader_.peek().value()),
+    Failure reject_action() const {
+        return reject("unsupported ALTER TABLE action: " + upper_ascii(reader_.peek().value()),
                       "It can add, drop, change and rename columns and constraints, rename the "
                       "table, and SET (name = value) for the topic's settings.");
     }
 
-    /// pg_dump writes it for each table.
+    /// pg_dump emits OWNER TO for every table.
     Done ignore_owner() {
         DLOG_TRY(read_name(reader_));
-        database_.notice("topics have no owners: access rules say who may use them");
+        database_.notice("topics have no owners: access is controlled by ACLs");
         return {};
     }
 
@@ -76,8 +77,8 @@ class Alteration {
         DLOG_TRY_ASSIGN(const bool has_nulls,
                         has_rows(database_, table_, quoted(column) + " IS NULL"));
         if (!has_nulls) return {};
-        return fail("23502", "column " + quoted(column) + " of relation " + quoted(table_.name) +
-                                 " contains null values");
+        return fail(sqlstate::kNotNullViolation, "column " + quoted(column) + " of relation " +
+                                                     quoted(table_.name) + " contains null values");
     }
 
     Done add_field() {
@@ -111,7 +112,7 @@ class Alteration {
         const bool is_optional = reader_.take({"if", "exists"});
         const auto field = read_field();
         const bool cascades = take_cascade(reader_);
-        if (!field && is_optional && field.error().sqlstate == "42703") {
+        if (!field && is_optional && field.error().sqlstate == sqlstate::kUndefinedColumn) {
             database_.notice(field.error().message + ", skipping");
             return {};
         }
@@ -120,11 +121,12 @@ class Alteration {
         if (!cascades) DLOG_TRY(check_no_view(database_, table_.name, name));
         if ((*field)->is_key) DLOG_TRY(drop_primary_key(database_, table_, cascades));
         DLOG_TRY(drop_dependents(name, cascades));
-        std::erase_if(table_.fields, [&](const contract::Field& each) { return each.name == name; });
+        std::erase_if(table_.fields,
+                      [&](const contract::Field& each) { return each.name == name; });
         return {};
     }
 
-    /// As in PostgreSQL, the table's own constraints and indexes go with their column.
+    /// As in PostgreSQL, dropping a column drops the table's constraints and indexes on it.
     Done drop_dependents(const std::string& column, bool cascades) {
         for (const Constraint& constraint : std::vector(table_.constraints)) {
             DLOG_TRY_ASSIGN(const bool is_used, uses_column(database_, table_, constraint, column));
@@ -160,7 +162,8 @@ class Alteration {
         if (reader_.take({"drop", "not", "null"})) {
             field->is_required = false;
             if (!field->is_key) return {};
-            return fail("42P16", "column " + quoted(field->name) + " is in a primary key");
+            return fail(sqlstate::kInvalidTableDefinition,
+                        "column " + quoted(field->name) + " is in a primary key");
         }
         if (reader_.take({"add", "generated"})) {
             DLOG_TRY_ASSIGN(const Identity identity, read_identity(reader_));
@@ -170,7 +173,7 @@ class Alteration {
         if (identity != nullptr) return alter_identity(*field, *identity);
         if (reader_.take({"drop", "identity", "if", "exists"})) return {};
         if (reader_.take({"drop", "default"})) return set_default(database_, *field, {});
-        if (!reader_.take({"set", "default"})) return refuse_action();
+        if (!reader_.take({"set", "default"})) return reject_action();
         const std::string_view sql = schema::take_until(reader_);
         return sql.empty() ? syntax_error(reader_) : set_default(database_, *field, sql);
     }
@@ -190,19 +193,21 @@ class Alteration {
             reader_.take({"set"});
             if (!schema::read_sequence_options(reader_, options)) return syntax_error(reader_);
             if (reader_.peek().text.data() == place || reader_.peek().is("default"))
-                return fail("42601", "column " + quoted(field.name) + " is an identity column",
+                return fail(sqlstate::kSyntaxError,
+                            "column " + quoted(field.name) + " is an identity column",
                             "Use ALTER COLUMN ... DROP IDENTITY first.");
         }
         return change_identity_sequence(identity, options);
     }
 
-    /// The table's settings can name any sequence, so the sequence has to name the table too.
+    /// Alters an identity column's sequence. A table's settings can name any sequence, so this
+    /// first checks that the sequence is owned by the table.
     Done change_identity_sequence(const Constraint& identity,
                                   const schema::SequenceOptions& options) {
         DLOG_TRY_ASSIGN(const Table sequence, load_table(database_, identity.name));
         const auto definition = schema::parse_sequence(sequence.topic->sequence);
         if (!definition || definition->owner_table != table_.name)
-            return fail("55000",
+            return fail(sqlstate::kObjectNotInPrerequisiteState,
                         "sequence " + quoted(sequence.name) + " is not owned by table " +
                             quoted(table_.name),
                         "Drop the column's identity, and add it again.");
@@ -220,7 +225,8 @@ class Alteration {
         const Constraint* const identity = find_identity(table_, name);
         if (identity == nullptr) return {};
         if (sequence_type(type).empty())
-            return fail("22023", "identity column type must be smallint, integer, or bigint");
+            return fail(sqlstate::kInvalidParameterValue,
+                        "identity column type must be smallint, integer, or bigint");
         return change_identity_sequence(*identity, {.type = std::string(sequence_type(type))});
     }
 
@@ -242,15 +248,15 @@ class Alteration {
         const Constraint* const found = table_.find_constraint(name);
         if (is_key(name) || (found != nullptr && found->kind != ConstraintKind::kIndex))
             return name;
-        return fail("42704", "constraint " + quoted(name) + " of relation " + quoted(table_.name) +
-                                 " does not exist");
+        return fail(sqlstate::kUndefinedObject, "constraint " + quoted(name) + " of relation " +
+                                                    quoted(table_.name) + " does not exist");
     }
 
     Done drop_rule() {
         const bool is_optional = reader_.take({"if", "exists"});
         const auto name = read_rule();
         const bool cascades = take_cascade(reader_);
-        if (!name && is_optional && name.error().sqlstate == "42704") {
+        if (!name && is_optional && name.error().sqlstate == sqlstate::kUndefinedObject) {
             database_.notice(name.error().message + ", skipping");
             return {};
         }
@@ -284,8 +290,8 @@ class Alteration {
         DLOG_TRY_ASSIGN(const contract::Field* const field, read_field());
         DLOG_TRY_ASSIGN(const std::string to, read_new_name());
         if (table_.find_field(to) != nullptr)
-            return fail("42701", "column " + quoted(to) + " of relation " + quoted(table_.name) +
-                                     " already exists");
+            return fail(sqlstate::kDuplicateColumn, "column " + quoted(to) + " of relation " +
+                                                        quoted(table_.name) + " already exists");
         return rename_column(database_, table_, std::string(field->name), to);
     }
 
@@ -294,7 +300,7 @@ class Alteration {
     Table table_;
 };
 
-/// The engine runs the statement, but ignores the lengths and precisions of types.
+/// DuckDB runs the statement but ignores type lengths and precisions, so they are tracked here.
 Done alter_temporary_table(Database& database, SqlReader& reader, const std::string& table,
                            const std::string& text) {
     DLOG_TRY(database.ask(text));

@@ -7,6 +7,7 @@
 #include "base/ascii.h"
 #include "base/quotes.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "ddl/syntax.h"
 #include "schema/sql_parts.h"
 
@@ -14,34 +15,35 @@ namespace dlog::ddl {
 
 namespace {
 
-/// A type that the engine has not, or has without its length or precision.
+/// A type that the engine lacks, or supports only without a length or precision.
 struct KeptType {
-    std::string_view written;  ///< its words, without the number
+    std::string_view written;  ///< the type name without its modifier
     std::string_view name;
     std::string_view engine;
-    /// The bounds of the number behind the name; it takes none if `most` is 0.
+    /// The bounds of the type modifier. If `most` is 0, the type takes no modifier.
     std::int64_t least = 0;
     std::int64_t most = 0;
-    std::string_view ending = {};  ///< behind the number
+    std::string_view ending = {};  ///< text after the modifier
 };
 
-constexpr std::int64_t kLengthMost = 10'485'760;
+constexpr std::int64_t kLengthMax = 10'485'760;
 constexpr std::string_view kZone = " WITH TIME ZONE";
 constexpr std::string_view kZonedTime = "TIME WITH TIME ZONE";
 constexpr std::string_view kZonedTimestamp = "TIMESTAMP WITH TIME ZONE";
 
 constexpr std::array<KeptType, 28> kKept = {{
     {"text", "TEXT", "VARCHAR"},
-    {"varchar", "VARCHAR", "VARCHAR", 1, kLengthMost},
-    {"character varying", "VARCHAR", "VARCHAR", 1, kLengthMost},
-    {"char varying", "VARCHAR", "VARCHAR", 1, kLengthMost},
-    {"char", "CHAR", "VARCHAR", 1, kLengthMost},
-    {"character", "CHAR", "VARCHAR", 1, kLengthMost},
-    {"bpchar", "CHAR", "VARCHAR", 1, kLengthMost},
-    // A topic's BIT without a length has any: earlier versions stored it for all three.
-    {"bit", "BIT", "BIT", 1, kLengthMost},
-    {"varbit", "VARBIT", "BIT", 1, kLengthMost},
-    {"bit varying", "VARBIT", "BIT", 1, kLengthMost},
+    {"varchar", "VARCHAR", "VARCHAR", 1, kLengthMax},
+    {"character varying", "VARCHAR", "VARCHAR", 1, kLengthMax},
+    {"char varying", "VARCHAR", "VARCHAR", 1, kLengthMax},
+    {"char", "CHAR", "VARCHAR", 1, kLengthMax},
+    {"character", "CHAR", "VARCHAR", 1, kLengthMax},
+    {"bpchar", "CHAR", "VARCHAR", 1, kLengthMax},
+    // In a stored schema, BIT without a length is unbounded, because earlier versions stored `bit`,
+    // `varbit` and `bit varying` that way.
+    {"bit", "BIT", "BIT", 1, kLengthMax},
+    {"varbit", "VARBIT", "BIT", 1, kLengthMax},
+    {"bit varying", "VARBIT", "BIT", 1, kLengthMax},
     {"timestamp", "TIMESTAMP", "TIMESTAMP", 0, 6},
     {"timestamp without time zone", "TIMESTAMP", "TIMESTAMP", 0, 6},
     {"timestamptz", "TIMESTAMP", kZonedTimestamp, 0, 6, kZone},
@@ -63,7 +65,7 @@ constexpr std::array<KeptType, 28> kKept = {{
     {"json", "JSON", "JSON"},
 }};
 
-/// A type in its parts: `timestamp(3) with time zone[]`.
+/// A parsed type name, such as `timestamp(3) with time zone[]`.
 struct Parts {
     const KeptType* kept = nullptr;  ///< null for the engine's own types
     std::optional<std::int64_t> number = {};
@@ -103,15 +105,16 @@ Result<std::string> declared_type(Database& database, std::string_view written) 
     auto [kept, number, brackets] = parts_of(written);
     if (kept == nullptr) return database.type_name(written);
     if (number && (*number < kept->least || *number > kept->most || kept->most == 0))
-        return fail("22023", "type " + std::string(kept->written) + " cannot have the size " +
-                                 std::to_string(*number));
+        return fail(sqlstate::kInvalidParameterValue, "type " + std::string(kept->written) +
+                                                          " cannot have the size " +
+                                                          std::to_string(*number));
     if (kept->written == "float") {
         constexpr std::int64_t kRealBits = 24;
         return (number && *number <= kRealBits ? "FLOAT" : "DOUBLE") + brackets;
     }
-    // Records have no padding, so only a length can restore it.
+    // Values are stored without padding, so a length is needed to restore it.
     if (!number && kept->written == "bpchar")
-        return refuse("a column of type bpchar needs a length", "Use text, or char(n).");
+        return reject("a column of type bpchar needs a length", "Use text, or char(n).");
     if (!number && (kept->name == "CHAR" || kept->name == "BIT")) number = 1;
     const std::string size = number ? '(' + std::to_string(*number) + ')' : "";
     return std::string(kept->name) + size + std::string(kept->ending) + brackets;
@@ -119,7 +122,7 @@ Result<std::string> declared_type(Database& database, std::string_view written) 
 
 std::string engine_type(std::string_view declared) {
     const Parts parts = parts_of(declared);
-    // A topic's FLOAT is the engine's.
+    // In a stored schema, FLOAT means DuckDB's four-byte type, not PostgreSQL's eight-byte `float`.
     if (parts.kept == nullptr || parts.kept->written == "float") return std::string(declared);
     return std::string(parts.kept->engine) + parts.brackets;
 }
@@ -144,7 +147,7 @@ bool is_varchar(std::string_view declared) {
 std::optional<std::size_t> length_of(std::string_view declared) {
     if (!declared.contains('(')) return std::nullopt;
     const Parts parts = parts_of(declared);
-    if (parts.kept == nullptr || parts.kept->most != kLengthMost || parts.number < 1)
+    if (parts.kept == nullptr || parts.kept->most != kLengthMax || parts.number < 1)
         return std::nullopt;
     return static_cast<std::size_t>(*parts.number);
 }

@@ -6,6 +6,7 @@
 
 #include "base/ascii.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "ddl/column_types.h"
 #include "ddl/constraints.h"
 #include "ddl/sequences.h"
@@ -17,8 +18,8 @@ namespace dlog::ddl {
 
 namespace {
 
-/// As in PostgreSQL.
-constexpr std::size_t kColumnsMost = 1600;
+/// PostgreSQL's limit.
+constexpr std::size_t kColumnsMax = 1600;
 
 bool ends_default(const SqlReader& reader) {
     constexpr std::array kWords = {"primary",    "unique",    "check",  "references",
@@ -27,7 +28,7 @@ bool ends_default(const SqlReader& reader) {
         return true;
     SqlReader ahead = reader;
     if (ahead.take({"not", "null"})) return true;
-    // CASE has NULL before one of these.
+    // A NULL followed by one of these keywords is part of a CASE expression.
     return ahead.take({"null"}) && !ahead.take({"end"}) && !ahead.take({"else"}) &&
            !ahead.take({"when"});
 }
@@ -42,19 +43,19 @@ Done read_collation(SqlReader& reader) {
     if (reader.take({"pg_catalog"})) reader.take_sign('.');
     DLOG_TRY_ASSIGN(const std::string name, read_name(reader));
     if (name == "default" || name == "C" || name == "POSIX") return {};
-    return refuse("the texts of a column are in the order of their bytes",
-                  "Leave out COLLATE, and write it behind ORDER BY.");
+    return reject("column collations are not supported: text is sorted in byte order",
+                  "Omit COLLATE here, and specify it in ORDER BY.");
 }
 
-Failure refuse_computed(const std::string& column) {
-    return refuse("column " + quoted(column) +
-                  " cannot be computed: other clients write to the topic too");
+Failure reject_computed(const std::string& column) {
+    return reject("column " + quoted(column) +
+                  " cannot be a generated column: other clients write to the topic too");
 }
 
-/// Reads one of the parts behind a column's type.
+/// Parses one column attribute or constraint after the column's type.
 Done read_attribute(SqlReader& reader, ColumnDefinition& column) {
     contract::Field& field = column.field;
-    // Only some constraints keep their names.
+    // Look past `CONSTRAINT name`, because attributes such as NOT NULL do not keep a name.
     SqlReader ahead = reader;
     if (ahead.take({"constraint"})) ahead.skip();
     if (ahead.take({"not", "null"})) {
@@ -67,7 +68,7 @@ Done read_attribute(SqlReader& reader, ColumnDefinition& column) {
     } else if (ahead.take({"generated"})) {
         DLOG_TRY_ASSIGN(column.identity, read_identity(ahead));
     } else if (ahead.peek().is("as")) {
-        return refuse_computed(field.name);
+        return reject_computed(field.name);
     } else if (!ahead.take({"null"})) {
         DLOG_TRY_ASSIGN(column.constraints.emplace_back(),
                         read_named_constraint(reader, field.name));
@@ -91,7 +92,7 @@ Result<Identity> read_identity(SqlReader& reader) {
     if (!identity.is_always && !reader.take({"by", "default"})) return syntax_error(reader);
     if (!reader.take({"as"})) return syntax_error(reader);
     if (!reader.take({"identity"}))
-        return refuse("a column cannot be computed: other clients write to the topic too");
+        return reject("generated columns are not supported: other clients write to the topic too");
     if (!reader.take_sign('(')) return identity;
     if (!schema::read_sequence_options(reader, identity.options) || !reader.take_sign(')'))
         return syntax_error(reader);
@@ -102,7 +103,7 @@ Result<ColumnDefinition> read_column(Database& database, SqlReader& reader) {
     ColumnDefinition column;
     contract::Field& field = column.field;
     DLOG_TRY_ASSIGN(field.name, read_name(reader));
-    if (reader.peek().is("as")) return refuse_computed(field.name);
+    if (reader.peek().is("as")) return reject_computed(field.name);
     const std::string word = reader.peek().value();
     column.is_serial = word.contains("serial") && !sequence_type(word).empty();
     if (column.is_serial) {
@@ -114,17 +115,19 @@ Result<ColumnDefinition> read_column(Database& database, SqlReader& reader) {
     while (reader.peek().kind == SqlToken::Kind::kWord) DLOG_TRY(read_attribute(reader, column));
     const bool has_sequence = column.is_serial || column.identity;
     if (has_sequence && (!field.default_value.empty() || (column.is_serial && column.identity)))
-        return fail("42601", "multiple default values specified for column " + quoted(field.name));
+        return fail(sqlstate::kSyntaxError,
+                    "multiple default values specified for column " + quoted(field.name));
     return column;
 }
 
 Done add_column(Database& database, Table& table, const ColumnDefinition& column) {
     if (table.find_field(column.field.name) != nullptr)
-        return fail("42701", "column " + quoted(column.field.name) + " of relation " +
-                                 quoted(table.name) + " already exists");
-    if (table.fields.size() >= kColumnsMost)
-        return fail("54011",
-                    "tables can have at most " + std::to_string(kColumnsMost) + " columns");
+        return fail(sqlstate::kDuplicateColumn, "column " + quoted(column.field.name) +
+                                                    " of relation " + quoted(table.name) +
+                                                    " already exists");
+    if (table.fields.size() >= kColumnsMax)
+        return fail(sqlstate::kTooManyColumns,
+                    "tables can have at most " + std::to_string(kColumnsMax) + " columns");
     contract::Field& field = table.fields.emplace_back(column.field);
     if (column.identity) return add_identity(database, table, field, *column.identity);
     if (!column.is_serial) return set_default(database, field, column.field.default_value);
@@ -142,22 +145,24 @@ Done set_default(Database& database, contract::Field& field, std::string_view sq
     }
     field.default_value = sql;
     DLOG_TRY(database.check_default(std::make_shared<contract::Topic>(), field));
-    // Otherwise each INSERT that leaves the column out would fail.
+    // Evaluate the default now, or every INSERT that omits the column could fail later.
     DLOG_TRY(database.ask("SELECT CAST((" + field.default_value + ") AS " +
                           parsed_type(database, field) + ")::VARCHAR" +
                           (mentions(sql, "nextval") ? " WHERE false" : "")));
     const std::vector<schema::Column> kept = {
         {.name = field.name, .type = field.type, .default_value = field.default_value}};
     if (schema::parse_columns(schema::columns_text(kept)) == kept) return {};
-    return refuse("the default of column " + quoted(field.name) + " is not one that a topic keeps",
-                  "Write its texts between single quotes, with a blank before each.");
+    return reject(
+        "the default of column " + quoted(field.name) + " cannot be stored in the topic's schema",
+        "Write string literals in single quotes, each preceded by a space.");
 }
 
 Done add_identity(Database& database, Table& table, contract::Field& field,
                   const Identity& identity) {
     if (!field.default_value.empty())
-        return fail("55000", "column " + quoted(field.name) + " of relation " + quoted(table.name) +
-                                 " already has a default value");
+        return fail(sqlstate::kObjectNotInPrerequisiteState,
+                    "column " + quoted(field.name) + " of relation " + quoted(table.name) +
+                        " already has a default value");
     DLOG_TRY_ASSIGN(std::string sequence,
                     add_column_sequence(database, table, field, identity.options, false));
     table.constraints.push_back({.name = std::move(sequence),

@@ -16,7 +16,7 @@ struct Identity {
 };
 
 struct ColumnDefinition {
-    /// Its default is as the statement has it.
+    /// The default expression is as written in the statement.
     contract::Field field;
     bool is_serial = false;
     std::optional<Identity> identity = {};
@@ -26,12 +26,12 @@ struct ColumnDefinition {
 [[nodiscard]] Result<ColumnDefinition> read_column(Database& database, SqlReader& reader);
 /// Reads a type and its COLLATE, and returns it as `declared_type` does.
 [[nodiscard]] Result<std::string> read_type(Database& database, SqlReader& reader);
-/// Reads what follows GENERATED.
+/// Parses the clause after GENERATED.
 [[nodiscard]] Result<Identity> read_identity(SqlReader& reader);
 
 /// Adds the column with its default and its sequence, but without its constraints.
 [[nodiscard]] Done add_column(Database& database, Table& table, const ColumnDefinition& column);
-/// Fails unless the table can keep the default, and the column can hold it.
+/// Fails unless the default can be stored in the schema and cast to the column's type.
 [[nodiscard]] Done set_default(Database& database, contract::Field& field, std::string_view sql);
 [[nodiscard]] Done add_identity(Database& database, Table& table, contract::Field& field,
                                 const Identity& identity);

@@ -5,11 +5,12 @@
 #include <utility>
 
 #include "base/ascii.h"
+#include "base/joined.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "ddl/column_types.h"
-#include "ddl/violations.h"
 #include "ddl/syntax.h"
-#include "schema/sql_parts.h"
+#include "ddl/violations.h"
 
 namespace dlog::ddl {
 
@@ -18,8 +19,8 @@ using schema::ConstraintKind;
 
 namespace {
 
-/// Each is checked at every write, and all lie in one setting.
-constexpr std::size_t kConstraintsMost = 1000;
+/// Limited because each constraint is checked on every write, and all are stored in one setting.
+constexpr std::size_t kConstraintsMax = 1000;
 
 bool is_same_set(const std::vector<std::string>& first, const std::vector<std::string>& second) {
     return std::ranges::is_permutation(first, second, [](const auto& one, const auto& other) {
@@ -27,7 +28,7 @@ bool is_same_set(const std::vector<std::string>& first, const std::vector<std::s
     });
 }
 
-/// Spells the columns as the table does. An empty one is an expression.
+/// Normalizes column names to the table's spelling. An empty name denotes an expression.
 Done resolve_columns(Table& table, std::vector<std::string>& columns) {
     for (std::string& column : columns) {
         if (column.empty()) continue;
@@ -38,11 +39,11 @@ Done resolve_columns(Table& table, std::vector<std::string>& columns) {
 }
 
 Done check_expressions(Database& database, const Table& table, const Constraint& constraint) {
-    const auto row =
-        std::make_shared<contract::Topic>(contract::Topic{.name = table.name, .fields = table.fields});
+    const auto row = std::make_shared<contract::Topic>(
+        contract::Topic{.name = table.name, .fields = table.fields});
     if (!constraint.condition.empty())
         DLOG_TRY(database.check_expression(row, constraint.condition));
-    // Other indexes are never computed.
+    // Key expressions are only ever evaluated for unique indexes.
     if (constraint.kind != ConstraintKind::kIndex || !constraint.is_unique) return {};
     for (const std::string& key : unique_keys(constraint))
         DLOG_TRY(database.check_expression(row, key));
@@ -58,8 +59,9 @@ Done name_constraint(Database& database, Table& table, Constraint& constraint) {
     if (!constraint.name.empty()) {
         if (has_index(constraint)) DLOG_TRY(check_free(database, constraint.name, &table));
         if (table.find_constraint(constraint.name) == nullptr) return {};
-        return fail("42710", "constraint " + quoted(constraint.name) + " for relation " +
-                                 quoted(table.name) + " already exists");
+        return fail(sqlstate::kDuplicateObject, "constraint " + quoted(constraint.name) +
+                                                    " for relation " + quoted(table.name) +
+                                                    " already exists");
     }
     std::vector<std::string> columns = constraint.columns;
     std::string_view ending = constraint.kind == ConstraintKind::kUnique ? "key" : "idx";
@@ -83,18 +85,18 @@ Done name_constraint(Database& database, Table& table, Constraint& constraint) {
 
 Done add_key(Table& table, Constraint key) {
     if (!table.key_columns().empty())
-        return fail("42P16",
+        return fail(sqlstate::kInvalidTableDefinition,
                     "multiple primary keys for table " + quoted(table.name) + " are not allowed");
-    if (key.is_deferrable)
-        return refuse("a PRIMARY KEY is checked at once", "Leave out DEFERRABLE.");
+    if (key.is_deferrable) return reject("a PRIMARY KEY cannot be deferred", "Omit DEFERRABLE.");
     for (const std::string& column : key.columns) {
         contract::Field& field = *table.find_field(column);
         if (field.is_key)
-            return fail("42701", "column " + quoted(column) + " appears twice in the primary key");
+            return fail(sqlstate::kDuplicateColumn,
+                        "column " + quoted(column) + " appears twice in the primary key");
         field.is_key = true;
         field.is_required = false;
     }
-    // Most keys need no line, and older nodes know no such setting.
+    // Most keys need no `constraints` entry, and older nodes do not know that setting.
     if (key.name != table.key_name() || key.columns != table.key_columns())
         table.constraints.push_back(std::move(key));
     return {};
@@ -115,27 +117,28 @@ bool is_comparable(const std::string& first, const std::string& second) {
     return first == second || (is_number(first) && is_number(second));
 }
 
-/// Makes the key name the referenced table and its columns as they are.
+/// Resolves and validates the table and columns that the foreign key references.
 Done resolve_key(Table& table, Constraint& key, Table& referenced) {
     key.table = referenced.name;
     if (key.table_columns.empty()) key.table_columns = referenced.key_columns();
     if (key.table_columns.empty())
-        return fail("42704", "there is no primary key for referenced table " + quoted(key.table));
+        return fail(sqlstate::kUndefinedObject,
+                    "there is no primary key for referenced table " + quoted(key.table));
     DLOG_TRY(resolve_columns(referenced, key.table_columns));
     if (key.table_columns.size() != key.columns.size())
-        return fail("42830",
+        return fail(sqlstate::kInvalidForeignKey,
                     "number of referencing and referenced columns for foreign key disagree");
     if (!is_unique_in(referenced, key.table_columns))
-        return fail("42830",
+        return fail(sqlstate::kInvalidForeignKey,
                     "there is no unique constraint matching given keys for referenced table " +
                         quoted(key.table));
     for (std::size_t i = 0; i < key.columns.size(); ++i) {
         const std::string& own = table.find_field(key.columns[i])->type;
         const std::string& other = referenced.find_field(key.table_columns[i])->type;
         if (is_comparable(engine_type(own), engine_type(other))) continue;
-        return fail("42804", "foreign key constraint " + quoted(key.name) +
-                                 " cannot be implemented: " + own + " and " + other +
-                                 " cannot be compared");
+        return fail(sqlstate::kDatatypeMismatch, "foreign key constraint " + quoted(key.name) +
+                                                     " cannot be implemented: " + own + " and " +
+                                                     other + " cannot be compared");
     }
     return {};
 }
@@ -150,24 +153,18 @@ Done add_reference(Database& database, Table& table, Constraint& key) {
     DLOG_TRY(resolve_key(table, key, referenced));
     const Constraint line{
         .name = key.name, .kind = ConstraintKind::kReferencedBy, .table = table.name};
-    // A table that was deleted as a topic has left its line behind.
+    // Remove any stale REFERENCED BY entry, left by a table that was deleted through the Kafka API.
     std::erase(referenced.constraints, line);
     referenced.constraints.push_back(line);
     return is_own ? Done() : save_table(database, other);
 }
 
-/// Lets the check of a unique key find its rows.
+/// Adds the index that uniqueness checks use to look up rows.
 void add_backing_index(Table& table, const Constraint& unique) {
     if (table.key_columns().empty() || std::ranges::count(unique.columns, "") > 0) return;
     schema::Index& index =
         table.indexes.emplace_back(unique.name, std::string(schema::kBtreeIndex));
     for (const std::string& column : unique.columns) index.columns.push_back({.name = column});
-}
-
-std::string joined(const std::vector<std::string>& parts, std::string_view between) {
-    std::string text;
-    for (const std::string& part : parts) text.append(text.empty() ? "" : between).append(part);
-    return text;
 }
 
 Done check_unique_rows(Database& database, const Table& table, const Constraint& unique) {
@@ -217,7 +214,7 @@ Result<Constraint> read_named_constraint(SqlReader& reader, std::string_view col
         DLOG_TRY_ASSIGN(name, read_name(reader));
     }
     if (reader.peek().is("exclude"))
-        return refuse("EXCLUDE constraints are not possible", "UNIQUE and CHECK are.");
+        return reject("EXCLUDE constraints are not supported", "Use UNIQUE or CHECK.");
     auto constraint = schema::read_constraint(reader, column);
     if (!constraint) return syntax_error(reader);
     constraint->name = std::move(name);
@@ -232,9 +229,9 @@ void sort_for_adding(std::vector<Constraint>& constraints) {
 }
 
 Done add_constraint(Database& database, Table& table, Constraint constraint, bool checks_rows) {
-    if (table.constraints.size() >= kConstraintsMost)
-        return fail("54000",
-                    "a table has at most " + std::to_string(kConstraintsMost) + " constraints");
+    if (table.constraints.size() >= kConstraintsMax)
+        return fail(sqlstate::kProgramLimitExceeded,
+                    "a table has at most " + std::to_string(kConstraintsMax) + " constraints");
     DLOG_TRY(resolve_columns(table, constraint.columns));
     DLOG_TRY(name_constraint(database, table, constraint));
     if (constraint.kind == ConstraintKind::kPrimaryKey)
@@ -259,8 +256,9 @@ Done check_rows(Database& database, const Table& table, const Constraint& constr
     DLOG_TRY_ASSIGN(const bool is_broken,
                     has_rows(database, table, "NOT (" + constraint.condition + ')'));
     if (!is_broken) return {};
-    return fail("23514", "check constraint " + quoted(constraint.name) + " of relation " +
-                             quoted(table.name) + " is violated by some row");
+    return fail(sqlstate::kCheckViolation, "check constraint " + quoted(constraint.name) +
+                                               " of relation " + quoted(table.name) +
+                                               " is violated by some row");
 }
 
 Done drop_constraint(Database& database, Table& table, const std::string& name, bool cascades) {
@@ -286,8 +284,8 @@ Done drop_constraint(Database& database, Table& table, const std::string& name, 
 Done rename_constraint(Database& database, Table& table, const std::string& from,
                        const std::string& to) {
     if (table.find_constraint(to) != nullptr)
-        return fail("42710", "constraint " + quoted(to) + " for relation " + quoted(table.name) +
-                                 " already exists");
+        return fail(sqlstate::kDuplicateObject, "constraint " + quoted(to) + " for relation " +
+                                                    quoted(table.name) + " already exists");
     const bool is_key = !table.key_columns().empty() && equal_ignoring_case(table.key_name(), from);
     if (is_key && table.find_constraint(from) == nullptr)
         table.constraints.push_back({from, ConstraintKind::kPrimaryKey, table.key_columns()});
@@ -310,8 +308,9 @@ Done change_referring_keys(Database& database, Table& table, const KeyChange& ch
         if (line.kind != ConstraintKind::kReferencedBy) continue;
         const bool is_own = line.table == table.name;
         auto other = is_own ? Table{.name = ""} : load_table(database, line.table);
-        if (!other && other.error().sqlstate == "42P01") continue;
-        if (!other && other.error().sqlstate == "42501") return Failure(hidden_reference());
+        if (!other && other.error().sqlstate == sqlstate::kUndefinedTable) continue;
+        if (!other && other.error().sqlstate == sqlstate::kInsufficientPrivilege)
+            return Failure(hidden_reference());
         if (!other) return Failure(std::move(other).error());
         Table& referring = is_own ? table : *other;
         Constraint* const key = referring.find_constraint(line.name);
@@ -346,7 +345,7 @@ Done drop_referring_keys(Database& database, Table& table, const std::string& dr
         const std::string dependent = "constraint " + key.name + " on table " + referring.name;
         if (!cascades)
             return Failure(contract::Error{
-                .sqlstate = "2BP01",
+                .sqlstate = sqlstate::kDependentObjectsStillExist,
                 .message = "cannot drop " + dropped + " because other objects depend on it",
                 .detail = dependent + " depends on " + dropped,
                 .hint = "Use DROP ... CASCADE to drop the dependent objects too."});

@@ -1,14 +1,14 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/ascii.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "ddl/column_types.h"
 #include "ddl/columns.h"
 #include "ddl/constraints.h"
 #include "ddl/sequences.h"
-#include "ddl/tables.h"
 #include "ddl/syntax.h"
+#include "ddl/tables.h"
 #include "schema/authors.h"
 #include "schema/sql_parts.h"
 
@@ -21,7 +21,7 @@ namespace {
 
 struct Definition {
     std::vector<ColumnDefinition> columns;
-    /// With those of the columns.
+    /// Both table constraints and column constraints.
     std::vector<Constraint> constraints;
     Settings settings;
     bool drops_at_commit = false;
@@ -29,7 +29,7 @@ struct Definition {
 
 Done read_element(Database& database, SqlReader& reader, Definition& definition) {
     if (reader.peek().is("like"))
-        return refuse("CREATE TABLE ... LIKE is not possible",
+        return reject("CREATE TABLE ... LIKE is not supported",
                       "CREATE TABLE new AS SELECT * FROM old LIMIT 0 copies the columns.");
     SqlReader ahead = reader;
     const bool is_exclusion =
@@ -52,12 +52,13 @@ Result<Definition> read_definition(Database& database, SqlReader& reader) {
         if (!reader.take_sign(',') && !reader.peek().is_sign(')')) return syntax_error(reader);
     }
     if (definition.columns.empty())
-        return refuse("a table needs a column", "dlog topic create makes a topic without any.");
-    if (reader.peek().is("inherits")) return refuse("a table cannot inherit from another one");
+        return reject("a table must have at least one column",
+                      "Use dlog topic create for a topic without columns.");
+    if (reader.peek().is("inherits")) return reject("table inheritance is not supported");
     if (reader.peek().is("partition") || reader.peek().is("partitioned") ||
         reader.peek().is("sorted"))
-        return refuse("a topic is partitioned by its records' keys and sorted by offset",
-                      "WITH (partitions = 3) says how many partitions it has.");
+        return reject("PARTITION BY and SORTED BY are not supported: topics are partitioned by key",
+                      "Set the partition count using WITH (partitions = 3).");
     reader.take({"using", "heap"});
     reader.take({"without", "oids"});
     if (reader.take({"with"})) {
@@ -75,7 +76,7 @@ Result<Definition> read_definition(Database& database, SqlReader& reader) {
 Result<bool> is_new(Database& database, const std::string& name, bool exists, bool is_optional) {
     if (!exists) return true;
     const std::string message = "relation " + quoted(name) + " already exists";
-    if (!is_optional) return fail("42P07", message);
+    if (!is_optional) return fail(sqlstate::kDuplicateTable, message);
     database.notice(message + ", skipping");
     return false;
 }
@@ -98,8 +99,8 @@ Done check_document_column(const Table& table, const Settings& settings) {
     for (const contract::Field& field : table.fields) {
         const std::string type = engine_type(field.type);
         if (field.is_key || type == "VARCHAR" || type == "JSON" || type == "JSONB") continue;
-        return fail("42804", "document column " + quoted(field.name) +
-                                 " must be JSON or text, not " + field.type);
+        return fail(sqlstate::kDatatypeMismatch, "document column " + quoted(field.name) +
+                                                     " must be JSON or text, not " + field.type);
     }
     return {};
 }
@@ -114,10 +115,10 @@ Result<Settings> read_settings(Database& database, SqlReader& reader) {
         if (!name) name = schema::take_identifier(reader);
         if (!name) return syntax_error(reader);
         while (reader.take_sign('.')) *name += '.' + schema::take_identifier(reader).value_or("");
-        // A staged table uses it before the controller has checked it, which would reveal the
-        // privileges of the users that it names.
+        // A staged table would use this setting before the controller validates it, which would
+        // reveal the privileges of the users that it names.
         if (name == schema::kAuthorsSetting)
-            return refuse("sql.authors cannot be set in SQL", "Use dlog topic alter.");
+            return reject("sql.authors cannot be set in SQL", "Use dlog topic alter.");
         std::string value = "true";
         if (reader.take_sign('=')) {
             DLOG_TRY_ASSIGN(value, read_setting_value(database, reader));
@@ -136,10 +137,12 @@ Done create_table(Database& database, SqlReader& reader) {
     DLOG_TRY_ASSIGN(table.name, read_relation(reader));
     DLOG_TRY_ASSIGN(Definition definition, read_definition(database, reader));
     if (definition.drops_at_commit)
-        return fail("42P16", "ON COMMIT can only be used on temporary tables");
-    if (table.name.ends_with(schema::kCompanionEnding))
-        return fail("42939", "names that end with " + std::string(schema::kCompanionEnding) +
-                                 " are those of companions");
+        return fail(sqlstate::kInvalidTableDefinition,
+                    "ON COMMIT can only be used on temporary tables");
+    if (table.name.ends_with(schema::kConflictTableEnding))
+        return fail(sqlstate::kReservedName, "names that end with " +
+                                                 std::string(schema::kConflictTableEnding) +
+                                                 " are reserved for conflict tables");
     DLOG_TRY_ASSIGN(const contract::TopicPtr existing, database.find(table.name));
     DLOG_TRY_ASSIGN(const bool creates, is_new(database, existing ? existing->name : "",
                                                existing != nullptr, is_optional));
@@ -147,19 +150,20 @@ Done create_table(Database& database, SqlReader& reader) {
     for (const ColumnDefinition& column : definition.columns)
         DLOG_TRY(add_column(database, table, column));
     for (Constraint& constraint : definition.constraints) {
-        // As in PostgreSQL, the key's index serves for both.
+        // As in PostgreSQL, a UNIQUE constraint that duplicates the primary key is omitted.
         const bool is_key = constraint.kind == ConstraintKind::kUnique && constraint.name.empty() &&
                             constraint.columns == table.key_columns();
         if (!is_key) DLOG_TRY(add_constraint(database, table, std::move(constraint)));
     }
     Settings& settings = definition.settings;
     if (table.key_columns().empty()) {
-        // A table keeps its rows for ever, while a topic's default is one week.
+        // Tables retain rows forever, whereas a topic's default retention is one week.
         settings.emplace("retention.ms", "-1");
         return save_table(database, table, std::move(settings));
     }
     DLOG_TRY(check_document_column(table, settings));
-    // With the time of the append, the last record would always win.
+    // Compaction by timestamp needs CreateTime: with LogAppendTime, a key's last record would
+    // always win.
     if (const auto strategy = settings.find("compaction.strategy");
         strategy != settings.end() && strategy->second == "timestamp")
         settings.emplace("message.timestamp.type", "CreateTime");
@@ -168,7 +172,7 @@ Done create_table(Database& database, SqlReader& reader) {
     return save_table(database, table, std::move(settings));
 }
 
-/// The engine has these tables, and checks their constraints. It knows no serial columns.
+/// DuckDB stores temporary tables and checks their constraints, but has no serial columns.
 Done create_temporary_table(Database& database, SqlReader& reader) {
     const bool is_optional = reader.take({"if", "not", "exists"});
     Table table;

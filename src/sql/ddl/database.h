@@ -1,4 +1,4 @@
-/// All that a statement about tables asks of its session.
+/// The interface through which DDL statements access their session.
 #pragma once
 
 #include <cstdint>
@@ -17,67 +17,69 @@ namespace dlog::ddl {
 using contract::Result;
 using Done = Result<void>;
 
-/// The last value that a sequence has handed out; or the next one, if it `is_called` not yet.
+/// The last value that a sequence returned, or its next value if `is_called` is false.
 struct SequenceValue {
     std::int64_t last = 0;
     bool is_called = false;
 };
 
-/// One transaction of a session. Its changes show in all later calls.
+/// One transaction of a session. Its changes are visible to all later calls.
 class Database {
   public:
     virtual ~Database() = default;
 
     [[nodiscard]] virtual Result<std::vector<contract::TopicPtr>> topics() = 0;
-    /// Null if there is none, or the user may not know of it.
+    /// Returns null if the topic does not exist or is not visible to the user.
     [[nodiscard]] virtual Result<contract::TopicPtr> find(const std::string& name) = 0;
     /// The error for a name that `find` has not found: 42P01, or 42501.
     [[nodiscard]] virtual contract::Error missing(const std::string& name) = 0;
     [[nodiscard]] virtual bool may_alter(const std::string& name) = 0;
     [[nodiscard]] virtual Done create(contract::NewTopic topic) = 0;
-    [[nodiscard]] virtual Done alter(const contract::TopicPtr& topic, contract::TopicChange change) = 0;
+    [[nodiscard]] virtual Done alter(const contract::TopicPtr& topic,
+                                     contract::TopicChange change) = 0;
     [[nodiscard]] virtual Done drop(const contract::TopicPtr& topic) = 0;
 
-    /// Has the engine run a statement. Returns the first value of its answer, which must be a text;
-    /// nothing if that is NULL or there is none.
+    /// Runs a statement in the engine. Returns the first result value, which must be text, or
+    /// `nullopt` if it is NULL or absent.
     [[nodiscard]] virtual Result<std::optional<std::string>> ask(const std::string& sql) = 0;
-    /// Runs a statement that writes rows, which are not held to the table's constraints.
+    /// Runs a statement that writes rows, without enforcing the table's constraints.
     [[nodiscard]] virtual Done rewrite(const std::string& sql) = 0;
-    /// Inserts the query's rows into a keyed table, as `rewrite` does. After the table's columns
-    /// each row has a JSON object, whose undeclared members the new record keeps.
+    /// Inserts the query's rows into a keyed table, like `rewrite`. Each row ends with an extra
+    /// JSON object, whose undeclared members are preserved in the new record.
     [[nodiscard]] virtual Done copy_rows(const std::string& table, const std::string& query) = 0;
-    /// Deletes all rows of a table, whatever refers to them.
+    /// Deletes all rows of a table, ignoring foreign keys that reference them.
     [[nodiscard]] virtual Done empty(const std::string& table) = 0;
-    /// The engine's spelling of a type. Fails with 42704 if it has none of this name.
+    /// Returns the engine's spelling of a type. Fails with 42704 if the type does not exist.
     [[nodiscard]] virtual Result<std::string> type_name(std::string_view type) = 0;
-    /// Other users compute a table's expressions with their own rights. Fails with 0A000 unless the
-    /// check or index key is safe for them.
+    /// Fails with 0A000 unless the CHECK or index expression is safe for other users, who evaluate
+    /// it with their own privileges.
     [[nodiscard]] virtual Done check_expression(const contract::TopicPtr& table,
                                                 const std::string& sql) = 0;
     /// Like `check_expression`. Fails with 42501 if the default's author lacks a privilege.
     [[nodiscard]] virtual Done check_default(const contract::TopicPtr& table,
                                              const contract::Field& column) = 0;
-    /// The numbers, from 0, of the tokens in a table's expression that refer to the column.
+    /// Returns the zero-based indexes of the expression's tokens that refer to the column.
     [[nodiscard]] virtual Result<std::set<std::size_t>> column_tokens(
         std::string_view sql, const std::string& table, const std::string& column) = 0;
     /// Whether the query of a stored or live view names the table; or its column, if not empty.
     /// False if the view's author may not read the table.
     [[nodiscard]] virtual bool view_refers_to(const contract::Topic& view, const std::string& table,
                                               const std::string& column) = 0;
-    /// Fails unless the engine can serve the index. Spells its columns as the topic does.
+    /// Fails unless the engine supports the index. Normalizes column names to the topic's spelling.
     [[nodiscard]] virtual Done check_index(const contract::Topic& topic, schema::Index& index) = 0;
     virtual void notice(std::string message) = 0;
 
     [[nodiscard]] virtual Result<SequenceValue> value_of(const contract::TopicPtr& sequence) = 0;
     /// Unlike `setval`, it takes effect at COMMIT.
-    [[nodiscard]] virtual Done set_value(const contract::TopicPtr& sequence, SequenceValue value) = 0;
+    [[nodiscard]] virtual Done set_value(const contract::TopicPtr& sequence,
+                                         SequenceValue value) = 0;
 
-    /// Does SET CONSTRAINTS. No names stand for all.
+    /// Implements SET CONSTRAINTS. An empty list means ALL.
     [[nodiscard]] virtual Done defer(std::vector<std::string> names, bool is_deferred) = 0;
-    /// Makes the checks that wait for COMMIT now.
+    /// Runs the deferred constraint checks now.
     [[nodiscard]] virtual Done check_deferred() = 0;
 
-    /// Whether the session has a table, a view or an index of its own by this name.
+    /// Whether the session has a temporary table, view or index with this name.
     [[nodiscard]] virtual bool is_temporary(const std::string& name) = 0;
     /// The declared type of a temporary table's column, such as `VARCHAR(20)`. Empty if unknown.
     [[nodiscard]] virtual std::string temporary_type(const std::string& table,
@@ -89,7 +91,7 @@ class Database {
     virtual void drop_at_commit(const std::string& temporary_table) = 0;
     /// Null if the session has none of this name.
     [[nodiscard]] virtual const schema::Sequence* temporary_sequence(const std::string& name) = 0;
-    /// Makes it anew, or removes it.
+    /// Creates or replaces the temporary sequence, or drops it if `sequence` is `nullopt`.
     [[nodiscard]] virtual Done set_temporary_sequence(const std::string& name,
                                                       std::optional<schema::Sequence> sequence) = 0;
 };

@@ -1,17 +1,16 @@
 #include <algorithm>
-#include <utility>
 
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "ddl/constraints.h"
 #include "ddl/sequences.h"
+#include "ddl/syntax.h"
 #include "ddl/tables.h"
 #include "ddl/views.h"
-#include "ddl/syntax.h"
 
 namespace dlog::ddl {
 
 using schema::Constraint;
-using schema::ConstraintKind;
 
 namespace {
 
@@ -19,7 +18,7 @@ bool has(const std::vector<std::string>& names, const std::string& name) {
     return std::ranges::find(names, name) != names.end();
 }
 
-/// Has the engine run `verb` for the temporary tables. Returns the topics' names for the others.
+/// Runs the SQL prefix `verb` on each temporary table. Returns the topic names of the other tables.
 Result<std::vector<std::string>> find_topics(Database& database,
                                              const std::vector<std::string>& names,
                                              const std::string& verb, bool is_optional) {
@@ -34,7 +33,8 @@ Result<std::vector<std::string>> find_topics(Database& database,
         if (topic == nullptr)
             database.notice("table " + quoted(name) + " does not exist, skipping");
         else if (!topic->sequence.empty())
-            return fail("42809", quoted(name) + " is not a table", "It is a sequence.");
+            return fail(sqlstate::kWrongObjectType, quoted(name) + " is not a table",
+                        "It is a sequence.");
         else if (!has(found, topic->name))
             found.push_back(topic->name);
     }
@@ -44,7 +44,7 @@ Result<std::vector<std::string>> find_topics(Database& database,
 Done drop_table(Database& database, const std::string& name, const std::vector<std::string>& all,
                 bool cascades) {
     DLOG_TRY_ASSIGN(const contract::TopicPtr topic, database.find(name));
-    // It was a view of an earlier table of the list.
+    // A missing topic was a view that CASCADE already dropped with an earlier table in the list.
     if (topic == nullptr) return {};
     DLOG_TRY(check_is_table(*topic));
     DLOG_TRY(cascades ? drop_views_of(database, name) : check_no_view(database, name));
@@ -53,22 +53,22 @@ Done drop_table(Database& database, const std::string& name, const std::vector<s
         database, table, "table " + name, cascades,
         [&](const Table& referring, const Constraint&) { return !has(all, referring.name); }));
     for (const Constraint& key : std::vector(table.constraints))
-        if (key.kind == ConstraintKind::kForeignKey && !has(all, key.table))
+        if (key.kind == schema::ConstraintKind::kForeignKey && !has(all, key.table))
             DLOG_TRY(drop_constraint(database, table, key.name, true));
     DLOG_TRY_ASSIGN(const auto sequences, owned_sequences(database, name));
     for (const contract::TopicPtr& sequence : sequences) DLOG_TRY(database.drop(sequence));
-    if (!table.topic->constraints.empty()) DLOG_TRY(drop_companion(database, name));
+    if (!table.topic->constraints.empty()) DLOG_TRY(drop_conflict_table(database, name));
     return database.drop(table.topic);
 }
 
-/// Adds the tables whose foreign keys point at one of the list, or fails without CASCADE.
+/// Adds the tables whose foreign keys reference a listed table, or fails without CASCADE.
 Done add_referring(Database& database, std::vector<std::string>& names, bool cascades) {
     for (std::size_t i = 0; i < names.size(); ++i) {
         DLOG_TRY_ASSIGN(Table table, load_table(database, names[i]));
         DLOG_TRY(change_referring_keys(database, table, [&](Table& other, Constraint&) -> Done {
             if (has(names, other.name)) return {};
             if (!cascades)
-                return refuse("cannot truncate a table referenced in a foreign key constraint",
+                return reject("cannot truncate a table referenced in a foreign key constraint",
                               "Truncate table " + quoted(other.name) +
                                   " at the same time, or use TRUNCATE ... CASCADE.");
             database.notice("truncate cascades to table " + quoted(other.name));

@@ -5,9 +5,9 @@
 
 #include "base/ascii.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "ddl/constraints.h"
 #include "ddl/syntax.h"
-#include "schema/sql_parts.h"
 
 namespace dlog::ddl {
 
@@ -16,7 +16,7 @@ using schema::ConstraintKind;
 
 namespace {
 
-/// Returns the index as the engine serves it. Returns nothing if the engine has no such kind.
+/// Converts the definition to a lookup index. Returns `nullopt` if the engine cannot use it.
 std::optional<schema::Index> served_index(const Constraint& read) {
     const bool is_ordered = read.method == schema::kBtreeIndex || read.method == schema::kHashIndex;
     if (!is_ordered && read.method != schema::kPropertyIndex) return std::nullopt;
@@ -26,7 +26,7 @@ std::optional<schema::Index> served_index(const Constraint& read) {
         SqlReader reader(key);
         auto name = reader.take_name();
         if (!name) return std::nullopt;
-        // Django sends these. They ask for the order of bytes, which each index has.
+        // Django sends these operator classes. They request byte order, which every index uses.
         if (!reader.take({"text_pattern_ops"})) reader.take({"varchar_pattern_ops"});
         schema::read_index_order(reader, index.columns.emplace_back(*std::move(name)));
         if (!reader.is_at_end()) return std::nullopt;
@@ -41,14 +41,15 @@ Done add_read_index(Database& database, Table& table, Constraint read, std::stri
         return add_index(database, table, *std::move(served));
     }
     if (read.method == schema::kPropertyIndex)
-        return refuse("an index of properties has only their names", "USING property User (name)");
+        return reject("a property index accepts only property names", "USING property User (name)");
     if (!table.topic->view.empty())
-        return refuse("a view can have no index",
-                      "Make the index of the table that the view reads.");
+        return reject("cannot create an index on a view",
+                      "Create the index on the table that the view reads.");
     if (!served)
-        database.notice("the index is kept" + std::string(read.is_unique ? " and checked" : "") +
-                        ", but makes no statement faster: only a btree or hash index of columns, "
-                        "without WHERE, does that");
+        database.notice("the index is recorded" +
+                        std::string(read.is_unique ? " and enforced" : "") +
+                        ", but speeds up no query: only btree and hash indexes on columns, without "
+                        "WHERE, are used");
     return add_constraint(database, table, std::move(read));
 }
 
@@ -57,7 +58,7 @@ Done drop_index(Database& database, const std::string& name, bool cascades) {
     const Constraint* const constraint = table.find_constraint(name);
     const bool is_key = table.topic->is_keyed() && equal_ignoring_case(table.key_name(), name);
     if (is_key || (constraint != nullptr && constraint->kind == ConstraintKind::kUnique))
-        return fail("2BP01",
+        return fail(sqlstate::kDependentObjectsStillExist,
                     "cannot drop index " + name + " because constraint " + name + " on table " +
                         table.name + " requires it",
                     "Use ALTER TABLE ... DROP CONSTRAINT.");
@@ -70,9 +71,9 @@ Done drop_index(Database& database, const std::string& name, bool cascades) {
     return save_table(database, table);
 }
 
-/// Makes a notice of the error if it says that an index is missing.
+/// Turns an "index does not exist" error into a notice.
 Done skip_missing(Database& database, Done done) {
-    if (done || done.error().sqlstate != "42704") return done;
+    if (done || done.error().sqlstate != sqlstate::kUndefinedObject) return done;
     database.notice(done.error().message + ", skipping");
     return {};
 }
@@ -96,7 +97,7 @@ Done add_index(Database& database, Table& table, schema::Index index) {
 }
 
 Done create_index(Database& database, SqlReader& reader, bool is_unique, const std::string& text) {
-    // No statement ever waits for an index.
+    // CONCURRENTLY is ignored, because statements never wait for an index.
     reader.take({"concurrently"});
     const bool is_optional = reader.take({"if", "not", "exists"});
     Constraint read{.name = "", .is_unique = is_unique, .method = std::string(schema::kBtreeIndex)};
@@ -132,7 +133,7 @@ Done alter_index(Database& database, SqlReader& reader) {
     const bool is_optional = reader.take({"if", "exists"});
     DLOG_TRY_ASSIGN(const std::string from, read_relation(reader));
     if (!reader.take({"rename", "to"}))
-        return refuse("an index can only be renamed", "Use DROP INDEX, then CREATE INDEX.");
+        return reject("an index can only be renamed", "Use DROP INDEX, then CREATE INDEX.");
     DLOG_TRY_ASSIGN(const std::string to, read_name(reader));
     DLOG_TRY(expect_end(reader));
     auto table = table_of_index(database, from);
@@ -168,16 +169,17 @@ Result<Table> table_of_index(Database& database, const std::string& index) {
     for (const contract::TopicPtr& topic : topics)
         if (std::ranges::any_of(table_of(topic).index_names(), is_it))
             owners.push_back(topic->name);
-    if (owners.empty()) return fail("42704", "index " + quoted(index) + " does not exist");
+    if (owners.empty())
+        return fail(sqlstate::kUndefinedObject, "index " + quoted(index) + " does not exist");
     // An index of this name on another user's table must not block the statement.
     const auto is_foreign = [&](const std::string& table) { return !database.may_alter(table); };
     if (owners.size() > 1 && !std::ranges::all_of(owners, is_foreign))
         std::erase_if(owners, is_foreign);
     if (owners.size() == 1) return load_table(database, owners[0]);
-    return fail("42P09",
+    return fail(sqlstate::kAmbiguousAlias,
                 "both " + quoted(owners[0]) + " and " + quoted(owners[1]) + " have an index " +
                     quoted(index),
-                "Take its line out of the setting \"indexes\" of the topic.");
+                "Remove the index from one table's topic setting \"indexes\".");
 }
 
 }  // namespace dlog::ddl

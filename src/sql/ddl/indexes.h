@@ -1,5 +1,5 @@
-/// The statements about indexes. Each reader stands behind the word INDEX. `text` is the whole
-/// statement, which the engine runs if it is about a temporary table.
+/// Index statements. Each reader is positioned after the keyword INDEX. `text` is the whole
+/// statement, which the engine runs directly for a temporary table.
 #pragma once
 
 #include <string>
@@ -16,7 +16,7 @@ namespace dlog::ddl {
 /// Returns the table that has the index. Fails with 42704 if none has.
 [[nodiscard]] Result<Table> table_of_index(Database& database, const std::string& index);
 
-/// Gives an index that leads to rows a name if it has none, and adds it to the table.
+/// Adds an index that the engine uses for lookups, generating a name if needed.
 [[nodiscard]] Done add_index(Database& database, Table& table, schema::Index index);
 
 }  // namespace dlog::ddl

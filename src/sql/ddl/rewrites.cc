@@ -7,13 +7,13 @@
 #include "base/ascii.h"
 #include "base/quotes.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "ddl/column_types.h"
 #include "ddl/constraints.h"
 #include "ddl/sequences.h"
-#include "ddl/tables.h"
+#include "ddl/syntax.h"
 #include "ddl/views.h"
 #include "ddl/violations.h"
-#include "ddl/syntax.h"
 #include "schema/authors.h"
 #include "schema/names.h"
 
@@ -24,27 +24,27 @@ using schema::ConstraintKind;
 
 namespace {
 
-/// The name of a column, or of a temporary table, that holds values for the time of a statement.
+/// The name of a scratch column or temporary table that exists only during one statement.
 constexpr const char* kSpare = "dlog_spare";
 
 std::string sql_name(const Table& table) {
     return "public." + quoted(table.name);
 }
 
-Failure refuse_log(const Table& table, const std::string& change) {
-    return refuse("the rows of " + quoted(table.name) + " never change, so " + change +
-                      ": it has no PRIMARY KEY",
-                  "Give it one first: ALTER TABLE ... ADD COLUMN id BIGSERIAL PRIMARY KEY.");
+Failure reject_log(const Table& table, const std::string& change) {
+    return reject("the rows of " + quoted(table.name) + " are immutable, so " + change +
+                      ": the table has no PRIMARY KEY",
+                  "Add one first: ALTER TABLE ... ADD COLUMN id BIGSERIAL PRIMARY KEY.");
 }
 
-/// Runs an UPDATE of all rows while the table has these columns, of which none is NOT NULL.
+/// Updates all rows under a temporary schema: `fields`, with NOT NULL removed.
 Done update_as(Database& database, Table& table, std::vector<contract::Field> fields,
                const std::string& assignments) {
     using enum CompactionStrategy::Kind;
     if (table.topic->strategy.kind == kTimestamp || table.topic->strategy.kind == kHeader)
-        return refuse("the rows of " + quoted(table.name) +
-                          " cannot be rewritten: they would lose the ranks that its "
-                          "compaction.strategy gives them",
+        return reject("the rows of " + quoted(table.name) +
+                          " cannot be rewritten: they would lose the timestamps or headers that "
+                          "compaction.strategy compares",
                       "Add columns without a default, or copy the records to a new table.");
     for (contract::Field& field : fields) field.is_required = false;
     Table meanwhile = table_of(table.topic);
@@ -72,7 +72,7 @@ std::string with_tokens_replaced(std::string_view sql, const std::set<std::size_
     return replaced.append(copied, sql.data() + sql.size());
 }
 
-/// In all of the definition but the fields.
+/// Renames a column in the table's constraints, indexes and comments, but not in `fields`.
 Done rename_in(Database& database, Table& table, const std::string& from, const std::string& to) {
     const auto rename = [&](std::string& sql, std::string_view expression) -> Done {
         DLOG_TRY_ASSIGN(const auto tokens, database.column_tokens(expression, table.name, from));
@@ -92,7 +92,7 @@ Done rename_in(Database& database, Table& table, const std::string& from, const 
     return {};
 }
 
-/// Whether a record's value for the one type is that for the other too, if it fits.
+/// Whether both types have the same stored representation, for values that fit both.
 bool is_written_alike(const std::string& first, const std::string& second) {
     const auto family = [](const std::string& declared) {
         const std::string type = engine_type(declared);
@@ -101,8 +101,8 @@ bool is_written_alike(const std::string& first, const std::string& second) {
     return family(first) == family(second);
 }
 
-/// Selects the rows whose records may have trailing spaces that only a `char(n)` hides. Kafka
-/// producers and older versions write them. A keyed table does not show its records.
+/// Returns a predicate for rows whose records may have trailing spaces that `char(n)` hides. Kafka
+/// producers and older versions write them. A keyed table does not expose its raw records.
 std::string may_hide_padding(const Table& table, const contract::Field& field) {
     const std::string has_value = quoted(field.name) + " IS NOT NULL";
     const bool hides_records =
@@ -134,13 +134,13 @@ Done check_members_declared(Database& database, const Table& table, const contra
         "list_contains(json_keys(_rest), " + in_quotes(field.name, '\'') + ')';
     DLOG_TRY_ASSIGN(const bool has_undeclared, has_rows(database, table, condition));
     if (!has_undeclared) return {};
-    return refuse(
+    return reject(
         "column " + quoted(field.name) + " of " + quoted(table.name) +
             " has members that its type does not declare, and this change would lose them",
         "Declare them first with dlog topic alter --config schema=..., which rewrites no record.");
 }
 
-/// Fails if SQL cannot copy the table's rows as they are.
+/// Fails if SQL cannot copy the table's rows without loss.
 Done check_copy(Database& database, const Table& table, const std::string& change) {
     const bool is_keyed = table.topic->is_keyed();
     for (const contract::Field& field : table.topic->fields) {
@@ -150,15 +150,15 @@ Done check_copy(Database& database, const Table& table, const std::string& chang
         if (!hides_record) continue;
         DLOG_TRY_ASSIGN(const bool is_filled, has_rows(database, table));
         if (!is_filled) return {};
-        return refuse("table " + quoted(table.name) + " cannot " + change + ": its column " +
-                          quoted(field.name) + " hides that part of its records",
+        return reject("table " + quoted(table.name) + " cannot " + change + ": its column " +
+                          quoted(field.name) + " shadows the system column of that name",
                       "Create a new table, and fill it with INSERT INTO ... SELECT.");
     }
     const std::string condition =
         is_keyed ? "_error IS NOT NULL" : "_error IS NOT NULL OR _key IS NOT NULL";
     DLOG_TRY_ASSIGN(const bool has_others, has_rows(database, table, condition));
     if (!has_others) return {};
-    return refuse("table " + quoted(table.name) + " cannot " + change + ": it has records that " +
+    return reject("table " + quoted(table.name) + " cannot " + change + ": it has records that " +
                       (is_keyed ? "" : "have keys or ") + "do not fit its columns",
                   "Create a new table, and fill it with INSERT INTO ... SELECT.");
 }
@@ -192,7 +192,7 @@ Done copy_table(Database& database, const contract::Topic& from, const Table& to
 Done fill_column(Database& database, Table& table, const std::string& column) {
     DLOG_TRY_ASSIGN(const bool is_needed, has_rows(database, table));
     if (is_needed && table.key_columns().empty())
-        return refuse_log(table, "they cannot get a default");
+        return reject_log(table, "they cannot get a default");
     if (is_needed)
         DLOG_TRY(update_as(database, table, table.fields, quoted(column) + " = DEFAULT"));
     return save_table(database, table);
@@ -202,14 +202,15 @@ Done rename_column(Database& database, Table& table, const std::string& from,
                    const std::string& to) {
     DLOG_TRY(check_no_view_names(database, table.name, from));
     if (table.topic->strategy == CompactionStrategy{CompactionStrategy::Kind::kValue, from})
-        return refuse("column " + quoted(from) + " is the table's compaction.strategy.field",
+        return reject("column " + quoted(from) +
+                          " cannot be renamed: it is the table's compaction.strategy.field",
                       "Create a new table, and fill it with INSERT INTO ... SELECT.");
-    // Records may still have a member of the new name, from a column that was dropped.
+    // Records may still contain a member with the new name, left by a dropped column.
     const std::string rest = table.topic->is_keyed() ? " OR _rest IS NOT NULL" : "";
     DLOG_TRY_ASSIGN(const bool has_values,
                     has_rows(database, table, quoted(from) + " IS NOT NULL" + rest));
     if (has_values && table.key_columns().empty())
-        return refuse_log(table, "their members keep their names");
+        return reject_log(table, "their columns cannot be renamed");
     contract::Field& field = *table.find_field(from);
     DLOG_TRY(check_members_declared(database, table, field));
     field.name = to;
@@ -242,9 +243,9 @@ Done change_type(Database& database, Table& table, const std::string& column,
         differs += " OR " + may_hide_padding(table, field);
     DLOG_TRY_ASSIGN(const bool is_rewritten, has_rows(database, table, differs));
     if (is_rewritten && table.key_columns().empty())
-        return refuse_log(table, "their values keep their types");
+        return reject_log(table, "their column types cannot change");
     if (is_rewritten && field.is_key)
-        return refuse("the values of column " + name + " cannot change: it is part of the key",
+        return reject("the values of column " + name + " cannot change: it is part of the key",
                       "Create a new table, and fill it with INSERT INTO ... SELECT.");
     std::vector<contract::Field> fields = table.fields;
     fields.push_back({.name = kSpare, .type = type});
@@ -284,7 +285,7 @@ Done add_primary_key(Database& database, Table& table, Constraint key, const std
         columns += '(' + (field.name == serial ? initial : quoted(field.name)) + "), ";
     }
     Done copied = database.copy_rows(table.name, "SELECT " + columns + "_value FROM temp." + spare);
-    if (!copied && copied.error().sqlstate == "23505")
+    if (!copied && copied.error().sqlstate == sqlstate::kUniqueViolation)
         copied.error().message = "could not create unique index " + quoted(table.key_name());
     DLOG_TRY(std::move(copied));
     DLOG_TRY(database.ask("DROP TABLE temp." + spare));
@@ -299,12 +300,13 @@ Done drop_primary_key(Database& database, Table& table, bool cascades) {
                                  }));
     DLOG_TRY_ASSIGN(const bool is_filled, has_rows(database, table));
     if (is_filled || !table.topic->secrecy.empty())
-        return refuse("the PRIMARY KEY of " + quoted(table.name) + " is the key of its records",
+        return reject("the PRIMARY KEY of " + quoted(table.name) +
+                          " cannot be dropped: it is the key of the topic's records",
                       "Create a new table, and fill it with INSERT INTO ... SELECT.");
     DLOG_TRY(check_inherited_defaults(database, table));
-    // The topic's old records would be rows of a log.
+    // Recreate the topic, or its superseded records would become rows of the keyless table.
     database.notice("the topic " + quoted(table.name) +
-                    " is made anew, without its history and Kafka's settings");
+                    " is recreated without its history and Kafka settings");
     const std::string partitions = std::to_string(table.topic->partition_count);
     Settings settings =
         with_inherited_authors(*table.topic, {{"partitions", partitions}, {"retention.ms", "-1"}});
@@ -316,14 +318,15 @@ Done drop_primary_key(Database& database, Table& table, bool cascades) {
     return save_table(database, table, std::move(settings));
 }
 
-/// A topic keeps its name, so a new one gets the rows.
+/// Topics cannot be renamed, so the rows are copied to a new topic.
 Done rename_table(Database& database, Table& table, const std::string& name) {
     const contract::TopicPtr old = table.topic;
     const bool is_plain = old->model == "table" || old->model == "log" || old->model.empty();
     if (!is_plain || !old->secrecy.empty() || !old->view.empty() || old->fields.empty() ||
         old->strategy.is_ranked())
-        return refuse("only a plain table can be renamed: a new topic gets its rows",
-                      "Create the new one, and fill it with INSERT INTO ... SELECT.");
+        return reject(
+            "cannot rename this table: its rows cannot be copied unchanged to a new topic",
+            "Create a new table, and fill it with INSERT INTO ... SELECT.");
     DLOG_TRY(check_free(database, name));
     DLOG_TRY(check_no_view_names(database, old->name));
     DLOG_TRY(check_copy(database, table, "be renamed"));
@@ -352,8 +355,8 @@ Done rename_table(Database& database, Table& table, const std::string& name) {
     DLOG_TRY_ASSIGN(const auto sequences, owned_sequences(database, old->name));
     DLOG_TRY(change_owner(database, sequences, name, {}));
     database.notice("the new topic " + quoted(name) + " has the rows of " + quoted(old->name) +
-                    ", but not its history, its access rules or Kafka's settings");
-    DLOG_TRY(drop_companion(database, old->name));
+                    ", but not its history, ACLs or Kafka settings");
+    DLOG_TRY(drop_conflict_table(database, old->name));
     return database.drop(old);
 }
 

@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/quotes.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "ddl/column_types.h"
 #include "ddl/syntax.h"
 #include "schema/names.h"
@@ -20,7 +21,7 @@ using schema::SequenceOptions;
 namespace {
 
 Result<Sequence> checked(std::expected<Sequence, std::string> sequence) {
-    if (!sequence) return fail("22023", std::move(sequence).error());
+    if (!sequence) return fail(sqlstate::kInvalidParameterValue, std::move(sequence).error());
     return *std::move(sequence);
 }
 
@@ -31,19 +32,19 @@ Result<SequenceOptions> read_options(SqlReader& reader) {
     return options;
 }
 
-/// Returns null if there is none and it `is_optional`.
+/// Returns null if the sequence does not exist and `is_optional` is true.
 Result<contract::TopicPtr> find_sequence(Database& database, const std::string& name,
-                                       bool is_optional) {
+                                         bool is_optional) {
     DLOG_TRY_ASSIGN(contract::TopicPtr topic, database.find(name));
     if (topic != nullptr && topic->sequence.empty())
-        return fail("42809", quoted(name) + " is not a sequence");
+        return fail(sqlstate::kWrongObjectType, quoted(name) + " is not a sequence");
     if (topic != nullptr) return topic;
     if (!is_optional) return Failure(database.missing(name));
     database.notice("sequence " + quoted(name) + " does not exist, skipping");
     return topic;
 }
 
-/// The columns are those that PostgreSQL's sequences show, and a key.
+/// A sequence's topic has the columns of a PostgreSQL sequence, plus a key.
 Done add_topic(Database& database, const std::string& name, const Sequence& sequence,
                SequenceValue value) {
     Table table{.name = name,
@@ -57,7 +58,7 @@ Done add_topic(Database& database, const std::string& name, const Sequence& sequ
     return database.set_value(table.topic, value);
 }
 
-/// Spells the owner as its table does.
+/// Normalizes the OWNED BY table and column to their stored spelling.
 Done resolve_owner(Database& database, Sequence& sequence) {
     if (sequence.owner_table.empty()) return {};
     DLOG_TRY_ASSIGN(Table owner, load_table(database, sequence.owner_table));
@@ -74,9 +75,9 @@ Done change_users(Database& database, const std::string& sequence,
     for (const contract::TopicPtr& topic : topics) {
         const auto uses = [&](const contract::Field& field) {
             if (sequence_in(field.default_value) != sequence) return false;
-            // A default whose author may not use the sequence is no dependency.
+            // A default does not count as a dependency if its author may not use the sequence.
             const Done checked_use = database.check_default(topic, field);
-            return checked_use || checked_use.error().sqlstate != "42501";
+            return checked_use || checked_use.error().sqlstate != sqlstate::kInsufficientPrivilege;
         };
         if (std::ranges::none_of(topic->fields, uses)) continue;
         DLOG_TRY_ASSIGN(Table table, load_table(database, topic->name));
@@ -93,7 +94,7 @@ Done drop_sequence(Database& database, const contract::TopicPtr& topic, bool cas
             return line.kind == schema::ConstraintKind::kIdentity && line.name == topic->name;
         });
         if (is_identity || !cascades)
-            return fail("2BP01",
+            return fail(sqlstate::kDependentObjectsStillExist,
                         "cannot drop sequence " + topic->name + " because column " + field.name +
                             " of table " + table.name + " requires it",
                         is_identity ? "Use ALTER COLUMN ... DROP IDENTITY."
@@ -104,13 +105,9 @@ Done drop_sequence(Database& database, const contract::TopicPtr& topic, bool cas
     return database.drop(topic);
 }
 
-/// A topic's name has fewer letters than a column's.
+/// Topic names allow fewer characters than column names.
 std::string as_topic_name(std::string name) {
-    const auto is_foreign = [](char c) {
-        const char letter = lower_ascii(c);
-        return (letter < 'a' || letter > 'z') && (c < '0' || c > '9');
-    };
-    std::ranges::replace_if(name, is_foreign, '_');
+    std::ranges::replace_if(name, [](char c) { return !is_alphanumeric(c); }, '_');
     return name;
 }
 
@@ -122,14 +119,14 @@ Result<SequenceRange> next_range(const std::string& name, const Sequence& sequen
     const bool is_rising = sequence.increment > 0;
     const std::int64_t begin = is_rising ? sequence.least : sequence.most;
     const std::int64_t end = is_rising ? sequence.most : sequence.least;
-    // No sum of two of the numbers overflows in it.
+    // 128-bit arithmetic prevents overflow in the sums below.
     __extension__ using Wide = __int128;
     Wide next = Wide(value.last) + (value.is_called ? sequence.increment : 0);
     const bool is_beyond = is_rising ? next > end : next < end;
     if (is_beyond && !sequence.is_cycling)
-        return fail("2200H", std::string("nextval: reached ") +
-                                 (is_rising ? "maximum" : "minimum") + " value of sequence " +
-                                 quoted(name) + " (" + std::to_string(end) + ')');
+        return fail(sqlstate::kSequenceGeneratorLimitExceeded,
+                    std::string("nextval: reached ") + (is_rising ? "maximum" : "minimum") +
+                        " value of sequence " + quoted(name) + " (" + std::to_string(end) + ')');
     if (next < sequence.least || next > sequence.most) next = begin;
     const Wide count = std::min<Wide>(wanted, (end - next) / sequence.increment + 1);
     return SequenceRange{.next = static_cast<std::int64_t>(next),
@@ -144,8 +141,8 @@ Done create_sequence(Database& database, SqlReader& reader, bool is_temporary) {
     DLOG_TRY_ASSIGN(Sequence sequence, checked(schema::make_sequence(options)));
     Done is_free = is_temporary ? Done() : check_free(database, name);
     if (is_temporary && database.temporary_sequence(name) != nullptr)
-        is_free = fail("42P07", "relation " + quoted(name) + " already exists");
-    if (!is_free && is_optional && is_free.error().sqlstate == "42P07") {
+        is_free = fail(sqlstate::kDuplicateTable, "relation " + quoted(name) + " already exists");
+    if (!is_free && is_optional && is_free.error().sqlstate == sqlstate::kDuplicateTable) {
         database.notice(is_free.error().message + ", skipping");
         return {};
     }
@@ -159,11 +156,12 @@ Done alter_sequence(Database& database, SqlReader& reader) {
     const bool is_optional = reader.take({"if", "exists"});
     DLOG_TRY_ASSIGN(const std::string name, read_relation(reader));
     if (database.temporary_sequence(name) != nullptr)
-        return refuse("a temporary sequence cannot be changed", "Use setval, or create it anew.");
+        return reject("a temporary sequence cannot be changed",
+                      "Use setval, or recreate the sequence.");
     DLOG_TRY_ASSIGN(const contract::TopicPtr topic, find_sequence(database, name, is_optional));
     if (topic == nullptr) return {};
     if (reader.take({"owner", "to"})) {
-        database.notice("topics have no owners: access rules say who may use them");
+        database.notice("topics have no owners: access is controlled by ACLs");
         return {};
     }
     if (reader.take({"rename", "to"})) {
@@ -196,7 +194,8 @@ Result<std::string> add_column_sequence(Database& database, const Table& table,
                                         bool is_temporary) {
     options.type = sequence_type(column.type);
     if (options.type->empty())
-        return fail("22023", "identity column type must be smallint, integer, or bigint");
+        return fail(sqlstate::kInvalidParameterValue,
+                    "identity column type must be smallint, integer, or bigint");
     options.owner_table = table.name;
     options.owner_column = column.name;
     DLOG_TRY_ASSIGN(const Sequence sequence, checked(schema::make_sequence(options)));
@@ -230,8 +229,8 @@ Done change_sequence(Database& database, const contract::TopicPtr& topic,
     if (!options.restart) return {};
     const std::int64_t value = options.restart->value_or(sequence.start);
     if (value < sequence.least || value > sequence.most)
-        return fail("22023", "RESTART value (" + std::to_string(value) +
-                                 ") is outside of the sequence's bounds");
+        return fail(sqlstate::kInvalidParameterValue, "RESTART value (" + std::to_string(value) +
+                                                          ") is outside of the sequence's bounds");
     return database.set_value(table.topic, {.last = value});
 }
 
@@ -250,11 +249,12 @@ Done rename_sequence(Database& database, const contract::TopicPtr& topic, const 
     return database.drop(topic);
 }
 
-Result<std::vector<contract::TopicPtr>> owned_sequences(Database& database, const std::string& table,
-                                                      std::string_view column) {
+Result<std::vector<contract::TopicPtr>> owned_sequences(Database& database,
+                                                        const std::string& table,
+                                                        std::string_view column) {
     DLOG_TRY_ASSIGN(auto topics, database.topics());
     DLOG_TRY_ASSIGN(const contract::TopicPtr owner, database.find(table));
-    // Anybody can name any table in the setting of a sequence, which must not block that table.
+    // Any user can name any table as a sequence's owner, and that must not block DDL on the table.
     const auto is_foreign = [&](const std::string& name) {
         const auto uses = [&](const contract::Field& field) {
             return sequence_in(field.default_value) == name;

@@ -1,24 +1,22 @@
 #include "ddl/statement.h"
 
-#include <algorithm>
-#include <array>
 #include <utility>
 
-#include "base/ascii.h"
 #include "base/assert.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "ddl/indexes.h"
 #include "ddl/sequences.h"
+#include "ddl/syntax.h"
 #include "ddl/tables.h"
 #include "ddl/views.h"
-#include "ddl/syntax.h"
 #include "schema/sql_parts.h"
 
 namespace dlog::ddl {
 
 namespace {
 
-/// A statement whose first words are read.
+/// A statement whose leading keywords have been consumed.
 struct Call {
     Database& database;
     SqlReader& reader;
@@ -33,7 +31,7 @@ Result<std::pair<std::string, std::string>> read_column_name(SqlReader& reader) 
     return std::pair(*std::move(table), std::move(column));
 }
 
-/// Reads what stands between COMMENT ON and IS. Returns the table that keeps the comment.
+/// Parses the object between COMMENT ON and IS. Returns the table that stores the comment.
 Result<Table> read_commented(Database& database, SqlReader& reader, schema::Comment& comment) {
     comment.kind = reader.peek().value();
     if (reader.take({"column"})) {
@@ -54,22 +52,23 @@ Result<Table> read_commented(Database& database, SqlReader& reader, schema::Comm
                reader.take({"materialized", "view"}) || reader.take({"sequence"})) {
         comment.kind = "table";
     } else {
-        return refuse("only tables, sequences, columns, indexes and constraints keep a comment");
+        return reject(
+            "COMMENT is supported only on tables, sequences, columns, indexes and constraints");
     }
     DLOG_TRY_ASSIGN(const std::string name, read_relation(reader));
     DLOG_TRY_ASSIGN(Table table, load_table(database, name));
     if (comment.name.empty() || comment.name == table.key_name() ||
         table.find_constraint(comment.name) != nullptr)
         return table;
-    return fail("42704", "constraint " + quoted(comment.name) + " for table " + quoted(name) +
-                             " does not exist");
+    return fail(sqlstate::kUndefinedObject, "constraint " + quoted(comment.name) + " for table " +
+                                                quoted(name) + " does not exist");
 }
 
 Done comment_on(const Call& call) {
     SqlReader& reader = call.reader;
-    // pg_dump writes these by itself.
+    // pg_dump emits these comments automatically.
     if (reader.take({"schema"}) || reader.take({"extension"})) {
-        call.database.notice("the comment is not kept: only tables and their parts have some");
+        call.database.notice("the comment is ignored: schemas and extensions cannot have comments");
         return {};
     }
     schema::Comment comment;
@@ -82,7 +81,7 @@ Done comment_on(const Call& call) {
     return save_table(call.database, table);
 }
 
-/// ANALYZE and VACUUM only look whether the tables exist: the node keeps them in order by itself.
+/// ANALYZE and VACUUM only check that the tables exist, because maintenance is automatic.
 Done maintain(const Call& call) {
     SqlReader& reader = call.reader;
     (void)schema::take_bracketed(reader);
@@ -97,19 +96,19 @@ Done maintain(const Call& call) {
     return expect_end(reader);
 }
 
-/// Frameworks ask for uuid-ossp or pgcrypto before they give a key a random default.
+/// Frameworks create uuid-ossp or pgcrypto before they give a key a random default.
 Done create_extension(const Call& call) {
     call.reader.take({"if", "not", "exists"});
     DLOG_TRY_ASSIGN(const std::string name, read_name(call.reader));
-    // Each schema that Rails has dumped from PostgreSQL asks for it.
+    // Every schema that Rails dumps from PostgreSQL requests plpgsql.
     if (name == "plpgsql") {
-        call.database.notice("extension \"plpgsql\" is left out: there are no procedures");
+        call.database.notice("extension \"plpgsql\" is ignored: procedures are not supported");
         return {};
     }
     if (name != "uuid-ossp" && name != "pgcrypto")
-        return refuse("extension " + quoted(name) + " is not available",
-                      "DLog has no extensions of PostgreSQL's.");
-    call.database.notice("of extension " + quoted(name) + " there is only " +
+        return reject("extension " + quoted(name) + " is not available",
+                      "DLog does not support PostgreSQL extensions.");
+    call.database.notice("extension " + quoted(name) + " provides only " +
                          (name == "pgcrypto" ? "gen_random_uuid()" : "uuid_generate_v4()") +
                          ", which needs no CREATE EXTENSION");
     return {};
@@ -137,7 +136,7 @@ Done with_reader(const Call& call) {
     return Run(call.database, call.reader);
 }
 
-/// Whether columns follow the table's name, and no query.
+/// Whether the table name is followed by column definitions rather than a query.
 bool defines_columns(SqlReader reader) {
     reader.take({"if", "not", "exists"});
     do {
@@ -146,7 +145,7 @@ bool defines_columns(SqlReader reader) {
     if (!reader.peek().is_sign('(')) return false;
     while (!reader.is_at_end() && !reader.peek().is("as"))
         if (!schema::take_bracketed(reader)) {
-            // An open bracket would be read to the end again and again.
+            // Stop at an unclosed bracket, which would cause repeated scans to the end.
             if (reader.peek().is_sign('(')) return true;
             reader.skip();
         }
@@ -169,7 +168,7 @@ std::optional<Form> read_create(SqlReader& reader) {
         return Form{{"CREATE VIEW"}, create_stored_view<true>};
     if (!reader.take({"local"})) reader.take({"global"});
     const bool is_temporary = reader.take({"temp"}) || reader.take({"temporary"});
-    // Every table is a log.
+    // UNLOGGED is ignored, because every table is stored as a log.
     reader.take({"unlogged"});
     if (reader.take({"table"})) {
         if (!defines_columns(reader)) return std::nullopt;
@@ -201,7 +200,7 @@ std::optional<Form> read_create(SqlReader& reader) {
 }
 
 std::optional<Form> read_form(SqlReader& reader) {
-    // Nearly all statements end here.
+    // Fast path for the most common statements.
     const SqlToken first = reader.peek();
     if (first.is("select") || first.is("insert") || first.is("update")) return std::nullopt;
     if (reader.take({"create"})) return read_create(reader);

@@ -1,4 +1,4 @@
-/// The way in: which statements this room has, and how one is run.
+/// The module's entry point: classifies and runs DDL statements.
 #pragma once
 
 #include <optional>
@@ -10,16 +10,16 @@
 namespace dlog::ddl {
 
 struct Kind {
-    /// PostgreSQL's word for what is done: "CREATE TABLE".
+    /// PostgreSQL's command tag, such as "CREATE TABLE".
     std::string_view tag;
-    /// A read-only transaction refuses it.
+    /// If true, the statement is rejected in a read-only transaction.
     bool is_writing = true;
 };
 
-/// Returns nothing for a statement that is the engine's. Reads little more than its first words.
+/// Returns `nullopt` if the engine handles the statement. Mostly reads only the leading keywords.
 [[nodiscard]] std::optional<Kind> kind_of(std::string_view text);
 
-/// Runs a statement that has a kind. After an error the transaction has to be rolled back.
+/// Runs a statement that `kind_of` recognizes. After an error, the transaction must be rolled back.
 [[nodiscard]] Done run(Database& database, const std::string& text);
 
 }  // namespace dlog::ddl

@@ -5,16 +5,17 @@
 #include "base/ascii.h"
 #include "base/quotes.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "schema/sql_parts.h"
 
 namespace dlog::ddl {
 
 namespace {
 
-/// PostgreSQL cuts the names that it makes to so many bytes.
-constexpr std::size_t kNameBytesMost = 63;
+/// PostgreSQL truncates generated names to this length.
+constexpr std::size_t kNameBytesMax = 63;
 
-/// Takes one character of UTF-8 off the end.
+/// Removes the last UTF-8 character.
 void shorten(std::string& text) {
     while (text.size() > 1 && (text.back() & 0xC0) == 0x80) text.pop_back();
     text.pop_back();
@@ -27,24 +28,19 @@ bool is_name(const SqlToken& token, std::string_view name) {
 
 }  // namespace
 
-Failure fail(std::string sqlstate, std::string message, std::string hint) {
-    return Failure(contract::Error{
-        .sqlstate = std::move(sqlstate), .message = std::move(message), .hint = std::move(hint)});
-}
-
-Failure refuse(std::string message, std::string hint) {
-    return fail("0A000", std::move(message), std::move(hint));
+Failure reject(std::string message, std::string hint) {
+    return fail(sqlstate::kFeatureNotSupported, std::move(message), std::move(hint));
 }
 
 Failure syntax_error(const SqlReader& reader) {
-    constexpr std::size_t kShownMost = 100;
-    if (reader.is_at_end()) return fail("42601", "syntax error at end of input");
+    constexpr std::size_t kShownMax = 100;
+    if (reader.is_at_end()) return fail(sqlstate::kSyntaxError, "syntax error at end of input");
     std::string token(reader.peek().text);
-    if (token.size() > kShownMost) {
-        token.resize(kShownMost);
+    if (token.size() > kShownMax) {
+        token.resize(kShownMax);
         shorten(token);
     }
-    return fail("42601", "syntax error at or near \"" + token + '"');
+    return fail(sqlstate::kSyntaxError, "syntax error at or near \"" + token + '"');
 }
 
 Done expect_end(SqlReader& reader) {
@@ -66,7 +62,7 @@ Result<std::string> read_relation(SqlReader& reader) {
         name = schema::take_relation(reader);
     if (!name) return syntax_error(reader);
     if (reader.peek().is_sign('.'))
-        return fail("3F000", "schema " + quoted(*name) + " does not exist",
+        return fail(sqlstate::kInvalidSchemaName, "schema " + quoted(*name) + " does not exist",
                     "All tables are in the schema \"public\".");
     return *std::move(name);
 }
@@ -96,7 +92,7 @@ std::string choose_name(std::string table, const std::vector<std::string>& colum
     for (int number = 0;; ++number) {
         const std::string end =
             '_' + std::string(ending) + (number == 0 ? "" : std::to_string(number));
-        while (table.size() + middle.size() + end.size() > kNameBytesMost)
+        while (table.size() + middle.size() + end.size() > kNameBytesMax)
             shorten(table.size() >= middle.size() ? table : middle);
         std::string name = table + middle + end;
         if (!is_taken(name)) return name;

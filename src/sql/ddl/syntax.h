@@ -1,4 +1,4 @@
-/// Errors, names and small parts that all statements of this room have.
+/// Error and parsing helpers shared by all DDL statements.
 #pragma once
 
 #include <expected>
@@ -12,21 +12,21 @@
 
 namespace dlog::ddl {
 
+using contract::fail;
 using Failure = std::unexpected<contract::Error>;
 
-[[nodiscard]] Failure fail(std::string sqlstate, std::string message, std::string hint = {});
-/// 0A000
-[[nodiscard]] Failure refuse(std::string message, std::string hint = {});
-/// 42601, at the reader's next token.
+/// Returns a feature_not_supported error (0A000).
+[[nodiscard]] Failure reject(std::string message, std::string hint = {});
+/// Returns a syntax error (42601) at the reader's next token.
 [[nodiscard]] Failure syntax_error(const SqlReader& reader);
 [[nodiscard]] Done expect_end(SqlReader& reader);
 
 [[nodiscard]] Result<std::string> read_name(SqlReader& reader);
-/// Fails with 3F000 for a relation of another schema than `public`.
+/// Fails with 3F000 for a relation in a schema other than `public`.
 [[nodiscard]] Result<std::string> read_relation(SqlReader& reader);
 /// Reads `a, ONLY b`.
 [[nodiscard]] Result<std::vector<std::string>> read_relations(SqlReader& reader);
-/// Takes CASCADE or RESTRICT, and returns true for the first.
+/// Consumes an optional CASCADE or RESTRICT. Returns true for CASCADE.
 bool take_cascade(SqlReader& reader);
 
 /// A name in double quotes, for statements and messages.
@@ -37,8 +37,8 @@ bool take_cascade(SqlReader& reader);
                                       std::string_view ending,
                                       const std::function<bool(const std::string&)>& is_taken);
 
-/// Whether the name stands in the SQL, perhaps with another meaning. This can rule out a
-/// dependency, but only a parse tree establishes one.
+/// Whether the name occurs as a token in the SQL, in any role. This can rule out a dependency, but
+/// only a parse tree establishes one.
 [[nodiscard]] bool mentions(std::string_view sql, std::string_view name);
 
 }  // namespace dlog::ddl

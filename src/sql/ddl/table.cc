@@ -5,6 +5,7 @@
 
 #include "base/ascii.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "ddl/syntax.h"
 #include "schema/columns.h"
 
@@ -15,19 +16,19 @@ using schema::ConstraintKind;
 
 namespace {
 
-/// Seven days: how far back AT can go unless the statement says otherwise.
+/// Seven days: the default time travel window for AT.
 constexpr const char* kHistoryMs = "604800000";
 
-bool needs_companion(const std::vector<Constraint>& constraints) {
+bool needs_conflict_table(const std::vector<Constraint>& constraints) {
     return std::ranges::any_of(constraints, [](const Constraint& constraint) {
         return constraint.is_unique || constraint.kind == ConstraintKind::kForeignKey;
     });
 }
 
-Done add_companion(Database& database, const std::string& table) {
-    DLOG_TRY_ASSIGN(const contract::TopicPtr found, database.find(companion_name(table)));
+Done add_conflict_table(Database& database, const std::string& table) {
+    DLOG_TRY_ASSIGN(const contract::TopicPtr found, database.find(conflict_table_name(table)));
     if (found != nullptr) return {};
-    return database.create({.name = companion_name(table),
+    return database.create({.name = conflict_table_name(table),
                             .fields = {{.name = "entry", .type = "VARCHAR", .is_key = true}},
                             .settings = keyed_settings()});
 }
@@ -42,7 +43,7 @@ Done check_defaults_survive(const Table& table) {
     constexpr auto kDefault = &schema::Column::default_value;
     // The controller rejects a setting that does not parse.
     if (!stored || std::ranges::equal(*stored, columns, {}, kDefault, kDefault)) return {};
-    return refuse("the columns of " + quoted(table.name) +
+    return reject("the columns of " + quoted(table.name) +
                       " cannot be stored: a type or a default has an unclosed bracket or quote",
                   "Correct it with dlog topic alter --config schema=...");
 }
@@ -55,14 +56,15 @@ auto or_none(Parsed parsed) {
 }  // namespace
 
 contract::Field* Table::find_field(std::string_view column) {
-    const auto found = std::ranges::find_if(
-        fields, [&](const contract::Field& each) { return equal_ignoring_case(each.name, column); });
+    const auto found = std::ranges::find_if(fields, [&](const contract::Field& each) {
+        return equal_ignoring_case(each.name, column);
+    });
     return found == fields.end() ? nullptr : &*found;
 }
 
 Result<contract::Field*> Table::field(std::string_view column) {
     if (contract::Field* const found = find_field(column)) return found;
-    return fail("42703",
+    return fail(sqlstate::kUndefinedColumn,
                 "column " + quoted(column) + " of relation " + quoted(name) + " does not exist");
 }
 
@@ -106,7 +108,7 @@ void Table::set_comment(std::string_view kind, std::string_view part, std::strin
 }
 
 Table table_of(const contract::TopicPtr& topic) {
-    // The log takes no setting that cannot be read.
+    // The log rejects settings that do not parse, so parse errors are not expected here.
     return {.name = topic->name,
             .topic = topic,
             .fields = topic->fields,
@@ -130,10 +132,10 @@ Done save_table(Database& database, Table& table, Settings settings) {
         settings[std::string(schema::kIndexesSetting)] = indexes_text(table.indexes);
     if (table.comments != before.comments)
         settings[std::string(schema::kCommentsSetting)] = comments_text(table.comments);
-    if (needs_companion(table.constraints))
-        DLOG_TRY(add_companion(database, table.name));
-    else if (needs_companion(before.constraints))
-        DLOG_TRY(drop_companion(database, table.name));
+    if (needs_conflict_table(table.constraints))
+        DLOG_TRY(add_conflict_table(database, table.name));
+    else if (needs_conflict_table(before.constraints))
+        DLOG_TRY(drop_conflict_table(database, table.name));
 
     if (table.topic == nullptr) {
         DLOG_TRY(database.create({table.name, table.fields, std::move(settings)}));
@@ -156,13 +158,14 @@ Settings keyed_settings() {
             {"partitions", "1"}};
 }
 
-std::string companion_name(std::string_view table) {
-    return std::string(table).append(schema::kCompanionEnding);
+std::string conflict_table_name(std::string_view table) {
+    return std::string(table).append(schema::kConflictTableEnding);
 }
 
-Done drop_companion(Database& database, const std::string& table) {
-    DLOG_TRY_ASSIGN(const contract::TopicPtr companion, database.find(companion_name(table)));
-    return companion == nullptr ? Done() : database.drop(companion);
+Done drop_conflict_table(Database& database, const std::string& table) {
+    DLOG_TRY_ASSIGN(const contract::TopicPtr conflict_table,
+                    database.find(conflict_table_name(table)));
+    return conflict_table == nullptr ? Done() : database.drop(conflict_table);
 }
 
 Result<std::set<std::string>> relation_names(Database& database, const Table* changed) {
@@ -181,7 +184,7 @@ Result<std::set<std::string>> relation_names(Database& database, const Table* ch
 Done check_free(Database& database, const std::string& name, const Table* changed) {
     DLOG_TRY_ASSIGN(const auto names, relation_names(database, changed));
     if (!names.contains(lower_ascii(name))) return {};
-    return fail("42P07", "relation " + quoted(name) + " already exists");
+    return fail(sqlstate::kDuplicateTable, "relation " + quoted(name) + " already exists");
 }
 
 Result<bool> has_rows(Database& database, const Table& table, const std::string& condition) {

@@ -1,4 +1,4 @@
-/// The definition of a table, as it lies in the settings of its topic.
+/// A table definition, as stored in the settings of its topic.
 #pragma once
 
 #include <map>
@@ -18,7 +18,7 @@ using Settings = std::map<std::string, std::string>;
 
 struct Table {
     std::string name;
-    /// As it was loaded or saved last. Null for a table that is being created.
+    /// The topic as last loaded or saved. Null for a table that is being created.
     contract::TopicPtr topic = nullptr;
     std::vector<contract::Field> fields = {};
     std::vector<schema::Constraint> constraints = {};
@@ -31,10 +31,10 @@ struct Table {
     [[nodiscard]] Result<contract::Field*> field(std::string_view column);
     /// Null if there is none. Foreign keys of other tables do not count.
     [[nodiscard]] schema::Constraint* find_constraint(std::string_view constraint);
-    /// The columns of the PRIMARY KEY in the order that it names them; empty if there is none.
+    /// The PRIMARY KEY columns in declared order; empty if there is no key.
     [[nodiscard]] std::vector<std::string> key_columns() const;
     [[nodiscard]] std::string key_name() const;
-    /// The names of its indexes, with those of its key and its UNIQUE constraints.
+    /// The names of all indexes, including those of the primary key and UNIQUE constraints.
     [[nodiscard]] std::vector<std::string> index_names() const;
     /// Replaces a comment. An empty text removes it.
     void set_comment(std::string_view kind, std::string_view part, std::string text);
@@ -43,16 +43,16 @@ struct Table {
 [[nodiscard]] Table table_of(const contract::TopicPtr& topic);
 /// Fails if there is no topic of this name.
 [[nodiscard]] Result<Table> load_table(Database& database, const std::string& name);
-/// Creates the topic or changes it, with the `settings` beside those of the definition. Creates or
-/// drops its companion too.
+/// Creates or alters the topic, applying `settings` in addition to the table definition. Also
+/// creates or drops its conflict table.
 [[nodiscard]] Done save_table(Database& database, Table& table, Settings settings = {});
 
-/// The settings of a topic whose newest record of each key is a row.
+/// The default topic settings for a table with a primary key.
 [[nodiscard]] Settings keyed_settings();
-[[nodiscard]] std::string companion_name(std::string_view table);
-[[nodiscard]] Done drop_companion(Database& database, const std::string& table);
+[[nodiscard]] std::string conflict_table_name(std::string_view table);
+[[nodiscard]] Done drop_conflict_table(Database& database, const std::string& table);
 
-/// The names of all tables and their indexes, in small letters. `changed` counts as it is now.
+/// Returns the lowercase names of all tables and indexes. `changed` overrides its saved version.
 [[nodiscard]] Result<std::set<std::string>> relation_names(Database& database,
                                                            const Table* changed = nullptr);
 /// Fails with 42P07 if a table or an index has the name.

@@ -1,5 +1,5 @@
-/// The statements about whole tables. Each reader stands behind the word TABLE, or behind TRUNCATE.
-/// `text` is the whole statement, which the engine runs if it is about a temporary table.
+/// Table statements. Each reader is positioned after the keyword TABLE or TRUNCATE. `text` is the
+/// whole statement, which the engine runs directly for a temporary table.
 #pragma once
 
 #include <string>
@@ -14,8 +14,8 @@ namespace dlog::ddl {
 [[nodiscard]] Done drop_tables(Database& database, SqlReader& reader);
 [[nodiscard]] Done truncate_tables(Database& database, SqlReader& reader);
 
-/// Reads `(partitions = 3, "retention.ms" = 7 * 86400000)`. Leaves out what only tells PostgreSQL
-/// how to store a table.
+/// Parses `(partitions = 3, "retention.ms" = 7 * 86400000)`. Ignores PostgreSQL's storage
+/// parameters.
 [[nodiscard]] Result<Settings> read_settings(Database& database, SqlReader& reader);
 
 }  // namespace dlog::ddl

@@ -1,14 +1,14 @@
 #include "ddl/views.h"
 
-#include <algorithm>
 #include <array>
 #include <optional>
 #include <utility>
 #include <vector>
 
 #include "base/result.h"
-#include "ddl/table.h"
+#include "base/sqlstate.h"
 #include "ddl/syntax.h"
+#include "ddl/table.h"
 #include "schema/live.h"
 #include "schema/sql_parts.h"
 
@@ -34,7 +34,7 @@ std::optional<ViewKind> view_kind_of(const contract::Topic& topic) {
 Failure is_no(const contract::Topic& topic, ViewKind wanted) {
     const auto kind = view_kind_of(topic);
     return fail(
-        "42809", quoted(topic.name) + " is not a " + name_of(wanted),
+        sqlstate::kWrongObjectType, quoted(topic.name) + " is not a " + name_of(wanted),
         std::string(kind ? kDrops.at(std::to_underlying(*kind)) : "DROP TABLE") + " removes it.");
 }
 
@@ -43,7 +43,7 @@ bool reads(Database& database, const contract::Topic& view, const std::string& t
     return view.name != table && database.view_refers_to(view, table, column);
 }
 
-/// Other sessions would read a table of their own by that name, or none.
+/// In other sessions, the name of a temporary table would resolve to a different table or none.
 Done check_no_temporary(Database& database, std::string_view query) {
     for (SqlReader reader(query); !reader.is_at_end();) {
         if (!reader.take({"from"}) && !reader.take({"join"})) {
@@ -53,7 +53,7 @@ Done check_no_temporary(Database& database, std::string_view query) {
         SqlReader ahead = reader;
         const auto name = schema::take_identifier(ahead);
         if (name && database.is_temporary(*name))
-            return refuse("a stored view cannot read the temporary table " + quoted(*name),
+            return reject("a stored view cannot read the temporary table " + quoted(*name),
                           "CREATE TEMP VIEW makes a view for this session.");
     }
     return {};
@@ -64,12 +64,13 @@ Done check_query(Database& database, const SqlReader& reader, const std::string&
     const bool is_query = first.is("select") || first.is("with") || first.is("values") ||
                           first.is("from") || first.is("table") || first.is_sign('(');
     if (!is_query) return syntax_error(reader);
-    // This checks only the syntax. A topic whose setting is no SELECT would show its own records.
+    // Checks only the syntax. If the `view` setting were not a SELECT, the topic's own records
+    // would be returned instead.
     DLOG_TRY(database.ask("WITH unused AS (" + query + ") SELECT 1"));
     return check_no_temporary(database, query);
 }
 
-/// Reads `[(a, b)]`. Returns an empty text if there is no such list.
+/// Parses an optional column list `(a, b)`. Returns an empty string if there is none.
 Result<std::string> read_view_columns(SqlReader& reader) {
     if (!reader.peek().is_sign('(')) return std::string();
     const auto names = schema::take_identifiers(reader);
@@ -82,13 +83,13 @@ std::string with_view_columns(std::string_view query, const std::string& columns
     return "SELECT * FROM (" + std::string(query) + ") AS named (" + columns + ')';
 }
 
-Done refuse_if_read(Database& database, const std::string& table, const std::string& column,
+Done reject_if_read(Database& database, const std::string& table, const std::string& column,
                     const std::string& verb, const char* hint) {
     DLOG_TRY_ASSIGN(const auto topics, database.topics());
     for (const contract::TopicPtr& topic : topics) {
         if (!reads(database, *topic, table, column)) continue;
         const std::string part = column.empty() ? "" : "column " + quoted(column) + " of ";
-        return fail("2BP01",
+        return fail(sqlstate::kDependentObjectsStillExist,
                     "cannot " + verb + ' ' + part + "table " + quoted(table) + " because the " +
                         name_of(*view_kind_of(*topic)) + ' ' + quoted(topic->name) + " reads it",
                     hint);
@@ -112,7 +113,8 @@ Done create_view(Database& database, SqlReader& reader, bool replaces) {
     DLOG_TRY_ASSIGN(const std::string name, read_relation(reader));
     DLOG_TRY_ASSIGN(const std::string columns, read_view_columns(reader));
     if (reader.peek().is("with"))
-        return refuse("a view has no options", "It reads with the rights of whoever queries it.");
+        return reject("view options are not supported",
+                      "A view runs with the privileges of the querying user.");
     if (!reader.take({"as"})) return syntax_error(reader);
     const std::string query = with_view_columns(rest_of(reader), columns);
     DLOG_TRY_ASSIGN(const contract::TopicPtr existing, database.find(name));
@@ -132,7 +134,7 @@ Done create_view(Database& database, SqlReader& reader, bool replaces) {
         view.settings.emplace("partitions", "1");
         DLOG_TRY(database.create(std::move(view)));
     }
-    // The query may lead back to the view, or call a function that no view may call.
+    // Detects recursive views, and calls to functions that are not allowed in views.
     DLOG_TRY(database.ask("DESCRIBE SELECT * FROM public." + quoted(name)));
     return {};
 }
@@ -140,7 +142,8 @@ Done create_view(Database& database, SqlReader& reader, bool replaces) {
 Done drop_view(Database& database, const contract::TopicPtr& view) {
     DLOG_TRY(database.drop(view));
     if (!view->is_materialized()) return {};
-    DLOG_TRY_ASSIGN(const contract::TopicPtr late, database.find(schema::late_topic_of(view->name)));
+    DLOG_TRY_ASSIGN(const contract::TopicPtr late,
+                    database.find(schema::late_topic_of(view->name)));
     const bool is_its_own = late != nullptr && late->find_field("source_offset") != nullptr;
     return is_its_own ? database.drop(late) : Done();
 }
@@ -166,7 +169,7 @@ Done drop_views(Database& database, SqlReader& reader, ViewKind kind) {
         DLOG_TRY(drop_view(database, topic));
         dropped.push_back(topic->name);
     }
-    // Views of the list may read each other.
+    // Check dependencies last, because the listed views may read each other.
     for (const std::string& name : dropped)
         DLOG_TRY(cascades ? drop_views_of(database, name) : check_no_view(database, name));
     return {};
@@ -190,28 +193,30 @@ Done drop_views_of(Database& database, const std::string& table) {
 }
 
 Done check_no_view(Database& database, const std::string& table, const std::string& column) {
-    return refuse_if_read(database, table, column, "drop",
-                          column.empty() ? "With CASCADE at its end the statement drops both."
-                                         : "With CASCADE at its end the statement drops it all the "
-                                           "same. The view cannot be read then.");
+    return reject_if_read(
+        database, table, column, "drop",
+        column.empty()
+            ? "Add CASCADE to drop both."
+            : "Add CASCADE to drop the column anyway. The view can then no longer be queried.");
 }
 
 Done check_no_view_names(Database& database, const std::string& table, const std::string& column) {
-    return refuse_if_read(database, table, column, "rename",
+    return reject_if_read(database, table, column, "rename",
                           "Drop the view, and create it with the new name afterwards.");
 }
 
 Done check_is_table(const contract::Topic& topic) {
     DLOG_TRY(check_not_live(topic));
     if (topic.view.empty() || !topic.fields.empty()) return {};
-    return fail("42809", quoted(topic.name) + " is not a table", "DROP VIEW removes it.");
+    return fail(sqlstate::kWrongObjectType, quoted(topic.name) + " is not a table",
+                "DROP VIEW removes it.");
 }
 
 Done alter_view(Database& database, SqlReader& reader, const std::string& text) {
     reader.take({"if", "exists"});
     DLOG_TRY_ASSIGN(const std::string name, read_relation(reader));
     if (!database.is_temporary(name))
-        return refuse("a view cannot be altered", "Drop it, and create it anew.");
+        return reject("a view cannot be altered", "Drop and recreate it.");
     DLOG_TRY(database.ask(text));
     return {};
 }
@@ -219,7 +224,8 @@ Done alter_view(Database& database, SqlReader& reader, const std::string& text) 
 Done check_not_live(const contract::Topic& topic) {
     if (!topic.is_live()) return {};
     const ViewKind kind = *view_kind_of(topic);
-    return fail("42809", "cannot change " + name_of(kind) + ' ' + quoted(topic.name),
+    return fail(sqlstate::kWrongObjectType,
+                "cannot change " + name_of(kind) + ' ' + quoted(topic.name),
                 "The node keeps it up to date. " +
                     std::string(kDrops.at(std::to_underlying(kind))) + " removes it.");
 }

@@ -1,5 +1,6 @@
 #include "ddl/violations.h"
 
+#include "base/sqlstate.h"
 #include "ddl/syntax.h"
 #include "schema/names.h"
 #include "schema/sql_parts.h"
@@ -8,7 +9,7 @@ namespace dlog::ddl {
 
 namespace {
 
-/// Whether the rest of an index's key only says how it is ordered.
+/// Whether the next token starts an index key's order, collation or operator class.
 bool is_order(const SqlReader& reader) {
     const SqlToken& token = reader.peek();
     return token.is("asc") || token.is("desc") || token.is("nulls") || token.is("collate") ||
@@ -44,14 +45,14 @@ contract::Error duplicate_key(const schema::Constraint& unique, const std::strin
         keys += i == 0 ? "" : ", ";
         keys += unique.columns[i].empty() ? unique.keys[i] : schema::quoted_name(unique.columns[i]);
     }
-    return {.sqlstate = "23505",
+    return {.sqlstate = sqlstate::kUniqueViolation,
             .message = "duplicate key value violates unique constraint " + quoted(unique.name),
             .detail = key_text(keys, values) + " already exists."};
 }
 
 contract::Error missing_key(const std::string& table, const schema::Constraint& key,
-                          const std::string& values) {
-    return {.sqlstate = "23503",
+                            const std::string& values) {
+    return {.sqlstate = sqlstate::kForeignKeyViolation,
             .message = "insert or update on table " + quoted(table) +
                        " violates foreign key constraint " + quoted(key.name),
             .detail = key_text(schema::identifiers_text(key.columns), values) +
@@ -59,8 +60,8 @@ contract::Error missing_key(const std::string& table, const schema::Constraint& 
 }
 
 contract::Error referenced_key(const std::string& table, const schema::Constraint& key,
-                             const std::string& values) {
-    return {.sqlstate = "23503",
+                               const std::string& values) {
+    return {.sqlstate = sqlstate::kForeignKeyViolation,
             .message = "update or delete on table " + quoted(key.table) +
                        " violates foreign key constraint " + quoted(key.name) + " on table " +
                        quoted(table),
@@ -69,15 +70,15 @@ contract::Error referenced_key(const std::string& table, const schema::Constrain
 }
 
 contract::Error failed_check(const std::string& table, const schema::Constraint& check,
-                           const std::string& values) {
-    return {.sqlstate = "23514",
+                             const std::string& values) {
+    return {.sqlstate = sqlstate::kCheckViolation,
             .message = "new row for relation " + quoted(table) + " violates check constraint " +
                        quoted(check.name),
             .detail = "Failing row contains (" + values + ")."};
 }
 
 contract::Error hidden_reference() {
-    return {.sqlstate = "42501",
+    return {.sqlstate = sqlstate::kInsufficientPrivilege,
             .message = "permission denied for a table whose foreign key refers to this one",
             .hint = "Run the statement as a user with privileges on both tables."};
 }

@@ -7,6 +7,7 @@
 
 #include "base/ascii.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "base/text.h"
 #include "schema/constraints.h"
 
@@ -15,25 +16,20 @@ namespace dlog::grants {
 using access::Operation;
 using access::ResourceType;
 using access::Rule;
-using contract::Error;
 using contract::Result;
 using Kind = Step::Kind;
 
 namespace {
 
-/// Of one statement. It bounds the time for which a core plans.
-constexpr std::size_t kRulesMost = 100'000;
-
-std::unexpected<Error> failure(std::string sqlstate, std::string message, std::string hint = {}) {
-    return std::unexpected(Error{
-        .sqlstate = std::move(sqlstate), .message = std::move(message), .hint = std::move(hint)});
-}
+using contract::fail;
+/// A per-statement limit, which bounds how long planning blocks the event loop.
+constexpr std::size_t kRulesMax = 100'000;
 
 Rule topic_rule(const std::string& principal, Operation operation, const std::string& topic) {
     return {.resource_name = topic, .principal = principal, .operation = operation};
 }
 
-/// The rules that SUPERUSER stands for.
+/// Returns the ACLs that SUPERUSER maps to.
 std::vector<Rule> super_rules(const std::string& principal) {
     std::vector<Rule> rules;
     for (const ResourceType type : {ResourceType::kTopic, ResourceType::kGroup,
@@ -71,15 +67,16 @@ class Planner {
             if (changes_rules || !change.is_grant) warn_of_open_node();
             return {};
         }
-        if (tables.size() * change.grantees.size() > kRulesMost) {
-            return failure("54000", "the statement would change too many rules",
-                           "Name fewer roles at a time, or give the rights to one role.");
+        if (tables.size() * change.grantees.size() > kRulesMax) {
+            return fail(sqlstate::kProgramLimitExceeded, "the statement would change too many ACLs",
+                        "Name fewer roles at a time, or grant the privileges to one role.");
         }
         for (const std::string& name : change.grantees) {
             DLOG_TRY_ASSIGN(const std::string principal, principal_named(access_, name));
             if (principal.starts_with("Group:")) {
-                return failure("0LP01", "a group gets rights only by its roles",
-                               "GRANT role TO \"" + principal + "\"");
+                return fail(sqlstate::kInvalidGrantOperation,
+                            "a group can receive privileges only through a role",
+                            "GRANT role TO \"" + principal + "\"");
             }
             if (!changes_rules) continue;
             if (change.is_grant) {
@@ -96,15 +93,17 @@ class Planner {
         for (const std::string& name : change.roles) {
             DLOG_TRY_ASSIGN(const std::string role, principal_named(access_, name));
             if (!is_role(role)) {
-                return failure("0LP01", "\"" + bare_name(role) + "\" is a user, and has no members",
-                               "Give the rights to a role that CREATE ROLE makes.");
+                return fail(sqlstate::kInvalidGrantOperation,
+                            "\"" + bare_name(role) + "\" is a user, and has no members",
+                            "Create a role with CREATE ROLE, and grant the privileges to it.");
             }
             for (const std::string& member : change.members) {
                 DLOG_TRY_ASSIGN(const std::string principal, member_named(member));
                 set_member(bare_name(role), principal, change.is_grant);
             }
-            if (plan_.steps.size() > kRulesMost)
-                return failure("54000", "the statement has too many members");
+            if (plan_.steps.size() > kRulesMax)
+                return fail(sqlstate::kProgramLimitExceeded,
+                            "the statement changes too many role memberships");
         }
         return {};
     }
@@ -113,7 +112,7 @@ class Planner {
         DLOG_TRY_ASSIGN(const std::string principal,
                         change.is_new ? create(change) : principal_named(access_, change.name));
         if (principal == access::kEveryUser || principal.starts_with("Group:")) {
-            return failure("42704", "\"" + principal + "\" is no user and no role");
+            return fail(sqlstate::kUndefinedObject, "\"" + principal + "\" is not a user or role");
         }
         DLOG_TRY(set_login(change, principal));
         if (change.is_super == true) add_rules(super_rules(principal));
@@ -122,28 +121,30 @@ class Planner {
         DLOG_TRY(add(Membership{.roles = change.roles, .members = {name}}));
         if (!change.members.empty())
             DLOG_TRY(add(Membership{.roles = {name}, .members = change.members}));
-        for (const std::string& option : change.idle_options)
-            warn("01000", option + " has no effect here");
+        for (const std::string& option : change.ignored_options)
+            warn(sqlstate::kWarning, option + " has no effect here");
         return {};
     }
 
     Result<void> add(const DropRoles& change) {
         for (const std::string& name : change.names) {
             const auto principal = principal_named(access_, name);
-            if (!principal && change.may_be_missing && principal.error().sqlstate == "42704") {
-                warn("00000", "role \"" + name + "\" does not exist, skipping");
+            if (!principal && change.may_be_missing &&
+                principal.error().sqlstate == sqlstate::kUndefinedObject) {
+                warn(sqlstate::kSuccessfulCompletion,
+                     "role \"" + name + "\" does not exist, skipping");
                 continue;
             }
             if (!principal) return std::unexpected(principal.error());
             if (*principal == access::kEveryUser)
-                return failure("42704", "PUBLIC cannot be dropped");
+                return fail(sqlstate::kUndefinedObject, "PUBLIC cannot be dropped");
             const std::string bare = bare_name(*principal);
             const std::string user = is_role(*principal) ? "User:" + bare : *principal;
             const bool has_user = !is_role(*principal) || is_member(bare, user);
             if (change.is_only_rules) {
                 remove_rules(allowing_rules(*principal));
             } else if (has_user && user == access_.caller.principal.text()) {
-                return failure("55006", "current user cannot be dropped");
+                return fail(sqlstate::kObjectInUse, "current user cannot be dropped");
             } else {
                 if (has_user) drop_member(user);
                 if (is_role(*principal)) make({.kind = Kind::kDeleteRole, .name = bare});
@@ -154,26 +155,26 @@ class Planner {
 
     Result<Plan> finish(Access& access) {
         if (access.rules.size() > 0 && is_open()) {
-            return failure("55000",
-                           "this would remove the last rule, and let everybody do everything",
-                           "If that is what you want, use `dlog acl delete`.");
+            return fail(sqlstate::kObjectNotInPrerequisiteState,
+                        "this would remove the last ACL and give every user full access",
+                        "If that is what you want, use `dlog acl delete`.");
         }
         if (access.rules.size() == 0 && access_.rules.size() > 0 &&
             access_.policy.is_open_without_rules) {
-            warn("01000", "these are the first rules: from now on, what no rule allows is refused");
+            warn(sqlstate::kWarning,
+                 "these are the first ACLs: from now on, anything that no ACL allows is denied");
         }
         access = std::move(access_);
         return std::move(plan_);
     }
 
   private:
-    /// Everybody may do everything, since there is no rule.
+    /// Whether all operations are allowed because no ACL exists.
     [[nodiscard]] bool is_open() const {
         return access_.rules.size() == 0 && access_.policy.is_open_without_rules;
     }
     [[nodiscard]] bool is_above_rules() const {
-        const access::Reason reason = access_.rules.without_rules(access_.policy, access_.caller);
-        return reason == access::Reason::kOwner || reason == access::Reason::kSuperUser;
+        return access::is_super_user(access_.rules.without_rules(access_.policy, access_.caller));
     }
     [[nodiscard]] bool is_member(const std::string& role, const std::string& member) const {
         const access::NameSet* const members = access_.rules.roles().find(role);
@@ -185,36 +186,38 @@ class Planner {
     }
 
     void warn(std::string sqlstate, std::string message, std::string hint = {}) {
-        constexpr std::size_t kWarningsMost = 20;
-        if (plan_.warnings.size() == kWarningsMost) return;
+        constexpr std::size_t kWarningsMax = 20;
+        if (plan_.warnings.size() == kWarningsMax) return;
         plan_.warnings.push_back(
-            failure(std::move(sqlstate), std::move(message), std::move(hint)).error());
+            fail(std::move(sqlstate), std::move(message), std::move(hint)).error());
     }
     void warn_of_open_node() {
-        warn("01007",  // privilege_not_granted
-             "no privileges were changed: there are no rules yet, so everybody may do everything",
-             "The first rule has to name an administrator: ALTER ROLE CURRENT_USER SUPERUSER.");
+        warn(sqlstate::kWarningPrivilegeNotGranted,
+             "no privileges were changed: no ACLs exist yet, so every user has full access",
+             "The first ACL must name an administrator: ALTER ROLE CURRENT_USER SUPERUSER.");
     }
     void warn_of_differences(const Privileges& change) {
         if (change.has_part_of_write) {
-            warn("01000",
-                 std::string("INSERT, UPDATE and DELETE are one right here: all three are ") +
-                     (change.is_grant ? "granted" : "revoked"));
+            warn(
+                sqlstate::kWarning,
+                std::string("INSERT, UPDATE and DELETE are one privilege in DLog: all three are ") +
+                    (change.is_grant ? "granted" : "revoked"));
         }
         if (change.target == Target::kFutureTables) {
-            warn("01000",
-                 "default privileges are for all topics, also for those that exist already");
+            warn(sqlstate::kWarning,
+                 "default privileges apply to all topics, including existing ones");
         }
         if (change.target == Target::kFutureSequences) {
-            warn("01000", "sequences have no default privileges of their own",
-                 "A sequence has those of the table that owns it.");
+            warn(sqlstate::kWarning, "sequences have no default privileges of their own",
+                 "A sequence has the privileges of the table that owns it.");
         }
         if (change.has_common && !change.is_grant) {
-            warn("01006", "everybody who may sign in keeps CONNECT, TEMPORARY, USAGE and EXECUTE");
+            warn(sqlstate::kWarningPrivilegeNotRevoked,
+                 "all authenticated users keep CONNECT, TEMPORARY, USAGE and EXECUTE");
         }
     }
 
-    /// Notes a step, and makes it in `access_`.
+    /// Appends a step to the plan and applies it to `access_`.
     void make(Step step) {
         access::Rules& rules = access_.rules;
         switch (step.kind) {
@@ -266,7 +269,7 @@ class Planner {
               .member = member});
     }
 
-    /// Returns an empty name for a table that only the transaction knows.
+    /// Returns an empty name for a table that exists only in the transaction.
     [[nodiscard]] Result<std::string> table_named(const std::string& name) const {
         if (scope_.tables.contains(name) || name == contract::kNotificationsTopic) return name;
         const auto is_alike = [&](const auto& table) {
@@ -276,7 +279,7 @@ class Planner {
             return std::ranges::find_if(scope_.tables, is_alike)->first;
         }
         if (scope_.seen && scope_.seen->contains(name)) return std::string();
-        return failure("42P01", "relation \"" + name + "\" does not exist");
+        return fail(sqlstate::kUndefinedTable, "relation \"" + name + "\" does not exist");
     }
 
     [[nodiscard]] Result<std::vector<std::string>> tables_of(const Privileges& change) const {
@@ -288,7 +291,7 @@ class Planner {
         if (change.target != Target::kAllTables && change.target != Target::kAllSequences)
             return names;
         for (const auto& [name, table] : scope_.tables) {
-            if (name.starts_with("__") || name.ends_with(schema::kCompanionEnding)) continue;
+            if (name.starts_with("__") || name.ends_with(schema::kConflictTableEnding)) continue;
             if (table.is_sequence != (change.target == Target::kAllSequences)) continue;
             const bool is_later = scope_.seen && !table.is_sequence && !scope_.seen->contains(name);
             if (!is_later || !change.is_grant) names.push_back(name);
@@ -296,12 +299,13 @@ class Planner {
         return names;
     }
 
-    /// The topics that statements on a table use beside it. The companion may come later.
+    /// Returns a table's auxiliary topics: its sequences and its conflict table, which may not
+    /// exist yet.
     [[nodiscard]] std::vector<std::string> helpers_of(const std::string& table) const {
         const auto found = scope_.tables.find(table);
         if (found == scope_.tables.end() || found->second.is_sequence || table.starts_with("__"))
             return {};
-        std::vector<std::string> helpers = {table + std::string(schema::kCompanionEnding)};
+        std::vector<std::string> helpers = {table + std::string(schema::kConflictTableEnding)};
         if (const auto owned = sequences_.find(table); owned != sequences_.end()) {
             helpers.insert(helpers.end(), owned->second.begin(), owned->second.end());
         }
@@ -337,7 +341,8 @@ class Planner {
             const access::Verdict verdict = access_.rules.verdict(
                 access_.policy, grantee, rule.operation, ResourceType::kTopic, rule.resource_name);
             if (verdict.is_allowed || !verdict.rule) continue;
-            return warn("01007", "a rule still refuses it: " + verdict.rule->text());
+            return warn(sqlstate::kWarningPrivilegeNotGranted,
+                        "an ACL still denies this access: " + verdict.rule->text());
         }
     }
 
@@ -370,16 +375,17 @@ class Planner {
             if (is_taken) {
                 removed.push_back(std::move(rule));
             } else if (still_allows(rule, change, tables)) {
-                return failure("0LP01", "the privilege comes from a wider rule: " + rule.text(),
-                               "Change that rule with `dlog acl delete`, or add one that denies: "
-                               "`dlog acl add --deny`.");
+                return fail(sqlstate::kInvalidGrantOperation,
+                            "the privilege comes from a broader ACL: " + rule.text(),
+                            "Remove that ACL with `dlog acl delete`, or add a deny ACL with `dlog "
+                            "acl add --deny`.");
             }
         }
         remove_rules(std::move(removed));
         return {};
     }
 
-    /// Whether a rule that stays gives some of what is revoked.
+    /// Whether a remaining ACL still grants any of the revoked privileges.
     static bool still_allows(const Rule& rule, const Privileges& change,
                              const std::vector<std::string>& tables) {
         if (rule.operation != Operation::kAll &&
@@ -398,12 +404,12 @@ class Planner {
     [[nodiscard]] Result<std::string> member_named(const std::string& name) const {
         DLOG_TRY_ASSIGN(const std::string principal, principal_named(access_, name));
         if (principal == access::kEveryUser)
-            return failure("0LP01", "PUBLIC cannot be a member of a role");
+            return fail(sqlstate::kInvalidGrantOperation, "PUBLIC cannot be a member of a role");
         if (!is_role(principal)) return principal;
         const std::string user = "User:" + bare_name(principal);
         if (is_member(bare_name(principal), user)) return user;
-        return failure("0A000", "a role cannot be a member of another one",
-                       "Grant both roles to the users.");
+        return fail(sqlstate::kFeatureNotSupported, "a role cannot be a member of another one",
+                    "Grant both roles to the users.");
     }
 
     Result<std::string> create(const RoleOptions& change) {
@@ -412,33 +418,36 @@ class Planner {
             name.starts_with("User:") || name.starts_with("Group:") || is_role(name);
         if (name.empty() || is_typed || name == access::kWildcard || name == "none" ||
             name.starts_with("pg_") || printable(name) != name) {
-            return failure("42939", "role name \"" + printable(name) + "\" is reserved");
+            return fail(sqlstate::kReservedName,
+                        "role name \"" + printable(name) + "\" is reserved");
         }
         const bool can_login = change.can_login.value_or(false);
-        // A user that only rules name may get a password.
+        // A user that appears only in ACLs may still be created with a password.
         const bool exists = access_.users.contains(name) ||
                             access_.rules.roles().find(name) != nullptr ||
                             (!can_login && principal_named(access_, name).has_value());
-        if (exists) return failure("42710", "role \"" + name + "\" already exists");
+        if (exists) return fail(sqlstate::kDuplicateObject, "role \"" + name + "\" already exists");
         if (can_login) return "User:" + name;
         make({.kind = Kind::kCreateRole, .name = name});
         return "Role:" + name;
     }
 
-    /// A role that may sign in is also a user of the same name, who is its member.
+    /// A role with LOGIN is stored as the role plus a user of the same name, who is its member.
     Result<void> set_login(const RoleOptions& change, const std::string& principal) {
         const std::string name = bare_name(principal);
         const bool has_password = access_.users.contains(name) &&
                                   (!is_role(principal) || is_member(name, "User:" + name));
         if (!change.can_login.value_or(has_password)) {
             if (change.password && !change.password->empty()) {
-                return failure("0A000", "only a role with LOGIN has a password", "Add LOGIN.");
+                return fail(sqlstate::kFeatureNotSupported, "only a role with LOGIN has a password",
+                            "Add LOGIN.");
             }
             if (has_password) make({.kind = Kind::kDeleteUser, .name = name});
             return {};
         }
         if (!has_password && access_.users.contains(name)) {
-            return failure("42710", "there is another user \"" + name + "\" already");
+            return fail(sqlstate::kDuplicateObject,
+                        "there is another user \"" + name + "\" already");
         }
         if (change.password || !has_password) {
             make({.kind = Kind::kSetPassword,
@@ -461,13 +470,13 @@ class Planner {
         remove_rules(std::move(rules));
         if (access_.rules.size() > 0 &&
             is_administrator(access_, {.principal = *access::parse_principal(principal)})) {
-            warn("01006",
-                 bare_name(principal) + " may still change the rules, by a role or by super.users");
+            warn(sqlstate::kWarningPrivilegeNotRevoked,
+                 bare_name(principal) + " can still change ACLs, through a role or super.users");
         }
         return {};
     }
 
-    /// Rules that deny stay: a directory may still know a user of this name.
+    /// Deny ACLs are kept, because an external directory may still have a user with this name.
     void drop_member(const std::string& principal) {
         const access::Caller member{.principal = *access::parse_principal(principal)};
         if (member.principal.type == access::kUserType &&
@@ -481,7 +490,7 @@ class Planner {
 
     const Scope& scope_;
     Access access_;
-    std::map<std::string, std::vector<std::string>> sequences_;  ///< by the table that owns them
+    std::map<std::string, std::vector<std::string>> sequences_;  ///< keyed by owning table
     Plan plan_;
 };
 

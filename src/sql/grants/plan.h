@@ -1,4 +1,4 @@
-/// Turns statements about roles and privileges into changes of the cluster's users and rules.
+/// Translates role and privilege statements into changes to the cluster's users and ACLs.
 #pragma once
 
 #include <cstdint>
@@ -28,27 +28,27 @@ struct Step {
     };
     Kind kind = Kind::kAddRules;
     std::vector<access::Rule> rules = {};
-    std::string name = {};      ///< of the role or the user
-    std::string member = {};    ///< a principal
-    std::string password = {};  ///< If it is empty, the user gets one that nobody knows.
+    std::string name = {};      ///< the name of the role or user
+    std::string member = {};    ///< the principal that joins or leaves the role
+    std::string password = {};  ///< If empty, the user gets an unknown password.
 };
 
 struct Plan {
-    std::vector<Step> steps = {};  ///< to be made in this order
+    std::vector<Step> steps = {};  ///< applied in this order
     std::vector<contract::Error> warnings = {};
 };
 
 /// The tables that a statement can name.
 struct Scope {
-    const Tables& tables;  ///< all that the cluster has
-    /// As `contract::AccessChange::seen_tables`. ALL TABLES means no others, and a name among these
-    /// that the cluster lacks is passed over.
+    const Tables& tables;  ///< all tables in the cluster
+    /// See `contract::AccessChange::seen_tables`. If set, it limits ALL TABLES, and names in it
+    /// that the cluster does not have are skipped.
     const std::optional<std::set<std::string>>& seen;
 };
 
-/// Plans a statement, and changes `access` as its steps will. An error changes nothing. The caller
-/// has checked that `access.caller` may change the rules.
+/// Plans a statement and applies its effects to `access`, which is unchanged on error. The caller
+/// must have checked that `access.caller` may change ACLs.
 [[nodiscard]] contract::Result<Plan> plan_statement(const Statement& statement, const Scope& scope,
-                                                  Access& access);
+                                                    Access& access);
 
 }  // namespace dlog::grants

@@ -31,7 +31,7 @@ struct Cluster {
         return plan->warnings.empty() ? "done" : plan->warnings.front().sqlstate;
     }
 
-    /// The topics that the user may do this to.
+    /// Returns the topics on which the user may perform the operation.
     [[nodiscard]] std::string may(const std::string& user, Operation operation) const {
         std::string names;
         for (const auto& [name, table] : tables) {
@@ -166,8 +166,8 @@ TEST_CASE("a stranger sees only its own roles and grants") {
     REQUIRE(grants->size() == 1);
     CHECK(grants->front().grantee == "readers");
     CHECK(list_grants(cluster.access, cluster.tables, true)->size() == 2);
-    CHECK(rights_of(cluster.access, cluster.tables, "bob", false).error().sqlstate == "42704");
-    CHECK(rights_of(cluster.access, cluster.tables, "bob", true)->tables.back().may_read);
+    CHECK(privileges_of(cluster.access, cluster.tables, "bob", false).error().sqlstate == "42704");
+    CHECK(privileges_of(cluster.access, cluster.tables, "bob", true)->tables.back().may_read);
 }
 
 TEST_CASE("no password is shown, however wrong its statement is") {

@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "base/result.h"
+#include "base/sqlstate.h"
 
 namespace dlog::grants {
 
@@ -15,21 +16,21 @@ using contract::Result;
 
 namespace {
 
-constexpr std::size_t kGrantsMost = 200'000;
+constexpr std::size_t kGrantsMax = 200'000;
 
 Error no_such_role(const std::string& name) {
     return {
-        .sqlstate = "42704",
+        .sqlstate = sqlstate::kUndefinedObject,
         .message = "role \"" + name + "\" does not exist",
         .hint =
-            "Name a user of a directory, a token or a certificate with its type: \"User:ann\"."};
+            "For a directory, token or certificate user, add the principal type: \"User:ann\"."};
 }
 
 access::Caller caller_of(std::string_view principal) {
     return {.principal = access::parse_principal(principal).value_or(access::Principal())};
 }
 
-/// Users and roles go by their bare names.
+/// Users and roles are shown without their type prefix.
 std::string shown_name(std::string_view principal) {
     if (principal == access::kEveryUser) return "PUBLIC";
     const access::Principal parts = caller_of(principal).principal;
@@ -74,9 +75,9 @@ std::set<std::string> all_principals(const Access& access) {
     return principals;
 }
 
-/// Adds what a rule that allows gives to one table, unless another rule denies it.
+/// Adds the privileges that an allow ACL grants on one table, unless another ACL denies them.
 void add_grant(const Access& access, const access::Rule& rule, const Table& table,
-               contract::TableRights& to) {
+               contract::TablePrivileges& to) {
     access::Caller grantee = caller_of(rule.principal);
     if (rule.host != access::kWildcard) grantee.host = rule.host;
     const auto gives = [&](Operation operation) {
@@ -92,7 +93,7 @@ void add_grant(const Access& access, const access::Rule& rule, const Table& tabl
 
 std::int32_t role_oid(std::string_view name) {
     if (name == contract::kOwnerName) return contract::kOwnerOid;
-    // FNV-1a. PostgreSQL keeps the numbers below 16384 for itself.
+    // FNV-1a. PostgreSQL reserves OIDs below 16384.
     std::uint64_t hash = 0xcbf29ce484222325;
     for (const char c : name) hash = (hash ^ static_cast<std::uint8_t>(c)) * 0x100000001b3;
     return static_cast<std::int32_t>(16384 + hash % 2'000'000'000);
@@ -117,10 +118,9 @@ Result<std::string> principal_named(const Access& access, const std::string& nam
         return std::unexpected(no_such_role(name));
     }
     if (is_user && members->find("User:" + name) == nullptr) {
-        return std::unexpected(
-            Error{.sqlstate = "42P09",  // ambiguous_alias
-                  .message = "\"" + name + "\" is both a user and a role",
-                  .hint = "Write \"User:" + name + "\" or \"Role:" + name + "\"."});
+        return contract::fail(sqlstate::kAmbiguousAlias,
+                              "\"" + name + "\" is both a user and a role",
+                              "Write \"User:" + name + "\" or \"Role:" + name + "\".");
     }
     return "Role:" + bare;
 }
@@ -152,12 +152,12 @@ std::vector<contract::Role> list_roles(const Access& access, bool may_see_all) {
     return roles;
 }
 
-Result<std::vector<contract::TableRights>> list_grants(const Access& access, const Tables& tables,
-                                                     bool may_see_all) {
+Result<std::vector<contract::TablePrivileges>> list_grants(const Access& access,
+                                                           const Tables& tables, bool may_see_all) {
     std::set<std::string> principals =
         may_see_all ? all_principals(access) : own_principals(access);
     principals.emplace(access::kEveryUser);
-    std::map<std::pair<std::string, std::string>, contract::TableRights> found;
+    std::map<std::pair<std::string, std::string>, contract::TablePrivileges> found;
     std::size_t count = 0;
     for (const std::string& principal : principals) {
         const std::string grantee = shown_name(principal);
@@ -174,55 +174,55 @@ Result<std::vector<contract::TableRights>> list_grants(const Access& access, con
             for (auto at = tables.lower_bound(start); at != tables.end(); ++at) {
                 if (is_every || is_prefix ? !at->first.starts_with(start) : at->first != start)
                     break;
-                if (++count > kGrantsMost) {
-                    return std::unexpected(Error{.sqlstate = "54000",
-                                                 .message = "there are too many grants to list",
-                                                 .hint = "`dlog acl list` shows the rules."});
+                if (++count > kGrantsMax) {
+                    return contract::fail(sqlstate::kProgramLimitExceeded,
+                                          "there are too many grants to list",
+                                          "Use `dlog acl list` to see the ACLs.");
                 }
-                contract::TableRights& rights = found[{at->first, grantee}];
-                rights.table = at->first;
-                rights.grantee = grantee;
-                add_grant(access, rule, at->second, rights);
+                contract::TablePrivileges& privileges = found[{at->first, grantee}];
+                privileges.table = at->first;
+                privileges.grantee = grantee;
+                add_grant(access, rule, at->second, privileges);
             }
         }
     }
-    std::vector<contract::TableRights> grants;
-    for (auto& [key, rights] : found) grants.push_back(std::move(rights));
+    std::vector<contract::TablePrivileges> grants;
+    for (auto& [key, privileges] : found) grants.push_back(std::move(privileges));
     return grants;
 }
 
-Result<contract::UserRights> rights_of(const Access& access, const Tables& tables,
-                                     const std::string& role, bool may_see_all) {
+Result<contract::UserPrivileges> privileges_of(const Access& access, const Tables& tables,
+                                               const std::string& role, bool may_see_all) {
     access::Caller caller = caller_of(access::kEveryUser);
     if (role == contract::kOwnerName && !(may_see_all && principal_named(access, role))) {
         caller.is_owner = true;
     } else if (role != "public") {
-        // Others do not learn which users exist.
+        // Do not reveal to unprivileged callers which users exist.
         if (!may_see_all && !own_principals(access).contains("Role:" + role)) {
             return std::unexpected(no_such_role(role));
         }
         DLOG_TRY_ASSIGN(const std::string principal,
                         principal_named(access, may_see_all ? role : "Role:" + role));
         caller = caller_of(principal);
-        // A role that may sign in is a user too, who may have further roles.
+        // A role with LOGIN is also a user, which may have further roles.
         if (may_see_all && access.users.contains(role)) caller = caller_of("User:" + role);
     }
     const auto may = [&](Operation operation, const std::string& table) {
         return access.rules.may(access.policy, caller, operation, ResourceType::kTopic, table);
     };
-    contract::UserRights rights{
+    contract::UserPrivileges privileges{
         .may_create =
             access.rules.may_any(access.policy, caller, Operation::kCreate, ResourceType::kTopic) ||
             access.rules.may(access.policy, caller, Operation::kCreate, ResourceType::kCluster,
                              access::kClusterName)};
     for (const auto& [name, table] : tables) {
-        rights.tables.push_back(
+        privileges.tables.push_back(
             {.table = name,
              .may_read = may(Operation::kRead, name),
              .may_write = may(Operation::kWrite, name),
              .may_empty = may(table.is_keyed ? Operation::kWrite : Operation::kDelete, name)});
     }
-    return rights;
+    return privileges;
 }
 
 }  // namespace dlog::grants

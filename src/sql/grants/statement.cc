@@ -10,6 +10,7 @@
 #include "base/result.h"
 #include "base/sql_literal.h"
 #include "base/sql_reader.h"
+#include "base/sqlstate.h"
 
 namespace dlog::grants {
 
@@ -18,23 +19,23 @@ using contract::Result;
 
 namespace {
 
-constexpr std::size_t kNamesMost = 1000;
-constexpr std::size_t kNameBytesMost = 1000;
-constexpr std::size_t kPasswordBytesMost = 1024;
+constexpr std::size_t kNamesMax = 1000;
+constexpr std::size_t kNameBytesMax = 1000;
+constexpr std::size_t kPasswordBytesMax = 1024;
 
 using Words = std::initializer_list<std::string_view>;
 
 std::unexpected<Error> unsupported(std::string message, std::string hint = {}) {
-    return std::unexpected(
-        Error{.sqlstate = "0A000", .message = std::move(message), .hint = std::move(hint)});
+    return contract::fail(sqlstate::kFeatureNotSupported, std::move(message), std::move(hint));
 }
 
 std::unexpected<Error> no_delegation() {
-    return unsupported("rights cannot be given for passing on",
-                       "Whoever may alter the cluster gives all rights: ALTER ROLE ... SUPERUSER.");
+    return unsupported(
+        "delegating privileges is not supported",
+        "Only users who may alter the cluster can grant privileges: ALTER ROLE ... SUPERUSER.");
 }
 
-/// The hashes that psql and pg_dumpall send in the place of a password.
+/// Detects the hashes that psql and pg_dumpall send instead of a password.
 bool is_hash(std::string_view password) {
     constexpr std::size_t kMd5Bytes = 35;
     return password.starts_with("SCRAM-SHA-256$") ||
@@ -42,7 +43,7 @@ bool is_hash(std::string_view password) {
             password.find_first_not_of("0123456789abcdef", 3) == std::string_view::npos);
 }
 
-/// Sets the privileges of these names, which are in lower case, for the statement's target.
+/// Maps lowercase privilege names to the flags in `to`, according to the statement's target.
 Result<void> set_privileges(const std::set<std::string>& names, bool is_sequence, Privileges& to) {
     const bool is_table = to.target != Target::kSchema && to.target != Target::kOther;
     int write_count = 0;
@@ -56,9 +57,9 @@ Result<void> set_privileges(const std::set<std::string>& names, bool is_sequence
             to.has_read = true;
         } else if (is_table && (name == "usage" || (is_sequence && name == "update"))) {
             if (!is_sequence)
-                return std::unexpected(Error{.sqlstate = "0LP01",
-                                             .message = "invalid privilege type USAGE for table",
-                                             .hint = "Write ON SEQUENCE."});
+                return contract::fail(sqlstate::kInvalidGrantOperation,
+                                      "invalid privilege type USAGE for table",
+                                      "Write ON SEQUENCE.");
             to.has_read = to.has_write = true;
         } else if (is_table && is({"insert", "update", "delete", "truncate"})) {
             to.has_write = true;
@@ -68,9 +69,8 @@ Result<void> set_privileges(const std::set<std::string>& names, bool is_sequence
         } else if (!is_table && is({"usage", "connect", "temp", "temporary", "execute"})) {
             to.has_common = true;
         } else if (!is_table || name != "trigger") {
-            return std::unexpected(
-                Error{.sqlstate = "0LP01",  // invalid_grant_operation
-                      .message = "invalid privilege type " + upper_ascii(name) + " here"});
+            return contract::fail(sqlstate::kInvalidGrantOperation,
+                                  "invalid privilege type " + upper_ascii(name) + " here");
         }
     }
     to.has_part_of_write =
@@ -85,9 +85,8 @@ class Parser {
     Result<std::optional<Statement>> parse() {
         DLOG_TRY_ASSIGN(std::optional<Statement> statement, read_statement());
         if (!statement) return statement;
-        if (text_.size() > kStatementBytesMost) {
-            return std::unexpected(
-                Error{.sqlstate = "54000", .message = "the statement is too long"});
+        if (text_.size() > kStatementBytesMax) {
+            return contract::fail(sqlstate::kProgramLimitExceeded, "the statement is too long");
         }
         (void)reader_.take_sign(';');
         if (!reader_.is_at_end()) return wrong();
@@ -122,15 +121,15 @@ class Parser {
                         ? "in the options of a role"
                         : "at or near \"" + std::string(reader_.peek().text.substr(0, 100)) + "\"";
         }
-        return std::unexpected(Error{.sqlstate = "42601", .message = "syntax error " + place});
+        return contract::fail(sqlstate::kSyntaxError, "syntax error " + place);
     }
 
     /// Folds a name without quotes to lower case.
     Result<std::string> read_name() {
         const SqlToken token = reader_.peek();
         if (!reader_.take_name()) return wrong();
-        if (token.text.size() > kNameBytesMost) {
-            return std::unexpected(Error{.sqlstate = "42622", .message = "a name is too long"});
+        if (token.text.size() > kNameBytesMax) {
+            return contract::fail(sqlstate::kNameTooLong, "a name is too long");
         }
         return token.value();
     }
@@ -143,9 +142,9 @@ class Parser {
 
     Result<void> check_schema(const std::string& name) const {
         if (name == "public") return {};
-        return std::unexpected(Error{.sqlstate = "3F000",
-                                     .message = "schema \"" + name + "\" does not exist",
-                                     .hint = "All tables are in the schema \"public\"."});
+        return contract::fail(sqlstate::kInvalidSchemaName,
+                              "schema \"" + name + "\" does not exist",
+                              "All tables are in the schema \"public\".");
     }
 
     Result<std::string> read_schema() {
@@ -169,24 +168,24 @@ class Parser {
     Result<Names> read_list(Result<std::string> (Parser::*read_one)()) {
         Names names;
         do {
-            if (names.size() == kNamesMost) {
-                return std::unexpected(
-                    Error{.sqlstate = "54000", .message = "a list has more than 1000 names"});
+            if (names.size() == kNamesMax) {
+                return contract::fail(sqlstate::kProgramLimitExceeded,
+                                      "a list has more than 1000 names");
             }
             DLOG_TRY_ASSIGN(names.emplace_back(), (this->*read_one)());
         } while (reader_.take_sign(','));
         return names;
     }
 
-    /// A privilege, or the name of a role that is granted.
+    /// Parses a privilege, or the name of a role that is being granted.
     Result<std::string> read_granted() {
         if (reader_.take({"all", "privileges"})) return "all";
         DLOG_TRY_ASSIGN(std::string name, read_name());
         if (!reader_.peek().is_sign('(')) return name;
-        return unsupported("privileges are for whole tables, not for columns");
+        return unsupported("column privileges are not supported");
     }
 
-    /// TO or FROM, the names, and what may follow them.
+    /// Parses TO or FROM, the grantee list and any trailing clauses.
     Result<Names> read_grantees(bool is_grant) {
         if (!take(is_grant ? "to" : "from")) return wrong();
         DLOG_TRY_ASSIGN(Names names, read_list(&Parser::read_grantee));
@@ -254,7 +253,7 @@ class Parser {
 
     Result<Statement> read_default_privileges() {
         for (int clause = 0; clause < 2; ++clause) {
-            // Tables have no creator here, so the privileges are for those of everybody.
+            // FOR ROLE is ignored: tables have no owner, so the privileges apply to all tables.
             if (reader_.take({"for", "role"}) || reader_.take({"for", "user"}))
                 DLOG_TRY(read_list(&Parser::read_role_name));
             if (reader_.take({"in", "schema"})) DLOG_TRY(read_list(&Parser::read_schema));
@@ -293,9 +292,8 @@ class Parser {
         if (!decode_literal(reader_.peek().text)) return wrong();
         std::string password = reader_.peek().value();
         reader_.skip();
-        if (password.size() > kPasswordBytesMost) {
-            return std::unexpected(
-                Error{.sqlstate = "54000", .message = "the password is too long"});
+        if (password.size() > kPasswordBytesMax) {
+            return contract::fail(sqlstate::kProgramLimitExceeded, "the password is too long");
         }
         if (!is_hash(password)) return password;
         return unsupported(
@@ -303,24 +301,26 @@ class Parser {
             "Send the password itself on an encrypted connection, or use `dlog user add`.");
     }
 
-    /// Options that would limit a role in a way that the cluster cannot.
+    /// Rejects role options that the cluster cannot enforce.
     Result<void> read_limit() {
         if (reader_.take({"connection", "limit"})) {
             if (reader_.take_sign('-') && take("1")) return {};
-            return unsupported("a role has no limit of connections", "See max.connections.per.ip.");
+            return unsupported("per-role connection limits are not supported",
+                               "See max.connections.per.ip.");
         }
         if (reader_.take({"valid", "until"})) {
             const bool is_for_ever = reader_.peek().value() == "infinity";
             reader_.skip();
             if (is_for_ever) return {};
-            return unsupported("passwords do not expire", "Tokens do: see `dlog token create`.");
+            return unsupported("passwords do not expire",
+                               "For expiring credentials, use `dlog token create`.");
         }
-        if (take("noinherit")) return unsupported("members always have the rights of their roles");
+        if (take("noinherit")) return unsupported("members always inherit their roles' privileges");
         if (take_any({"createrole", "admin"})) return no_delegation();
         if (take("rename")) return unsupported("a role cannot be renamed", "Create another one.");
         if (take_any({"set", "reset", "in"})) {
             return unsupported(
-                "a role has no settings of its own",
+                "per-role settings are not supported",
                 "A client can send settings when it connects: options=-c name=value.");
         }
         return wrong();
@@ -335,7 +335,7 @@ class Parser {
         } else if (take("password") || reader_.take({"encrypted", "password"})) {
             DLOG_TRY_ASSIGN(to.password, read_password());
         } else if (take_any({"createdb", "replication", "bypassrls"})) {
-            if (to.idle_options.size() < 3) to.idle_options.push_back(upper_ascii(word.text));
+            if (to.ignored_options.size() < 3) to.ignored_options.push_back(upper_ascii(word.text));
         } else if (to.is_new && (reader_.take({"in", "role"}) || reader_.take({"in", "group"}))) {
             DLOG_TRY_ASSIGN(to.roles, read_list(&Parser::read_name));
         } else if (to.is_new && take_any({"role", "user"})) {
@@ -374,14 +374,14 @@ Result<std::optional<Statement>> parse_statement(std::string_view text) {
 }
 
 std::string without_password(std::string_view text) {
-    // By letters and not by tokens: the statement may be wrong, or stand within a string.
+    // Searches characters, not tokens: the statement may be malformed or inside a string literal.
     constexpr std::string_view kWord = "password";
     const std::string lower = lower_ascii(text);
     SqlReader reader(text);
     const bool is_change = reader.take({"create"}) || reader.take({"alter"});
     const bool is_about_role =
         is_change && (reader.take({"role"}) || reader.take({"user"}) || reader.take({"group"}));
-    // Whatever its options are, a role's statement has no other string that is worth showing.
+    // A role statement is truncated at its first string literal, whatever its options are.
     std::size_t end =
         is_about_role ? std::min(lower.find_first_of("'$"), lower.size()) : lower.size();
     for (std::size_t at = lower.find(kWord); at < end; at = lower.find(kWord, at + 1)) {

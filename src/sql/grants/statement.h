@@ -1,4 +1,4 @@
-/// Statements about roles and privileges, as data.
+/// Parses statements about roles and privileges.
 #pragma once
 
 #include <cstddef>
@@ -13,7 +13,7 @@
 
 namespace dlog::grants {
 
-/// Names of roles as a statement has them. CURRENT_USER is an empty name, and PUBLIC is `User:*`.
+/// Role names as written in a statement. CURRENT_USER is an empty name, and PUBLIC is `User:*`.
 using Names = std::vector<std::string>;
 
 enum class Target : std::uint8_t {
@@ -23,7 +23,7 @@ enum class Target : std::uint8_t {
     kFutureTables,  ///< ALTER DEFAULT PRIVILEGES
     kFutureSequences,
     kSchema,  ///< or the database
-    kOther,   ///< functions, types and the like, which everybody may use
+    kOther,   ///< functions, types and other objects that all users may use
 };
 
 /// GRANT or REVOKE of privileges.
@@ -33,10 +33,10 @@ struct Privileges {
     std::vector<std::string> tables = {};
     bool has_read = false;
     bool has_write = false;
-    /// It names some of INSERT, UPDATE and DELETE but not all. The rules do not tell them apart.
+    /// Only some of INSERT, UPDATE and DELETE are named. ACLs do not distinguish them.
     bool has_part_of_write = false;
     bool has_create = false;
-    /// It names a privilege that everybody has, such as CONNECT.
+    /// The statement names a privilege that all users have, such as CONNECT.
     bool has_common = false;
     Names grantees = {};
 };
@@ -54,12 +54,12 @@ struct RoleOptions {
     std::string name = {};
     std::optional<bool> can_login = {};
     std::optional<bool> is_super = {};
-    /// PASSWORD NULL is an empty one, with which nobody can sign in.
+    /// PASSWORD NULL is stored as an empty string, which disables password authentication.
     std::optional<std::string> password = {};
     Names roles = {};    ///< IN ROLE
     Names members = {};  ///< ROLE
-    /// Options that allow what does not exist here, such as CREATEDB.
-    std::vector<std::string> idle_options = {};
+    /// Options that have no effect in DLog, such as CREATEDB.
+    std::vector<std::string> ignored_options = {};
 };
 
 struct DropRoles {
@@ -69,17 +69,17 @@ struct DropRoles {
 };
 
 struct Statement {
-    std::string_view tag;  ///< PostgreSQL's word for what was done
+    std::string_view tag;  ///< PostgreSQL's command tag
     std::variant<Privileges, Membership, RoleOptions, DropRoles> action;
 };
 
-inline constexpr std::size_t kStatementBytesMost = 256 << 10;
+inline constexpr std::size_t kStatementBytesMax = 256 << 10;
 
 /// Returns nothing if the text is another kind of statement.
 [[nodiscard]] contract::Result<std::optional<Statement>> parse_statement(std::string_view text);
 
-/// Returns a statement, or the beginning of one, as others may see it: it ends where a password
-/// may begin.
+/// Returns a statement or statement prefix in a form that is safe to show to other users: it is
+/// truncated where a password may begin.
 [[nodiscard]] std::string without_password(std::string_view text);
 
 }  // namespace dlog::grants

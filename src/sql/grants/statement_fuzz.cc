@@ -1,5 +1,5 @@
-/// Any text as a statement that an engine sends: it is refused or planned, and never opens a
-/// cluster that has rules.
+/// Fuzzes statements from an engine. Each must be rejected or planned, and must never remove a
+/// cluster's last ACL.
 #include <cstddef>
 #include <cstdint>
 #include <optional>

@@ -4,6 +4,7 @@
 
 #include "base/quotes.h"
 #include "base/sql_reader.h"
+#include "base/sqlstate.h"
 #include "schema/sql_parts.h"
 
 namespace dlog::live {
@@ -11,16 +12,15 @@ namespace dlog::live {
 namespace {
 
 std::unexpected<contract::Error> no_syntax(std::string message, std::string hint) {
-    return std::unexpected(
-        contract::Error{.sqlstate = "42601", .message = std::move(message), .hint = std::move(hint)});
+    return contract::fail(sqlstate::kSyntaxError, std::move(message), std::move(hint));
 }
 
 std::unexpected<contract::Error> no_emit() {
-    return no_syntax("EMIT stands once, at the end of the query",
+    return no_syntax("EMIT must appear once, at the end of the query",
                      "Write EMIT CHANGES, or EMIT FINAL WITHIN INTERVAL '10' SECOND.");
 }
 
-/// Copies tokens with the blanks and comments between them, unless a clause was taken out there.
+/// Copies tokens with the whitespace and comments between them, except where a clause was removed.
 class TextCopy {
   public:
     void add(std::string& to, std::string_view token) {

@@ -1,4 +1,4 @@
-/// A live query as its user has written it: `[INTO topic] SELECT ... [EMIT ...]`.
+/// A parsed live query definition: `[INTO topic] SELECT ... [EMIT ...]`.
 #pragma once
 
 #include <string>
@@ -9,7 +9,7 @@
 namespace dlog::live {
 
 struct Definition {
-    /// The SELECT alone.
+    /// The SELECT without the INTO and EMIT clauses.
     std::string query;
     /// The topic that a continuous query appends to. Empty for views and subscriptions.
     std::string target = {};
@@ -22,7 +22,7 @@ struct Definition {
     bool operator==(const Definition&) const = default;
 };
 
-/// INTO may stand anywhere outside of brackets. Fails with 42601.
+/// INTO may appear anywhere outside parentheses. Fails with 42601 on a syntax error.
 [[nodiscard]] contract::Result<Definition> read_definition(std::string_view text);
 [[nodiscard]] std::string definition_text(const Definition& definition);
 

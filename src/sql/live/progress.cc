@@ -1,11 +1,10 @@
 #include "live/progress.h"
 
-#include <charconv>
 #include <cstddef>
 #include <initializer_list>
 #include <span>
-#include <system_error>
 
+#include "base/parse_number.h"
 #include "base/split.h"
 
 namespace dlog::live {
@@ -18,13 +17,12 @@ void append(std::string& text, std::initializer_list<std::int64_t> numbers) {
     for (const std::int64_t number : numbers) text.append(" ").append(std::to_string(number));
 }
 
-/// Numbers beyond those that `progress_text` writes could overflow in sums.
+/// Rejects numbers outside the range that `progress_text` writes, since sums could overflow.
 std::optional<std::vector<std::int64_t>> parse_numbers(std::span<const std::string_view> words) {
     std::vector<std::int64_t> numbers;
     for (const std::string_view word : words) {
         std::int64_t& number = numbers.emplace_back();
-        const auto [end, error] = std::from_chars(word.begin(), word.end(), number);
-        if (error != std::errc() || end != word.end()) return std::nullopt;
+        if (!parse_into(word, number)) return std::nullopt;
         if (number < kNoTime || number > -kNoTime) return std::nullopt;
     }
     return numbers;

@@ -1,5 +1,5 @@
-/// How far a live query has read its inputs. With the rows that it has written, this is all of its
-/// state.
+/// The checkpoint of a live query: how far it has read its inputs. Together with its output rows,
+/// this is its entire state.
 #pragma once
 
 #include <cstdint>
@@ -17,18 +17,20 @@ namespace dlog::live {
 /// states of two versions.
 inline constexpr std::int64_t kSemanticsRevision = 2;
 
-/// The last record of a view may be a tombstone, and only its progress says which windows are
-/// closed. So views that close windows get this setting, of 100 years.
+/// The last record of a materialized view may be a tombstone, whose progress header is the only
+/// record of which time windows are closed. Views that close windows therefore retain tombstones
+/// for 100 years.
 inline constexpr const char* kTombstoneRetentionSetting = "delete.retention.ms";
 inline constexpr const char* kTombstoneRetentionMs = "3153600000000";
 
-/// The stored windows that end after `time` have the keys that this revision computes.
+/// The result of a key check: all stored time windows that end after `time` have the keys that this
+/// `revision` (see kSemanticsRevision) would compute.
 struct KeyCheck {
     std::int64_t revision = 0;
     std::int64_t time = kNoTime;
 };
 
-/// The records of a partition that the rows are computed from.
+/// The offset range of a partition from which the output rows were computed.
 struct Covered {
     std::int64_t first = 0;
     std::int64_t end = 0;
@@ -41,22 +43,23 @@ struct Progress {
     std::int64_t shape = 0;
     /// Windows that end at this time or before are closed.
     std::int64_t closed = kNoTime;
-    /// The records that came after their windows were closed.
+    /// The number of records that arrived after their windows were closed.
     std::int64_t late = 0;
-    /// The offsets that retention has deleted before they were read.
+    /// The number of offsets that retention deleted before they were read.
     std::int64_t missed = 0;
-    /// Both have an element for each partition. The names have no blank and no semicolon.
+    /// Both maps hold one element per partition. Their keys contain no space or semicolon.
     std::map<std::string, std::vector<Covered>> inputs = {};  ///< by the topic's id
     std::map<std::string, std::vector<TimeIndex>> times = {};
-    /// Only for windows with computed keys, since `shape` ignores the revision for windows.
+    /// Used only for time windows with computed keys, because their query hash (`shape`) excludes
+    /// kSemanticsRevision.
     KeyCheck key_check = {};
 };
 
-/// `1 shape closed late missed;i ID first end ...;t NAME offset newest offset newest ...`, and
-/// perhaps `;t keys revision time 0 0`. Earlier versions drop that as the times of an unknown
-/// input.
+/// Serializes as `1 shape closed late missed;i ID first end ...;t NAME offset newest offset newest
+/// ...`, optionally followed by `;t keys revision time 0 0`. Earlier versions discard that last
+/// part as the time index of an unknown input.
 [[nodiscard]] std::string progress_text(const Progress& progress);
-/// Returns nothing for a text of another form or version.
+/// Returns `nullopt` for malformed input or an unknown version.
 [[nodiscard]] std::optional<Progress> parse_progress(std::string_view text);
 
 }  // namespace dlog::live

@@ -11,9 +11,10 @@ namespace dlog::live {
 
 namespace {
 
-/// To read so many records too many costs less than a mark.
-constexpr std::int64_t kOffsetsApartLeast = 256;
-constexpr std::size_t kMarksMost = 128;
+/// The minimum offset distance between index entries. Reading this many extra records is cheaper
+/// than storing an entry.
+constexpr std::int64_t kOffsetsApartMin = 256;
+constexpr std::size_t kMarksMax = 128;
 
 }  // namespace
 
@@ -27,16 +28,16 @@ void TimeIndex::add(Mark block) {
     const Mark before = marks_.back();
     if (block.offset <= before.offset) return;
     const std::size_t count = marks_.size();
-    const bool is_close = count > 1 && before != used_ &&
-                          before.offset - marks_[count - 2].offset < kOffsetsApartLeast;
+    const bool is_close =
+        count > 1 && before != used_ && before.offset - marks_[count - 2].offset < kOffsetsApartMin;
     if (is_close) marks_.pop_back();
     marks_.push_back({.offset = block.offset, .newest = std::max(before.newest, block.newest)});
-    if (marks_.size() <= kMarksMost) return;
-    // Every second mark of the older half goes, so marks lie further apart the older they are.
+    if (marks_.size() <= kMarksMax) return;
+    // Drop every second index entry in the older half, so that older entries are sparser.
     std::size_t place = 0;
     std::erase_if(marks_, [&](const Mark& /*mark*/) {
         const std::size_t at = place++;
-        return at < kMarksMost / 2 && at % 2 == 1;
+        return at < kMarksMax / 2 && at % 2 == 1;
     });
     DLOG_ASSERT(marks_.front() == Mark());
 }

@@ -1,5 +1,5 @@
-/// The times of a partition's records, as one expression of a query gives them. All times are
-/// microseconds since 1970.
+/// A sparse index from event time, as computed by one query expression, to offsets in a partition.
+/// All times are microseconds since 1970.
 #pragma once
 
 #include <cstdint>
@@ -9,9 +9,9 @@
 
 namespace dlog::live {
 
-/// Before all times. Intervals may be added to it and taken from it.
+/// A sentinel earlier than all real times, with headroom for adding or subtracting intervals.
 inline constexpr std::int64_t kNoTime = std::numeric_limits<std::int64_t>::min() / 2;
-/// A partition that gets no record for so long keeps no window open.
+/// A partition that receives no records for this long is idle, and does not hold windows open.
 inline constexpr std::int64_t kIdleUs = 5'000'000;
 
 class TimeIndex {
@@ -25,7 +25,7 @@ class TimeIndex {
     };
 
     TimeIndex() = default;
-    /// Makes it anew from the two marks that outlast a process.
+    /// Rebuilds the index from the two entries (marks) that are persisted across restarts.
     TimeIndex(Mark used, Mark last);
 
     /// Adds the records up to `block.offset`, of which the newest has the time `block.newest`.
@@ -33,23 +33,23 @@ class TimeIndex {
     /// Returns an offset before which all records are older than `time`.
     [[nodiscard]] std::int64_t first_offset(std::int64_t time);
 
-    /// The mark that `first_offset` has found last. The next call most likely needs no earlier one.
+    /// The index entry that `first_offset` found last. The next call is unlikely to need an earlier
+    /// one.
     [[nodiscard]] Mark used() const { return used_; }
     [[nodiscard]] Mark last() const { return marks_.back(); }
 
-    /// The wall clock's time when the partition last had records to read, or when it was first
-    /// seen.
+    /// The wall-clock time when the partition last had records to read, or when it was first seen.
     std::int64_t active_at = kNoTime;
 
   private:
-    /// Both members grow from one to the next. The first is `Mark()`.
+    /// Sorted by both `offset` and `newest`. The first element is `Mark()`.
     std::vector<Mark> marks_ = {Mark()};
     Mark used_;
 };
 
-/// The watermark: the newest time of the slowest partition that is not idle, or of the fastest if
-/// all are. It is never later than `now`, so a record from the future closes no window early.
-/// Returns kNoTime while one that is not idle has had no record with a time.
+/// Returns the watermark: the newest time of the slowest non-idle partition, or of the fastest if
+/// all are idle. It is capped at `now`, so a future timestamp cannot close a window early. Returns
+/// kNoTime while any non-idle partition has had no timestamped record.
 [[nodiscard]] std::int64_t watermark_of(std::span<const TimeIndex> partitions, std::int64_t now);
 
 }  // namespace dlog::live

@@ -10,12 +10,11 @@ namespace dlog::migration {
 
 namespace {
 
-/// The different paths of both schemas are compared one by one: up to so many from one entity, and
-/// so many from all.
-constexpr std::size_t kPathsMost = 2000;
-constexpr std::size_t kAllPathsMost = 50'000;
+/// Limits on the number of distinct paths that are compared, per entity and in total.
+constexpr std::size_t kPathsMax = 2000;
+constexpr std::size_t kAllPathsMax = 50'000;
 
-/// Compares all paths, where they are finitely many.
+/// Compares all paths of both schemas, if there are finitely many.
 class PathComparison {
   public:
     PathComparison(const Migration& migration, const PathRules& before, const PathRules& after)
@@ -27,9 +26,9 @@ class PathComparison {
 
     /// Returns nothing if there are too many paths.
     std::optional<LossProof> compare() {
-        std::size_t left = kAllPathsMost;
+        std::size_t left = kAllPathsMax;
         const auto take = [&left](const PathRules& rules, EntityId start) {
-            auto paths = rules.paths_from(start, std::min(left, kPathsMost));
+            auto paths = rules.paths_from(start, std::min(left, kPathsMax));
             if (paths) left -= std::min(left, paths->size());
             return paths;
         };
@@ -51,8 +50,8 @@ class PathComparison {
     }
 
   private:
-    /// Old paths by their image in the new schema and the old entity that they lead to: several old
-    /// entities may have become one.
+    /// Old paths, keyed by their image in the new schema and by their old target entity, since
+    /// several old entities may have been merged.
     using Images = std::map<std::pair<Steps, std::optional<EntityId>>, Steps>;
 
     Steps image(EntityId start, const Steps& steps) const {
@@ -66,7 +65,7 @@ class PathComparison {
         return now_.text_of({.start = place, .steps = steps}) + " of " + now_.entities[place].name;
     }
 
-    /// Two old paths that are one new path.
+    /// Finds two distinct old paths that map to the same new path.
     std::optional<LossProof> find_merged(EntityId id) {
         Images& images = images_.emplace_back();
         for (const Steps& steps : old_paths_[id]) {
@@ -81,8 +80,8 @@ class PathComparison {
         return std::nullopt;
     }
 
-    /// A path between new entities that the old ones do not have: moved rows would need partners
-    /// that never were.
+    /// Finds a new path between mapped entities that has no old counterpart. Migrated rows would
+    /// have to reference rows that never existed.
     std::optional<LossProof> find_added(EntityId id) const {
         for (const Steps& steps : new_paths_[id]) {
             const auto end = now_.end_of({.start = mapping_.entities[id], .steps = steps});
@@ -103,8 +102,8 @@ class PathComparison {
         return std::nullopt;
     }
 
-    /// A new value of an entity that must equal an old value of the rows that refer to it. Those
-    /// rows may differ in the old value, but would share the new one.
+    /// Finds a new value of an entity that must equal an old value of the rows that reference it.
+    /// Those rows may differ in the old value, but would share the new one.
     std::optional<LossProof> find_forced(EntityId id) const {
         for (const Steps& value : new_paths_[id]) {
             const EntityId start = mapping_.entities[id];
@@ -117,7 +116,7 @@ class PathComparison {
                 seen.insert(seen.end(), value.begin(), value.end());
                 const auto forced = images_[from].find({after_.reduce(seen), std::nullopt});
                 if (forced == images_[from].end()) continue;
-                // In the old schema too the rows may have to share it.
+                // The old schema may already force the rows to share this value.
                 const bool is_shared = std::ranges::any_of(old_paths_[id], [&](const Steps& steps) {
                     return before_.are_same(joined(column, steps), forced->second) == Verdict::kYes;
                 });
@@ -141,19 +140,19 @@ class PathComparison {
     const Mapping& mapping_;
     const PathRules& before_;
     const PathRules& after_;
-    // By old entity.
+    // Indexed by old entity.
     std::vector<std::vector<Steps>> old_paths_;
     std::vector<std::vector<Steps>> new_paths_;
     std::vector<Images> images_;
 };
 
-/// Proves it from the columns alone, for schemas with loops, whose paths are infinitely many: each
-/// old column is a piece of the new schema between two entities that the old one has, each such
-/// piece between entities is an old column, and so is each piece of each equation. Then every new
-/// path between old entities is one chain of old columns, and two chains are the same in one schema
-/// if they are in the other.
+/// Proves losslessness from the columns alone, for cyclic schemas, which have infinitely many
+/// paths. A piece is a path of the new schema that passes through no mapped entity. The proof
+/// requires that each old column maps to a piece, and that each piece between mapped entities, and
+/// each piece of each equation, is an old column. Then every new path between old entities is one
+/// chain of old columns, and two chains are equal in one schema if they are in the other.
 ///
-/// Where that fails, `loss` may still say why the schemas lose something.
+/// If the proof fails, `loss` may still explain what the migration loses.
 class PieceComparison {
   public:
     PieceComparison(const Migration& migration, const PathRules& before)
@@ -201,8 +200,9 @@ class PieceComparison {
         return is_new;
     }
 
-    /// A new column that no equation speaks of makes a way that cannot be an old one.
-    void note_new_way(const Steps& steps) {
+    /// Records a loss if this path of the new schema cannot match an old path, because it has a new
+    /// column that no equation or mapping mentions.
+    void note_new_path(const Steps& steps) {
         const auto is_free = [this](ColumnId column) {
             const auto has = [column](const Steps& path) {
                 return std::ranges::find(path, column) != path.end();
@@ -220,14 +220,14 @@ class PieceComparison {
         const Column& column = now_.columns[*free];
         loss_ = {Verdict::kNo, 0,
                  column.name + " of " + now_.entities[column.from].name +
-                     " makes a way between old entities that " + old_.name +
+                     " adds a path between old entities that " + old_.name +
                      " does not have: old rows would need new partners"};
     }
 
-    /// Whether each way from here to an old entity, past new ones only, is an old column. `steps`
-    /// led here, `met` has the new entities on it.
+    /// Whether every path from `at` to an old entity, through new entities only, is an old column.
+    /// `steps` is the path so far, and `met` holds the new entities on it.
     bool has_all_pieces(EntityId at, Steps& steps, std::set<EntityId>& met) {
-        if (++work_ > kPathsMost) return false;
+        if (++work_ > kPathsMax) return false;
         reached_.insert(at);
         for (ColumnId column = 0; column < now_.columns.size(); ++column) {
             const Column& next = now_.columns[column];
@@ -236,7 +236,7 @@ class PieceComparison {
             bool is_good = true;
             if (owners_[*next.to]) {
                 is_good = pieces_.contains(steps);
-                if (!is_good) note_new_way(steps);
+                if (!is_good) note_new_path(steps);
             } else if (met.insert(*next.to).second) {
                 is_good = has_all_pieces(*next.to, steps, met);
                 met.erase(*next.to);
@@ -278,7 +278,7 @@ class PieceComparison {
     const Schema& now_;
     const Mapping& mapping_;
     const PathRules& before_;
-    std::vector<std::optional<EntityId>> owners_;  ///< the old entity, by new one
+    std::vector<std::optional<EntityId>> owners_;  ///< maps each new entity to its old one
     std::map<Steps, ColumnId> pieces_;
     std::set<EntityId> reached_;
     std::size_t work_ = 0;
@@ -297,7 +297,8 @@ LossProof prove_lossless(const Migration& migration, const PathRules& before,
     PieceComparison pieces(migration, before);
     if (pieces.is_proven()) return {.is_lossless = Verdict::kYes};
     auto proof = PathComparison(migration, before, after).compare();
-    // Rules that have run out of work may have missed that two paths are the same.
+    // The proof counts only if both rule sets are complete: rules that ran out of work budget may
+    // have missed that two paths are equal.
     if (proof && before.is_complete() && after.is_complete()) return *std::move(proof);
     if (pieces.loss()) return *pieces.loss();
     return {.text = "the schemas have too many paths, or loops, to compare them all"};

@@ -1,11 +1,10 @@
-// The verdict on losses beside what really becomes of rows: small old databases are moved along the
-// mapping, with as many new rows as it takes and no more (the left Kan extension), and read back.
+// Checks the losslessness verdict against actual data: small old databases are migrated along the
+// mapping, adding only the necessary rows (the left Kan extension), and read back.
 #include <doctest/doctest.h>
 
 #include <map>
 #include <optional>
 #include <set>
-#include <utility>
 #include <vector>
 
 #include "migration/proof.h"
@@ -16,7 +15,7 @@ namespace {
 
 using test::AllPaths;
 
-/// Rows are numbers from 0 on; `columns` has what each row of a column's entity has there.
+/// Rows are numbered from 0. `columns` holds each column's value for each row of its entity.
 struct Database {
     std::vector<std::size_t> rows;
     std::vector<std::vector<std::size_t>> columns;
@@ -52,7 +51,7 @@ std::optional<Database> random_database(const Schema& schema, Random& random) {
     return obeys(database, schema) ? std::optional(database) : std::nullopt;
 }
 
-/// A row of `start`, and the rows that its paths lead to: two of them meet only by an equation.
+/// Builds one row of `start` and all rows reachable from it, merging rows only by an equation.
 Database free_database(const Schema& schema, const AllPaths& paths, EntityId start) {
     std::map<std::size_t, std::size_t> places;
     Database database{.rows = std::vector<std::size_t>(schema.entities.size())};
@@ -76,7 +75,7 @@ Database free_database(const Schema& schema, const AllPaths& paths, EntityId sta
     return database;
 }
 
-/// Moves the database and reads it back. True if every row and value is what it was.
+/// Migrates the database and reads it back. True if every row and value is unchanged.
 class Journey {
   public:
     Journey(const Migration& migration, const AllPaths& places, const Database& database)
@@ -90,7 +89,7 @@ class Journey {
     }
 
   private:
-    /// Returns where a path of the new schema leads from the place of an old row.
+    /// Returns the node that a new-schema path reaches from the image of an old row.
     std::size_t node(EntityId id, std::size_t row, const Steps& steps) {
         const EntityId place = migration_.mapping.entities[id];
         const auto [found, is_new] = nodes_.try_emplace({id, row, places_.number(place, steps)}, 0);
@@ -160,7 +159,7 @@ class Journey {
     test::Classes classes_;
 };
 
-/// A mapping from a new random schema; nothing if a column finds no place.
+/// Returns a mapping from a new random schema, or `nullopt` if a column cannot be mapped.
 std::optional<Migration> random_migration(Random& random) {
     Migration migration{
         .before = test::random_schema(random, 1 + random.below(3), random.below(5)),

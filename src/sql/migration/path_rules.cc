@@ -23,15 +23,15 @@ Steps concatenated(std::initializer_list<std::span<const ColumnId>> parts) {
 
 }  // namespace
 
-PathRules::PathRules(const Schema& schema, std::uint64_t work_most)
-    : schema_(schema), work_left_(work_most) {
+PathRules::PathRules(const Schema& schema, std::uint64_t work_max)
+    : schema_(schema), work_left_(work_max) {
     std::vector<Pair> waiting;
     for (const Equation& equation : schema.equations) {
         waiting.push_back({.left = equation.left.steps, .right = equation.right.steps});
     }
     complete(std::move(waiting));
-    // Questions have a bound of their own, of the same size.
-    work_left_ = work_most;
+    // Queries get a separate work budget of the same size.
+    work_left_ = work_max;
     columns_of_.resize(schema.entities.size());
     for (ColumnId id = 0; id < schema.columns.size(); ++id) {
         columns_of_[schema.columns[id].from].push_back(id);
@@ -40,7 +40,7 @@ PathRules::PathRules(const Schema& schema, std::uint64_t work_most)
 
 void PathRules::complete(std::vector<Pair> waiting) {
     while (!waiting.empty()) {
-        // The shortest first: their rules shorten the others.
+        // Process the shortest equation first, because its rule shortens the others.
         const auto next = std::ranges::min_element(
             waiting, {}, [](const Pair& pair) { return pair.left.size() + pair.right.size(); });
         std::swap(*next, waiting.back());
@@ -59,7 +59,7 @@ void PathRules::complete(std::vector<Pair> waiting) {
 
 void PathRules::add(Rule rule, std::vector<Pair>& waiting) {
     DLOG_ASSERT(is_less(rule.right, rule.left), rule.left.size(), rule.right.size());
-    // A rule whose left side the new one shortens is an equation again.
+    // A rule whose left side the new rule can rewrite goes back into the queue as an equation.
     std::vector<Rule> kept;
     for (Rule& old : rules_) {
         if (std::ranges::search(old.left, rule.left).empty()) {
@@ -80,8 +80,8 @@ void PathRules::add(Rule rule, std::vector<Pair>& waiting) {
 }
 
 void PathRules::add_overlaps(const Rule& first, const Rule& second, std::vector<Pair>& waiting) {
-    // A path that ends the left side of one rule and begins that of the other can be shortened in
-    // two ways, which must come to the same.
+    // Critical pairs: where a suffix of one left side is a prefix of the other, the combined path
+    // can be rewritten in two ways, and both results must be equal.
     const std::size_t most = std::min(first.left.size(), second.left.size());
     for (std::size_t shared = 1; shared <= most; ++shared) {
         const std::span<const ColumnId> head =
@@ -118,7 +118,7 @@ Steps PathRules::reduce(Steps steps) const {
 
 Verdict PathRules::are_same(const Steps& left, const Steps& right) const {
     if (reduce(left) == reduce(right)) return Verdict::kYes;
-    // Rules that did not come to an end may miss even what the schema says itself.
+    // Incomplete rules may miss even an equation that the schema states directly.
     const bool is_said = std::ranges::any_of(schema_.equations, [&](const Equation& equation) {
         const Steps& one = equation.left.steps;
         const Steps& other = equation.right.steps;

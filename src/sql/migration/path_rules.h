@@ -1,9 +1,9 @@
-/// Decides whether two paths of a schema are the same by its equations.
+/// Decides whether two paths are equal under a schema's equations.
 ///
-/// In general nobody can: it is the word problem. Knuth and Bendix ("Simple word problems in
-/// universal algebras", 1970) turn the equations into rules that shorten paths until no rule
-/// contradicts another. Where that comes to an end, two paths are the same if and only if they
-/// shorten to one; where it does not end within the bounds, `kUnknown` is an answer.
+/// This is the word problem, which is undecidable in general. Knuth-Bendix completion ("Simple word
+/// problems in universal algebras", 1970) turns the equations into confluent rewrite rules. If
+/// completion terminates, two paths are equal if and only if they reduce to the same path. If it
+/// exceeds the work limit, the result may be `kUnknown`.
 #pragma once
 
 #include <cstddef>
@@ -17,27 +17,26 @@ namespace dlog::migration {
 
 class PathRules {
   public:
-    /// `work_most` bounds the comparisons of columns, and with them the time: 10 million take less
-    /// than a second.
-    explicit PathRules(const Schema& schema, std::uint64_t work_most = 10'000'000);
+    /// `work_max` limits the number of column comparisons. 10 million take less than a second.
+    explicit PathRules(const Schema& schema, std::uint64_t work_max = 10'000'000);
 
-    /// Two paths with the same ends.
+    /// Both paths must have the same start and end.
     [[nodiscard]] Verdict are_same(const Steps& left, const Steps& right) const;
-    /// The shortest path that is known to be the same. The only one if `is_complete`.
+    /// Returns the shortest known equivalent path, which is unique if `is_complete`.
     [[nodiscard]] Steps reduce(Steps steps) const;
-    /// False if the equations have too many consequences, and once the work for questions is used
-    /// up: answers since then may have missed that two paths are the same.
+    /// False if completion did not finish, or once the work budget for queries is exhausted.
+    /// Results may then miss that two paths are equal.
     [[nodiscard]] bool is_complete() const { return is_complete_ && work_left_ > 0; }
 
-    /// The different paths that begin at the entity, the shortest first. Nothing if there are more
-    /// than `most`, or if that cannot be decided.
+    /// Returns the distinct paths from the entity, shortest first. Returns `nullopt` if there are
+    /// more than `most`, or if that cannot be decided.
     [[nodiscard]] std::optional<std::vector<Steps>> paths_from(EntityId start,
                                                                std::size_t most) const;
 
   private:
     struct Rule {
         Steps left;
-        Steps right;  ///< Shorter, or of the same length and less.
+        Steps right;  ///< Precedes `left` in shortlex order.
     };
     struct Pair {
         Steps left;
@@ -47,7 +46,7 @@ class PathRules {
     void complete(std::vector<Pair> waiting);
     void add(Rule rule, std::vector<Pair>& waiting);
     void add_overlaps(const Rule& first, const Rule& second, std::vector<Pair>& waiting);
-    /// Applies one rule. Returns false if none fits.
+    /// Applies one rewrite rule. Returns false if none matches.
     bool shorten(Steps& steps) const;
 
     const Schema& schema_;

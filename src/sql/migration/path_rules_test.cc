@@ -25,7 +25,7 @@ TEST_CASE("paths without equations are the same only if they are written the sam
 }
 
 TEST_CASE("the symmetries of a triangle are six paths") {
-    // a turns, b reflects: aaa = 1, bb = 1, bab = aa.
+    // a rotates, b reflects: aaa = 1, bb = 1, bab = aa.
     const Schema schema = loops({{{0, 0, 0}, {}}, {{1, 1}, {}}, {{1, 0, 1}, {0, 0}}, {{2}, {}}});
     const PathRules rules(schema);
     CHECK(rules.are_same({0, 1}, {1, 0, 0}) == Verdict::kYes);

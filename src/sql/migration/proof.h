@@ -1,5 +1,5 @@
-/// Proves that a mapping keeps what the old schema promises, and says whether the old rows can be
-/// computed back from the new ones.
+/// Proves that a mapping preserves the old schema's equations, and decides whether the old rows can
+/// be recovered from the new ones.
 #pragma once
 
 #include <cstdint>
@@ -11,32 +11,32 @@
 
 namespace dlog::migration {
 
-/// Says whether one equation of the old schema holds in the new one.
+/// Whether one equation of the old schema holds in the new one.
 struct EquationProof {
     std::uint32_t line = 0;
     /// Whether it holds for all rows that obey the equations of the new schema.
     Verdict holds = Verdict::kUnknown;
-    std::string text;  ///< a sentence for a person, without a full stop
+    std::string text;  ///< a user-facing sentence without a final period
 };
 
-/// One for each equation of the old schema. The mapping is a functor if all hold.
+/// Returns one result per equation of the old schema. The mapping is valid (a functor) if all hold.
 [[nodiscard]] std::vector<EquationProof> prove_equations(const Migration& migration,
                                                          const PathRules& after);
 
-/// Whether rows of the old schema, whatever they are, can move to the new one and be read back by
-/// the views unchanged.
+/// Whether any rows of the old schema can be migrated to the new one and read back unchanged
+/// through the views.
 ///
-/// Between entities the functor must be full and faithful: then the unit of its left Kan extension
-/// is an isomorphism (Kelly, "Basic concepts of enriched category theory", proposition 4.23).
-/// Values are not made from rows, so that a new schema may have more of them, as long as two
-/// different old values never have to be one new value.
+/// On entities, the functor must be full and faithful: then the unit of its left Kan extension is
+/// an isomorphism (Kelly, "Basic concepts of enriched category theory", proposition 4.23). Values
+/// are not generated from rows, so the new schema may have more of them, provided that two distinct
+/// old values are never forced to be equal.
 struct LossProof {
     Verdict is_lossless = Verdict::kUnknown;
-    std::uint32_t line = 0;  ///< of the old schema or the mapping; 0 if no line is to blame
-    std::string text = {};   ///< why not, or why that is not known
+    std::uint32_t line = 0;  ///< in the old schema or the mapping; 0 if no line applies
+    std::string text = {};   ///< the reason for a `kNo` or `kUnknown` verdict
 };
 
-/// `migration` has passed `prove_equations`.
+/// `migration` must have passed `prove_equations`.
 [[nodiscard]] LossProof prove_lossless(const Migration& migration, const PathRules& before,
                                        const PathRules& after);
 

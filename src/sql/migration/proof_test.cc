@@ -87,7 +87,7 @@ TEST_CASE("it says why something is lost") {
     const auto way =
         judge(with(kAddresses, "boss -> people", "boss -> people\n    aide -> people"));
     CHECK(way.loss.is_lossless == Verdict::kNo);
-    CHECK(way.loss.text.starts_with("aide of people makes a way between old entities"));
+    CHECK(way.loss.text.starts_with("aide of people adds a path between old entities"));
 
     const auto two = judge(R"(
 schema v1

@@ -14,7 +14,7 @@ namespace dlog::migration {
 using EntityId = std::uint32_t;
 using ColumnId = std::uint32_t;
 
-/// A topic that is a table.
+/// A table in a migration schema.
 struct Entity {
     std::string name;
     std::string key;
@@ -25,14 +25,14 @@ struct Entity {
 struct Column {
     std::string name;
     EntityId from = 0;
-    /// The entity whose key it holds. Nothing if it holds values of `type`.
+    /// The entity that this column references, or `nullopt` if it holds values of `type`.
     std::optional<EntityId> to;
     std::string type = {};  ///< as SQL writes it
     std::uint32_t line = 0;
 };
 
-/// Columns, each of the entity that the one before it leads to. Without columns it is the entity's
-/// own key.
+/// A chain of columns, each in the entity that the previous one references. An empty chain denotes
+/// the entity's own key.
 using Steps = std::vector<ColumnId>;
 
 struct Path {
@@ -48,7 +48,7 @@ struct Equation {
     std::uint32_t line = 0;
 };
 
-/// SQL takes `Name` and `name` for one column.
+/// Column names are case-insensitive, as in SQL.
 [[nodiscard]] bool is_same_column(std::string_view one, std::string_view other);
 
 struct Schema {
@@ -57,11 +57,11 @@ struct Schema {
     std::vector<Column> columns;
     std::vector<Equation> equations;
 
-    /// Where the path leads; nothing for one that ends in a value.
+    /// Returns the path's target entity, or `nullopt` if it ends in a value.
     [[nodiscard]] std::optional<EntityId> end_of(const Path& path) const {
         return path.steps.empty() ? path.start : columns[path.steps.back()].to;
     }
-    /// `boss.name`; the key's name for a path without columns.
+    /// Formats a path as `boss.name`. An empty path is shown as the key's name.
     [[nodiscard]] std::string text_of(const Path& path) const;
     /// `boss.boss = boss of people`
     [[nodiscard]] std::string equation_text(const Equation& equation) const;
@@ -76,12 +76,12 @@ struct Place {
     std::uint32_t line = 0;
 };
 
-/// Where everything of the old schema is found in the new one.
+/// Maps each entity and column of the old schema into the new one.
 struct Mapping {
     std::vector<EntityId> entities;
     std::vector<Place> columns;
 
-    /// The path of the new schema for one of the old; nothing if a column on it was dropped.
+    /// Maps an old path to the new schema. Returns `nullopt` if one of its columns was dropped.
     [[nodiscard]] std::optional<Path> image_of(const Path& path) const;
 };
 
@@ -91,7 +91,7 @@ struct Migration {
     Mapping mapping;
 };
 
-/// A mistake, or what could not be proven.
+/// An error in the schema file, or a claim that could not be proven.
 struct Fault {
     std::uint32_t line = 0;
     std::string text;  ///< a sentence without a full stop

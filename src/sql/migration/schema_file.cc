@@ -17,11 +17,11 @@ namespace {
 template <class T>
 using Parsed = std::expected<T, Fault>;
 
-constexpr std::string_view kBlanks = " \t\r";
+constexpr std::string_view kWhitespace = " \t\r";
 
-/// Takes the first word off.
+/// Removes and returns the first word.
 std::string_view take_word(std::string_view& text) {
-    const std::string_view word = text.substr(0, text.find_first_of(kBlanks));
+    const std::string_view word = text.substr(0, text.find_first_of(kWhitespace));
     text = trim(text.substr(word.size()));
     return word;
 }
@@ -42,23 +42,21 @@ std::string quoted(std::string_view text) {
     return '"' + printable(text.substr(0, kShown)) + (text.size() > kShown ? "..." : "") + '"';
 }
 
-/// Two texts for one type are the same type.
+/// Normalizes a type name, so that different spellings of one type compare equal.
 std::string type_name(std::string_view text) {
     if (const auto type = schema::parse_type(text); type && !type->name.empty()) return type->name;
     return upper_ascii(text);
 }
 
-/// Columns and topics have names of these; a point separates steps.
+/// Validates a column or topic name. Column names have no dots, which separate path steps.
 bool is_name(std::string_view text, bool may_have_points) {
     return !text.empty() && text.size() <= 249 && std::ranges::all_of(text, [&](char c) {
-        const bool is_letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
-                               static_cast<unsigned char>(c) >= 0x80;
-        return is_letter || (c >= '0' && c <= '9') || c == '_' || c == '-' ||
+        return is_name_character(c) || static_cast<unsigned char>(c) >= 0x80 || c == '-' ||
                (may_have_points && c == '.');
     });
 }
 
-/// Whether the text can stand in `CAST(NULL AS type)`, which views have, and not end it.
+/// Whether the text can be embedded in a view's `CAST(NULL AS type)` without escaping from it.
 bool is_type(std::string_view text) {
     constexpr std::string_view kSigns = ", \t[]";
     int depth = 0;
@@ -79,7 +77,7 @@ bool is_type(std::string_view text) {
     return depth == 0 && quote == 0;
 }
 
-/// Whether a comma stands outside of brackets, as it does between two columns of a key.
+/// Whether there is a comma outside parentheses, as in a multi-column key.
 bool has_several_parts(std::string_view text) {
     int depth = 0;
     for (const char c : text) {
@@ -93,14 +91,14 @@ bool has_several_parts(std::string_view text) {
 class Parser {
   public:
     Parsed<Migration> parse(std::string_view text) {
-        if (text.size() > kFileBytesMost) return fault("the file is larger than 1 MiB");
+        if (text.size() > kFileBytesMax) return fault("the file is larger than 1 MiB");
         while (!text.empty()) {
             ++line_;
             const std::string_view line = text.substr(0, text.find('\n'));
             text.remove_prefix(std::min(text.size(), line.size() + 1));
             const std::string_view content = trim(line.substr(0, line.find('#')));
-            // A column may be called `schema` too: it does not stand at the left edge.
-            is_at_edge_ = !line.empty() && !kBlanks.contains(line.front());
+            // Section keywords must be unindented, so a column may be named `schema`.
+            is_at_edge_ = !line.empty() && !kWhitespace.contains(line.front());
             if (!content.empty()) DLOG_TRY(take_line(content));
         }
         DLOG_TRY(finish());
@@ -110,7 +108,7 @@ class Parser {
   private:
     enum class Section : std::uint8_t { kNone, kBefore, kAfter, kMapping };
 
-    /// A line that can only be read once all entities are known.
+    /// A line that can only be resolved once all entities are known.
     struct Waiting {
         std::uint32_t owner = 0;  ///< the column of a reference, the entity of an equation
         std::string_view left;
@@ -127,7 +125,7 @@ class Parser {
         const std::string_view word = take_word(rest);
         if (is_at_edge_ && word == "schema") return begin_schema(rest);
         if (is_at_edge_ && line == "mapping") return begin_mapping();
-        if (section_ == Section::kNone) return fault("the file begins with a line `schema NAME`");
+        if (section_ == Section::kNone) return fault("the file must begin with `schema NAME`");
         if (word == "entity") {
             return section_ == Section::kMapping ? map_entity(rest) : add_entity(rest);
         }
@@ -137,9 +135,9 @@ class Parser {
 
     Parsed<void> begin_schema(std::string_view name) {
         if (section_ >= Section::kAfter) {
-            return fault("there are two schemas, the old one and the new one");
+            return fault("only two schemas are allowed: the old and the new");
         }
-        if (!is_name(name, false)) return fault(quoted(name) + " is no name for a schema");
+        if (!is_name(name, false)) return fault(quoted(name) + " is not a valid schema name");
         if (section_ == Section::kBefore) DLOG_TRY(finish_schema());
         section_ = section_ == Section::kNone ? Section::kBefore : Section::kAfter;
         has_entity_ = false;
@@ -148,7 +146,8 @@ class Parser {
     }
 
     Parsed<void> begin_mapping() {
-        if (section_ != Section::kAfter) return fault("`mapping` comes once, after both schemas");
+        if (section_ != Section::kAfter)
+            return fault("`mapping` must appear once, after both schemas");
         DLOG_TRY(finish_schema());
         section_ = Section::kMapping;
         has_entity_ = false;
@@ -159,7 +158,7 @@ class Parser {
 
     Schema& schema() { return section_ == Section::kBefore ? migration_.before : migration_.after; }
 
-    // Schemas.
+    // ---- Schema sections
 
     Parsed<void> add_entity(std::string_view text) {
         const std::size_t open = text.find('(');
@@ -169,16 +168,16 @@ class Parser {
         }
         std::string_view type = trim(text.substr(open + 1, text.size() - open - 2));
         const std::string_view key = take_word(type);
-        if (!is_name(name, true)) return fault(quoted(name) + " is no name of a topic");
+        if (!is_name(name, true)) return fault(quoted(name) + " is not a valid topic name");
         if (!is_name(key, false) || type.empty()) {
             return fault("the key of " + std::string(name) + " needs a name and a type");
         }
-        if (!is_type(type)) return fault(quoted(type) + " is no type of a column");
+        if (!is_type(type)) return fault(quoted(type) + " is not a valid column type");
         if (has_several_parts(type)) {
             return fault("the key of " + std::string(name) + " must be one column");
         }
         if (schema().find_entity(name)) return fault("there are two entities " + quoted(name));
-        if (schema().entities.size() == kEntitiesMost) return fault("there are too many entities");
+        if (schema().entities.size() == kEntitiesMax) return fault("there are too many entities");
         entity_ = static_cast<EntityId>(schema().entities.size());
         has_entity_ = true;
         schema().entities.push_back({.name = std::string(name),
@@ -190,7 +189,7 @@ class Parser {
 
     Parsed<void> add_column(std::string_view line) {
         if (const auto sides = split_at(line, "=")) {
-            if (equations_.size() == kEquationsMost) return fault("there are too many equations");
+            if (equations_.size() == kEquationsMax) return fault("there are too many equations");
             equations_.push_back({entity_, sides->left, sides->right, line_});
             return {};
         }
@@ -206,21 +205,21 @@ class Parser {
             std::string_view type = line;
             name = take_word(type);
             if (type.empty()) return fault("column " + quoted(name) + " needs a type");
-            if (!is_type(type)) return fault(quoted(type) + " is no type of a column");
+            if (!is_type(type)) return fault(quoted(type) + " is not a valid column type");
             column.type = type_name(type);
         }
-        if (!is_name(name, false)) return fault(quoted(name) + " is no name of a column");
+        if (!is_name(name, false)) return fault(quoted(name) + " is not a valid column name");
         if (schema().find_column(entity_, name) ||
             is_same_column(name, schema().entities[entity_].key)) {
             return fault("there are two columns " + quoted(name));
         }
-        if (schema().columns.size() == kColumnsMost) return fault("there are too many columns");
+        if (schema().columns.size() == kColumnsMax) return fault("there are too many columns");
         column.name = name;
         schema().columns.push_back(std::move(column));
         return {};
     }
 
-    /// Reads what speaks of entities and columns that may stand further below.
+    /// Resolves references and equations, which may name entities and columns defined later.
     Parsed<void> finish_schema() {
         const std::uint32_t last_line = line_;
         for (const Waiting& reference : std::exchange(references_, {})) {
@@ -243,7 +242,7 @@ class Parser {
         return {};
     }
 
-    /// Returns why two paths cannot lead to the same thing, or nothing if they can.
+    /// Returns why two column paths end in different entities or types, or nothing if they agree.
     static std::optional<std::string> find_difference(const Schema& in, const Path& left,
                                                       const Path& right) {
         const auto end_text = [&in](const Path& path) {
@@ -261,14 +260,14 @@ class Parser {
         std::optional<EntityId> at = start;
         while (true) {
             const std::string_view name = text.substr(0, text.find('.'));
-            if (!at) return fault("nothing comes after a value: " + quoted(name));
+            if (!at) return fault("a path cannot continue after a value: " + quoted(name));
             const bool is_last = name.size() == text.size();
             if (is_last && is_same_column(name, in.entities[*at].key)) return path;
             const auto column = in.find_column(*at, name);
             if (!column) {
                 return fault("entity " + in.entities[*at].name + " has no column " + quoted(name));
             }
-            if (path.steps.size() == kStepsMost) return fault("a path has 32 steps at most");
+            if (path.steps.size() == kStepsMax) return fault("a path has 32 steps at most");
             path.steps.push_back(*column);
             at = in.columns[*column].to;
             if (is_last) return path;
@@ -276,7 +275,7 @@ class Parser {
         }
     }
 
-    // The mapping.
+    // ---- The mapping section
 
     Parsed<void> map_entity(std::string_view text) {
         const auto ends = split_at(text, "->");
@@ -341,7 +340,7 @@ class Parser {
         return check_keys();
     }
 
-    /// Finds a column that the mapping does not name, and checks where it leads.
+    /// Maps a column by name if the mapping omits it, and checks its target entity or type.
     Parsed<void> finish_place(ColumnId id) {
         const Column& column = migration_.before.columns[id];
         Place& place = migration_.mapping.columns[id];

@@ -1,4 +1,4 @@
-/// Reads the file in which a person writes two schemas, and how the old one is found in the new.
+/// Parses a migration file, which defines an old schema, a new schema and the mapping between them.
 ///
 ///     schema v1
 ///       entity users (id BIGINT)
@@ -24,11 +24,11 @@
 
 namespace dlog::migration {
 
-inline constexpr std::size_t kFileBytesMost = std::size_t{1} << 20;
-inline constexpr std::size_t kEntitiesMost = 1000;
-inline constexpr std::size_t kColumnsMost = 10'000;
-inline constexpr std::size_t kEquationsMost = 1000;  ///< of each schema
-inline constexpr std::size_t kStepsMost = 32;
+inline constexpr std::size_t kFileBytesMax = std::size_t{1} << 20;
+inline constexpr std::size_t kEntitiesMax = 1000;
+inline constexpr std::size_t kColumnsMax = 10'000;
+inline constexpr std::size_t kEquationsMax = 1000;  ///< of each schema
+inline constexpr std::size_t kStepsMax = 32;
 
 /// Entities and columns that the mapping leaves out keep their names. The error names the line of
 /// the mistake.

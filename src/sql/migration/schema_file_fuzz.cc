@@ -1,5 +1,5 @@
-// Schema files in any bytes: refused at one of their lines, or read to schemas whose paths can be
-// compared and whose views can be written.
+// Fuzzes schema files. Each must be rejected with a line number, or parse into schemas whose paths
+// can be compared and whose views can be generated.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>

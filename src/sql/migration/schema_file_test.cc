@@ -45,7 +45,7 @@ TEST_CASE("a file is two schemas and a mapping") {
 }
 
 TEST_CASE("each mistake is told with its line") {
-    CHECK(fault_of("entity a (id T)") == "1: the file begins with a line `schema NAME`");
+    CHECK(fault_of("entity a (id T)") == "1: the file must begin with `schema NAME`");
     CHECK(fault_of(std::string(kOld)) == "4: the file needs two schemas");
     CHECK(fault_of(file(kOld, "schema v2\n  entity people\n", "")) ==
           "6: an entity is written with its key: `entity users (id BIGINT)`");
@@ -66,9 +66,9 @@ TEST_CASE("each mistake is told with its line") {
     CHECK(fault_of(std::string(kOld) + "    boss.name = boss\n" + std::string(kNew)) ==
           "5: the sides cannot be equal: boss.name is VARCHAR, boss is entity users");
     CHECK(fault_of(std::string(kOld) + "    name.x = boss\n" + std::string(kNew)) ==
-          "5: nothing comes after a value: \"x\"");
+          "5: a path cannot continue after a value: \"x\"");
     CHECK(fault_of("schema v1\n  entity a (id T)\n    b INT) AS b FROM c --\n") ==
-          "3: \"INT) AS b FROM c --\" is no type of a column");
+          "3: \"INT) AS b FROM c --\" is not a valid column type");
 }
 
 TEST_CASE("a view joins each table that its paths pass once") {

@@ -14,7 +14,7 @@
 
 namespace dlog::migration::test {
 
-/// Sets that grow together.
+/// A union-find structure.
 class Classes {
   public:
     std::size_t add() {
@@ -36,7 +36,7 @@ class AllPaths {
   public:
     explicit AllPaths(const Schema& schema) {
         for (EntityId id = 0; id < schema.entities.size(); ++id) add(schema, {.start = id});
-        // An equation holds behind each path that leads to it, and before each that goes on.
+        // An equation also holds with any prefix and any suffix.
         for (const Equation& equation : schema.equations) {
             for (const auto& [before, number] : numbers_) {
                 if (schema.end_of({before.first, before.second}) != equation.left.start) continue;
@@ -50,7 +50,7 @@ class AllPaths {
     }
 
     using Key = std::pair<EntityId, Steps>;
-    /// Two paths have one number if they are the same.
+    /// Equal paths get the same number.
     [[nodiscard]] std::size_t number(EntityId start, const Steps& steps) const {
         return classes_.find(numbers_.at({start, steps}));
     }
@@ -102,7 +102,7 @@ inline Schema random_schema(Random& random, std::size_t entities, std::size_t co
     return schema;
 }
 
-/// Says of up to `count` pairs of paths with the same ends that they are the same.
+/// Adds up to `count` equations between paths with the same endpoints.
 inline void add_equations(Schema& schema, Random& random, std::size_t count) {
     const AllPaths paths(schema);
     const std::vector<std::pair<AllPaths::Key, std::size_t>> all(paths.all().begin(),

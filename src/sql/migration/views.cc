@@ -2,7 +2,6 @@
 
 #include <map>
 #include <span>
-#include <utility>
 
 #include "base/quotes.h"
 
@@ -14,7 +13,7 @@ std::string name_in_sql(std::string_view name) {
     return in_quotes(name, '"');
 }
 
-/// SQL for what is wrong with the type of a column of `v`, or for NULL.
+/// Returns SQL that describes a type mismatch in a column of `v`, or yields NULL.
 std::string type_check(std::string_view column, const std::string& type) {
     const std::string found = "typeof(v." + name_in_sql(column) + ")";
     return "CASE WHEN lower(" + found + ") <> lower(typeof(CAST(NULL AS " + type + "))) THEN " +
@@ -22,8 +21,7 @@ std::string type_check(std::string_view column, const std::string& type) {
            in_quotes(", not " + type, '\'') + " END";
 }
 
-/// Writes the query for one old entity: a join for each step that is taken, however many columns
-/// take it.
+/// Builds the query for one old entity, with one join per distinct reference path.
 class ViewText {
   public:
     ViewText(const Schema& schema, EntityId start) : schema_(schema) {
@@ -37,7 +35,7 @@ class ViewText {
     }
     [[nodiscard]] std::string text() const { return "SELECT " + columns_ + " FROM " + from_; }
 
-    /// Counts the rows for which two paths lead to different things.
+    /// Returns a query that counts the rows for which the two paths differ.
     [[nodiscard]] std::string difference(const Path& left, const Path& right) {
         const std::string condition = value_of(left) + " IS DISTINCT FROM " + value_of(right);
         return "SELECT count(*) FROM " + from_ + " WHERE " + condition;
@@ -53,20 +51,20 @@ class ViewText {
         columns_.append(" AS ").append(name_in_sql(name));
     }
 
-    /// A reference holds the key that it leads to, so that its own table need not be joined.
+    /// A reference column holds the referenced key, so the last table need not be joined.
     std::string value_of(const Path& path) {
         if (path.steps.empty()) {
             return "t1." + name_in_sql(schema_.entities[path.start].key);
         }
-        const std::string table = table_behind(std::span(path.steps).first(path.steps.size() - 1));
+        const std::string table = joined_table(std::span(path.steps).first(path.steps.size() - 1));
         return table + "." + name_in_sql(schema_.columns[path.steps.back()].name);
     }
 
-    std::string table_behind(std::span<const ColumnId> steps) {
+    std::string joined_table(std::span<const ColumnId> steps) {
         const auto known = tables_.find(Steps(steps.begin(), steps.end()));
         if (known != tables_.end()) return known->second;
         const Column& last = schema_.columns[steps.back()];
-        const std::string before = table_behind(steps.first(steps.size() - 1));
+        const std::string before = joined_table(steps.first(steps.size() - 1));
         const std::string name = "t" + std::to_string(tables_.size() + 1);
         from_ += " LEFT JOIN " + table_of(*last.to) + " AS " + name + " ON " + name + "." +
                  name_in_sql(schema_.entities[*last.to].key) + " = " + before + "." +

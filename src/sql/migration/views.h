@@ -1,5 +1,5 @@
-/// The old tables as views of the new ones: SQL that reads each old column where the mapping says
-/// (Δ, the pullback along the functor; Spivak 2012, §3).
+/// Generates the old tables as SQL views over the new ones, following the mapping (Δ, the pullback
+/// along the functor; Spivak 2012, §3).
 #pragma once
 
 #include <cstdint>
@@ -11,22 +11,22 @@
 namespace dlog::migration {
 
 struct View {
-    /// The old entity's. If the new schema has a topic of that name, `v1_users`.
+    /// The old entity's name, prefixed as in `v1_users` if the new schema also uses that name.
     std::string name;
     std::string query;  ///< a SELECT
-    /// Once the view is there: a SELECT of one text, which says what columns have another type than
-    /// in the old schema. It is empty if none has.
+    /// A query to run after creating the view. It returns one string that lists the columns whose
+    /// type differs from the old schema, or is empty.
     std::string type_check;
 };
 
 /// One for each old entity, in the order of the file.
 [[nodiscard]] std::vector<View> views_of(const Migration& migration);
 
-/// Finds out whether rows obey an equation, which no schema makes them do.
+/// A query that checks whether existing rows satisfy an equation, since nothing enforces it.
 struct RowCheck {
     std::uint32_t line = 0;
     std::string text;   ///< `boss.boss = boss of people`
-    std::string query;  ///< counts the rows that break it
+    std::string query;  ///< counts the violating rows
 };
 
 [[nodiscard]] std::vector<RowCheck> row_checks_of(const Schema& schema);

@@ -10,6 +10,7 @@
 
 #include "base/result.h"
 #include "base/sql_reader.h"
+#include "base/sqlstate.h"
 
 namespace dlog::parser {
 namespace {
@@ -49,11 +50,11 @@ bool is_command(SqlReader reader) {
 
 /// Returns the statement's members. libpg_query omits those that are false, zero or empty.
 contract::Result<json> parse_tree(std::string_view text) {
-    // The tree is many times as large as its text, and its memory is not counted.
+    // The parse tree is many times larger than the text, and its memory is not tracked.
     constexpr std::size_t kBytesMax = 256 << 10;
     if (text.size() > kBytesMax)
-        return std::unexpected(Error{.sqlstate = "54000", .message = "the statement is too long"});
-    Error error{.sqlstate = "42601", .message = "expected one statement in UTF-8"};
+        return contract::fail(sqlstate::kProgramLimitExceeded, "the statement is too long");
+    Error error{.sqlstate = sqlstate::kSyntaxError, .message = "expected one statement in UTF-8"};
     if (split_statements(text).size() != 1) return std::unexpected(error);
     const PgQueryParseResult parsed = pg_query_parse(std::string(text).c_str());
     json tree;
@@ -80,7 +81,8 @@ contract::TransactionModes modes_in(json& options) {
     return modes;
 }
 
-/// The tree has only the first 63 bytes of a name, and topics have longer ones.
+/// Re-reads the name from the text: the tree truncates names to 63 bytes, and topics have longer
+/// ones.
 TransactionCommand::TableName table_at(std::string_view text, std::size_t location) {
     SqlReader reader(text.substr(location));
     TransactionCommand::TableName table;
@@ -93,18 +95,19 @@ TransactionCommand::TableName table_at(std::string_view text, std::size_t locati
 
 }  // namespace
 
-contract::Result<std::optional<TransactionCommand>> parse_transaction_command(std::string_view text) {
+contract::Result<std::optional<TransactionCommand>> parse_transaction_command(
+    std::string_view text) {
     if (!is_command(SqlReader(text))) return std::nullopt;
     DLOG_TRY_ASSIGN(json node, parse_tree(text));
     const bool is_set = node.contains("name");
     const std::string name = node.value(is_set ? "name" : "kind", "");
     if (name == "TRANSACTION SNAPSHOT")
-        return std::unexpected(Error{
-            .sqlstate = "0A000", .message = "a transaction cannot take another one's snapshot"});
+        return contract::fail(sqlstate::kFeatureNotSupported,
+                              "importing another transaction's snapshot is not supported");
     if (name.ends_with("_PREPARED"))
-        return std::unexpected(Error{.sqlstate = "0A000",
-                                     .message = "there are no prepared transactions",
-                                     .hint = "End the transaction in the session that began it."});
+        return contract::fail(sqlstate::kFeatureNotSupported,
+                              "prepared transactions are not supported",
+                              "End the transaction in the session that began it.");
     const auto* const form = std::ranges::find(kForms, name, &Form::name);
     if (form == std::end(kForms)) return std::nullopt;
     TransactionCommand command{.kind = form->kind,

@@ -9,7 +9,7 @@
 namespace dlog::parser {
 
 /// Returns nothing if the text is another statement.
-[[nodiscard]] contract::Result<std::optional<contract::TransactionCommand>> parse_transaction_command(
-    std::string_view text);
+[[nodiscard]] contract::Result<std::optional<contract::TransactionCommand>>
+parse_transaction_command(std::string_view text);
 
 }  // namespace dlog::parser

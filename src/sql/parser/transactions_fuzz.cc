@@ -1,4 +1,4 @@
-/// No text makes the reader of libpg_query's trees throw or crash.
+/// No input may make the parse tree reader throw or crash.
 #include <cstddef>
 #include <cstdint>
 

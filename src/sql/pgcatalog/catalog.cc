@@ -1,13 +1,12 @@
 #include "pgcatalog/catalog.h"
 
 #include <algorithm>
-#include <array>
-#include <charconv>
 #include <set>
 #include <unordered_set>
 #include <utility>
 
 #include "base/ascii.h"
+#include "base/parse_number.h"
 #include "base/sql_lexer.h"
 #include "pgcatalog/definitions.h"
 #include "pgcatalog/facts.h"
@@ -19,7 +18,7 @@
 namespace dlog::pgcatalog {
 namespace {
 
-/// pg_dump writes the SQL of a rule into its statements. Returns false if that would not be safe.
+/// pg_dump embeds a constraint's SQL in its output. Returns false if that would be unsafe.
 bool make_showable(schema::Constraint& rule) {
     const auto make = [](std::string& sql) {
         const auto shown = schema::self_contained(sql);
@@ -32,8 +31,8 @@ bool make_showable(schema::Constraint& rule) {
 using schema::ConstraintKind;
 
 constexpr std::string_view kTemporaryName = "pg_temp_1";
-/// Oids of topics begin above those of PostgreSQL's own objects and of roles. They end where
-/// clients that read them as `integer` would fail.
+/// Topic OIDs start above those of built-in objects and roles. They stay below 2^31, because some
+/// clients read them as `integer`.
 constexpr Oid kFirstOid = 100'000;
 constexpr Oid kOidCount = (Oid{1} << 31) - kFirstOid;
 
@@ -53,8 +52,8 @@ const std::vector<contract::Field>& record_fields() {
 
 const std::vector<contract::Field>& sequence_fields() {
     static const std::vector<contract::Field> kFields = {{"last_value", "BIGINT", false, true},
-                                                       {"log_cnt", "BIGINT", false, true},
-                                                       {"is_called", "BOOLEAN", false, true}};
+                                                         {"log_cnt", "BIGINT", false, true},
+                                                         {"is_called", "BOOLEAN", false, true}};
     return kFields;
 }
 
@@ -94,8 +93,7 @@ Relation system_relation(const Fact& fact) {
                       .row_type = fact["reltype"].number()};
     for (const std::string& column : fact["columns"].texts()) {
         const auto words = parts_of(column, ' ');
-        Oid type = 0;
-        std::from_chars(words.at(1).begin(), words.at(1).end(), type);
+        const Oid type = parse_prefix<Oid>(words.at(1));
         relation.columns.push_back(
             {.name = std::string(words[0]), .type = {type}, .is_required = words.at(2) == "1"});
     }
@@ -104,7 +102,7 @@ Relation system_relation(const Fact& fact) {
 
 }  // namespace
 
-/// Fills a catalog in steps, since objects point at those of other topics.
+/// Builds a catalog in several passes, since objects reference objects of other topics.
 class CatalogMaker {
   public:
     explicit CatalogMaker(Catalog& catalog) : catalog_(catalog) {}
@@ -136,13 +134,13 @@ class CatalogMaker {
   private:
     static bool is_hidden(const contract::Topic& topic, const std::set<std::string_view>& names) {
         const std::string_view name = topic.name;
-        // The topic of a continuous query has nothing but its progress.
+        // A continuous query's topic holds only its progress.
         return topic.is_internal || (topic.is_live() && !topic.is_materialized()) ||
-               (name.ends_with(schema::kCompanionEnding) &&
-                names.contains(name.substr(0, name.size() - schema::kCompanionEnding.size())));
+               (name.ends_with(schema::kConflictTableEnding) &&
+                names.contains(name.substr(0, name.size() - schema::kConflictTableEnding.size())));
     }
 
-    /// If the oid of these names is taken, the next free one is.
+    /// Derives an OID by hashing the names. On a collision, takes the next free OID.
     Oid new_oid(Oid parent, std::string_view kind, std::string_view name = {}) {
         const std::uint64_t hash = hash_of(name, hash_of(kind, hash_of(std::to_string(parent))));
         auto place = static_cast<Oid>((hash >> 8U) % kOidCount);
@@ -189,7 +187,7 @@ class CatalogMaker {
         } else if (topic.is_materialized()) {
             relation.kind = Kind::kMaterializedView;
             relation.rule = owned_oid(relation, "rule");
-            // A dump has this text as a part of a statement that a super user may run.
+            // pg_dump embeds this text in a statement that a superuser may run.
             relation.query = schema::self_contained(topic.live.query).value_or("SELECT NULL");
             relation.qualified_query =
                 schema::self_contained(source.qualified_view).value_or(relation.query);
@@ -261,7 +259,7 @@ class CatalogMaker {
         catalog_.constraints_.push_back(std::move(constraint));
     }
 
-    /// The fields say which columns the key has. A line may give it a name and an order.
+    /// The fields determine the key's columns. A `constraints` entry may add a name and an order.
     void add_key(Relation& table, const contract::Topic& topic,
                  const std::vector<schema::Constraint>& rules) {
         schema::Constraint key{.name = topic.name + "_pkey", .kind = ConstraintKind::kPrimaryKey};
@@ -299,7 +297,7 @@ class CatalogMaker {
     void add_listed_index(Relation& table, const schema::Index& line) {
         Index index{.method = line.kind, .label = line.label};
         for (const schema::IndexColumn& column : line.columns) {
-            // A property is an expression.
+            // A graph property is presented as an index expression.
             const std::int64_t number = line.label.empty() ? table.column_number(column.name) : 0;
             if (number == 0 && line.label.empty()) return;
             index.keys.push_back({.column = number,
@@ -349,7 +347,7 @@ class CatalogMaker {
             table->columns.at(number - 1).sequence = relation.oid;
     }
 
-    /// The index of the other table that has these columns, or that of its PRIMARY KEY.
+    /// Finds the unique index of `other` on these columns, or its primary key if none are given.
     const Relation* referenced_index(const Relation& other, const Numbers& columns) {
         if (unique_indexes_.empty())
             for (const Relation* relation : catalog_.all_)
@@ -366,7 +364,7 @@ class CatalogMaker {
         return nullptr;
     }
 
-    /// Leaves `other_table` 0 if the session does not see what the key points at.
+    /// Leaves `other_table` 0 if the referenced table is not visible to the session.
     void link_foreign_key(Constraint& key) {
         Relation& table = catalog_.own_.at(key.table);
         Relation* const other = find_own(table.schema, key.rule.table);
@@ -406,7 +404,7 @@ class CatalogMaker {
     Catalog& catalog_;
     std::unordered_set<Oid> taken_;
     std::unordered_map<std::string, Type> types_;
-    std::multimap<Oid, const Relation*> unique_indexes_;  ///< by their tables
+    std::multimap<Oid, const Relation*> unique_indexes_;  ///< keyed by table
     std::uint64_t version_ = 0;
 };
 
@@ -444,7 +442,7 @@ const std::vector<Relation>& system_relations() {
 }
 
 const Relation* find_system_relation(std::string_view schema, std::string_view name) {
-    // Spares nearly all statements the parsing of the facts.
+    // Lets nearly all statements skip parsing the static catalog data.
     if (schema == "pg_catalog" && !equal_ignoring_case(name.substr(0, 3), "pg_")) return nullptr;
     const Oid wanted = find_schema(schema);
     for (const Relation& relation : system_relations())

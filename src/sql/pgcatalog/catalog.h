@@ -18,9 +18,9 @@
 
 namespace dlog::pgcatalog {
 
-/// The one database, and the role that owns all in it.
+/// The only database, and the role that owns every object in it.
 inline constexpr std::string_view kDatabase = "dlog";
-/// pgAdmin hides a database with a smaller number: it takes it for one of the system's.
+/// pgAdmin treats a database with a smaller OID as a system database, and hides it.
 inline constexpr Oid kDatabaseOid = 16384;
 inline constexpr std::string_view kOwner = "dlog";
 inline constexpr Oid kOwnerOid = 10;
@@ -29,9 +29,9 @@ inline constexpr Oid kCatalogSchema = 11;
 inline constexpr Oid kPublicSchema = 2200;
 /// With any other comment, `pg_dump` would write one for the schema.
 inline constexpr std::string_view kPublicComment = "standard public schema";
-/// Each session sees its own temporary tables in it.
+/// The schema in which each session sees its own temporary tables.
 inline constexpr Oid kTemporarySchema = 16001;
-/// The access method of a graph's indexes of properties.
+/// The access method of graph property indexes.
 inline constexpr Oid kPropertyMethod = 16000;
 
 /// Empty if there is no such schema.
@@ -39,13 +39,13 @@ inline constexpr Oid kPropertyMethod = 16000;
 /// 0 if there is no such schema.
 [[nodiscard]] Oid find_schema(std::string_view name);
 
-/// A topic, or a temporary table in the form of one, with what only the engine knows of it.
+/// A topic, or a temporary table described as one, plus metadata that only the engine has.
 struct RelationSource {
     contract::TopicPtr topic;
     bool is_temporary = false;
-    /// It is a view, with these columns. There are none if its query has an error.
+    /// Set for a view: its columns. Empty if its query has an error.
     std::optional<std::vector<contract::Field>> view_columns = {};
-    /// The tables that the view reads, and its query with the schema before each of them.
+    /// The tables that the view reads, and its query with schema-qualified table names.
     Texts reads = {};
     std::string qualified_view = {};
 };
@@ -67,7 +67,7 @@ struct Attribute {
 struct IndexKey {
     /// The number of the column; 0 for an expression.
     std::int64_t column = 0;
-    /// SQL: the column or the expression, and the class of operators if one is named.
+    /// SQL text of the column or expression, and of the operator class if one is named.
     std::string text = {};
     std::string operators = {};
     bool is_descending = false;
@@ -84,17 +84,18 @@ struct Index {
     bool is_primary = false;
     bool has_equal_nulls = false;
     bool is_deferrable = false;
-    /// The constraint that it serves; 0 if it was made by itself.
+    /// The constraint that the index backs; 0 for a standalone index.
     Oid constraint = 0;
 };
 
 struct Constraint {
     Oid oid = 0;
     Oid table = 0;
-    /// One of the four kinds that PostgreSQL has. A foreign key names the other table's columns.
+    /// A primary key, unique, check or foreign key constraint. A foreign key lists the referenced
+    /// columns.
     schema::Constraint rule;
     Numbers columns = {};
-    /// Its own index, or the one that a foreign key points at.
+    /// The backing index, or the referenced index for a foreign key.
     Oid index = 0;
     Oid other_table = 0;
     Numbers other_columns = {};
@@ -116,16 +117,17 @@ struct Relation {
     Oid schema = kPublicSchema;
     Kind kind = Kind::kTable;
     std::vector<Attribute> columns = {};
-    /// The types of its rows and of arrays of them; 0 for sequences and indexes.
+    /// The row type and its array type; 0 for sequences and indexes.
     Oid row_type = 0;
     Oid array_type = 0;
     std::string comment = {};
     bool has_index = false;
-    /// It has a foreign key, or one points at it. Tools look for these only if it has triggers.
+    /// The table has a foreign key or is referenced by one. Tools look for foreign keys only on
+    /// tables with triggers.
     bool has_triggers = false;
     std::int64_t check_count = 0;
 
-    /// Of a view. PostgreSQL keeps its query as a rule, which has an oid.
+    /// Set for views. PostgreSQL stores a view's query as a rewrite rule, which has an OID.
     std::string query = {};
     std::string qualified_query = {};
     Oid rule = 0;
@@ -133,7 +135,7 @@ struct Relation {
     std::optional<schema::Sequence> sequence = {};
     std::optional<Index> index = {};
 
-    /// The number of a column, from 1 on; 0 if there is none.
+    /// Returns the 1-based column number, or 0 if there is no such column.
     [[nodiscard]] std::int64_t column_number(std::string_view column) const;
     [[nodiscard]] const Attribute* column(std::int64_t number) const;
     /// It belongs to `pg_catalog` or `information_schema`.
@@ -147,21 +149,21 @@ struct Relation {
 /// Returns null if the schema has none of this name.
 [[nodiscard]] const Relation* find_system_relation(std::string_view schema, std::string_view name);
 
-/// All relations that one session sees at one moment. It never changes.
+/// An immutable snapshot of all relations that are visible to one session.
 class Catalog {
   public:
     explicit Catalog(std::span<const RelationSource> sources);
     Catalog(const Catalog&) = delete;
     Catalog& operator=(const Catalog&) = delete;
 
-    /// With those of the system.
+    /// Includes the system relations.
     [[nodiscard]] const std::vector<const Relation*>& relations() const { return all_; }
     [[nodiscard]] const std::vector<Constraint>& constraints() const { return constraints_; }
     [[nodiscard]] bool has_temporary() const { return has_temporary_; }
-    /// Changes with the definition of any relation. It is what `xmin` shows.
+    /// Changes whenever any relation's definition does. Exposed as `xmin`.
     [[nodiscard]] std::int64_t version() const { return version_; }
 
-    /// These return null if there is none.
+    /// These lookups return null if the object does not exist.
     [[nodiscard]] const Relation* relation(Oid oid) const;
     [[nodiscard]] const Relation* find(Oid schema, std::string_view name) const;
     [[nodiscard]] const Constraint* constraint(Oid oid) const;
@@ -186,7 +188,7 @@ struct Role {
     std::string name;
 };
 
-/// A session's look at the catalog: it decides which names need their schema.
+/// A session's name resolution context, which determines the names that need schema qualification.
 struct Viewer {
     const Catalog& catalog;
     /// `public` is in the search path.

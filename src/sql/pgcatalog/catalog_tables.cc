@@ -1,5 +1,4 @@
 /// The tables and views of `pg_catalog` (PostgreSQL 15, chapters 53 and 54).
-#include <algorithm>
 #include <array>
 #include <map>
 #include <utility>
@@ -54,7 +53,7 @@ Rows classes(const Catalog& catalog) {
                   each->kind == Kind::kTable && !each->is_system() ? 'd' : 'n'});
     rows.fill("relowner", kOwnerOid);
     rows.fill("relispopulated", true);
-    // PostgreSQL's value for a table whose rows nobody has counted.
+    // PostgreSQL's value for a table that has never been analyzed.
     rows.fill("reltuples", -1);
     return rows;
 }
@@ -135,7 +134,7 @@ Rows rules(const Catalog& catalog) {
 
 // ---- Indexes and constraints
 
-/// The class of operators that a key names, or else the default for its type.
+/// Returns the named operator class, or else the default one for the type.
 Oid operator_class(Oid method, Oid type, std::string_view named) {
     constexpr Oid kAnyArray = 2277;
     const Oid wanted = type == kVarChar ? Oid{kText} : element_of(type) != 0 ? kAnyArray : type;
@@ -354,8 +353,7 @@ Rows listed_indexes(const Catalog& catalog) {
     return rows;
 }
 
-/// `pg_stat_user_tables` and its kin list the relations. Nothing is counted, so the counts are
-/// NULL.
+/// `pg_stat_user_tables` and related views list the relations, but all counters are NULL.
 Rows statistics(const Catalog& catalog, std::string_view view) {
     const Kind kind = view.ends_with("_tables")    ? Kind::kTable
                       : view.ends_with("_indexes") ? Kind::kIndex

@@ -8,6 +8,7 @@
 #include "base/joined.h"
 #include "base/quotes.h"
 #include "base/sql_reader.h"
+#include "base/trim.h"
 #include "pgcatalog/object_names.h"
 #include "schema/names.h"
 #include "schema/sql_parts.h"
@@ -17,19 +18,14 @@ namespace {
 
 using TokenKind = SqlToken::Kind;
 
-std::string_view trimmed(std::string_view text, std::string_view signs = " \t\r\n") {
-    text.remove_prefix(std::min(text.find_first_not_of(signs), text.size()));
-    return text.substr(0, text.find_last_not_of(signs) + 1);
-}
-
-/// Without the brackets that stand around all of it.
+/// Strips parentheses that enclose the whole text.
 std::string_view unbracketed(std::string_view text) {
     SqlReader reader(text);
     const auto inner = schema::take_bracketed(reader);
-    return trimmed(inner && reader.is_at_end() ? *inner : text);
+    return trim(inner && reader.is_at_end() ? *inner : text);
 }
 
-/// Takes a word, a name, a string or the call of a function.
+/// Consumes a keyword, identifier, string literal or function call.
 bool take_operand(SqlReader& reader) {
     if (reader.is_at_end() || reader.peek().kind == TokenKind::kSign || reader.peek().is("not"))
         return false;
@@ -95,7 +91,7 @@ std::optional<std::string> sequence_called(std::string_view text) {
     return argument && reader.is_at_end() ? constant_in(*argument) : std::nullopt;
 }
 
-/// Takes the words that may end the key of an index. Returns false if anything else follows.
+/// Parses an index key's trailing sort options. Returns false if anything else follows.
 bool take_order(SqlReader reader, IndexKey& key) {
     key.is_descending = !reader.take({"asc"}) && reader.take({"desc"});
     key.has_nulls_first =
@@ -143,13 +139,13 @@ IndexKey read_index_key(const Relation& table, std::string_view text) {
     SqlReader reader(text);
     if (!schema::take_bracketed(reader)) (void)take_operand(reader);
     const char* const end = reader.peek().text.data();
-    key.text = trimmed({text.data(), end});
+    key.text = trim({text.data(), end});
     SqlReader name(key.text);
     if (const auto column = schema::take_identifier(name); column && name.is_at_end())
         key.column = table.column_number(*column);
     if (key.column != 0) key.text = schema::quoted_name(table.column(key.column)->name);
     while (!take_order(reader, key)) reader.skip();
-    key.operators = trimmed({end, reader.peek().text.data()});
+    key.operators = trim({end, reader.peek().text.data()});
     return key;
 }
 
@@ -186,7 +182,7 @@ std::string constraint_text(const Viewer& viewer, const Constraint& constraint, 
 
 std::string view_text(const Viewer& viewer, const Relation& view) {
     const std::string_view query = viewer.sees_public ? view.query : view.qualified_query;
-    return ' ' + std::string(trimmed(query, " \t\r\n;")) + ';';
+    return ' ' + std::string(trim(query, " \t\r\n;")) + ';';
 }
 
 }  // namespace dlog::pgcatalog

@@ -1,5 +1,5 @@
-/// Defaults, indexes, constraints and views as PostgreSQL prints them. Tools parse these texts, and
-/// `pg_dump` runs them. An expression within them stays as its user has written it.
+/// Formats defaults, indexes, constraints and views as PostgreSQL does. Tools parse this text, and
+/// `pg_dump` output executes it. Embedded expressions stay as the user wrote them.
 #pragma once
 
 #include <optional>
@@ -10,8 +10,8 @@
 
 namespace dlog::pgcatalog {
 
-/// `'new'::character varying` for the default `'new'` of such a column. Empty for none and for
-/// NULL.
+/// Formats the default `'new'` of a varchar column as `'new'::character varying`. Returns an empty
+/// string for no default and for NULL.
 [[nodiscard]] std::string default_text(std::string_view written, Type type);
 /// The name in a `default_text` that is `nextval('name'::regclass)`.
 [[nodiscard]] std::optional<std::string> sequence_in_default(std::string_view text);
@@ -19,7 +19,7 @@ namespace dlog::pgcatalog {
 /// Reads a key of an index of the table, such as `lower(email) DESC`.
 [[nodiscard]] IndexKey read_index_key(const Relation& table, std::string_view text);
 
-/// PostgreSQL prints an expression with an operator in brackets, unless it is to be pretty.
+/// PostgreSQL parenthesizes an expression that has an operator, unless pretty-printing.
 [[nodiscard]] std::string expression_text(std::string_view expression, bool is_pretty = false);
 
 [[nodiscard]] std::string index_text(const Viewer& viewer, const Relation& index, bool is_pretty);

@@ -2,18 +2,19 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <utility>
+
+#include "base/parse_number.h"
 
 namespace dlog::pgcatalog {
 namespace {
 
-/// All other columns have one value: a number if it reads as one.
+/// Columns not listed here hold a scalar, which is a number if it parses as one.
 constexpr std::array<std::string_view, 3> kNumberLists = {"proargtypes", "proallargtypes",
                                                           "protrftypes"};
 constexpr std::array<std::string_view, 4> kTextLists = {"proargmodes", "proargnames", "proconfig",
                                                         "columns"};
-/// Texts that may look like numbers.
+/// Text columns whose values may look like numbers.
 constexpr std::array<std::string_view, 2> kTexts = {"agginitval", "aggminitval"};
 
 enum class Form : std::uint8_t { kPlain, kText, kNumbers, kTexts };
@@ -25,9 +26,8 @@ Form form_of(std::string_view column) {
 }
 
 Cell plain_cell(std::string_view text) {
-    std::int64_t number = 0;
-    const auto [end, failed] = std::from_chars(text.begin(), text.end(), number);
-    return failed == std::errc() && end == text.end() ? Cell(number) : Cell(text);
+    const auto number = parse_as<std::int64_t>(text);
+    return number ? Cell(*number) : Cell(text);
 }
 
 Cell cell_of(std::string_view text, Form form) {
@@ -67,7 +67,7 @@ constexpr std::array<std::string_view, 17> kFiles = {
     "pg_am",       "pg_aggregate", "pg_amop",  "pg_amproc",     "pg_cast",    "pg_collation",
     "pg_language", "pg_opfamily",  "pg_range", "pg_tablespace", "keywords"};
 
-/// Each file has a static variable of its own, which the first thread to come fills.
+/// Each file has its own static variable, initialized on first use.
 template <std::size_t kFile>
 const Rows& parsed() {
     static const Rows& rows = *new Rows(parse(fact_text(kFiles[kFile])));

@@ -1,10 +1,10 @@
 #include "pgcatalog/functions.h"
 
-#include <algorithm>
 #include <array>
 
 #include "base/joined.h"
 #include "base/quotes.h"
+#include "base/sqlstate.h"
 #include "pgcatalog/definitions.h"
 #include "pgcatalog/facts.h"
 #include "pgcatalog/object_names.h"
@@ -13,7 +13,7 @@
 namespace dlog::pgcatalog {
 namespace {
 
-using Answer = contract::Result<Cell>;
+using CellResult = contract::Result<Cell>;
 
 bool is_set(Arguments given, std::size_t place) {
     return place < given.size() && given[place].number() != 0;
@@ -21,14 +21,14 @@ bool is_set(Arguments given, std::size_t place) {
 
 // ---- Definitions
 
-Answer format_type_of(const Viewer& viewer, Arguments given) {
+CellResult format_type_of(const Viewer& viewer, Arguments given) {
     if (given[0].number() == 0) return "-";
     const auto modifier = given[1].is_null() ? std::nullopt : std::optional(given[1].number());
     return format_type(viewer, given[0].number(), modifier).value_or("???");
 }
 
-/// The catalog keeps expressions as they are printed.
-Answer get_expression(const Viewer& viewer, Arguments given) {
+/// The catalog stores expressions in printed form.
+CellResult get_expression(const Viewer& viewer, Arguments given) {
     const auto sequence = sequence_in_default(given[0].text());
     if (!sequence)
         return is_set(given, 2) ? Cell(expression_text(given[0].text(), true)) : given[0];
@@ -44,7 +44,7 @@ const IndexKey* key_at(const Relation* relation, std::int64_t number) {
     return &relation->index->keys.at(number - 1);
 }
 
-Answer get_index(const Viewer& viewer, Arguments given) {
+CellResult get_index(const Viewer& viewer, Arguments given) {
     const Relation* const relation = viewer.catalog.relation(given[0].number());
     if (relation == nullptr || !relation->index) return Cell();
     if (!is_set(given, 1)) return index_text(viewer, *relation, is_set(given, 2));
@@ -52,40 +52,39 @@ Answer get_index(const Viewer& viewer, Arguments given) {
     return key == nullptr ? "" : key->text;
 }
 
-Answer get_constraint(const Viewer& viewer, Arguments given) {
+CellResult get_constraint(const Viewer& viewer, Arguments given) {
     const Constraint* const constraint = viewer.catalog.constraint(given[0].number());
     if (constraint == nullptr) return Cell();
     return constraint_text(viewer, *constraint, is_set(given, 1));
 }
 
-Answer get_view(const Viewer& viewer, Arguments given) {
+CellResult get_view(const Viewer& viewer, Arguments given) {
     const Relation* const view = viewer.catalog.relation(given[0].number());
     return view == nullptr || view->rule == 0 ? Cell() : view_text(viewer, *view);
 }
 
-Answer get_rule(const Viewer& viewer, Arguments given) {
+CellResult get_rule(const Viewer& viewer, Arguments given) {
     const Relation* const view = viewer.catalog.owner_of(given[0].number());
     if (view == nullptr || view->rule != given[0].number()) return Cell();
     return "CREATE RULE \"_RETURN\" AS\n    ON SELECT TO " + qualified_name(*view) +
            " DO INSTEAD " + view_text(viewer, *view);
 }
 
-Answer get_serial_sequence(const Viewer& viewer, Arguments given) {
+CellResult get_serial_sequence(const Viewer& viewer, Arguments given) {
     const auto oid = find_object(viewer, ObjectKind::kRelation, given[0].text());
     if (!oid) return std::unexpected(oid.error());
     const Relation* const table = viewer.catalog.relation(*oid);
     if (table == nullptr || given[1].is_null()) return Cell();
     const Attribute* const column = table->column(table->column_number(given[1].text()));
     if (column == nullptr)
-        return std::unexpected(contract::Error{.sqlstate = "42703",
-                                             .message = "column \"" + std::string(given[1].text()) +
-                                                        "\" of relation \"" + table->name +
-                                                        "\" does not exist"});
+        return contract::fail(sqlstate::kUndefinedColumn,
+                              "column \"" + std::string(given[1].text()) + "\" of relation \"" +
+                                  table->name + "\" does not exist");
     const Relation* const sequence = viewer.catalog.relation(column->sequence);
     return sequence == nullptr ? Cell() : qualified_name(*sequence);
 }
 
-Answer key_has_property(const Viewer& viewer, Arguments given) {
+CellResult key_has_property(const Viewer& viewer, Arguments given) {
     const Relation* const relation = viewer.catalog.relation(given[0].number());
     const IndexKey* const key = key_at(relation, given[1].number());
     if (key == nullptr) return Cell();
@@ -100,7 +99,7 @@ Answer key_has_property(const Viewer& viewer, Arguments given) {
     return property == "distance_orderable" ? Cell(false) : Cell();
 }
 
-Answer method_has_property(const Viewer& /*viewer*/, Arguments given) {
+CellResult method_has_property(const Viewer& /*viewer*/, Arguments given) {
     const auto method = find_fact("pg_am", given[0].number());
     if (!method || (*method)["amtype"].text() != "i") return Cell();
     const std::string_view name = (*method)["amname"].text();
@@ -136,12 +135,12 @@ std::string arguments_text(const Fact& function, std::string_view wanted) {
     return joined(all);
 }
 
-Answer get_function_arguments(const Viewer& /*viewer*/, Arguments given) {
+CellResult get_function_arguments(const Viewer& /*viewer*/, Arguments given) {
     const auto function = find_fact("pg_proc", given[0].number());
     return function ? arguments_text(*function, "iobv") : Cell();
 }
 
-Answer get_function_result(const Viewer& /*viewer*/, Arguments given) {
+CellResult get_function_result(const Viewer& /*viewer*/, Arguments given) {
     const auto function = find_fact("pg_proc", given[0].number());
     if (!function) return Cell();
     if (const std::string columns = arguments_text(*function, "t"); !columns.empty())
@@ -150,14 +149,14 @@ Answer get_function_result(const Viewer& /*viewer*/, Arguments given) {
            plain_type((*function)["prorettype"].number());
 }
 
-Answer vector_types(const Viewer& viewer, Arguments given) {
+CellResult vector_types(const Viewer& viewer, Arguments given) {
     return joined(given[0].numbers(), ", ",
                   [&](Oid type) { return format_type(viewer, type).value_or("???"); });
 }
 
 // ---- Comments
 
-Answer object_comment(const Viewer& viewer, Arguments given) {
+CellResult object_comment(const Viewer& viewer, Arguments given) {
     const Oid oid = given[0].number();
     const auto may_be_in = [&](std::string_view table) {
         return given.size() < 2 || given[1].text() == table;
@@ -169,7 +168,7 @@ Answer object_comment(const Viewer& viewer, Arguments given) {
     return oid == kPublicSchema && may_be_in("pg_namespace") ? kPublicComment : Cell();
 }
 
-Answer column_comment(const Viewer& viewer, Arguments given) {
+CellResult column_comment(const Viewer& viewer, Arguments given) {
     const Relation* const relation = viewer.catalog.relation(given[0].number());
     if (relation == nullptr || given[1].is_null()) return Cell();
     if (given[1].number() == 0) return unless_empty(relation->comment);
@@ -179,29 +178,29 @@ Answer column_comment(const Viewer& viewer, Arguments given) {
 
 // ---- Schemas
 
-Answer table_is_visible(const Viewer& viewer, Arguments given) {
+CellResult table_is_visible(const Viewer& viewer, Arguments given) {
     const Relation* const relation = viewer.catalog.relation(given[0].number());
     return relation == nullptr ? Cell() : is_visible(viewer, *relation);
 }
 
-Answer type_is_visible(const Viewer& viewer, Arguments given) {
+CellResult type_is_visible(const Viewer& viewer, Arguments given) {
     if (const Relation* const table = viewer.catalog.owner_of(given[0].number()))
         return is_visible(viewer, *table);
     const auto type = find_fact("pg_type", given[0].number());
     return type ? (*type)["typnamespace"].number() == kCatalogSchema : Cell();
 }
 
-Answer function_is_visible(const Viewer& /*viewer*/, Arguments given) {
+CellResult function_is_visible(const Viewer& /*viewer*/, Arguments given) {
     const auto function = find_fact("pg_proc", given[0].number());
     return function ? (*function)["pronamespace"].number() == kCatalogSchema : Cell();
 }
 
-Answer temporary_schema(const Viewer& viewer, Arguments /*given*/) {
+CellResult temporary_schema(const Viewer& viewer, Arguments /*given*/) {
     return viewer.catalog.has_temporary() ? kTemporarySchema : 0;
 }
 
 template <Cell (*kMeasure)(Type)>
-Answer measure(const Viewer& /*viewer*/, Arguments given) {
+CellResult measure(const Viewer& /*viewer*/, Arguments given) {
     return given[1].is_null() ? Cell() : kMeasure({given[0].number(), given[1].number()});
 }
 

@@ -13,15 +13,15 @@ using Arguments = std::span<const Cell>;
 
 struct Function {
     std::string_view name;
-    /// Its forms, with blanks between them. Each has a letter for each argument: `n` a number, `t`
-    /// a text, `b` a truth value, `r` a `regclass`, `v` an `oidvector`.
+    /// The space-separated overloads, with one letter per argument: `n` number, `t` text, `b`
+    /// boolean, `r` `regclass`, `v` `oidvector`.
     std::string_view forms;
-    /// A letter as above.
+    /// The result type, as one of the letters in `forms`.
     char result;
     contract::Result<Cell> (*call)(const Viewer& viewer, Arguments arguments);
 };
 
-/// None is called if its first argument is NULL: then the result is.
+/// If its first argument is NULL, a function is not called and the result is NULL.
 [[nodiscard]] std::span<const Function> functions();
 
 }  // namespace dlog::pgcatalog

@@ -75,16 +75,16 @@ Rows view_table_usage(const Catalog& catalog) {
 std::array<Cell, 8> type_cells(Type declared) {
     const Type type{base_of(declared.oid), declared.modifier};
     const Cell length = character_length(type);
-    constexpr std::int64_t kTextBytesMost = std::int64_t{1} << 30;
-    constexpr std::int64_t kCharacterBytesMost = 4;
+    constexpr std::int64_t kTextBytesMax = std::int64_t{1} << 30;
+    constexpr std::int64_t kCharacterBytesMax = 4;
     const bool is_text = type.oid == kText || type.oid == kVarChar || type.oid == kBpChar;
     const Fact fact = find_fact("pg_type", type.oid).value();
     return {
         fact["typelem"].number() != 0 && fact["typlen"].number() < 0 ? "ARRAY" : fact["sql_name"],
         length,
         !is_text           ? Cell()
-        : length.is_null() ? kTextBytesMost
-                           : length.number() * kCharacterBytesMost,
+        : length.is_null() ? kTextBytesMax
+                           : length.number() * kCharacterBytesMax,
         numeric_precision(type),
         numeric_radix(type),
         numeric_scale(type),
@@ -103,7 +103,7 @@ std::array<Cell, 5> identity_cells(const Catalog& catalog, const Attribute& colu
             std::to_string(sequence.least)};
 }
 
-/// Also for `column_udt_usage`.
+/// Also serves `column_udt_usage`.
 Rows columns(const Catalog& catalog) {
     Rows rows(
         "table_schema table_name column_name ordinal_position column_default is_nullable "
@@ -154,7 +154,7 @@ Rows element_types(const Catalog& catalog) {
     return rows;
 }
 
-/// Those of identity columns are no objects of their own in the standard.
+/// Omits the sequences of identity columns, which are not separate objects in standard SQL.
 Rows standard_sequences(const Catalog& catalog) {
     Rows rows(
         "sequence_schema sequence_name data_type numeric_precision start_value minimum_value "
@@ -178,7 +178,7 @@ Rows standard_sequences(const Catalog& catalog) {
 
 // ---- Constraints
 
-/// Also for `check_constraints`, if only checks are wanted. NOT NULL counts as a check.
+/// Also serves `check_constraints`, with `wants_only_checks`. NOT NULL counts as a check.
 Rows standard_constraints(const Catalog& catalog, bool wants_only_checks) {
     constexpr std::array kNames = {"PRIMARY KEY", "UNIQUE", "CHECK", "FOREIGN KEY"};
     Rows rows(
@@ -208,7 +208,7 @@ Rows standard_constraints(const Catalog& catalog, bool wants_only_checks) {
     return rows;
 }
 
-/// The place of a referenced column among the keys of the index that a foreign key points at.
+/// Returns the position of a referenced column in the index that the foreign key references.
 Cell place_in_index(const Catalog& catalog, const Constraint& key, std::size_t column) {
     const Relation* const index = key.other_table == 0 ? nullptr : catalog.relation(key.index);
     if (index == nullptr) return {};
@@ -233,8 +233,8 @@ Rows key_column_usage(const Catalog& catalog) {
     return rows;
 }
 
-/// Of a foreign key it has the table that the key points at. Also for `constraint_table_usage`,
-/// which has one row for each key.
+/// For a foreign key, lists the referenced table. Also serves `constraint_table_usage`, which has
+/// one row per key.
 Rows constraint_usage(const Catalog& catalog, bool wants_columns) {
     Rows rows("table_schema table_name column_name constraint_schema constraint_name");
     for (const Constraint& each : catalog.constraints()) {
@@ -280,7 +280,7 @@ Rows collations(const Catalog& /*catalog*/) {
     return rows;
 }
 
-/// Also for `information_schema_catalog_name`, which has one row too.
+/// Also serves `information_schema_catalog_name`, which likewise has one row.
 Rows character_sets(const Catalog& /*catalog*/) {
     Rows rows("character_set_name character_repertoire form_of_use");
     rows.add({"UTF8", "UCS", "UTF8"});

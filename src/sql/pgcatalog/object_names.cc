@@ -1,22 +1,23 @@
 #include "pgcatalog/object_names.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include "base/ascii.h"
 #include "base/joined.h"
+#include "base/parse_number.h"
+#include "base/sqlstate.h"
 #include "pgcatalog/facts.h"
 #include "schema/names.h"
 
 namespace dlog::pgcatalog {
 namespace {
 
-constexpr std::string_view kBlanks = " \t\r\n";
+constexpr std::string_view kWhitespace = " \t\r\n";
 
-/// Takes one part of a name with dots. Without quotes it may have any signs, as in PostgreSQL.
+/// Consumes one part of a dotted name. As in PostgreSQL, unquoted parts may contain punctuation.
 std::optional<std::string> take_part(std::string_view& text) {
-    text.remove_prefix(std::min(text.find_first_not_of(kBlanks), text.size()));
+    text.remove_prefix(std::min(text.find_first_not_of(kWhitespace), text.size()));
     std::string part;
     std::size_t end = std::min(text.find_first_of(". \t\r\n"), text.size());
     if (text.starts_with('"')) {
@@ -29,7 +30,7 @@ std::optional<std::string> take_part(std::string_view& text) {
     } else {
         part = lower_ascii(text.substr(0, end));
     }
-    text.remove_prefix(std::min(text.find_first_not_of(kBlanks, end), text.size()));
+    text.remove_prefix(std::min(text.find_first_not_of(kWhitespace, end), text.size()));
     return part.empty() ? std::nullopt : std::optional(part);
 }
 
@@ -66,7 +67,7 @@ const Relation* find_relation(const Viewer& viewer, std::string_view text) {
     const Relation* const found = name->schema.empty() ? find_exactly(viewer, name->name)
                                                        : viewer.catalog.find(schema, name->name);
     if (found != nullptr || text.ends_with('"')) return found;
-    // Statements find a topic with capitals in its name by small letters too.
+    // As in statements, a lowercase name also matches a topic with uppercase letters.
     for (const Relation* relation : viewer.catalog.relations())
         if (equal_ignoring_case(relation->name, name->name) &&
             (name->schema.empty() ? is_visible(viewer, *relation) : relation->schema == schema))
@@ -82,7 +83,7 @@ Oid find_type(const Viewer& viewer, std::string_view text) {
     return table == nullptr ? 0 : is_array ? table->array_type : table->row_type;
 }
 
-/// Where the facts have the objects of one kind.
+/// The static catalog table and name column for one kind of object.
 struct Listing {
     std::string_view table;
     std::string_view name;
@@ -138,7 +139,7 @@ Oid find_listed(ObjectKind kind, std::string_view text) {
     if (has_arguments(kind)) {
         Numbers types;
         const std::string_view list = text.substr(open + 1, text.size() - open - 2);
-        if (list.find_first_not_of(kBlanks) != list.npos)
+        if (list.find_first_not_of(kWhitespace) != list.npos)
             for (const std::string_view type : parts_of(list, ','))
                 types.push_back(parse_type(type).value_or(Type{0}).oid);
         std::erase_if(found, [&](const Fact& fact) { return arguments_of(fact) != types; });
@@ -156,15 +157,15 @@ Oid find_unqualified(const Viewer& viewer, ObjectKind kind, std::string_view tex
 
 contract::Error missing(ObjectKind kind, std::string_view text) {
     constexpr std::array<std::pair<const char*, const char*>, kObjectTypes.size()> kErrors = {{
-        {"42P01", "relation"},
-        {"42704", "type"},
-        {"42883", "function"},
-        {"42883", "function"},
-        {"42883", "operator"},
-        {"42883", "operator"},
-        {"3F000", "schema"},
-        {"42704", "role"},
-        {"42704", "collation"},
+        {sqlstate::kUndefinedTable, "relation"},
+        {sqlstate::kUndefinedObject, "type"},
+        {sqlstate::kUndefinedFunction, "function"},
+        {sqlstate::kUndefinedFunction, "function"},
+        {sqlstate::kUndefinedFunction, "operator"},
+        {sqlstate::kUndefinedFunction, "operator"},
+        {sqlstate::kInvalidSchemaName, "schema"},
+        {sqlstate::kUndefinedObject, "role"},
+        {sqlstate::kUndefinedObject, "collation"},
     }};
     const auto& [sqlstate, noun] = kErrors.at(std::to_underlying(kind));
     std::string name(text);
@@ -196,9 +197,7 @@ std::string object_name(const Viewer& viewer, ObjectKind kind, Oid oid) {
 }
 
 contract::Result<Oid> find_object(const Viewer& viewer, ObjectKind kind, std::string_view text) {
-    std::int32_t number = 0;
-    const auto [end, failed] = std::from_chars(text.begin(), text.end(), number);
-    if (failed == std::errc() && end == text.end() && number >= 0) return number;
+    if (const auto number = parse_as<std::int32_t>(text); number >= 0) return *number;
     if (text == "-" && kind != ObjectKind::kOperator) return 0;
     Oid oid = 0;
     if (kind == ObjectKind::kRelation) {
@@ -211,15 +210,15 @@ contract::Result<Oid> find_object(const Viewer& viewer, ObjectKind kind, std::st
         oid = find_listed(kind, text);
     }
     if (oid < 0)
-        return std::unexpected(contract::Error{
-            .sqlstate = "42725", .message = "more than one is named \"" + std::string(text) + '"'});
+        return contract::fail(sqlstate::kAmbiguousFunction,
+                              "more than one object named \"" + std::string(text) + '"');
     if (oid == 0) return std::unexpected(missing(kind, text));
     return oid;
 }
 
 bool is_visible(const Viewer& viewer, const Relation& relation) {
     const Relation* const found = find_exactly(viewer, relation.name);
-    // Two topics may each have an index of one name, if their settings were written by hand.
+    // Two topics may have indexes of the same name if their settings were edited manually.
     return found != nullptr && found->schema == relation.schema;
 }
 

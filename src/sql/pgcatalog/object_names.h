@@ -1,4 +1,4 @@
-/// The names that oids stand for, and back: what `regclass`, `regtype` and their kin do
+/// Converts between OIDs and object names, for `regclass`, `regtype` and the other OID alias types
 /// (PostgreSQL 15 §8.19).
 #pragma once
 
@@ -25,24 +25,24 @@ enum class ObjectKind : std::uint8_t {
     kCollation,
 };
 
-/// The name of the type of each `ObjectKind`, in their order.
+/// The SQL type name of each `ObjectKind`, in enum order.
 inline constexpr std::array<std::string_view, 9> kObjectTypes = {
     "regclass",    "regtype",      "regproc", "regprocedure", "regoper",
     "regoperator", "regnamespace", "regrole", "regcollation"};
 
-/// The name as SQL writes it. For an object that is not there, it is the number.
+/// Returns the object's SQL name, or the numeric OID if the object does not exist.
 [[nodiscard]] std::string object_name(const Viewer& viewer, ObjectKind kind, Oid oid);
-/// Takes a name as SQL writes it, or a number.
+/// Accepts an SQL name or a numeric OID.
 [[nodiscard]] contract::Result<Oid> find_object(const Viewer& viewer, ObjectKind kind,
-                                              std::string_view text);
+                                                std::string_view text);
 
-/// Whether the name alone finds the relation.
+/// Whether the unqualified name resolves to this relation.
 [[nodiscard]] bool is_visible(const Viewer& viewer, const Relation& relation);
-/// With the schema if the name alone would not find it.
+/// Returns the name, schema-qualified if necessary.
 [[nodiscard]] std::string relation_name(const Viewer& viewer, const Relation& relation);
 [[nodiscard]] std::string qualified_name(const Relation& relation);
 
-/// Like `type_name`, but it also knows the types of the tables' rows.
+/// Like `type_name`, but also handles table row types.
 [[nodiscard]] std::optional<std::string> format_type(const Viewer& viewer, Oid type,
                                                      std::optional<std::int64_t> modifier = {});
 

@@ -1,4 +1,4 @@
-/// Rows of a table of the catalog, before they have the types of its columns.
+/// Rows of a catalog table, before conversion to its column types.
 #pragma once
 
 #include <concepts>
@@ -17,7 +17,7 @@ using Oid = std::int64_t;
 using Numbers = std::vector<std::int64_t>;
 using Texts = std::vector<std::string>;
 
-/// One value, or NULL. A truth value is the number 0 or 1, and a `char` is a text of one letter.
+/// One value, or NULL. A boolean is stored as 0 or 1, and a `char` as a one-character string.
 class Cell {
   public:
     Cell() = default;
@@ -34,7 +34,7 @@ class Cell {
     }
 
     [[nodiscard]] bool is_null() const { return value_.index() == 0; }
-    /// These four return zero or nothing if the value is of another kind.
+    /// These four accessors return zero or an empty value if the cell holds another type.
     [[nodiscard]] std::int64_t number() const;
     [[nodiscard]] std::string_view text() const;
     [[nodiscard]] const Numbers& numbers() const;
@@ -48,7 +48,8 @@ class Cell {
 /// NULL for an empty text.
 [[nodiscard]] Cell unless_empty(std::string_view text);
 
-/// It need not have all columns of its table. One that it lacks is NULL, or zero if it cannot be.
+/// A set of rows that may omit some of its table's columns. An omitted column is NULL, or zero if
+/// it is NOT NULL.
 class Rows {
   public:
     /// The values of one column.
@@ -63,7 +64,7 @@ class Rows {
     };
 
     Rows() = default;
-    /// `names` have blanks between them, and outlive it.
+    /// `names` is space-separated, and must outlive this object.
     explicit Rows(std::string_view names);
 
     /// Takes a value for each of the names.
@@ -83,7 +84,7 @@ class Rows {
     std::vector<std::pair<std::string_view, Cell>> constants_;
 };
 
-/// The parts of a text between the signs.
+/// Splits `text` at each occurrence of the separator `sign`.
 [[nodiscard]] std::vector<std::string_view> parts_of(std::string_view text, char sign);
 
 }  // namespace dlog::pgcatalog

@@ -8,11 +8,11 @@
 
 namespace dlog::pgcatalog {
 
-/// The rows of one of `system_relations` beside its `fixed_rows`. There are none for things that
-/// DLog does not have, such as triggers, nor for those that only the node knows, such as roles.
+/// Returns the rows of a system relation other than its `fixed_rows`. There are none for features
+/// that DLog lacks, such as triggers, or for data that only the node has, such as roles.
 [[nodiscard]] Rows computed_rows(const Catalog& catalog, const Relation& table);
 
-/// The parts of `computed_rows`.
+/// The per-schema implementations of `computed_rows`.
 [[nodiscard]] Rows catalog_rows(const Catalog& catalog, std::string_view table);
 [[nodiscard]] Rows information_rows(const Catalog& catalog, std::string_view view);
 

@@ -14,15 +14,15 @@ namespace {
 
 using Spelling = std::pair<std::string_view, Oid>;
 
-/// The modifier of a text or a decimal counts the four bytes of PostgreSQL's header.
+/// The modifier of a string or numeric type includes PostgreSQL's four-byte header.
 constexpr std::int64_t kHeaderBytes = 4;
-constexpr std::int64_t kLengthMost = 10'485'760;
-constexpr std::int64_t kDigitsMost = 1000;
+constexpr std::int64_t kLengthMax = 10'485'760;
+constexpr std::int64_t kDigitsMax = 1000;
 constexpr std::int64_t kFractionDigits = 6;
-/// In the modifier of an interval: it has all fields, from years to seconds.
+/// The interval modifier bits that select all fields, from years to seconds.
 constexpr std::int64_t kAllFields = std::int64_t{0x7FFF} << 16;
 
-/// Names that SQL has for a type beside the one in `pg_type`.
+/// SQL aliases for the type names in `pg_type`.
 constexpr std::array<Spelling, 21> kSqlSpellings = {{
     {"bigint", kInt8},
     {"integer", kInt4},
@@ -47,7 +47,7 @@ constexpr std::array<Spelling, 21> kSqlSpellings = {{
     {"national character varying", kVarChar},
 }};
 
-/// The engine's names, each with the type that clients get its values in.
+/// DuckDB type names, each with the PostgreSQL type in which clients receive its values.
 constexpr std::array<Spelling, 25> kEngineSpellings = {{
     {"double", kFloat8},
     {"float", kFloat4},
@@ -131,14 +131,14 @@ Oid find_named(const Written& written) {
 }
 
 std::int64_t modifier_of(Oid oid, const Numbers& numbers) {
-    if (numbers.empty() || numbers[0] < 0 || numbers[0] > kLengthMost) return -1;
+    if (numbers.empty() || numbers[0] < 0 || numbers[0] > kLengthMax) return -1;
     switch (oid) {
         case kBpChar:
         case kVarChar:
             return numbers[0] + kHeaderBytes;
         case kNumeric: {
             const std::int64_t scale = numbers.size() > 1 ? numbers[1] : 0;
-            if (numbers[0] > kDigitsMost || scale < 0 || scale > kDigitsMost) return -1;
+            if (numbers[0] > kDigitsMax || scale < 0 || scale > kDigitsMax) return -1;
             return (numbers[0] << 16) + scale + kHeaderBytes;
         }
         case kBit:
@@ -187,11 +187,11 @@ std::optional<Type> parse_type(std::string_view text) {
 
 Type type_of_field(std::string_view text) {
     auto written = read(text);
-    // The fields of a struct or a map are no modifiers.
+    // The fields of a struct or a map are not type modifiers.
     if (!written)
         return {find(kEngineSpellings, SqlLexer(text).next().value()) == kJson ? kJson : kText};
     if (written->dimensions > 1) return {kJson};
-    // NUMERIC without digits is stored so.
+    // An unconstrained NUMERIC is stored with this precision and scale.
     if (written->modifiers == Numbers{38, 18}) written->modifiers.clear();
     const Oid own = find(kEngineSpellings, written->words);
     return type_of(own != 0 ? own : find_named(*written), *written).value_or(Type());
@@ -203,7 +203,7 @@ std::optional<std::string> type_name(Oid oid, std::optional<std::int64_t> modifi
     if (const Oid element = element_of(oid)) return type_name(element, modifier).value() + "[]";
     std::string name((*fact)["sql_name"].text());
     if (!modifier) return name;
-    // Without digits, SQL's names of these two would mean a length of one.
+    // Without a modifier, the SQL names of these two types would imply a length of one.
     if (*modifier < 0) return oid == kBpChar ? "bpchar" : oid == kBit ? "\"bit\"" : name;
     const std::string digits = modifier_text(oid, *modifier);
     if (digits.empty()) return name;

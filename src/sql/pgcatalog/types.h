@@ -1,4 +1,4 @@
-/// PostgreSQL's types: their numbers, their names, and what their modifiers mean.
+/// PostgreSQL type OIDs, names and modifiers.
 #pragma once
 
 #include <cstdint>
@@ -10,7 +10,7 @@
 
 namespace dlog::pgcatalog {
 
-/// The numbers of `pg_type` that the code names.
+/// The `pg_type` OIDs that the code refers to.
 enum TypeOid : std::uint16_t {
     kBool = 16,
     kBytea = 17,
@@ -49,10 +49,10 @@ struct Type {
     bool operator==(const Type&) const = default;
 };
 
-/// Reads one of PostgreSQL's own types, as in `character varying(20)[]`.
+/// Parses a built-in PostgreSQL type name, such as `character varying(20)[]`.
 [[nodiscard]] std::optional<Type> parse_type(std::string_view text);
-/// The type of a topic's column, which may have one of the engine's names. A type that nobody
-/// knows is text, as its values are.
+/// Maps the type of a topic's column, which may be a DuckDB type name. Unknown types map to text,
+/// since their values are sent as text.
 [[nodiscard]] Type type_of_field(std::string_view text);
 
 /// The name that `format_type` gives one of PostgreSQL's own types.
@@ -60,10 +60,10 @@ struct Type {
 
 /// The type of an array's elements; 0 if it is no array.
 [[nodiscard]] Oid element_of(Oid type);
-/// The type that a domain is made of; else the type itself.
+/// Returns the base type of a domain, or else the type itself.
 [[nodiscard]] Oid base_of(Oid type);
 
-/// These five are columns of `information_schema.columns`.
+/// These five functions compute columns of `information_schema.columns`.
 [[nodiscard]] Cell character_length(Type type);
 [[nodiscard]] Cell numeric_precision(Type type);
 [[nodiscard]] Cell numeric_radix(Type type);

@@ -16,14 +16,14 @@ class ArrayParser {
     ArrayParser(std::string_view text, char delimiter) : text_(text), delimiter_(delimiter) {}
 
     std::optional<Array> parse() {
-        text_.skip_blanks();
+        text_.skip_whitespace();
         if (text_.peek() == '[') {
             text_.take_while([](char c) { return std::string_view("[]:-0123456789").contains(c); });
             if (!text_.take('=')) return std::nullopt;
-            text_.skip_blanks();
+            text_.skip_whitespace();
         }
         if (!read_braces(0)) return std::nullopt;
-        text_.skip_blanks();
+        text_.skip_whitespace();
         if (!text_.at_end()) return std::nullopt;
         if (array_.elements.empty()) array_.sizes.clear();
         return std::move(array_);
@@ -35,20 +35,20 @@ class ArrayParser {
     bool read_braces(std::size_t depth) {
         if (depth == kDimensionsMax || !text_.take('{')) return false;
         if (depth == array_.sizes.size()) {
-            // All elements are equally deep.
+            // All elements must be at the same nesting depth.
             if (!array_.elements.empty()) return false;
             array_.sizes.push_back(kUnknown);
         }
         std::int32_t count = 0;
-        text_.skip_blanks();
+        text_.skip_whitespace();
         while (!text_.take('}')) {
             if (count++ > 0 && !text_.take(delimiter_)) return false;
-            text_.skip_blanks();
+            text_.skip_whitespace();
             const bool is_read = text_.peek() == '{'
                                      ? read_braces(depth + 1)
                                      : depth + 1 == array_.sizes.size() && read_element();
             if (!is_read) return false;
-            text_.skip_blanks();
+            text_.skip_whitespace();
         }
         if (array_.sizes[depth] == kUnknown) array_.sizes[depth] = count;
         return array_.sizes[depth] == count;
@@ -68,7 +68,7 @@ class ArrayParser {
             element += text_.take_while(is_plain);
         }
         if (!is_quoted) {
-            element.resize(std::max(element.find_last_not_of(kBlanks) + 1, escaped_end));
+            element.resize(std::max(element.find_last_not_of(kWhitespace) + 1, escaped_end));
         }
         if (is_quoted ? !text_.take('"') : element.empty()) return false;
         const bool is_null = !is_quoted && escaped_end == 0 && equal_ignoring_case(element, "null");

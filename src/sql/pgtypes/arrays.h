@@ -13,17 +13,17 @@ namespace dlog::pgtypes {
 inline constexpr std::size_t kDimensionsMax = 6;
 
 struct Array {
-    /// One for each dimension, from the outermost on. An empty array has none.
+    /// The length of each dimension, outermost first. An empty array has no dimensions.
     std::vector<std::int32_t> sizes;
-    /// As many as the product of the sizes; the last dimension changes fastest.
+    /// The elements in row-major order. Their count is the product of `sizes`.
     std::vector<std::optional<std::string>> elements;
 };
 
-/// Bounds before the braces, as in `[0:1]={a,b}`, are left out: all arrays here begin at 1.
+/// Explicit bounds, as in `[0:1]={a,b}`, are ignored: all arrays are 1-based.
 [[nodiscard]] std::optional<Array> parse_array(std::string_view text, char delimiter = ',');
 [[nodiscard]] std::string array_text(const Array& array, char delimiter = ',');
 
-/// Puts it in quotes if it needs them.
+/// Appends the element, quoting it if necessary.
 void append_array_element(std::string& text, std::string_view element, char delimiter = ',');
 
 }  // namespace dlog::pgtypes

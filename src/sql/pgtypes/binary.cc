@@ -6,6 +6,7 @@
 #include "base/ascii.h"
 #include "base/assert.h"
 #include "base/hex.h"
+#include "base/parse_number.h"
 #include "pgtypes/arrays.h"
 #include "pgtypes/calendar.h"
 #include "pgtypes/fields.h"
@@ -25,7 +26,7 @@ constexpr std::size_t kUuidBytes = 16;
 constexpr char kJsonbVersion = 1;
 constexpr std::int32_t kOffsetSecondsEnd = 16 * 3600;
 
-/// Takes what has a value or has none: an optional, or an expected.
+/// Appends the value of an `optional` or `expected`. Returns false if it has none.
 template <class Maybe>
 bool put_if(std::string& to, const Maybe& number) {
     if (number) put(to, *number);
@@ -73,7 +74,7 @@ bool append_stored(std::string& to, Type type, std::string_view text, const Styl
         case Type::kTimestampTz:
             return append_moment(to, type, text, style);
         case Type::kNumeric:
-            return append_numeric(to, trim(text, kBlanks));
+            return append_numeric(to, trim(text, kWhitespace));
         case Type::kInterval: {
             const auto interval = parse_interval(text, style.intervals);
             if (!interval) return false;
@@ -115,7 +116,7 @@ bool append_bits(std::string& to, std::string_view text) {
     return true;
 }
 
-/// "(block,place)"
+/// Parses "(block,offset)".
 bool append_tid(std::string& to, std::string_view text) {
     const std::size_t comma = text.find(',');
     if (!text.starts_with('(') || !text.ends_with(')') || comma == std::string_view::npos) {
@@ -131,7 +132,7 @@ T from_2000(T since_2000, T difference) {
     return std::min<T>(since_2000, std::numeric_limits<T>::max() - difference) + difference;
 }
 
-/// Returns null if the value is beyond what the type has.
+/// Returns null if the value is out of range for the type.
 char* print_fixed(char* at, Type type, FieldReader& bytes) {
     const auto print_integer = [&](std::int64_t number) {
         return std::to_chars(at, at + kPrintedBytesMax, number).ptr;
@@ -305,8 +306,8 @@ std::optional<std::string> normal_text(const PgType& type, std::string_view text
     return text_of(type, bytes);
 }
 
-// An array has the number of its dimensions, whether it has NULLs, and the type of its elements.
-// Then come the size and the first index of each dimension, and the elements.
+// The binary format has the dimension count, a has-NULLs flag and the element type, then the size
+// and lower bound of each dimension, then the elements.
 
 bool append_binary_array(std::string& to, const PgType& type, std::string_view text) {
     const auto array = parse_array(text, type.delimiter());
@@ -349,7 +350,7 @@ std::optional<std::string> text_of_array(const PgType& type, std::string_view by
 }
 
 std::optional<bool> parse_boolean(std::string_view text) {
-    text = trim(text, kBlanks);
+    text = trim(text, kWhitespace);
     const auto abbreviates = [&](std::string_view word) {
         return equal_ignoring_case(text, word.substr(0, text.size()));
     };
@@ -376,7 +377,8 @@ std::optional<std::array<std::uint8_t, 16>> parse_uuid(std::string_view text) {
 std::optional<std::string> parse_bytes(std::string_view text) {
     std::string bytes;
     if (text.starts_with("\\x")) {
-        for (std::size_t at = 2; (at = text.find_first_not_of(kBlanks, at)) != text.npos; at += 2) {
+        for (std::size_t at = 2; (at = text.find_first_not_of(kWhitespace, at)) != text.npos;
+             at += 2) {
             if (at + 1 == text.size()) return std::nullopt;
             const int high = hex_value(text[at]);
             const int low = hex_value(text[at + 1]);
@@ -392,10 +394,7 @@ std::optional<std::string> parse_bytes(std::string_view text) {
         std::uint8_t byte = '\\';
         if (!scanner.take('\\')) {
             const std::string_view digits = scanner.take_some(3);
-            const char* const end = digits.data() + digits.size();
-            const auto read = std::from_chars(digits.data(), end, byte, 8);
-            if (digits.size() != 3 || read.ec != std::errc() || read.ptr != end)
-                return std::nullopt;
+            if (digits.size() != 3 || !parse_into(digits, byte, 8)) return std::nullopt;
         }
         bytes += static_cast<char>(byte);
     }

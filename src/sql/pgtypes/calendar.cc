@@ -18,7 +18,7 @@ char* print(char* at, std::string_view text) {
     return std::ranges::copy(text, at).out;
 }
 
-/// With zeros before it, at least `width` digits.
+/// Zero-pads to at least `width` digits.
 char* print_number(char* at, std::int64_t number, int width = 0) {
     char digits[24];
     const auto end = std::to_chars(digits, digits + sizeof(digits), number).ptr;
@@ -68,7 +68,7 @@ char* print_with_names(char* at, std::int64_t days, std::int64_t time_us, DateOr
     return print_year(print(print_time(at, time_us), " "), day);
 }
 
-/// An interval as its styles show it. The parts of the time have the same sign.
+/// An interval split into display fields. The time fields all have the same sign.
 struct Parts {
     explicit Parts(const Interval& interval)
         : years(interval.months / 12),
@@ -136,7 +136,7 @@ char* print_verbose_interval(char* at, const Interval& interval) {
     return sign < 0 ? print(at, " ago") : at;
 }
 
-/// "1-2" or "3 4:05:06". What the standard cannot say has all parts, each with its sign.
+/// "1-2" or "3 4:05:06". Values that standard SQL cannot express show every part with its sign.
 char* print_standard_interval(char* at, const Interval& interval) {
     if (interval == Interval()) return print(at, "0");
     const Parts parts(interval);
@@ -212,7 +212,7 @@ char* print_timestamp(char* at, std::int64_t timestamp_us, bool has_zone, const 
         at = print_time(print(print_day(at, day, style), " "), time_us);
     }
     if (has_zone && style.dates != DateStyle::kIso) *at++ = ' ';
-    // PostgreSQL's other styles have abbreviations such as CET, which are not known here.
+    // PostgreSQL's non-ISO styles print abbreviations such as CET, which are unavailable here.
     const bool is_named = style.dates != DateStyle::kIso && !style.zone;
     if (has_zone) at = is_named ? print(at, "UTC") : print_offset(at, offset_s);
     return day.year > 0 ? at : print(at, kBeforeChrist);

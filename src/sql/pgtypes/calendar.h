@@ -1,4 +1,4 @@
-/// Days and times as PostgreSQL writes them (its documentation, chapters 8.5.2 and 8.5.5).
+/// Formats dates, times and intervals as PostgreSQL does (PostgreSQL 15 §8.5.2, §8.5.5).
 #pragma once
 
 #include <array>
@@ -11,7 +11,7 @@
 
 namespace dlog::pgtypes {
 
-/// PostgreSQL counts from 2000-01-01, everybody else from 1970-01-01.
+/// PostgreSQL's epoch is 2000-01-01, whereas the Unix epoch is 1970-01-01.
 inline constexpr std::int32_t kDaysTo2000 = 10'957;
 inline constexpr std::int64_t kSecondUs = 1'000'000;
 inline constexpr std::int64_t kMinuteUs = 60 * kSecondUs;
@@ -19,7 +19,7 @@ inline constexpr std::int64_t kHourUs = 60 * kMinuteUs;
 inline constexpr std::int64_t kDayUs = 24 * kHourUs;
 inline constexpr std::int64_t kUsTo2000 = kDaysTo2000 * kDayUs;
 
-/// The greatest value stands for infinity, and its negative, or what is less, for -infinity.
+/// The maximum value means infinity. Its negation, or anything lower, means -infinity.
 template <class T>
 [[nodiscard]] constexpr bool is_infinity(T value) {
     return value == std::numeric_limits<T>::max();
@@ -29,7 +29,7 @@ template <class T>
     return value <= -std::numeric_limits<T>::max();
 }
 
-/// No text that is printed here is longer.
+/// The maximum output size of the print functions below.
 inline constexpr std::size_t kPrintedBytesMax = 128;
 
 inline constexpr std::array<std::string_view, 12> kMonths = {
@@ -45,13 +45,13 @@ struct Interval {
     bool operator==(const Interval&) const = default;
 };
 
-/// These write to `at` and return the end. Days are counted from 1970-01-01, microseconds from its
-/// midnight; a time from the midnight before.
+/// The print functions write to `at` and return the end pointer. Dates and timestamps count from
+/// 1970-01-01, and times from midnight.
 [[nodiscard]] char* print_date(char* at, std::int32_t days, const Style& style = {});
 [[nodiscard]] char* print_time(char* at, std::int64_t time_us);
 /// "+05:30"
 [[nodiscard]] char* print_offset(char* at, std::int32_t offset_s);
-/// With `has_zone` it is shown in the style's zone, and ends with the offset.
+/// With `has_zone`, prints the time in the style's zone, followed by the offset.
 [[nodiscard]] char* print_timestamp(char* at, std::int64_t timestamp_us, bool has_zone,
                                     const Style& style = {});
 /// "1 year 2 mons 3 days 04:05:06.5"

@@ -1,12 +1,12 @@
 #include "pgtypes/encoding.h"
 
-#include <algorithm>
 #include <array>
 #include <utility>
 
 #include "base/ascii.h"
 #include "base/hex.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "base/utf8.h"
 
 namespace dlog::pgtypes {
@@ -28,7 +28,7 @@ constexpr std::array<std::pair<std::string_view, Encoding>, 9> kSpellings = {{
     {"windows1252", Encoding::kWin1252},
 }};
 
-/// The bytes of ISO 8859-15 that differ from ISO 8859-1, whose bytes are Unicode's numbers.
+/// The bytes of ISO 8859-15 that differ from ISO 8859-1, where each byte equals its code point.
 constexpr std::array<std::pair<std::uint8_t, char32_t>, 8> kLatin9 = {{{0xa4, U'€'},
                                                                        {0xa6, U'Š'},
                                                                        {0xa8, U'š'},
@@ -37,7 +37,7 @@ constexpr std::array<std::pair<std::uint8_t, char32_t>, 8> kLatin9 = {{{0xa4, U'
                                                                        {0xbc, U'Œ'},
                                                                        {0xbd, U'œ'},
                                                                        {0xbe, U'Ÿ'}}};
-/// The bytes 0x80 to 0x9f of Windows-1252. Those with a blank here have no character.
+/// The bytes 0x80 to 0x9f of Windows-1252. A space marks an unassigned byte.
 constexpr std::u32string_view kWin1252 = U"€ ‚ƒ„…†‡ˆ‰Š‹Œ Ž  ‘’“”•–—˜™š›œ žŸ";
 static_assert(kWin1252.size() == 0x20);
 
@@ -68,14 +68,14 @@ contract::Error untranslatable(std::string_view bytes, Encoding from, Encoding t
     for (const char byte : bytes) message += " 0x" + hex(static_cast<std::uint8_t>(byte), 2);
     message.append(" in encoding \"").append(name_of(from));
     message.append("\" has no equivalent in encoding \"").append(name_of(to)) += '"';
-    return {.sqlstate = "22P05", .message = std::move(message)};
+    return {.sqlstate = sqlstate::kUntranslatableCharacter, .message = std::move(message)};
 }
 
 }  // namespace
 
 std::optional<Encoding> encoding_named(std::string_view name) {
     std::string plain = lower_ascii(name);
-    std::erase_if(plain, [](char c) { return !(c >= 'a' && c <= 'z') && !(c >= '0' && c <= '9'); });
+    std::erase_if(plain, [](char c) { return !is_alphanumeric(c); });
     for (const auto& [spelling, encoding] : kSpellings) {
         if (spelling == plain) return encoding;
     }

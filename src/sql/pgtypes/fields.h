@@ -1,26 +1,23 @@
-/// The parts that values are made of: numbers in a binary form, and pieces of a text.
+/// Helpers for reading and writing binary fields, and for scanning text.
 #pragma once
 
 #include <bit>
-#include <charconv>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <type_traits>
 
+#include "base/ascii.h"
 #include "base/bytes.h"
+#include "base/parse_number.h"
 #include "base/trim.h"
 
 namespace dlog::pgtypes {
 
-inline constexpr std::string_view kBlanks = " \t\n\r\v\f";
+inline constexpr std::string_view kWhitespace = " \t\n\r\v\f";
 
-[[nodiscard]] constexpr bool is_digit(char c) {
-    return c >= '0' && c <= '9';
-}
-
-/// Appends a number with its highest byte first.
+/// Appends a number in big-endian byte order.
 template <class T>
 void put(std::string& to, T number) {
     if constexpr (std::is_floating_point_v<T>) {
@@ -44,7 +41,7 @@ template <class Write>
     return true;
 }
 
-/// Reads what `put` writes. Beyond the end it gives zeros, and `has_failed` says so.
+/// Reads what `put` writes. Reading past the end returns zeros and sets `has_failed`.
 class FieldReader {
   public:
     explicit FieldReader(std::string_view bytes) : rest_(bytes) {}
@@ -75,7 +72,7 @@ class FieldReader {
 
     [[nodiscard]] std::size_t left() const { return rest_.size(); }
     [[nodiscard]] bool has_failed() const { return has_failed_; }
-    /// All bytes were read, and no more.
+    /// Whether exactly all bytes were consumed.
     [[nodiscard]] bool is_done() const { return !has_failed_ && rest_.empty(); }
 
   private:
@@ -83,30 +80,27 @@ class FieldReader {
     bool has_failed_ = false;
 };
 
-/// The number that the whole text is, with blanks around it or without.
+/// Parses the whole string as a number, ignoring surrounding whitespace.
 template <class T>
 [[nodiscard]] std::optional<T> number_in(std::string_view text) {
-    text = trim(text, kBlanks);
+    text = trim(text, kWhitespace);
     if (text.starts_with('+') && !text.starts_with("+-")) text.remove_prefix(1);
-    T number{};
-    const auto read = std::from_chars(text.data(), text.data() + text.size(), number);
-    if (read.ec != std::errc() || read.ptr != text.data() + text.size()) return std::nullopt;
-    return number;
+    return parse_as<T>(text);
 }
 
-/// Reads a text from its start to its end.
+/// A forward-only scanner over a string.
 class Scanner {
   public:
     explicit Scanner(std::string_view text) : rest_(text) {}
 
-    /// The character so many places ahead; 0 beyond the end.
+    /// Returns the character `ahead` positions on, or 0 past the end.
     [[nodiscard]] char peek(std::size_t ahead = 0) const {
         return ahead < rest_.size() ? rest_[ahead] : '\0';
     }
     [[nodiscard]] bool at_end() const { return rest_.empty(); }
     [[nodiscard]] std::string_view rest() const { return rest_; }
 
-    /// Returns false, and takes nothing, if the text goes on otherwise.
+    /// Consumes `c` if it is the next character, and returns whether it was.
     bool take(char c) {
         if (!rest_.starts_with(c)) return false;
         rest_.remove_prefix(1);
@@ -124,8 +118,8 @@ class Scanner {
         return taken;
     }
     std::string_view take_digits() { return take_while(is_digit); }
-    void skip_blanks() {
-        take_while([](char c) { return kBlanks.contains(c); });
+    void skip_whitespace() {
+        take_while([](char c) { return kWhitespace.contains(c); });
     }
 
   private:

@@ -1,4 +1,4 @@
-// What is expected here is what PostgreSQL 15 answers.
+// The expected values are PostgreSQL 15's results.
 #include <string>
 #include <string_view>
 
@@ -45,8 +45,8 @@ TEST_CASE("dates and times are read in the forms that drivers and people write")
     CHECK(normal("timestamp", "Wed Dec 17 07:37:16 1997") == "1997-12-17 07:37:16");
     CHECK(normal("timestamptz", "2000-01-01 00:00+2") == "1999-12-31 22:00:00+00");
     CHECK(normal("timestamptz", "-Infinity") == "-infinity");
-    CHECK(parse_moment("2023-02-29", DateOrder::kMdy).error() == TimeFault::kRange);
-    CHECK(parse_moment("2023-02-01 25:00", DateOrder::kMdy).error() == TimeFault::kRange);
+    CHECK(parse_moment("2023-02-29", DateOrder::kMdy).error() == TimeError::kRange);
+    CHECK(parse_moment("2023-02-01 25:00", DateOrder::kMdy).error() == TimeError::kRange);
     for (const char* const wrong : {"", "soon", "2023-02", "1:", "2023-02-01 +1 +1", "1-2-3-4-5"}) {
         CAPTURE(wrong);
         CHECK(normal("timestamp", wrong) == "refused");
@@ -85,8 +85,8 @@ TEST_CASE("an interval is written in each style, and read back from it") {
                             "P-3DT-4H-6.5S"});
     check("-1 year 1.5 days", {"-1 years +1 day 12:00:00", "@ 1 year -1 days -12 hours ago",
                                "-1-0 +1 +12:00:00", "P-1Y1DT12H"});
-    CHECK(parse_interval("3000000000 days").error() == TimeFault::kRange);
-    CHECK(parse_interval("1 fortnight").error() == TimeFault::kSyntax);
+    CHECK(parse_interval("3000000000 days").error() == TimeError::kRange);
+    CHECK(parse_interval("1 fortnight").error() == TimeError::kSyntax);
 }
 
 TEST_CASE("equal addresses, shapes and ranges have the same text") {
@@ -129,7 +129,7 @@ TEST_CASE("arrays have dimensions of equal sizes, in text and in binary") {
     std::string bytes;
     REQUIRE(append_binary_array(bytes, *find_type("int2"), "{7,NULL}"));
     CHECK(hex(as_bytes(bytes)) == "0000000100000001000000150000000200000001000000020007ffffffff");
-    // It says that it has two billion elements.
+    // The header now claims two billion elements.
     bytes[12] = 0x7f;
     CHECK(!text_of_array(*find_type("int2"), bytes));
 }

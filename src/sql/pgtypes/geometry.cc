@@ -11,7 +11,7 @@ namespace dlog::pgtypes {
 
 namespace {
 
-/// The numbers between the commas of a text. Its brackets have to match, and say nothing more.
+/// Parses comma-separated numbers. Brackets must match, but are otherwise ignored.
 std::optional<std::vector<double>> numbers_in(std::string_view text) {
     constexpr std::string_view kOpening = "([{<";
     constexpr std::string_view kClosing = ")]}>";
@@ -20,14 +20,15 @@ std::optional<std::vector<double>> numbers_in(std::string_view text) {
     std::string expected;
     Scanner scanner(text);
     do {
-        for (scanner.skip_blanks(); kOpening.contains(scanner.peek()); scanner.skip_blanks()) {
+        for (scanner.skip_whitespace(); kOpening.contains(scanner.peek());
+             scanner.skip_whitespace()) {
             expected += kClosing[kOpening.find(scanner.take_some(1))];
         }
         const auto number = number_in<double>(
             scanner.take_while([&](char c) { return c != ',' && !kClosing.contains(c); }));
         if (!number || expected.size() > kDepthMax) return std::nullopt;
         numbers.push_back(*number);
-        for (; !expected.empty() && scanner.take(expected.back()); scanner.skip_blanks()) {
+        for (; !expected.empty() && scanner.take(expected.back()); scanner.skip_whitespace()) {
             expected.pop_back();
         }
     } while (scanner.take(','));
@@ -57,7 +58,7 @@ bool append_shape(std::string& to, std::string_view type, std::string_view text)
     std::vector<double>& numbers = *read;
     if (type == "path" || type == "polygon") {
         if (numbers.size() % 2 != 0) return false;
-        if (type == "path") to += trim(text, kBlanks).starts_with('[') ? '\0' : '\1';
+        if (type == "path") to += trim(text, kWhitespace).starts_with('[') ? '\0' : '\1';
         put(to, static_cast<std::int32_t>(numbers.size() / 2));
     } else if (numbers.size() != (type == "point"                   ? 2U
                                   : type == "lseg" || type == "box" ? 4U

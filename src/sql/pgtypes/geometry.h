@@ -1,5 +1,5 @@
-/// The types point, line, lseg, box, path, polygon and circle (PostgreSQL's documentation, chapter
-/// 8.8), by their names. The functions are as those of `binary.h`.
+/// The types point, line, lseg, box, path, polygon and circle (PostgreSQL 15 §8.8), selected by
+/// name. The functions follow the conventions of `binary.h`.
 #pragma once
 
 #include <optional>

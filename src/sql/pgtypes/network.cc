@@ -1,10 +1,11 @@
 #include "pgtypes/network.h"
 
-#include <algorithm>
 #include <array>
 #include <cstdint>
 
 #include "base/hex.h"
+#include "base/joined.h"
+#include "base/parse_number.h"
 
 namespace dlog::pgtypes {
 
@@ -15,7 +16,7 @@ constexpr std::uint8_t kFamily6 = 3;
 constexpr std::size_t kBytes4 = 4;
 constexpr std::size_t kBytes6 = 16;
 
-/// One to four numbers with points between them.
+/// Parses one to four dot-separated octets.
 bool read_dotted(std::string_view text, std::string& address) {
     Scanner scanner(text);
     std::size_t count = 0;
@@ -27,7 +28,7 @@ bool read_dotted(std::string_view text, std::string& address) {
     return scanner.at_end();
 }
 
-/// Groups with colons between them (RFC 4291 §2.2). The last two may be an address of IPv4.
+/// Parses colon-separated groups (RFC 4291 §2.2). The last two may be written as an IPv4 address.
 bool read_groups(std::string_view text, std::string& address) {
     if (text.empty()) return true;
     Scanner scanner(text);
@@ -39,9 +40,7 @@ bool read_groups(std::string_view text, std::string& address) {
                    address.size() == before + kBytes4;
         }
         std::uint16_t group = 0;
-        const char* const end = digits.data() + digits.size();
-        const auto read = std::from_chars(digits.data(), end, group, 16);
-        if (read.ec != std::errc() || read.ptr != end || before >= kBytes6) return false;
+        if (!parse_into(digits, group, 16) || before >= kBytes6) return false;
         put(address, group);
     } while (scanner.take(':'));
     return true;
@@ -61,7 +60,7 @@ bool read_address6(std::string_view text, std::string& address) {
     return true;
 }
 
-bool has_bits_behind(std::string_view address, std::size_t prefix) {
+bool has_host_bits(std::string_view address, std::size_t prefix) {
     for (std::size_t bit = prefix; bit < address.size() * 8; ++bit) {
         if ((address[bit / 8] & 0x80 >> bit % 8) != 0) return true;
     }
@@ -69,11 +68,7 @@ bool has_bits_behind(std::string_view address, std::size_t prefix) {
 }
 
 std::string dotted(std::string_view address) {
-    std::string text;
-    for (const std::uint8_t byte : as_bytes(address)) {
-        text += (text.empty() ? "" : ".") + std::to_string(byte);
-    }
-    return text;
+    return joined(as_bytes(address), ".", [](std::uint8_t byte) { return std::to_string(byte); });
 }
 
 /// RFC 5952: "::" stands for the first of the longest runs of two or more zeros.
@@ -121,9 +116,9 @@ bool append_address(std::string& to, std::string_view text, bool is_network) {
                             ? std::optional(static_cast<std::uint8_t>(given_bits))
                             : number_in<std::uint8_t>(text.substr(slash + 1));
     if (!prefix || *prefix > address.size() * 8) return false;
-    // Only a prefix makes clear what "10.1" means.
+    // An abbreviated address such as "10.1" is ambiguous without a prefix length.
     if (!is_network && slash == std::string_view::npos && given_bits < kBytes4 * 8) return false;
-    if (is_network && has_bits_behind(address, *prefix)) return false;
+    if (is_network && has_host_bits(address, *prefix)) return false;
     put(to, is_six ? kFamily6 : kFamily4);
     put(to, *prefix);
     put(to, static_cast<std::uint8_t>(is_network));
@@ -148,7 +143,7 @@ std::optional<std::string> address_text(FieldReader& bytes, bool is_network) {
 bool append_mac(std::string& to, std::string_view text, std::size_t size) {
     constexpr std::size_t kShortBytes = 6;
     std::string address;
-    Scanner scanner(trim(text, kBlanks));
+    Scanner scanner(trim(text, kWhitespace));
     while (!scanner.at_end() && address.size() < size) {
         if (!address.empty() && std::string_view(":-.").contains(scanner.peek())) {
             scanner.take_some(1);
@@ -159,17 +154,14 @@ bool append_mac(std::string& to, std::string_view text, std::size_t size) {
         address += static_cast<char>(high << 4 | low);
         scanner.take_some(2);
     }
-    // As EUI-64 has an address of EUI-48.
+    // Expand an EUI-48 address to EUI-64.
     if (address.size() == kShortBytes && size > kShortBytes) address.insert(3, "\xff\xfe");
     to += address;
     return scanner.at_end() && address.size() == size;
 }
 
 std::string mac_text(std::string_view bytes) {
-    std::string text;
-    for (const std::uint8_t byte : as_bytes(bytes))
-        text += (text.empty() ? "" : ":") + hex(byte, 2);
-    return text;
+    return joined(as_bytes(bytes), ":", [](std::uint8_t byte) { return hex(byte, 2); });
 }
 
 }  // namespace dlog::pgtypes

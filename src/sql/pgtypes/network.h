@@ -1,5 +1,5 @@
-/// The types inet, cidr, macaddr and macaddr8 (PostgreSQL's documentation, chapter 8.9). The
-/// functions are as those of `binary.h`.
+/// The types inet, cidr, macaddr and macaddr8 (PostgreSQL 15 §8.9). The functions follow the
+/// conventions of `binary.h`.
 #pragma once
 
 #include <cstddef>
@@ -11,7 +11,7 @@
 
 namespace dlog::pgtypes {
 
-/// A network (cidr) has no bits behind its prefix.
+/// A network (cidr) must have no bits set after its prefix.
 [[nodiscard]] bool append_address(std::string& to, std::string_view text, bool is_network);
 [[nodiscard]] std::optional<std::string> address_text(FieldReader& bytes, bool is_network);
 

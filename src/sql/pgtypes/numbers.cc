@@ -7,21 +7,22 @@
 #include <cstdint>
 #include <utility>
 
+#include "base/ascii.h"
 #include "pgtypes/fields.h"
 
 namespace dlog::pgtypes {
 
 namespace {
 
-/// The sign in a numeric's head.
+/// Values of the sign field in a numeric's header.
 constexpr std::uint16_t kNegative = 0x4000;
 constexpr std::uint16_t kNotANumber = 0xC000;
 constexpr std::uint16_t kInfinitySign = 0xD000;
 constexpr std::uint16_t kMinusInfinitySign = 0xF000;
 constexpr std::size_t kNumericHeadBytes = 8;
 constexpr std::size_t kGroupDigits = 4;
-/// A double has no more digits on either side of the point. PostgreSQL allows 131,072, which a few
-/// bytes would ask for.
+/// Enough digit groups for any double, on either side of the point. PostgreSQL's limit of 131,072
+/// digits would let a few input bytes produce a huge string.
 constexpr int kGroupsMax = 100;
 
 struct NamedNumeric {
@@ -35,7 +36,8 @@ char* copy(std::string_view text, char* at) {
     return std::ranges::copy(text, at).out;
 }
 
-/// Writes an exponent only for what is very large or small. The type surely has `digits` digits.
+/// Uses an exponent only for very large or small values. `digits` is the type's guaranteed
+/// precision.
 template <class T>
 char* print_digits(char* at, T number, int digits, int extra_digits) {
     if (std::isnan(number)) return copy("NaN", at);
@@ -91,7 +93,7 @@ bool append_numeric(std::string& to, std::string_view text) {
     if (!is_number) return false;
     whole.remove_prefix(std::min(whole.find_first_not_of('0'), whole.size()));
 
-    // Zeros before and behind make whole groups.
+    // Pad both ends with zeros to form complete groups.
     std::string digits((kGroupDigits - whole.size() % kGroupDigits) % kGroupDigits, '0');
     digits += whole;
     const std::size_t whole_groups = digits.size() / kGroupDigits;

@@ -9,15 +9,15 @@
 
 namespace dlog::pgtypes {
 
-/// Writes at most kFloatBytesMax to `at`, and returns the end. With `extra_digits` above 0 it is
-/// the shortest text that reads back as the same number. Otherwise it is rounded, to so many digits
-/// more than the type surely has.
+/// `print_float` writes at most this many bytes and returns the end pointer. If `extra_digits` is
+/// positive, it prints the shortest text that round-trips. Otherwise it rounds to the type's
+/// guaranteed precision plus `extra_digits`.
 inline constexpr std::size_t kFloatBytesMax = 40;
 [[nodiscard]] char* print_float(char* at, float number, int extra_digits = 1);
 [[nodiscard]] char* print_float(char* at, double number, int extra_digits = 1);
 
-/// A numeric in binary: groups of four decimal digits around the point. Returns false if `text` is
-/// no decimal number.
+/// Appends a numeric in binary format: groups of four decimal digits, aligned on the point. Returns
+/// false if `text` is not a decimal number.
 [[nodiscard]] bool append_numeric(std::string& to, std::string_view text);
 [[nodiscard]] std::optional<std::string> numeric_text(std::string_view bytes);
 /// Compares what `append_numeric` has written. NaN is the greatest.

@@ -17,7 +17,7 @@ using contract::Type;
 
 namespace {
 
-/// The first byte of the binary form.
+/// Flags in the first byte of the binary format.
 constexpr std::uint8_t kEmpty = 1;
 constexpr std::uint8_t kHasLower = 2;
 constexpr std::uint8_t kHasUpper = 4;
@@ -25,7 +25,7 @@ constexpr std::uint8_t kNoLowerBound = 8;
 constexpr std::uint8_t kNoUpperBound = 16;
 
 struct Bound {
-    std::optional<std::string> bytes;  ///< nothing if the range has no end on this side
+    std::optional<std::string> bytes;  ///< `nullopt` if unbounded on this side
     bool is_included = false;
 };
 
@@ -48,7 +48,7 @@ class RangeReader {
         : scanner(text), bounds_(bounds), style_(style) {}
 
     std::optional<Range> read() {
-        scanner.skip_blanks();
+        scanner.skip_whitespace();
         Range range;
         if (equal_ignoring_case(scanner.rest().substr(0, 5), "empty")) {
             scanner.take_some(5);
@@ -56,7 +56,7 @@ class RangeReader {
         } else if (!read_bounds(range) || !make_canonical(range)) {
             return std::nullopt;
         }
-        scanner.skip_blanks();
+        scanner.skip_whitespace();
         return range;
     }
 
@@ -104,7 +104,7 @@ class RangeReader {
         std::string_view text =
             scanner.take_while([](char c) { return c != ',' && c != ')' && c != ']'; });
         if (text.empty()) return true;
-        text = trim(trim(text, kBlanks), "\"");
+        text = trim(trim(text, kWhitespace), "\"");
         return append_binary(bound.bytes.emplace(), bounds_, text, style_);
     }
 
@@ -127,7 +127,8 @@ class RangeReader {
         return true;
     }
 
-    /// Says the same with the next value. Returns false if there is none.
+    /// Increments a bound and flips its inclusivity, which keeps the range equal. False on
+    /// overflow.
     bool step(Bound& bound) const {
         if (!bound.bytes) return true;
         const bool is_short = bound.bytes->size() == sizeof(std::int32_t);
@@ -186,9 +187,9 @@ std::optional<std::string> range_text(const PgType& bounds, FieldReader& bytes) 
 
 bool append_multirange(std::string& to, const PgType& bounds, std::string_view text,
                        const Style& style) {
-    RangeReader reader(bounds, trim(text, kBlanks), style);
+    RangeReader reader(bounds, trim(text, kWhitespace), style);
     if (!reader.scanner.take('{')) return false;
-    reader.scanner.skip_blanks();
+    reader.scanner.skip_whitespace();
     std::vector<Range> ranges;
     for (bool is_first = true; !reader.scanner.take('}'); is_first = false) {
         auto range = is_first || reader.scanner.take(',') ? reader.read() : std::nullopt;

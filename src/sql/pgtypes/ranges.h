@@ -1,5 +1,5 @@
-/// Ranges and multiranges (PostgreSQL's documentation, chapter 8.17), by the type of their bounds.
-/// The functions are as those of `binary.h`.
+/// Ranges and multiranges (PostgreSQL 15 §8.17), selected by the type of their bounds. The
+/// functions follow the conventions of `binary.h`.
 #pragma once
 
 #include <optional>
@@ -12,7 +12,7 @@
 
 namespace dlog::pgtypes {
 
-/// A range of integers or dates becomes one that has its lower bound and not its upper one.
+/// Integer and date ranges are canonicalized to the form `[lower,upper)`.
 [[nodiscard]] bool append_range(std::string& to, const PgType& bounds, std::string_view text,
                                 const Style& style);
 [[nodiscard]] std::optional<std::string> range_text(const PgType& bounds, FieldReader& bytes);

@@ -10,7 +10,7 @@ namespace dlog::pgtypes {
 
 namespace {
 
-constexpr SettingFacts kSettings[] = {
+constexpr SettingInfo kSettings[] = {
 #include "pgtypes/setting_facts.inc"
 };
 
@@ -18,35 +18,35 @@ constexpr bool is_before(std::string_view one, std::string_view other) {
     return std::ranges::lexicographical_compare(
         one, other, [](char a, char b) { return lower_ascii(a) < lower_ascii(b); });
 }
-static_assert(std::ranges::is_sorted(kSettings, is_before, &SettingFacts::name));
+static_assert(std::ranges::is_sorted(kSettings, is_before, &SettingInfo::name));
 
 }  // namespace
 
-contract::Setting SettingFacts::row() const {
+contract::Setting SettingInfo::row() const {
     contract::Setting row{.name = std::string(name),
-                        .value = std::string(value),
-                        .unit = std::string(unit),
-                        .category = std::string(category),
-                        .context = std::string(context),
-                        .type = std::string(type),
-                        .source = "default",
-                        .least = std::string(least),
-                        .most = std::string(most),
-                        .boot_value = std::string(value),
-                        .reset_value = std::string(value)};
+                          .value = std::string(value),
+                          .unit = std::string(unit),
+                          .category = std::string(category),
+                          .context = std::string(context),
+                          .type = std::string(type),
+                          .source = "default",
+                          .least = std::string(least),
+                          .most = std::string(most),
+                          .boot_value = std::string(value),
+                          .reset_value = std::string(value)};
     for (Scanner list(choices); !list.at_end(); list.take(',')) {
         row.choices.emplace_back(list.take_while([](char c) { return c != ','; }));
     }
     return row;
 }
 
-std::span<const SettingFacts> all_settings() {
+std::span<const SettingInfo> all_settings() {
     return kSettings;
 }
 
-const SettingFacts* find_setting(std::string_view name) {
+const SettingInfo* find_setting(std::string_view name) {
     const auto* const found =
-        std::ranges::lower_bound(kSettings, name, is_before, &SettingFacts::name);
+        std::ranges::lower_bound(kSettings, name, is_before, &SettingInfo::name);
     return found != std::end(kSettings) && equal_ignoring_case(found->name, name) ? found : nullptr;
 }
 

@@ -1,4 +1,4 @@
-/// How a client wants values written (PostgreSQL's documentation, chapters 8.5.2 and 20.11.2).
+/// A client's output format settings (PostgreSQL 15 §8.5.2, §20.11.2).
 #pragma once
 
 #include <cstdint>
@@ -14,18 +14,18 @@ enum class DateStyle : std::uint8_t { kIso, kSql, kPostgres, kGerman };
 enum class DateOrder : std::uint8_t { kMdy, kDmy, kYmd };
 enum class IntervalStyle : std::uint8_t { kPostgres, kPostgresVerbose, kSqlStandard, kIso8601 };
 
-/// Its defaults are PostgreSQL's, and the style in which the engine writes texts.
+/// The defaults match PostgreSQL's, and are the style in which the engine formats values.
 struct Style {
     DateStyle dates = DateStyle::kIso;
     DateOrder order = DateOrder::kMdy;
     IntervalStyle intervals = IntervalStyle::kPostgres;
     bool escapes_bytes = false;
-    /// Above 0, a float has as many digits as it takes to read it back.
+    /// If positive, floats are printed with as many digits as they need to round-trip.
     int extra_float_digits = 1;
     Encoding encoding = Encoding::kUtf8;
     std::shared_ptr<contract::TimeZone> zone = {};  ///< null for UTC
 
-    /// These two take a setting's value as SHOW gives it.
+    /// Both setters take the setting's value as SHOW prints it.
     void set_date_style(std::string_view value) {
         dates = value.starts_with("SQL")        ? DateStyle::kSql
                 : value.starts_with("Postgres") ? DateStyle::kPostgres

@@ -16,15 +16,11 @@ namespace dlog::pgtypes {
 
 namespace {
 
-using Read = std::expected<void, TimeFault>;
-constexpr auto kSyntax = std::unexpected(TimeFault::kSyntax);
-constexpr auto kRange = std::unexpected(TimeFault::kRange);
+using Read = std::expected<void, TimeError>;
+constexpr auto kSyntax = std::unexpected(TimeError::kSyntax);
+constexpr auto kRange = std::unexpected(TimeError::kRange);
 
-bool is_letter(char c) {
-    return lower_ascii(c) >= 'a' && lower_ascii(c) <= 'z';
-}
-
-/// Digits that are too many for any field give a number that is too large for all.
+/// Overlong input yields a value that is out of range for every field.
 std::int64_t value_of(std::string_view digits) {
     constexpr std::size_t kDigitsMax = 15;
     constexpr std::int64_t kTooLarge = 1'000'000'000'000'000;
@@ -34,7 +30,7 @@ std::int64_t value_of(std::string_view digits) {
     return number;
 }
 
-/// The digits behind a point as millionths, rounded.
+/// Converts fractional digits to rounded microseconds.
 std::int64_t fraction_us(std::string_view digits) {
     std::int64_t tenths_of_us = 0;
     for (std::size_t at = 0; at < 7; ++at) {
@@ -43,14 +39,14 @@ std::int64_t fraction_us(std::string_view digits) {
     return (tenths_of_us + 5) / 10;
 }
 
-/// Whether the word is the name, or three or more letters of its start.
+/// Whether `word` is a prefix of `name` with at least three letters.
 bool is_short_for(std::string_view word, std::string_view name) {
     return word.size() >= 3 && equal_ignoring_case(word, name.substr(0, word.size()));
 }
 
-/// Reads ":MM[:SS][.ffffff]" behind the hours. With a fraction, two numbers are minutes and
+/// Parses ":MM[:SS][.ffffff]" after the hours. Two numbers with a fraction mean minutes and
 /// seconds.
-std::expected<std::int64_t, TimeFault> read_clock(Scanner& text, std::int64_t hours) {
+std::expected<std::int64_t, TimeError> read_clock(Scanner& text, std::int64_t hours) {
     constexpr std::int64_t kHoursMax = std::numeric_limits<std::int64_t>::max() / kHourUs - 1;
     if (!text.take(':') || !is_digit(text.peek())) return kSyntax;
     std::int64_t minutes = value_of(text.take_digits());
@@ -70,11 +66,11 @@ class MomentParser {
   public:
     MomentParser(std::string_view text, DateOrder order) : text_(text), order_(order) {}
 
-    std::expected<Moment, TimeFault> parse() {
+    std::expected<Moment, TimeError> parse() {
         while (true) {
             // DuckDB writes "(BC)".
             text_.take_while(
-                [](char c) { return c == ',' || c == '(' || c == ')' || kBlanks.contains(c); });
+                [](char c) { return c == ',' || c == '(' || c == ')' || kWhitespace.contains(c); });
             if (text_.at_end()) break;
             const char c = text_.peek();
             DLOG_TRY(is_digit(c) ? read_number() : is_letter(c) ? read_word() : read_offset());
@@ -93,9 +89,10 @@ class MomentParser {
         return {};
     }
 
-    /// Goes on to the next part of a date. Both separators must be the same sign, or none.
+    /// Advances to the next date field. Both separators must be the same character, or absent.
     Read skip_separator() {
-        if (has_date()) return text_.peek() == '-' ? kSyntax : Read();  // not an offset
+        // This "-" cannot start a UTC offset.
+        if (has_date()) return text_.peek() == '-' ? kSyntax : Read();
         const bool is_between = std::string_view("-/.").contains(text_.peek()) &&
                                 (is_digit(text_.peek(1)) || is_letter(text_.peek(1)));
         const char sign = is_between ? text_.take_some(1)[0] : ' ';
@@ -166,7 +163,8 @@ class MomentParser {
             return skip_separator();
         }
         if (moment_.offset_s || !moment_.zone.empty()) return kSyntax;
-        const auto more = text_.take_while([](char c) { return c != ')' && !kBlanks.contains(c); });
+        const auto more =
+            text_.take_while([](char c) { return c != ')' && !kWhitespace.contains(c); });
         const std::string_view zone = rest.substr(0, word.size() + more.size());
         moment_.offset_s = fixed_offset_s(zone);
         if (!moment_.offset_s) moment_.zone = zone;
@@ -199,10 +197,10 @@ class MomentParser {
     Scanner text_;
     const DateOrder order_;
     Moment moment_;
-    /// The numbers of the date, in the order in which they came.
+    /// The numeric date fields, in input order.
     std::array<std::string_view, 3> numbers_;
     std::size_t count_ = 0;
-    std::int64_t month_ = 0;  ///< if it came by its name
+    std::int64_t month_ = 0;  ///< set if the month was given by name
     std::optional<char> separator_;
     bool is_before_christ_ = false;
     bool has_era_ = false;
@@ -212,7 +210,7 @@ class MomentParser {
 
 // ---- Intervals
 
-/// One of the three is set.
+/// An interval unit. Exactly one of `months`, `days` and `us` is nonzero.
 struct Unit {
     std::string_view names;
     std::int64_t months = 0;
@@ -246,7 +244,7 @@ class IntervalParser {
   public:
     explicit IntervalParser(std::string_view text) : text_(text) {}
 
-    std::expected<Interval, TimeFault> parse(bool is_negated) {
+    std::expected<Interval, TimeError> parse(bool is_negated) {
         DLOG_TRY(text_.take('P') ? read_designators() : read_parts());
         if (is_negated != is_ago_) sums_ = {-sums_.months, -sums_.days, -sums_.us};
         const Interval interval{.months = static_cast<std::int32_t>(sums_.months),
@@ -273,11 +271,11 @@ class IntervalParser {
         double fraction = 0;
     };
 
-    std::expected<Amount, TimeFault> read_amount() {
+    std::expected<Amount, TimeError> read_amount() {
         Amount amount;
         if (text_.take('-')) amount.sign = -1;
         if (amount.sign == 1) text_.take('+');
-        text_.skip_blanks();
+        text_.skip_whitespace();
         const std::string_view whole = text_.take_digits();
         const std::string_view fraction = text_.take('.') ? text_.take_digits() : "";
         if (whole.empty() && fraction.empty()) return kSyntax;
@@ -294,8 +292,8 @@ class IntervalParser {
         return {};
     }
 
-    /// A fraction of a unit goes to the smaller ones, with 30 days a month. That of a year goes
-    /// only to months.
+    /// Fractions cascade to smaller units, at 30 days per month. Fractional years cascade only to
+    /// months.
     Read add(const Amount& amount, const Unit* unit) {
         DLOG_TRY(use_once(unit));
         const Wide whole = Wide{amount.sign} * amount.whole;
@@ -325,7 +323,7 @@ class IntervalParser {
     Read read_parts() {
         text_.take('@');
         while (true) {
-            text_.take_while([](char c) { return c == ',' || kBlanks.contains(c); });
+            text_.take_while([](char c) { return c == ',' || kWhitespace.contains(c); });
             if (text_.at_end()) return {};
             if (equal_ignoring_case(text_.rest(), "ago")) {
                 is_ago_ = true;
@@ -350,10 +348,10 @@ class IntervalParser {
             if (amount.whole > 11) return kRange;
             return add(amount, find_unit("month"));
         }
-        text_.skip_blanks();
+        text_.skip_whitespace();
         const std::string_view word = text_.take_while(is_letter);
         if (!word.empty()) return add(amount, find_unit(word));
-        // A number without a unit is days before a time, and seconds at the end.
+        // A number without a unit means days if a time follows, and seconds at the end of input.
         if (text_.at_end()) return add(amount, find_unit("second"));
         Scanner ahead(text_.rest());
         ahead.take_while([](char c) { return is_digit(c) || c == '-' || c == '+'; });
@@ -370,12 +368,12 @@ class IntervalParser {
 }  // namespace
 
 std::optional<std::int64_t> Moment::local_us() const {
-    constexpr std::int64_t kMost = std::numeric_limits<std::int64_t>::max();
+    constexpr std::int64_t kMax = std::numeric_limits<std::int64_t>::max();
     if (!days) return std::nullopt;
-    if (is_infinity(*days)) return kMost;
-    if (is_minus_infinity(*days)) return -kMost;
-    // Leaves room for the time and for an offset.
-    if (std::abs(*days) > kMost / kDayUs - 3) return std::nullopt;
+    if (is_infinity(*days)) return kMax;
+    if (is_minus_infinity(*days)) return -kMax;
+    // Leaves headroom for adding the time and an offset.
+    if (std::abs(*days) > kMax / kDayUs - 3) return std::nullopt;
     return *days * kDayUs + time_us.value_or(0);
 }
 
@@ -387,9 +385,9 @@ std::optional<std::int64_t> Moment::utc_us(contract::TimeZone* usual) const {
     return *local - offset_at_local(*usual, *local) * kSecondUs;
 }
 
-std::expected<Moment, TimeFault> parse_moment(std::string_view text, DateOrder order) {
+std::expected<Moment, TimeError> parse_moment(std::string_view text, DateOrder order) {
     constexpr std::int32_t kInfinity = std::numeric_limits<std::int32_t>::max();
-    text = trim(text, kBlanks);
+    text = trim(text, kWhitespace);
     if (equal_ignoring_case(text, "infinity")) return Moment{.days = kInfinity};
     if (equal_ignoring_case(text, "-infinity")) return Moment{.days = -kInfinity};
     if (equal_ignoring_case(text, "epoch")) return Moment{.days = 0, .offset_s = 0};
@@ -397,9 +395,9 @@ std::expected<Moment, TimeFault> parse_moment(std::string_view text, DateOrder o
     return MomentParser(text, order).parse();
 }
 
-std::expected<Interval, TimeFault> parse_interval(std::string_view text, IntervalStyle style) {
+std::expected<Interval, TimeError> parse_interval(std::string_view text, IntervalStyle style) {
     constexpr std::size_t kBytesMax = 256;
-    text = trim(text, kBlanks);
+    text = trim(text, kWhitespace);
     if (text.size() > kBytesMax) return kSyntax;
     const bool is_negated = style == IntervalStyle::kSqlStandard && text.starts_with('-') &&
                             !text.contains(" -") && !text.contains(" +");

@@ -1,4 +1,4 @@
-/// The types of PostgreSQL whose values can be sent, as in its `pg_type`.
+/// The PostgreSQL types whose values can be sent to clients, as listed in `pg_type`.
 #pragma once
 
 #include <cstdint>
@@ -9,7 +9,7 @@
 
 namespace dlog::pgtypes {
 
-/// The binary form of a type, if it is not that of the engine's type.
+/// A type's binary format. `kEngine` means the format of the corresponding engine type.
 enum class Form : std::uint8_t {
     kEngine,
     kUnsigned,  ///< four bytes
@@ -17,7 +17,7 @@ enum class Form : std::uint8_t {
     kJsonb,
     kTimeTz,
     kBits,
-    // The engine keeps values of the following as texts, in a type of the same name.
+    // The engine stores types with the following formats as text, under their PostgreSQL type name.
     kText,
     kInet,
     kCidr,
@@ -33,21 +33,21 @@ struct PgType {
     std::int32_t oid;
     std::int32_t array_oid;
     std::int16_t size;  ///< in bytes; -1 if it varies
-    /// How its values lie in the engine's chunks.
+    /// The representation of its values in the engine's chunks.
     contract::Type stored;
     Form form = Form::kEngine;
-    /// Of a range, the type of its bounds. Of a multirange, that of its ranges.
+    /// The bound type of a range, or the range type of a multirange.
     std::int32_t part_oid = 0;
 
     [[nodiscard]] constexpr bool is_kept_as_text() const { return form >= Form::kText; }
-    /// What stands between the elements of an array.
+    /// The array element delimiter.
     [[nodiscard]] constexpr char delimiter() const { return name == "box" ? ';' : ','; }
 };
 
 [[nodiscard]] std::span<const PgType> all_types();
-/// The type that the engine's values have if nothing says more.
+/// Returns the default PostgreSQL type for an engine type.
 [[nodiscard]] const PgType& type_of(contract::Type stored);
-/// Finds a type by its number or that of its array. Returns null if there is none.
+/// Finds a type by its OID or array OID. Returns null if there is none.
 [[nodiscard]] const PgType* find_type(std::int32_t oid);
 /// Finds a type by its name in `pg_type`, in any case. Returns null if there is none.
 [[nodiscard]] const PgType* find_type(std::string_view name);

@@ -130,7 +130,7 @@ std::vector<Abbreviation> list_abbreviations() {
     std::vector<Abbreviation> all;
     const auto add = [&](std::string_view names, std::int32_t minutes, bool is_daylight,
                          std::string_view zone) {
-        for (Scanner rest(names); !rest.at_end(); rest.skip_blanks())
+        for (Scanner rest(names); !rest.at_end(); rest.skip_whitespace())
             all.push_back({rest.take_while([](char c) { return c != ' '; }), minutes * 60,
                            is_daylight, zone});
     };
@@ -182,12 +182,12 @@ std::optional<std::int32_t> posix_offset_s(std::string_view name) {
         text.take_while([](char c) { return c != '>'; });
         text.take('>');
     } else {
-        text.take_while([](char c) { return lower_ascii(c) >= 'a' && lower_ascii(c) <= 'z'; });
+        text.take_while(is_letter);
     }
     const bool is_ahead = text.take('-');
     if (!is_ahead) text.take('+');
     const auto seconds = parse_offset(text.rest());
-    // "0100" would mean 100 hours.
+    // Reject more than two hour digits, because POSIX would read "0100" as 100 hours.
     if (!seconds || text.take_digits().size() > 2) return std::nullopt;
     return is_ahead ? *seconds : -*seconds;
 }

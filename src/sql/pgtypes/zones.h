@@ -29,7 +29,8 @@ struct Abbreviation {
     std::string_view name;
     std::int32_t offset_s = 0;  ///< ahead of UTC
     bool is_daylight = false;
-    /// If the offset has changed over the years: the zone whose rules apply instead of `offset_s`.
+    /// The time zone whose rules replace `offset_s`, if the abbreviation's offset has changed over
+    /// the years.
     std::string_view zone = {};
 };
 
@@ -38,8 +39,8 @@ struct Abbreviation {
 /// Ignores case. Returns null for an unknown name.
 [[nodiscard]] const Abbreviation* find_abbreviation(std::string_view name);
 
-/// The abbreviation that a zone has at a local time, at which it has that offset. Empty if it is
-/// unknown: ICU has none, so only fixed offsets, and common zones since 1997, are covered.
+/// Returns a zone's abbreviation for a local time and offset, or an empty string if unknown. ICU
+/// has no abbreviations, so only fixed offsets and common zones since 1997 are covered.
 [[nodiscard]] std::string abbreviation_at(std::string_view zone, std::int64_t local_us,
                                           std::int32_t offset_s);
 

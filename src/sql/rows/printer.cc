@@ -11,7 +11,7 @@ namespace dlog::rows {
 
 namespace {
 
-/// Rows that a table is laid out by; those behind them may be wider than their column.
+/// The number of rows used to compute column widths. Later rows may overflow their column.
 constexpr std::size_t kRowsToMeasure = 1000;
 
 std::string padded(std::string_view text, std::size_t width, bool is_right) {
@@ -129,7 +129,7 @@ class CsvPrinter final : public Printer {
         std::string text = std::exchange(head_, "");
         for (const auto& value : values) {
             if (value) {
-                // An empty text is told from no value by its quotes, as PostgreSQL has it.
+                // As in PostgreSQL, quotes distinguish an empty string from NULL.
                 add(text, *value);
             } else {
                 text += ',';
@@ -141,8 +141,8 @@ class CsvPrinter final : public Printer {
     std::string end() override { return std::exchange(head_, ""); }
 
   private:
-    /// Each value has a comma behind it. An answer without columns, as that to CREATE TABLE, has no
-    /// lines.
+    /// Replaces the trailing comma with a newline. A result without columns, as from CREATE TABLE,
+    /// has no lines.
     static void end_line(std::string& line) {
         if (!line.empty()) line.back() = '\n';
     }
@@ -203,8 +203,8 @@ std::size_t width_of(std::string_view text) {
     std::size_t width = 0;
     for (std::size_t at = 0; at < text.size(); ++at) {
         const auto byte = static_cast<unsigned char>(text[at]);
-        if ((byte & 0xC0U) == 0x80U) continue;  // the inside of a character
-        // From U+1100 on, by the first byte in UTF-8: Hangul, CJK and what lies above it, emoji.
+        if ((byte & 0xC0U) == 0x80U) continue;  // UTF-8 continuation byte
+        // Approximated from the UTF-8 lead byte: CJK, Hangul and emoji count as wide.
         const bool is_wide = (byte >= 0xE3U && byte <= 0xEDU) || byte >= 0xF0U;
         width += is_wide ? 2 : 1;
     }

@@ -1,4 +1,4 @@
-/// Rows as people and programs want them.
+/// Formats result rows as a table, CSV or JSON.
 #pragma once
 
 #include <cstddef>
@@ -11,18 +11,18 @@
 namespace dlog::rows {
 
 enum class Format : unsigned char {
-    kTable,     ///< lined up, as psql does
+    kTable,     ///< aligned, as in psql
     kExpanded,  ///< a line for each value
-    kCsv,       ///< RFC 4180, with a line of names
-    kJson,      ///< an object a line
+    kCsv,       ///< RFC 4180, with a header line
+    kJson,      ///< one object per line
 };
 [[nodiscard]] std::optional<Format> format_named(std::string_view name);
 
 struct Column {
     std::string name;
-    bool is_number = false;   ///< lined up on the right, and without quotes in JSON
-    bool is_boolean = false;  ///< `t` and `f`, which JSON says otherwise
-    bool is_json = false;     ///< JSON as it is
+    bool is_number = false;   ///< right-aligned, and unquoted in JSON
+    bool is_boolean = false;  ///< `t` and `f` become true and false in JSON
+    bool is_json = false;     ///< embedded in JSON without quoting
 };
 using Values = std::vector<std::optional<std::string_view>>;
 
@@ -30,21 +30,21 @@ using Values = std::vector<std::optional<std::string_view>>;
 void append_json_value(std::string& to, const Column& column,
                        const std::optional<std::string_view>& value);
 
-/// How many places a text takes on a terminal: two for the wide characters of East Asia and emoji.
+/// Returns the terminal width of a string. East Asian wide characters and emoji count as two.
 [[nodiscard]] std::size_t width_of(std::string_view text);
 
-/// Prints the rows of one answer; each call returns what is to be printed now.
+/// Formats the rows of one result. Each call returns the text that is ready to print.
 class Printer {
   public:
     virtual ~Printer() = default;
-    /// `values` has one for each column.
+    /// `values` has one element per column.
     [[nodiscard]] virtual std::string row(const Values& values) = 0;
-    /// The rows that were held back to measure them. For answers that have no end.
+    /// Returns the rows that were buffered to measure column widths. Used for unbounded results.
     [[nodiscard]] virtual std::string flush() { return {}; }
     [[nodiscard]] virtual std::string end() = 0;
 };
-/// `shows_count`: how many rows there were, for people. Statements that return no rows have no
-/// `columns`.
+/// `shows_count` adds a row count footer to the human-readable formats. `columns` is empty for
+/// statements that return no rows.
 [[nodiscard]] std::unique_ptr<Printer> make_printer(Format format, std::vector<Column> columns,
                                                     bool shows_count);
 

@@ -51,7 +51,7 @@ TEST_CASE("an answer without columns, as that to CREATE TABLE, has no lines in a
     for (const Format format : {Format::kTable, Format::kExpanded, Format::kCsv, Format::kJson}) {
         CAPTURE(static_cast<int>(format));
         CHECK(make_printer(format, {}, false)->end().empty());
-        // No statement has such rows. If one had, they would do no harm.
+        // No statement returns such rows, but printing them must be harmless.
         const auto printer = make_printer(format, {}, false);
         const std::string text = printer->row({}) + printer->row({}) + printer->end();
         CHECK(std::ranges::count(text, '\n') == (format == Format::kCsv ? 0 : 2));

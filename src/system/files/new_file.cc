@@ -18,7 +18,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-/// A COPY of text sends each row by itself.
+/// Writes are buffered because a text-format COPY delivers one row at a time.
 constexpr std::size_t kWriteBytes = 64 << 10;
 
 /// Spark, pyarrow and `*.parquet` ignore this name.
@@ -41,14 +41,16 @@ std::expected<std::unique_ptr<NewFile>, std::string> NewFile::create(const fs::p
     const bool exists = ::stat(path.c_str(), &old) == 0;
     if (exists && !S_ISREG(old.st_mode))
         return unexpected("cannot write " + path.string() + ": it is not a regular file");
-    // If the path is a symbolic link, the link stays and its target is replaced.
+    // If the path is a symbolic link, keep the link and replace its target.
     std::error_code failed;
     const fs::path target = fs::canonical(path, failed);
     std::unique_ptr<NewFile> file(new NewFile(failed ? path : target));
-    const fs::path folder = file->path_.has_parent_path() ? file->path_.parent_path() : ".";
+    const fs::path dir = file->path_.has_parent_path() ? file->path_.parent_path() : ".";
     const mode_t mode = exists ? old.st_mode & 0777U : 0666U;
-    // A file without a name goes even if the process is killed. Some file systems have none.
-    file->descriptor_ = ::open(folder.c_str(), O_TMPFILE | O_WRONLY | O_CLOEXEC, mode);
+    // A killed process with the same id, as is usual in a container, may have left this name.
+    ::unlink(file->hidden_.c_str());
+    // An anonymous file is removed even if the process is killed. Not all file systems support it.
+    file->descriptor_ = ::open(dir.c_str(), O_TMPFILE | O_WRONLY | O_CLOEXEC, mode);
     if (file->descriptor_ >= 0) return file;
     file->descriptor_ =
         ::open(file->hidden_.c_str(), O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, mode);

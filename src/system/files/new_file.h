@@ -1,4 +1,4 @@
-/// A file that appears whole or not at all.
+/// Creates a file atomically: it appears complete or not at all.
 #pragma once
 
 #include <expected>
@@ -9,8 +9,8 @@
 
 namespace dlog::files {
 
-/// The file has no name while it is written, a hidden name after `close`, and its own name after
-/// `publish`. If it is destroyed before `publish`, nothing is left. Errors are for the user.
+/// The file is anonymous while it is written, has a hidden name after `close`, and has its final
+/// name after `publish`. Destroying it before `publish` deletes it. Errors are user-facing.
 class NewFile {
   public:
     using Done = std::expected<void, std::string>;
@@ -25,14 +25,14 @@ class NewFile {
     [[nodiscard]] Done append(std::string_view bytes);
     /// Returns when the bytes are on stable storage.
     [[nodiscard]] Done close();
-    /// After `close`. Replaces a file of the same name.
+    /// Call after `close`. Replaces any existing file of the same name.
     [[nodiscard]] Done publish();
     [[nodiscard]] const std::filesystem::path& path() const { return path_; }
 
   private:
     explicit NewFile(std::filesystem::path path);
     [[nodiscard]] Done flush();
-    /// The error that `errno` has.
+    /// Builds an error message from `errno`.
     [[nodiscard]] std::unexpected<std::string> cannot_write() const;
 
     const std::filesystem::path path_;

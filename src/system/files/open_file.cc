@@ -57,7 +57,7 @@ Result<OpenFile> OpenFile::open(const std::string& path, Mode mode) {
     return file;
 }
 
-Result<OpenFile> OpenFile::scratch_beside(const std::string& path) {
+Result<OpenFile> OpenFile::temporary_near(const std::string& path) {
     std::string name = path + ".XXXXXX";
     const int descriptor = ::mkostemp(name.data(), O_CLOEXEC);
     if (descriptor < 0) return cannot("write", path);

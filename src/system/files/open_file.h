@@ -1,4 +1,4 @@
-/// An open file, and its bytes in memory.
+/// Blocking file access, with locks and memory mappings.
 #pragma once
 
 #include <cstddef>
@@ -6,7 +6,6 @@
 #include <expected>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <utility>
 
 #include "base/bytes.h"
@@ -16,21 +15,20 @@ namespace dlog::files {
 template <class T>
 using Result = std::expected<T, std::string>;
 
-/// Tells apart the files that a name leads to over time.
+/// Identifies a file independently of its path, to detect that the file was replaced.
 struct Identity {
     std::uint64_t device = 0;
     std::uint64_t inode = 0;
     bool operator==(const Identity&) const = default;
 };
 
-/// Returns nothing if the path leads to no file.
+/// Returns nullopt if the file does not exist.
 [[nodiscard]] std::optional<Identity> identity_of(const std::string& path);
 
-/// A text that is another one after each start of the machine.
+/// Returns the kernel's boot ID, which changes at each reboot.
 [[nodiscard]] Result<std::string> boot_id();
 
-/// Shares its pages with all that map the same file. Touching a page behind the file's end ends the
-/// process.
+/// A shared memory mapping of a file. Accessing a page past the end of the file kills the process.
 class Mapping {
   public:
     Mapping() = default;
@@ -41,7 +39,7 @@ class Mapping {
     }
     ~Mapping();
 
-    /// They may be changed only if the file was opened for that.
+    /// The bytes are writable only if the file was opened with Mode::kChange.
     [[nodiscard]] MutableBytes bytes() const { return bytes_; }
 
   private:
@@ -55,13 +53,13 @@ class OpenFile {
     enum class Mode : std::uint8_t {
         kRead,
         kChange,
-        kLock,  ///< Makes the file if it is missing, so that only those who may write can open it.
+        kLock,  ///< Creates the file if it is missing. Opening it requires write permission.
     };
 
     /// Fails if the path is something other than a regular file.
     [[nodiscard]] static Result<OpenFile> open(const std::string& path, Mode mode);
-    /// Makes an empty file without a name in the folder of `path`, which its errors name.
-    [[nodiscard]] static Result<OpenFile> scratch_beside(const std::string& path);
+    /// Creates an anonymous temporary file in the directory of `path`. Errors name `path`.
+    [[nodiscard]] static Result<OpenFile> temporary_near(const std::string& path);
     OpenFile(OpenFile&& other) noexcept
         : path_(std::move(other.path_)),
           descriptor_(std::exchange(other.descriptor_, -1)),
@@ -77,11 +75,12 @@ class OpenFile {
     [[nodiscard]] Result<std::string> read_start(std::size_t bytes) const;
     [[nodiscard]] Result<void> append(ByteView bytes);
     [[nodiscard]] Result<void> cut(std::uint64_t size);
-    /// Takes room on the disk for a range, so that writing to its mapping cannot fail.
+    /// Allocates disk space for a range, so that writing to its mapping cannot fail.
     [[nodiscard]] Result<void> allocate(std::uint64_t first, std::uint64_t end);
-    /// Returns false if another holds the lock. It is held until this is closed, however that is.
+    /// Returns false if the lock is held elsewhere. Closing the file or exiting releases the lock.
     [[nodiscard]] Result<bool> try_lock();
-    /// The first bytes of the file, which need not exist yet. The mapping may outlive this.
+    /// Maps the first `bytes` of the file, which may be shorter. The mapping may outlive this
+    /// object.
     [[nodiscard]] Result<Mapping> map(std::uint64_t bytes) const;
 
   private:

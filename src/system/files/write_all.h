@@ -1,4 +1,4 @@
-/// Writes to a descriptor that may take fewer bytes than it is given.
+/// Writes a whole buffer to a file descriptor, continuing after short writes.
 #pragma once
 
 #include <unistd.h>
@@ -10,7 +10,7 @@
 
 namespace dlog::files {
 
-/// Returns false if a write fails. `errno` has the reason then.
+/// Returns false and leaves `errno` set if a write fails.
 [[nodiscard]] inline bool write_all(int descriptor, ByteView bytes) {
     while (!bytes.empty()) {
         const ssize_t count = ::write(descriptor, bytes.data(), bytes.size());

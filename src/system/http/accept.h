@@ -1,4 +1,4 @@
-/// Which content type a client wants (RFC 9110 §12.5.1).
+/// Content negotiation with the Accept header (RFC 9110 §12.5.1).
 #pragma once
 
 #include <algorithm>
@@ -8,24 +8,25 @@
 
 namespace dlog::http {
 
-/// How much a client wants a content type. The greatest is wanted most.
+/// A client's preference for a content type. A greater value is preferred.
 struct Preference {
-    double weight = 0;  ///< From 0 to 1. With 0 the type is refused.
+    double weight = 0;  ///< From 0 to 1. 0 means not acceptable.
     /// 3 if the client names the type, 2 for a range such as `text/*`, 1 for `*/*`.
     int detail = 0;
-    int place = 0;  ///< 0 for what comes first in Accept, -1 for the next.
+    /// The negated position in the Accept header, so that earlier entries win ties.
+    int place = 0;
 
     auto operator<=>(const Preference&) const = default;
 };
 
-/// `accept` is the header's value, or empty: then any type is as good. Parameters of `type` such as
-/// a charset do not count.
+/// `accept` is the header's value. If it is empty, all types are equally acceptable. Parameters of
+/// `type`, such as a charset, are ignored.
 [[nodiscard]] Preference preference_for(std::string_view type, std::string_view accept);
 
-/// Returns the one of `shapes` whose `content_type` the client wants most, the first if it has no
-/// preference, and null if it accepts none of them.
+/// Returns the element of `shapes` whose `content_type` the client prefers, the first element in a
+/// tie, or null if none is acceptable.
 template <class Shapes>
-[[nodiscard]] auto most_wanted(const Shapes& shapes, std::string_view accept) {
+[[nodiscard]] auto most_preferred(const Shapes& shapes, std::string_view accept) {
     const auto wanted = [&](const auto& shape) {
         return preference_for(shape.content_type, accept);
     };

@@ -14,7 +14,7 @@ constexpr Shape kShapes[] = {
     {"application/json"}, {"text/csv; charset=utf-8"}, {"text/turtle"}, {"image/png"}};
 
 std::string_view chosen(std::string_view accept) {
-    const Shape* const shape = most_wanted(kShapes, accept);
+    const Shape* const shape = most_preferred(kShapes, accept);
     return shape == nullptr ? "none" : shape->content_type.substr(0, shape->content_type.find(';'));
 }
 

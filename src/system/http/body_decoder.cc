@@ -1,8 +1,8 @@
 #include "http/body_decoder.h"
 
 #include <algorithm>
-#include <charconv>
 
+#include "base/parse_number.h"
 #include "base/result.h"
 #include "http/request_head.h"
 
@@ -11,9 +11,9 @@ namespace dlog::http {
 namespace {
 
 constexpr StatusCode kTooLarge = 413;
-/// A chunk's size with its extensions, and all trailers together.
-constexpr std::size_t kLineBytesMost = 4096;
-constexpr std::size_t kTrailerBytesMost = 8192;
+/// Limits for a chunk-size line with its extensions, and for all trailers together.
+constexpr std::size_t kLineBytesMax = 4096;
+constexpr std::size_t kTrailerBytesMax = 8192;
 
 }  // namespace
 
@@ -38,7 +38,7 @@ std::expected<std::size_t, StatusCode> BodyDecoder::feed(std::string_view bytes)
             continue;
         }
         line_ += bytes[at++];
-        if (line_.size() > kLineBytesMost) return unexpected(kBadRequest);
+        if (line_.size() > kLineBytesMax) return unexpected(kBadRequest);
         if (line_.ends_with("\r\n")) DLOG_TRY(take_line());
     }
     return at;
@@ -53,7 +53,7 @@ std::expected<void, StatusCode> BodyDecoder::take_line() {
     }
     if (phase_ == Phase::kTrailer) {
         trailer_bytes_ += line_.size();
-        if (trailer_bytes_ > kTrailerBytesMost) return unexpected(kBadRequest);
+        if (trailer_bytes_ > kTrailerBytesMax) return unexpected(kBadRequest);
         if (line_.empty()) phase_ = Phase::kDone;
         line_.clear();
         return {};
@@ -63,9 +63,7 @@ std::expected<void, StatusCode> BodyDecoder::take_line() {
 
 std::expected<void, StatusCode> BodyDecoder::begin_chunk() {
     const std::string_view size = std::string_view(line_).substr(0, line_.find_first_of("; \t"));
-    const char* const end = size.data() + size.size();
-    const auto parsed = std::from_chars(size.data(), end, missing_bytes_, 16);
-    if (parsed.ec != std::errc() || parsed.ptr != end) return unexpected(kBadRequest);
+    if (!parse_into(size, missing_bytes_, 16)) return unexpected(kBadRequest);
     if (missing_bytes_ > bytes_max_ - body_.size()) return unexpected(kTooLarge);
     phase_ = missing_bytes_ > 0 ? Phase::kChunk : Phase::kTrailer;
     line_.clear();

@@ -1,5 +1,4 @@
-/// The body of an HTTP/1.1 request, whether it comes by its length or in chunks (RFC 9112 §6,
-/// §7.1).
+/// Decodes an HTTP/1.1 body with Content-Length or chunked encoding (RFC 9112 §6, §7.1).
 #pragma once
 
 #include <cstddef>
@@ -14,14 +13,14 @@ namespace dlog::http {
 
 class BodyDecoder {
   public:
-    /// A body may have `bytes_max`.
+    /// `bytes_max` limits the size of the decoded body.
     BodyDecoder(const RequestHead& head, std::size_t bytes_max);
 
-    /// Takes the next bytes of the connection, and returns how many of them belong to the body. The
-    /// others follow it. 400 for what is no chunk, 413 for a body that is too large.
+    /// Consumes input from the connection, and returns how many of its leading bytes belong to the
+    /// body. Fails with 400 for a malformed chunk and 413 for a body that is too large.
     [[nodiscard]] std::expected<std::size_t, StatusCode> feed(std::string_view bytes);
     [[nodiscard]] bool is_done() const { return phase_ == Phase::kDone; }
-    /// The part of the body that has come so far.
+    /// The part of the body received so far.
     [[nodiscard]] std::string& body() { return body_; }
 
   private:
@@ -31,7 +30,7 @@ class BodyDecoder {
 
     const std::size_t bytes_max_;
     Phase phase_;
-    std::uint64_t missing_bytes_ = 0;  ///< Of the body, or of the chunk.
+    std::uint64_t missing_bytes_ = 0;  ///< Remaining in the body or the current chunk.
     std::string line_;
     std::size_t trailer_bytes_ = 0;
     std::string body_;

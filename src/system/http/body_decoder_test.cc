@@ -7,7 +7,7 @@ namespace {
 
 constexpr std::size_t kBytesMax = 100;
 
-/// The content of a body of these bytes, given in pieces of `step`; `rest` gets the bytes behind.
+/// Decodes `bytes` in pieces of size `step`. `rest` receives the bytes after the body.
 std::expected<std::string, StatusCode> decode(std::string_view bytes, bool is_chunked,
                                               std::size_t step, std::string* rest = nullptr) {
     RequestHead head;

@@ -1,4 +1,4 @@
-/// Sends requests to servers by HTTP/1.1, and keeps the connections for the next ones.
+/// An HTTP/1.1 client that reuses connections.
 #pragma once
 
 #include <cstddef>
@@ -13,8 +13,10 @@
 #include "base/buffer.h"
 #include "base/time.h"
 #include "http/body_decoder.h"
+#include "http/url.h"
 #include "port/net.h"
 #include "port/ports.h"
+#include "port/stop_signal.h"
 #include "port/task.h"
 
 namespace dlog::http {
@@ -23,21 +25,22 @@ using Fields = std::vector<std::pair<std::string, std::string>>;
 
 struct Reply {
     int status = 0;
-    Fields headers;  ///< Names are in lower case.
+    std::string reason;  ///< The rest of the status line, with its leading space.
+    Fields headers;      ///< Names are lowercase.
     std::string body;
 
     /// The value of the first header of this name; empty if there is none.
     [[nodiscard]] std::string_view header(std::string_view name) const;
 };
 
-/// Reads one response from the bytes of a connection (RFC 9112 §6.3). Pure. Errors are sentences.
+/// Parses one response incrementally (RFC 9112 §6.3), without I/O. Errors are user-facing.
 class ReplyReader {
   public:
     /// The response to HEAD has no body, whatever its headers say.
     ReplyReader(bool is_for_head, std::size_t body_bytes_max)
         : is_for_head_(is_for_head), body_bytes_max_(body_bytes_max) {}
 
-    /// Takes the next bytes. No bytes mean that the server has closed the connection.
+    /// Consumes the next bytes. Empty input means that the server has closed the connection.
     [[nodiscard]] std::expected<void, std::string> feed(std::string_view bytes);
     [[nodiscard]] bool is_done() const { return is_done_; }
     /// True if the connection may carry another request.
@@ -51,7 +54,7 @@ class ReplyReader {
     const bool is_for_head_;
     const std::size_t body_bytes_max_;
     std::string unread_;
-    std::size_t head_bytes_ = 0;  ///< with those of interim responses
+    std::size_t head_bytes_ = 0;  ///< Includes interim (1xx) responses.
     Reply reply_;
     std::optional<BodyDecoder> body_;  ///< Not set if the body ends with the connection.
     bool keeps_alive_ = false;
@@ -62,26 +65,36 @@ struct Call {
     port::Endpoint endpoint;
     std::string method;
     std::string target;  ///< The path and the query, encoded.
-    Fields headers;      ///< With Host, without Content-Length.
+    Fields headers;      ///< Must include Host, but not Content-Length.
     Buffer body;
     std::size_t reply_bytes_max = 0;
+    /// Ends the call after the response head, without reading the body.
+    bool skips_body = false;
+    /// Limits the whole call, including the time to connect.
+    std::optional<Duration> timeout = {};
+    /// The call fails as soon as this signal is raised. It must outlive the call.
+    port::StopSignal* stopping = nullptr;
 };
+
+/// A call that does not reuse its connection and accepts a response body of up to 8 MiB.
+[[nodiscard]] Call single_call(std::string method, const Url& url, Duration timeout);
 
 struct CallFailure {
     port::NetError error = port::NetError::kReset;
     std::string text;
 };
 
-/// Belongs to one core, and outlives its calls. Each call that is under way has its own connection.
+/// Belongs to one core, and must outlive its calls. Each in-flight call has its own connection.
 class Client {
   public:
-    static constexpr Duration kConnectMost = seconds(10);
-    /// A call fails if no byte moves for so long.
-    static constexpr Duration kSilenceMost = seconds(60);
+    /// The connect timeout of a call without a timeout of its own.
+    static constexpr Duration kConnectMax = seconds(10);
+    /// A call fails if no bytes are transferred for this long.
+    static constexpr Duration kSilenceMax = seconds(60);
     /// Servers close idle connections after 5 s or more.
-    static constexpr Duration kIdleMost = seconds(4);
+    static constexpr Duration kIdleMax = seconds(4);
 
-    /// Connects through `net`, which may encrypt; if it is null, through the Net of `ports`.
+    /// Connects through `net`, which may add TLS, or through `ports.net` if `net` is null.
     Client(const port::Ports& ports, std::shared_ptr<port::Net> net)
         : ports_(ports), net_(std::move(net)) {}
 
@@ -94,11 +107,20 @@ class Client {
         port::ConnectionPtr connection;
         Instant since;
     };
-    [[nodiscard]] port::Task<port::NetResult<port::ConnectionPtr>> connect(port::Endpoint endpoint);
+    [[nodiscard]] port::Task<port::NetResult<port::ConnectionPtr>> connect(const Call* call);
 
     const port::Ports ports_;
     const std::shared_ptr<port::Net> net_;
     std::vector<Idle> idle_;
 };
+
+/// Sends one call with a temporary client. The error begins with the URL.
+[[nodiscard]] port::Task<std::expected<Reply, std::string>> fetch(port::Ports ports,
+                                                                  std::shared_ptr<port::Net> net,
+                                                                  Call call);
+
+/// Fetches the body of a URL. Any status other than 200 is an error. For https, `net` must encrypt.
+[[nodiscard]] port::Task<std::expected<std::string, std::string>> get_body(
+    port::Ports ports, std::shared_ptr<port::Net> net, Url url, Duration timeout);
 
 }  // namespace dlog::http

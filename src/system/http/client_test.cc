@@ -36,15 +36,18 @@ TEST_CASE("a response ends by its length, its last chunk or its connection (RFC 
 }
 
 TEST_CASE("a response that is cut short, too long or ambiguous is refused") {
-    CHECK(outcome_of("HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nhi").contains("closed the"));
-    CHECK(outcome_of("HTTP/1.1 200 OK\r\nContent-Length: 11\r\n\r\n").contains("longer"));
-    CHECK(outcome_of("HTTP/1.1 200 OK\r\n\r\n01234567890").contains("longer"));
+    CHECK(outcome_of("HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nhi").contains("closed before"));
+    CHECK(outcome_of("HTTP/1.1 200 OK\r\nContent-Length: 11\r\n\r\n").contains("too large"));
+    CHECK(outcome_of("HTTP/1.1 200 OK\r\n\r\n01234567890").contains("too large"));
     CHECK(outcome_of("HTTP/1.1 200 OK\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\nhi")
-              .contains("not valid"));
+              .contains("invalid"));
     CHECK(outcome_of("SSH-2.0\r\n\r\n").contains("does not speak HTTP"));
+    for (const char* head : {"HTTP/1.1 OK\r\n\r\n", "HTTP/1.1\r\n\r\n", "HTTP/1.1 \r\n\r\n"}) {
+        CHECK(outcome_of(head).contains("status"));
+    }
     std::string endless;
     while (endless.size() < 100'000) endless += "HTTP/1.1 100 Continue\r\n\r\n";
-    CHECK(outcome_of(endless, 1000, false).contains("too long"));
+    CHECK(outcome_of(endless, 1000, false).contains("headers are too large"));
 }
 
 }  // namespace

@@ -31,7 +31,7 @@ std::string_view code_of(int status) {
         case 408:
         case 429:
         case 503:
-            return "14";  // UNAVAILABLE, after which clients try again
+            return "14";  // UNAVAILABLE, which clients retry
         default:
             return "13";  // INTERNAL
     }
@@ -78,7 +78,7 @@ Frames grpc_frames(Response response) {
         frames.trailers = {{"grpc-status", "0"}};
         return frames;
     }
-    // Such an answer has only headers, which stand for its trailers too.
+    // An error is a Trailers-Only response: the status is sent in the headers.
     const std::string_view text = std::string_view(response.body).substr(0, kMessageBytesMax);
     frames.headers.emplace_back("grpc-status", code_of(response.status));
     frames.headers.emplace_back("grpc-message", percent_encoded(trim(text, " \n")));

@@ -1,5 +1,4 @@
-/// gRPC's calls with one message each way, as requests and answers of HTTP/2 (gRPC's
-/// PROTOCOL-HTTP2.md). Pure.
+/// Frames unary gRPC calls as HTTP/2 requests and responses (gRPC's PROTOCOL-HTTP2.md). No I/O.
 #pragma once
 
 #include <cstddef>
@@ -15,12 +14,12 @@
 
 namespace dlog::http {
 
-/// A flag and a length stand before each message.
+/// Each message is prefixed with a compression flag and a length.
 inline constexpr std::size_t kGrpcPrefixBytes = 5;
 
 [[nodiscard]] bool is_grpc(const RequestHead& head);
 
-/// The size of the first message with its prefix. `body` has at least the prefix.
+/// Returns the size of the first message including its prefix. `body` must contain the prefix.
 [[nodiscard]] std::uint64_t grpc_size(std::string_view body);
 
 struct GrpcMessage {
@@ -28,10 +27,10 @@ struct GrpcMessage {
     std::string_view bytes;
 };
 
-/// Returns nothing unless the body is exactly one message.
+/// Returns nullopt unless the body is exactly one message.
 [[nodiscard]] std::optional<GrpcMessage> grpc_message(std::string_view body);
 
-/// An answer as HTTP/2 sends it. Names are in lower case.
+/// The parts of an HTTP/2 response. Field names are lowercase.
 struct Frames {
     using Fields = std::vector<std::pair<std::string, std::string>>;
     Fields headers;
@@ -39,8 +38,8 @@ struct Frames {
     Fields trailers = {};
 };
 
-/// The body of a 200 becomes the message. Any other status becomes that of gRPC which means the
-/// same, with the body as its text.
+/// The body of a 200 response becomes the gRPC message. Any other status is mapped to the
+/// equivalent gRPC status, with the body as the error message.
 [[nodiscard]] Frames grpc_frames(Response response);
 
 }  // namespace dlog::http

@@ -27,32 +27,32 @@ namespace dlog::http {
 
 namespace {
 
-/// A field counts so many bytes beside its name and value (RFC 9113 §6.5.2).
+/// The overhead counted for each header field, beyond its name and value (RFC 9113 §6.5.2).
 constexpr std::size_t kFieldBytes = 32;
-/// The windows of the streams bound what comes in, so this one need not.
+/// The connection window can be large because the stream windows already limit incoming data.
 constexpr std::int32_t kConnectionWindowBytes = 16 << 20;
 constexpr std::size_t kWriteBytes = 64 << 10;
 
-/// One request and its answer.
+/// One request and its response.
 struct Stream {
     std::int32_t id = 0;
     RequestHead head = {};
     std::string target = {};
     std::size_t head_bytes = 0;
     std::string body = {};
-    /// At first it is the size of the stream's window.
+    /// Starts at the size of the stream's flow-control window.
     std::size_t body_bytes_max = NGHTTP2_INITIAL_WINDOW_SIZE;
 
     bool has_head = false;
-    bool has_ended = false;  ///< The client has sent all of it.
+    bool has_ended = false;  ///< The client has sent the whole request.
     bool is_too_large = false;
-    bool is_closed = false;  ///< nghttp2 does not know it any longer.
+    bool is_closed = false;  ///< nghttp2 has discarded the stream.
     std::shared_ptr<port::StopSignal> gone = std::make_shared<port::StopSignal>();
 
     Frames answer = {};
     std::size_t sent_bytes = 0;
 
-    // The states that its handler waits for.
+    // The conditions that the stream's handler waits for.
     [[nodiscard]] bool shows_size() const {
         return has_ended || (has_head && (!is_grpc(head) || body.size() >= kGrpcPrefixBytes));
     }
@@ -60,7 +60,8 @@ struct Stream {
     [[nodiscard]] bool is_done() const { return is_closed; }
 };
 
-/// Completes the head, as `parse_request_head` does for HTTP/1.1. nghttp2 has checked the fields.
+/// Completes the request head, as `parse_request_head` does for HTTP/1.1. nghttp2 has already
+/// validated the fields.
 std::optional<StatusCode> finish_head(Stream& stream) {
     if (stream.head_bytes > Server::kHeadBytesMax) return 431;
     RequestHead& head = stream.head;
@@ -99,9 +100,8 @@ std::vector<nghttp2_nv> pairs_of(Frames::Fields& fields) {
     return pairs;
 }
 
-/// One coroutine reads, one writes, and one serves each stream. nghttp2's callbacks only change
-/// the streams. Coroutines are woken after it has returned, so it is never called from within
-/// itself.
+/// One coroutine reads, one writes, and one serves each stream. The nghttp2 callbacks only update
+/// stream state. Coroutines are woken after nghttp2 returns, so it is never reentered.
 class Session {
   public:
     Session(const port::Ports& ports, port::Connection& connection, Handler& handler);
@@ -124,18 +124,18 @@ class Session {
     static int sent_frame(nghttp2_session* session, const nghttp2_frame* frame, void* data);
     static int close_stream(nghttp2_session*, std::int32_t id, std::uint32_t error, void* data);
 
-    /// Returns null if the stream is closed, or was refused.
+    /// Returns null if the stream is closed or was rejected.
     [[nodiscard]] Stream* find(std::int32_t id) const;
-    /// Wakes everybody whom nghttp2's callbacks have brought news.
+    /// Starts, cancels and wakes coroutines for the changes that the nghttp2 callbacks recorded.
     void tell();
     void end();
     port::Task<void> write_all(port::Gate::Hold hold);
-    /// Returns the next frames, or nothing if the session has failed.
+    /// Returns the next outgoing frames, or nullopt if the session has failed.
     [[nodiscard]] std::optional<std::string> take_output();
     port::Task<void> serve(port::Gate::Hold hold, StreamPtr stream);
-    /// Returns nothing if there is nobody to answer.
+    /// Returns nullopt if the stream has closed, so that no response is needed.
     [[nodiscard]] port::Task<std::optional<Response>> answer(Stream* stream);
-    /// Returns false if the stream has closed. A client that takes too long loses its connection.
+    /// Returns false if the stream has closed. A timeout closes the whole connection.
     [[nodiscard]] port::Task<bool> await(Stream* stream, bool (Stream::*is_reached)() const);
     void submit(Stream& stream);
 
@@ -147,7 +147,7 @@ class Session {
     std::vector<StreamPtr> begun_;   ///< since the last `tell`
     std::vector<StreamPtr> closed_;  ///< since the last `tell`
     std::uint32_t served_count_ = 0;
-    /// A handler checks a password only once for its connection, if requests come to it in turn.
+    /// Serializes admission, so that the handler verifies a password only once per connection.
     bool is_admitting_ = false;
     bool has_ended_ = false;
     Instant idle_until_;
@@ -175,7 +175,7 @@ Session::Session(const port::Ports& ports, port::Connection& connection, Handler
     : ports_(ports),
       connection_(connection),
       handler_(handler),
-      idle_until_(ports.clock.now() + kHttp2IdleMost) {
+      idle_until_(ports.clock.now() + kHttp2IdleMax) {
     nghttp2_session_callbacks* callbacks = nullptr;
     nghttp2_option* options = nullptr;
     const bool have_memory =
@@ -209,7 +209,7 @@ int Session::begin_headers(nghttp2_session* session, const nghttp2_frame* frame,
     Session& self = self_of(data);
     if (frame->headers.cat != NGHTTP2_HCAT_REQUEST) return 0;
     const std::int32_t id = frame->hd.stream_id;
-    // nghttp2 does not count cancelled streams, whose handlers may still work (CVE-2023-44487).
+    // nghttp2 does not count cancelled streams, whose handlers may still run (CVE-2023-44487).
     if (self.served_count_ >= kStreamsMax) {
         nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, id, NGHTTP2_REFUSED_STREAM);
         return 0;
@@ -234,8 +234,8 @@ int Session::take_header(nghttp2_session* /*session*/, const nghttp2_frame* fram
     if (stream->head_bytes > Server::kHeadBytesMax) return 0;
     if (name == ":method") stream->head.method = value;
     if (name == ":path") stream->target = value;
-    // :authority does not become `host`, by which pages of other sites are kept out. No browser
-    // gets here: they speak HTTP/2 only by TLS, where the node chooses HTTP/1.1 for them.
+    // :authority is not copied to `host`, which is checked to block cross-site pages. Browsers
+    // never get here: they use HTTP/2 only over TLS, where the node selects HTTP/1.1 for them.
     if (!name.starts_with(':')) stream->head.headers.emplace_back(name, value);
     return 0;
 }
@@ -259,7 +259,7 @@ int Session::end_frame(nghttp2_session* /*session*/, const nghttp2_frame* frame,
     return 0;
 }
 
-/// A client whose request was refused need not send the rest of it (RFC 9113 §8.1).
+/// After an early response, the client need not send the rest of its request (RFC 9113 §8.1).
 int Session::sent_frame(nghttp2_session* session, const nghttp2_frame* frame, void* data) {
     if (frame->hd.type != NGHTTP2_HEADERS && frame->hd.type != NGHTTP2_DATA) return 0;
     const Stream* const stream = self_of(data).find(frame->hd.stream_id);
@@ -305,7 +305,7 @@ port::Task<void> Session::read_all(Incoming* incoming) {
         if (nghttp2_session_mem_recv(session_, bytes.data(), bytes.size()) < 0) break;
         incoming->unread.clear();
         tell();
-        // Frames that wait for a client that does not read must not pile up.
+        // Backpressure: stop reading while the client does not read the queued frames.
         while (!has_ended_ && nghttp2_session_get_outbound_queue_size(session_) > 8 * kStreamsMax) {
             (void)co_await changed_.wait();
         }
@@ -340,7 +340,8 @@ port::Task<void> Session::write_all([[maybe_unused]] port::Gate::Hold hold) {
             (void)co_await changed_.wait_until(ports_.clock, is_idle ? idle_until_ : kNever);
             continue;
         }
-        // First, so that a client which has its answer finds the stream's place free.
+        // Notify before writing, so that the stream's slot is free when the client gets the
+        // response.
         tell();
         if (has_ended_ || output->empty()) continue;
         const port::CloseAfter limit(ports_.clock, connection_, Server::kTimeout);
@@ -361,19 +362,19 @@ port::Task<bool> Session::await(Stream* stream, bool (Stream::*is_reached)() con
 
 port::Task<std::optional<Response>> Session::answer(Stream* stream) {
     if (!co_await await(stream, &Stream::shows_size)) co_return std::nullopt;
-    if (const auto status = finish_head(*stream)) co_return refusal(*status);
+    if (const auto status = finish_head(*stream)) co_return rejection(*status);
     while (is_admitting_ && !stream->is_closed) (void)co_await changed_.wait();
     if (stream->is_closed) co_return std::nullopt;
     const std::unique_ptr<Handler> handler = handler_.for_stream();
     is_admitting_ = true;
-    std::optional<Response> refused = co_await handler->refuse(&stream->head);
+    std::optional<Response> refused = co_await handler->reject(&stream->head);
     is_admitting_ = false;
     changed_.notify_all();
     if (refused || stream->is_closed) co_return refused;
     const std::size_t most = handler->body_bytes_max(stream->head);
     DLOG_ASSERT(most < (1U << 30), most);
-    if (stream->head.body_bytes > most) co_return refusal(413);
-    // The handler has made room for the size that the head says.
+    if (stream->head.body_bytes > most) co_return rejection(413);
+    // Limit the body to its declared size, because the handler has reserved only that much memory.
     stream->body_bytes_max = stream->head.is_chunked ? most : stream->head.body_bytes;
     if (!stream->has_ended) {
         nghttp2_submit_window_update(session_, NGHTTP2_FLAG_NONE, stream->id,
@@ -382,7 +383,7 @@ port::Task<std::optional<Response>> Session::answer(Stream* stream) {
     }
     if (!co_await await(stream, &Stream::has_body)) co_return std::nullopt;
     if (stream->is_too_large || stream->body.size() > stream->body_bytes_max)
-        co_return refusal(413);
+        co_return rejection(413);
     co_return co_await handler->answer({.head = stream->head,
                                         .body = std::move(stream->body),
                                         .peer = connection_.peer(),
@@ -407,7 +408,7 @@ port::Task<void> Session::serve([[maybe_unused]] port::Gate::Hold hold, StreamPt
         (void)co_await await(stream.get(), &Stream::is_done);
     }
     DLOG_ASSERT(stream->is_closed && served_count_ > 0, served_count_);
-    idle_until_ = ports_.clock.now() + kHttp2IdleMost;
+    idle_until_ = ports_.clock.now() + kHttp2IdleMax;
     if (--served_count_ == 0) changed_.notify_all();
 }
 

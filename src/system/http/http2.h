@@ -1,4 +1,4 @@
-/// HTTP/2 (RFC 9113) on one connection. nghttp2 reads and writes its frames.
+/// Serves HTTP/2 (RFC 9113) on one connection, using nghttp2 for framing.
 #pragma once
 
 #include <cstdint>
@@ -12,16 +12,16 @@
 
 namespace dlog::http {
 
-/// The requests of one connection that are under way at once. One that its client has cancelled
-/// counts until its handler is done.
+/// The maximum number of concurrent requests per connection. A cancelled request counts until its
+/// handler finishes.
 inline constexpr std::uint32_t kStreamsMax = 8;
-/// Longer than HTTP/1.1's, since gRPC's clients keep a connection for calls that come once a
-/// minute.
-inline constexpr Duration kHttp2IdleMost = seconds(300);
+/// Longer than the HTTP/1.1 idle timeout, because gRPC clients reuse a connection for calls made
+/// once a minute.
+inline constexpr Duration kHttp2IdleMax = seconds(300);
 
-/// Serves the connection until it ends. `incoming` has the client's first bytes. Each request gets
-/// a handler from `handler->for_stream()`, whose answers have no `stream`. A request has the limits
-/// of `Server`, and until it is accepted, its client can send only 64 KiB of its body.
+/// Serves the connection until it closes. `incoming` holds the client's first bytes. Each request
+/// gets a handler from `handler->for_stream()`, whose responses must not set `stream`. The limits
+/// of `Server` apply, and a client can send only 64 KiB of a body until its request is admitted.
 [[nodiscard]] port::Task<void> serve_http2(const port::Ports* ports, port::Connection* connection,
                                            Incoming* incoming, Handler* handler);
 

@@ -20,7 +20,7 @@ port::Task<bool> Incoming::read() {
     if (has_come) unread.append(reinterpret_cast<const char*>(chunk.data()), *count);
     has_ended_ = !has_come;
     is_reading_ = false;
-    // The next request may begin, and read again, before this returns.
+    // The next request may start, and read again, before this call returns.
     changed_.notify_all();
     co_return has_come;
 }
@@ -34,7 +34,7 @@ port::Task<bool> Incoming::more() {
 void Incoming::watch(port::Spawn& spawn, port::Clock& clock,
                      std::shared_ptr<port::StopSignal> gone) {
     is_watching_ = true;
-    // Requests that a client has sent already show that it is still there.
+    // Pipelined input already shows that the client is still connected.
     if (is_reading_ || has_ended_ || !unread.empty()) return;
     spawn.spawn(read_ahead(ahead_.enter(), this, &clock, std::move(gone)));
 }
@@ -52,7 +52,7 @@ port::Task<void> Incoming::finished() {
 port::Task<void> Incoming::read_ahead([[maybe_unused]] port::Gate::Hold hold, Incoming* self,
                                       port::Clock* clock, std::shared_ptr<port::StopSignal> gone) {
     if (co_await self->read()) co_return;
-    const Instant deadline = clock->now() + kFinishedMost;
+    const Instant deadline = clock->now() + kFinishedMax;
     while (self->is_watching_ && clock->now() < deadline)
         (void)co_await self->changed_.wait_until(*clock, deadline);
     if (self->is_watching_) gone->raise();

@@ -1,5 +1,5 @@
-/// The bytes from a client. While a request is answered it reads ahead, since only that shows
-/// whether the client is still there.
+/// Buffers a client's input. It reads ahead while a request is handled, because only a read can
+/// detect that the client has disconnected.
 #pragma once
 
 #include <memory>
@@ -18,20 +18,19 @@ namespace dlog::http {
 /// Belongs to one core.
 class Incoming {
   public:
-    /// A client may finish sending and still wait for its answer. It gets so long for that.
-    static constexpr Duration kFinishedMost = seconds(2);
+    /// The grace period for a client that has half-closed but may still await its response.
+    static constexpr Duration kFinishedMax = seconds(2);
 
     explicit Incoming(port::Connection& connection) : connection_(connection) {}
     Incoming(const Incoming&) = delete;
     Incoming& operator=(const Incoming&) = delete;
 
-    /// Appends what comes next to `unread`. Returns false when nothing does any more.
+    /// Appends the next input to `unread`. Returns false when the input has ended.
     [[nodiscard]] port::Task<bool> more();
-    /// Reads ahead a little. Raises `gone` if the client has gone, unless `stop_watching` is called
-    /// before.
+    /// Starts a read-ahead that raises `gone` if the client disconnects before `stop_watching`.
     void watch(port::Spawn& spawn, port::Clock& clock, std::shared_ptr<port::StopSignal> gone);
     void stop_watching();
-    /// Returns when nothing is under way. To be called after the connection was closed.
+    /// Waits for the read-ahead to end. Call this after closing the connection.
     [[nodiscard]] port::Task<void> finished();
 
     std::string unread;

@@ -1,5 +1,5 @@
-/// Any bytes as requests of one connection: each is refused or read whole, and where a body ends
-/// does not depend on the pieces it comes in.
+/// Fuzzes the requests of one connection. Each must be rejected or fully parsed, and the end of a
+/// body must not depend on how the input is split.
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -16,7 +16,7 @@ namespace {
 constexpr std::size_t kBytesMax = 1 << 16;
 
 struct Outcome {
-    StatusCode refusal = 0;
+    StatusCode rejection = 0;
     bool is_done = false;
     std::size_t taken = 0;
     std::string body;
@@ -28,7 +28,7 @@ Outcome read_body(const RequestHead& head, std::string_view bytes, std::size_t s
     Outcome outcome;
     while (outcome.taken < bytes.size() && !decoder.is_done()) {
         const auto taken = decoder.feed(bytes.substr(outcome.taken, step));
-        if (!taken) return {.refusal = taken.error()};
+        if (!taken) return {.rejection = taken.error()};
         outcome.taken += *taken;
     }
     outcome.is_done = decoder.is_done();

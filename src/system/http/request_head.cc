@@ -1,10 +1,10 @@
 #include "http/request_head.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "base/ascii.h"
 #include "base/hex.h"
+#include "base/parse_number.h"
 #include "base/result.h"
 #include "base/trim.h"
 
@@ -12,21 +12,19 @@ namespace dlog::http {
 
 namespace {
 
-constexpr std::size_t kHeadersMost = 100;
+constexpr std::size_t kHeadersMax = 100;
 constexpr StatusCode kNotImplemented = 501;
 constexpr StatusCode kVersionNotSupported = 505;
 
-/// A token of RFC 9110 §5.6.2: what methods and names of header fields are made of.
+/// Returns true for a token (RFC 9110 §5.6.2), the syntax of methods and header names.
 bool is_token(std::string_view text) {
     constexpr std::string_view kMarks = "!#$%&'*+-.^_`|~";
     return !text.empty() && std::ranges::all_of(text, [&](char letter) {
-        const char small = lower_ascii(letter);
-        return (small >= 'a' && small <= 'z') || (letter >= '0' && letter <= '9') ||
-               kMarks.find(letter) != std::string_view::npos;
+        return is_alphanumeric(letter) || kMarks.contains(letter);
     });
 }
 
-/// Control characters in a value are how one request smuggles in another.
+/// Rejects control characters, which enable request smuggling.
 bool is_field_value(std::string_view text) {
     return std::ranges::all_of(text, [](char letter) {
         const auto byte = static_cast<unsigned char>(letter);
@@ -58,12 +56,12 @@ std::expected<void, StatusCode> parse_fields(std::string_view lines, RequestHead
         if (line.empty())
             return lines.empty() ? std::expected<void, StatusCode>() : unexpected(kBadRequest);
         const std::size_t colon = line.find(':');
-        // A line that goes on the one before (obs-fold) begins with a blank, which no name does.
+        // This also rejects continuation lines (obs-fold), which begin with whitespace.
         if (colon == std::string_view::npos || !is_token(line.substr(0, colon))) {
             return unexpected(kBadRequest);
         }
         const std::string_view value = trim(line.substr(colon + 1), " \t");
-        if (!is_field_value(value) || head.headers.size() == kHeadersMost) {
+        if (!is_field_value(value) || head.headers.size() == kHeadersMax) {
             return unexpected(kBadRequest);
         }
         head.headers.emplace_back(lower_ascii(line.substr(0, colon)), std::string(value));
@@ -71,7 +69,8 @@ std::expected<void, StatusCode> parse_fields(std::string_view lines, RequestHead
     return unexpected(kBadRequest);
 }
 
-/// RFC 9112 §6.3. Several lengths, or a length beside chunks, may mean a request within a request.
+/// Determines the body length (RFC 9112 §6.3). Several lengths, or a length with chunked encoding,
+/// may be request smuggling.
 std::expected<void, StatusCode> find_body(RequestHead& head) {
     bool has_length = false;
     for (const auto& [name, value] : head.headers) {
@@ -80,11 +79,7 @@ std::expected<void, StatusCode> find_body(RequestHead& head) {
             if (head.is_chunked || head.is_old) return unexpected(kBadRequest);
             head.is_chunked = true;
         } else if (name == "content-length") {
-            const char* const end = value.data() + value.size();
-            const auto parsed = std::from_chars(value.data(), end, head.body_bytes);
-            if (has_length || parsed.ec != std::errc() || parsed.ptr != end) {
-                return unexpected(kBadRequest);
-            }
+            if (has_length || !parse_into(value, head.body_bytes)) return unexpected(kBadRequest);
             has_length = true;
         }
     }
@@ -128,12 +123,12 @@ std::optional<std::vector<std::pair<std::string, std::string>>> parse_parameters
     return parameters;
 }
 
-std::optional<std::string> decode_percent(std::string_view text, bool plus_is_blank) {
+std::optional<std::string> decode_percent(std::string_view text, bool plus_is_space) {
     std::string result;
     result.reserve(text.size());
     for (std::size_t at = 0; at < text.size(); ++at) {
         if (text[at] != '%') {
-            result += text[at] == '+' && plus_is_blank ? ' ' : text[at];
+            result += text[at] == '+' && plus_is_space ? ' ' : text[at];
             continue;
         }
         if (text.size() - at < 3) return std::nullopt;
@@ -165,7 +160,7 @@ std::expected<RequestHead, StatusCode> parse_request_head(std::string_view head)
     DLOG_TRY(parse_first_line(head.substr(0, end), result));
     DLOG_TRY(parse_fields(head.substr(end + 2), result));
     DLOG_TRY(find_body(result));
-    // Which one counts would be up to each reader (RFC 9112 §3.2).
+    // Reject duplicate Host headers, which parsers could resolve differently (RFC 9112 §3.2).
     const auto& names = result.headers;
     if (std::ranges::count(names, "host", &std::pair<std::string, std::string>::first) > 1) {
         return unexpected(kBadRequest);

@@ -1,4 +1,4 @@
-/// The head of an HTTP/1.x request: its first line and its header fields (RFC 9112 §3, §5).
+/// Parses the head of an HTTP/1.x request: the request line and header fields (RFC 9112 §3, §5).
 #pragma once
 
 #include <cstddef>
@@ -12,47 +12,47 @@
 
 namespace dlog::http {
 
-/// A status code to refuse a request with (RFC 9110 §15).
+/// The status code with which a request is rejected (RFC 9110 §15).
 using StatusCode = int;
 
 inline constexpr StatusCode kBadRequest = 400;
 
 struct RequestHead {
     std::string method;
-    /// Without its query, and with %XX decoded.
+    /// The percent-decoded path, without the query string.
     std::string path;
-    /// Names and values in their order, decoded; "+" is a blank.
+    /// Decoded query parameters, in order. "+" decodes to a space.
     std::vector<std::pair<std::string, std::string>> query;
-    /// Names in lower case.
+    /// Header names are lowercase.
     std::vector<std::pair<std::string, std::string>> headers;
-    /// The client speaks HTTP/1.0: it knows no chunks.
+    /// The client uses HTTP/1.0, which has no chunked encoding.
     bool is_old = false;
     /// The client may send another request on this connection.
     bool keeps_alive = true;
     bool expects_continue = false;
-    /// The body comes in chunks; otherwise it has `body_bytes`.
+    /// If true, the body is chunked. Otherwise its length is `body_bytes`.
     bool is_chunked = false;
     std::uint64_t body_bytes = 0;
 
-    /// The first one of this name in lower case; null if there is none.
+    /// Return the first value with this name, or null. A header `name` must be lowercase.
     [[nodiscard]] const std::string* header(std::string_view name) const;
     [[nodiscard]] const std::string* parameter(std::string_view name) const;
 };
 
-/// Reads everything up to and with the empty line. 400 for what is malformed or ambiguous, 501 for
-/// a transfer coding other than chunked, 505 for another version of HTTP.
+/// `head` includes the terminating empty line. Fails with 400 if it is malformed or ambiguous, 501
+/// for a transfer coding other than chunked, and 505 for another HTTP version.
 [[nodiscard]] std::expected<RequestHead, StatusCode> parse_request_head(std::string_view head);
 
 /// Sets the path and the query of `head` from "/path?query".
 [[nodiscard]] std::expected<void, StatusCode> parse_target(std::string_view target,
                                                            RequestHead& head);
 
-/// Decodes %XX; nothing if a sequence is broken or stands for a zero byte.
+/// Decodes %XX escapes. Returns nullopt if one is malformed or encodes a zero byte.
 [[nodiscard]] std::optional<std::string> decode_percent(std::string_view text,
-                                                        bool plus_is_blank = false);
+                                                        bool plus_is_space = false);
 
-/// Reads `a=1&b=two+words`, which follows a path or is a form's body: names and values in their
-/// order, decoded. Nothing if `decode_percent` refuses one.
+/// Parses a query string or form body such as `a=1&b=two+words` into decoded pairs, in order.
+/// Returns nullopt if `decode_percent` rejects a name or value.
 [[nodiscard]] std::optional<std::vector<std::pair<std::string, std::string>>> parse_parameters(
     std::string_view text);
 

@@ -61,18 +61,18 @@ Response say(int status, std::string sentence) {
     return {.status = status, .body = std::move(sentence) + "\n"};
 }
 
-Response refusal(int status) {
+Response rejection(int status) {
     return say(status, std::string(reason_of(status)));
 }
 
-Response come_later(int status, std::string sentence, Duration wait) {
+Response retry_later(int status, std::string sentence, Duration wait) {
     Response response = say(status, std::move(sentence));
     response.headers.emplace_back("Retry-After", std::to_string(wait.ms() / 1'000 + 1));
     return response;
 }
 
 Response method_not_allowed(std::string allowed) {
-    Response response = refusal(405);
+    Response response = rejection(405);
     response.headers.emplace_back("Allow", std::move(allowed));
     return response;
 }
@@ -85,7 +85,7 @@ std::string render_head(const Response& response, Framing framing, bool keeps_al
         DLOG_ASSERT(value.find_first_of("\r\n") == std::string::npos, name);
         head += "\r\n" + name + ": " + value;
     }
-    // These two have no body, and a length would describe another answer (RFC 9110 §8.6).
+    // 204 and 304 have no body, and a length would describe another response (RFC 9110 §8.6).
     const bool has_body = response.status != 204 && response.status != 304;
     if (framing == Framing::kLength && has_body) {
         head += "\r\nContent-Length: " + std::to_string(response.body.size());

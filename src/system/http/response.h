@@ -1,4 +1,4 @@
-/// An answer by HTTP/1.1, whole or as a stream.
+/// HTTP/1.1 responses, buffered or streamed.
 #pragma once
 
 #include <cstddef>
@@ -16,12 +16,12 @@
 
 namespace dlog::http {
 
-/// The body of an answer that is too large for memory, or not known yet.
+/// Produces a response body that is too large for memory or is generated incrementally.
 class BodySource {
   public:
     virtual ~BodySource() = default;
-    /// The next piece; nothing at the end. An empty piece breaks the answer off: the client sees
-    /// that it is not whole.
+    /// Returns the next piece, or nullopt at the end. An empty piece aborts the response, so that
+    /// the client can detect that it is incomplete.
     [[nodiscard]] virtual port::Task<std::optional<Buffer>> next() = 0;
 };
 
@@ -30,28 +30,28 @@ struct Response {
     std::string content_type = "text/plain; charset=utf-8";
     std::vector<std::pair<std::string, std::string>> headers = {};
     std::string body = {};
-    /// Follows `body`, if set.
+    /// If set, its content is sent after `body`.
     std::unique_ptr<BodySource> stream = {};
 };
 
 [[nodiscard]] std::string_view reason_of(int status);
-/// With this status, and the sentence as the body.
+/// Returns a plain-text response with `sentence` as its body.
 [[nodiscard]] Response say(int status, std::string sentence);
-/// With this status, and its reason as the body.
-[[nodiscard]] Response refusal(int status);
-/// Like `say`, and tells the client to ask again after `wait`.
-[[nodiscard]] Response come_later(int status, std::string sentence, Duration wait);
-/// The methods that a path has, for who asked with another: "GET, HEAD".
+/// Returns a response with the status's reason phrase as its body.
+[[nodiscard]] Response rejection(int status);
+/// Like `say`, but adds a Retry-After header for `wait`.
+[[nodiscard]] Response retry_later(int status, std::string sentence, Duration wait);
+/// Returns a 405 response. `allowed` lists the supported methods, such as "GET, HEAD".
 [[nodiscard]] Response method_not_allowed(std::string allowed);
 
-/// How an answer's end is told.
+/// How the end of a response body is signalled.
 enum class Framing : std::uint8_t { kLength, kChunks, kClose };
 
-/// The first line and all header fields, with the empty line.
+/// Renders the status line, the header fields and the terminating empty line.
 [[nodiscard]] std::string render_head(const Response& response, Framing framing, bool keeps_alive);
-/// A piece of a body as a chunk; the last chunk for an empty one.
+/// Encodes `piece` as a chunk. An empty piece yields the terminating chunk.
 [[nodiscard]] std::string render_chunk(std::string_view piece);
-/// The line before the bytes of a chunk. An empty line follows them.
+/// Renders the chunk-size line. The caller appends the chunk data and a CRLF.
 [[nodiscard]] std::string render_chunk_size(std::size_t size);
 
 }  // namespace dlog::http

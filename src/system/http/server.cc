@@ -18,18 +18,18 @@ namespace dlog::http {
 
 namespace {
 
-/// No answer helps: the client is gone.
+/// A pseudo status: the client has disconnected, so no response is sent.
 constexpr StatusCode kGone = 0;
 constexpr StatusCode kHeadTooLarge = 431;
 
-/// A connection, and the clock that bounds how long its client may take to read.
+/// A connection, and the clock for its write timeouts.
 struct Line {
     port::Connection* connection;
     port::Clock* clock;
 };
 
 port::Task<bool> send_parts(Line line, std::vector<port::OutPart> parts) {
-    const port::CloseAfter limit(*line.clock, *line.connection, Server::kIdleMost);
+    const port::CloseAfter limit(*line.clock, *line.connection, Server::kIdleMax);
     const auto sent = co_await line.connection->write(std::move(parts));
     co_return sent.has_value();
 }
@@ -41,7 +41,7 @@ port::Task<bool> send(Line line, std::string head, std::string body) {
     co_return co_await send_parts(line, std::move(parts));
 }
 
-/// Returns false when the answer broke off.
+/// Returns false if the response was aborted.
 port::Task<bool> send_stream(Line line, BodySource* source, bool in_chunks) {
     while (true) {
         auto piece = co_await source->next();
@@ -82,7 +82,7 @@ std::string host_of(const port::Connection& connection) {
 }  // namespace
 
 void Server::serve(port::ConnectionPtr connection, std::unique_ptr<Handler> handler) {
-    // Dropping it closes it.
+    // Returning destroys the connection, which closes it.
     if (gate_.is_closed()) return;
     if (connections_.size() >= kConnectionsMax && !make_room_for(host_of(*connection))) return;
     ports_.spawn.spawn(serve_all(
@@ -110,7 +110,7 @@ void Server::forget(port::Connection* connection) {
 void Server::close() {
     gate_.close();
     for (port::Connection* connection : std::vector(connections_.begin(), connections_.end())) {
-        // Closing one may end it, and others, at once.
+        // Closing one connection may synchronously remove it and others from the set.
         if (connections_.contains(connection)) connection->close();
     }
 }
@@ -150,7 +150,7 @@ port::Task<bool> Server::begins_http2(Client* client) {
 
 port::Task<bool> Server::await_request(Client* client) {
     if (!client->incoming->unread.empty()) co_return true;
-    const port::CloseAfter limit(ports_.clock, *client->connection, kIdleMost);
+    const port::CloseAfter limit(ports_.clock, *client->connection, kIdleMax);
     co_return co_await client->incoming->more();
 }
 
@@ -177,7 +177,7 @@ port::Task<std::expected<std::string, StatusCode>> Server::read_body(Client* cli
     BodyDecoder decoder(*head, client->handler->body_bytes_max(*head));
     bool is_asked_for = !head->expects_continue;
     while (!decoder.is_done()) {
-        // Also of nothing: a length that is too large is refused before the body comes.
+        // Feed even empty input, so that an excessive length is rejected before the body arrives.
         DLOG_CO_TRY_ASSIGN(const std::size_t taken, decoder.feed(client->incoming->unread));
         client->incoming->unread.erase(0, taken);
         if (decoder.is_done()) break;
@@ -195,15 +195,15 @@ port::Task<bool> Server::serve_one(Client* client) {
     auto head = co_await read_head(client);
     if (!head) {
         if (head.error() == kGone) co_return false;
-        // Where the next request begins is not known any more.
-        (void)co_await send_response(line, refusal(head.error()), false, false, false);
+        // Close the connection, because the start of the next request is unknown.
+        (void)co_await send_response(line, rejection(head.error()), false, false, false);
         co_return false;
     }
     const bool is_old = head->is_old;
     const bool is_head_only = head->method == "HEAD";
     if (is_head_only) head->method = "GET";
-    if (auto refused = co_await client->handler->refuse(&*head)) {
-        // A body that nobody reads would be taken for the next request.
+    if (auto refused = co_await client->handler->reject(&*head)) {
+        // An unread body would be mistaken for the next request.
         const bool has_body = head->is_chunked || head->body_bytes > 0;
         co_return co_await send_response(line, *std::move(refused), is_head_only, is_old,
                                          head->keeps_alive && !has_body && !gate_.is_closed());
@@ -211,7 +211,7 @@ port::Task<bool> Server::serve_one(Client* client) {
     auto body = co_await read_body(client, &*head);
     if (!body) {
         if (body.error() == kGone) co_return false;
-        (void)co_await send_response(line, refusal(body.error()), false, false, false);
+        (void)co_await send_response(line, rejection(body.error()), false, false, false);
         co_return false;
     }
     const bool keeps_alive = head->keeps_alive;

@@ -1,4 +1,4 @@
-/// Answers HTTP on connections that somebody else has accepted.
+/// Serves HTTP on connections that the caller has accepted.
 #pragma once
 
 #include <cstddef>
@@ -24,51 +24,50 @@ struct Request {
     RequestHead head;
     std::string body;
     std::string peer;
-    /// Raised if the client goes away before it has its whole answer.
+    /// Raised if the client disconnects before it has received the whole response.
     std::shared_ptr<port::StopSignal> gone = {};
 };
 
-/// Answers the requests of one connection, one after the other.
+/// Handles the requests of one connection sequentially.
 class Handler {
   public:
     virtual ~Handler() = default;
-    /// Asked once a request's head is there, before its body comes. Returns the answer to a refused
-    /// request, and nothing if it is accepted.
-    [[nodiscard]] virtual port::Task<std::optional<Response>> refuse(const RequestHead* /*head*/) {
+    /// Called after the request head arrives and before the body is read. Returns a response to
+    /// reject the request, or nullopt to admit it.
+    [[nodiscard]] virtual port::Task<std::optional<Response>> reject(const RequestHead* /*head*/) {
         co_return std::nullopt;
     }
-    /// HEAD is asked as GET; the body is left out then.
+    /// A HEAD request is passed as GET, and the server omits the response body.
     [[nodiscard]] virtual port::Task<Response> answer(Request request) = 0;
-    /// How large the body of a request may be; 0 for paths that take none.
+    /// The maximum size of the request body. 0 for paths that take no body.
     [[nodiscard]] virtual std::size_t body_bytes_max(const RequestHead& /*head*/) const {
         return 0;
     }
-    /// Whether the client may speak HTTP/2, which it has to begin with (RFC 9113 §3.3).
+    /// Whether the client may use HTTP/2, which requires prior knowledge (RFC 9113 §3.3).
     [[nodiscard]] virtual bool speaks_http2() const { return false; }
-    /// Returns a handler for one request of HTTP/2. This one outlives it.
+    /// Returns a handler for one HTTP/2 request. This handler outlives the returned one.
     [[nodiscard]] virtual std::unique_ptr<Handler> for_stream() { return nullptr; }
 };
 
-/// Belongs to one core. A request's head has to be there kTimeout after its first byte, or after
-/// the connection came, and its body kTimeout later; a connection that is kept open may rest for
-/// kIdleMost. At most kConnectionsMax are open: beyond that, the address that has the most loses
-/// one.
+/// Belongs to one core. A request head must arrive within kTimeout of its first byte (or of the
+/// accept), and the body within another kTimeout. Idle connections close after kIdleMax. Beyond
+/// kConnectionsMax connections, one is evicted from the address that has the most.
 class Server {
   public:
     static constexpr std::size_t kHeadBytesMax = 16 << 10;
     static constexpr std::size_t kConnectionsMax = 1024;
     static constexpr Duration kTimeout = seconds(10);
-    static constexpr Duration kIdleMost = seconds(60);
+    static constexpr Duration kIdleMax = seconds(60);
 
     explicit Server(const port::Ports& ports) : ports_(ports) {}
     Server(const Server&) = delete;
     Server& operator=(const Server&) = delete;
 
-    /// Serves the connection until it ends, and returns at once.
+    /// Returns immediately, and serves the connection in the background until it closes.
     void serve(port::ConnectionPtr connection, std::unique_ptr<Handler> handler);
-    /// Ends all connections soon, and takes no more.
+    /// Starts closing all connections, and rejects new ones.
     void close();
-    /// After `close`: returns when nothing is under way any more.
+    /// Waits until all connections have finished. Call `close` first.
     [[nodiscard]] port::Task<void> drain();
 
   private:
@@ -77,14 +76,15 @@ class Server {
         std::unique_ptr<Handler> handler;
         Incoming* incoming = nullptr;
     };
-    /// Returns false if no other address has more connections than its share.
+    /// Evicts a connection of the busiest address. Returns false if that address has at most one
+    /// more connection than `host`.
     [[nodiscard]] bool make_room_for(const std::string& host);
     void forget(port::Connection* connection);
-    /// `hold` comes first so that it is dropped last.
+    /// `hold` is the first parameter so that it is destroyed last.
     port::Task<void> serve_all(port::Gate::Hold hold, Client client);
-    /// Waits for the first bytes, if the client may speak HTTP/2.
+    /// Checks the first bytes for the HTTP/2 preface, if the handler allows HTTP/2.
     [[nodiscard]] port::Task<bool> begins_http2(Client* client);
-    /// Returns false when the connection is of no further use.
+    /// Serves one request. Returns false if the connection cannot be reused.
     [[nodiscard]] port::Task<bool> serve_one(Client* client);
     /// Waits for the first byte of the next request.
     [[nodiscard]] port::Task<bool> await_request(Client* client);
@@ -95,7 +95,7 @@ class Server {
     const port::Ports& ports_;
     port::Gate gate_;
     std::set<port::Connection*> connections_;
-    /// The same connections, by their peers' addresses. No set is empty.
+    /// The open connections, grouped by peer address. No set is empty.
     std::map<std::string, std::set<port::Connection*>> by_host_;
 };
 

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "http/client.h"
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "sim/world.h"
@@ -15,7 +16,7 @@
 namespace dlog::http {
 namespace {
 
-/// Counts down; the last piece breaks off if asked to.
+/// Streams a countdown, and optionally aborts at the last piece.
 class Countdown final : public BodySource {
   public:
     explicit Countdown(bool breaks_off) : breaks_off_(breaks_off) {}
@@ -47,7 +48,7 @@ struct Pages {
             response.stream = std::make_unique<Countdown>(path == "/break");
             co_return response;
         }
-        co_return refusal(404);
+        co_return rejection(404);
     }
     port::Clock* clock = nullptr;
     int requests = 0;
@@ -61,13 +62,13 @@ struct Exchange {
     bool is_done = false;
 };
 
-/// Answers one connection.
+/// Handles one connection.
 class TestHandler final : public Handler {
   public:
     explicit TestHandler(Pages& pages) : pages_(pages) {}
-    port::Task<std::optional<Response>> refuse(const RequestHead* head) override {
+    port::Task<std::optional<Response>> reject(const RequestHead* head) override {
         if (head->path != "/closed") co_return std::nullopt;
-        co_return refusal(403);
+        co_return rejection(403);
     }
     port::Task<Response> answer(Request request) override {
         return pages_.answer(std::move(request));
@@ -122,7 +123,7 @@ port::Task<void> ask(port::Ports& ports, Exchange& exchange) {
     exchange.is_done = true;
 }
 
-/// The server's answers to the pieces of one connection, and how long they took.
+/// Sends the pieces on one connection and returns the responses. `took` gets the elapsed time.
 std::string answer_to(std::vector<std::string> pieces, Duration* took = nullptr) {
     Pages pages;
     Exchange exchange{.pieces = std::move(pieces)};
@@ -221,8 +222,8 @@ TEST_CASE("a client that says nothing is let go after a while") {
     CHECK(took >= Server::kTimeout);
     CHECK(took < Server::kTimeout + seconds(5));
     CHECK(answer_to({"GET /page HTTP/1.1\r\n\r\n"}, &took).ends_with("hello\n"));
-    CHECK(took >= Server::kIdleMost);
-    CHECK(took < Server::kIdleMost + seconds(5));
+    CHECK(took >= Server::kIdleMax);
+    CHECK(took < Server::kIdleMax + seconds(5));
 }
 
 TEST_CASE("each request of a connection learns that its client has gone") {
@@ -274,6 +275,50 @@ TEST_CASE("a stop does not wait for a client that holds its connection") {
     client.ports().spawn.spawn(ask(client.ports(), exchange));
     CHECK(world.run_until([&] { return is_stopped && exchange.is_done; }, seconds(2)));
     CHECK(pages.requests == 0);
+}
+
+port::Task<void> send_call(port::Ports ports, Call call, std::string* outcome) {
+    co_await port::sleep_for(ports.clock, milliseconds(1));
+    const auto reply = co_await fetch(ports, nullptr, std::move(call));
+    *outcome = reply ? std::to_string(reply->status) + ' ' + reply->body : "failed";
+}
+
+port::Task<void> raise_after(port::Clock* clock, Duration delay, port::StopSignal* stopping) {
+    co_await port::sleep_for(*clock, delay);
+    stopping->raise();
+}
+
+/// The outcome of a call whose stop signal is raised after `stop`. The call must end within 2 s.
+std::string call_outcome(Call call, Duration stop = seconds(150)) {
+    Pages pages;
+    bool is_stopped = false;
+    std::string outcome;
+    port::StopSignal stopping;
+    call.stopping = &stopping;
+    sim::World world(1);
+    port::Ports& web = world.add_host("web").ports();
+    port::Ports& client = world.add_host("client").ports();
+    web.spawn.spawn(serve_for(web, pages, seconds(200), is_stopped));
+    client.spawn.spawn(raise_after(&client.clock, stop, &stopping));
+    client.spawn.spawn(send_call(client, std::move(call), &outcome));
+    CHECK(world.run_until([&] { return !outcome.empty(); }, seconds(2)));
+    REQUIRE(world.run_until([&] { return is_stopped; }, seconds(300)));
+    return outcome;
+}
+
+TEST_CASE("a call of the client ends with the response, its timeout or its stop signal") {
+    const auto call = [](const char* path, Duration timeout) {
+        return single_call("GET", {.endpoint = {"web", 80}, .path = path}, timeout);
+    };
+    CHECK(call_outcome(call("/count", seconds(10))) == "200 from 321");
+    CHECK(call_outcome(call("/wait", seconds(1))) == "failed");
+    // Before connecting, while connecting, and while waiting for the response.
+    for (const Duration stop : {Duration{0}, Duration{1'000'001}, seconds(1)}) {
+        CHECK(call_outcome(call("/wait", seconds(10)), stop) == "failed");
+    }
+    Call head_only = call("/page", seconds(10));
+    head_only.skips_body = true;
+    CHECK(call_outcome(head_only) == "200 ");
 }
 
 }  // namespace

@@ -22,13 +22,13 @@ using port::Task;
 
 namespace {
 
-/// An unfinished object lies beside its place. Its file has the beginning of the object's name,
-/// this mark, and a random number.
+/// An unfinished object is a temporary file in the destination directory. Its name is a prefix of
+/// the object's name, this marker, and a random number.
 constexpr std::string_view kUnfinishedMark = "~unfinished-";
 constexpr std::size_t kStemBytesMax = 200;
 constexpr std::string_view kLockName = ".lock~";
-constexpr Duration kLockWaitMost = seconds(60);
-/// The device starts to write after so many bytes, while the caller fetches the next ones.
+constexpr Duration kLockWaitMax = seconds(60);
+/// A background fsync starts after this many bytes, while the caller produces the next ones.
 constexpr std::uint64_t kSyncAheadBytes = 64 << 20;
 
 Error error_of(std::string_view action, std::string_view path, DiskError error) {
@@ -40,11 +40,11 @@ Error error_of(std::string_view action, std::string_view path, DiskError error) 
             return {Fault::kExists, std::move(text), ""};
         case DiskError::kNoSpace:
             return {Fault::kNoSpace, std::move(text),
-                    "free some space there, or choose a folder on another disk"};
+                    "free some space, or choose a directory on another disk"};
         case DiskError::kDenied:
-            return {Fault::kDenied, std::move(text),
-                    "check the owner and the permissions of the folder, and that its disk is not "
-                    "read-only"};
+            return {
+                Fault::kDenied, std::move(text),
+                "check the directory's owner and permissions, and that its disk is not read-only"};
         case DiskError::kTooManyFiles:
             return {Fault::kUnavailable, std::move(text), "raise the limit with ulimit -n"};
         case DiskError::kLocked:
@@ -58,21 +58,21 @@ bool is_missing(const auto& result) {
     return !result && result.error() == DiskError::kNotFound;
 }
 
-Task<DiskResult<void>> sync_folder(port::Disk* disk, std::string path) {
-    std::vector<std::string> folders;
-    folders.push_back(std::move(path));
-    co_return co_await disk->sync({}, std::move(folders));
+Task<DiskResult<void>> sync_dir(port::Disk* disk, std::string path) {
+    std::vector<std::string> dirs;
+    dirs.push_back(std::move(path));
+    co_return co_await disk->sync({}, std::move(dirs));
 }
 
-/// The files below a folder.
+/// The files found in a directory tree.
 struct Found {
     std::vector<Entry> objects;
     std::vector<std::string> unfinished;
 };
 
-class FolderStore final : public Store {
+class DirectoryStore final : public Store {
   public:
-    FolderStore(const port::Ports& ports, std::string root)
+    DirectoryStore(const port::Ports& ports, std::string root)
         : ports_(ports), disk_(ports.disk), root_(std::move(root)) {}
 
     [[nodiscard]] const std::string& location() const override { return root_; }
@@ -87,17 +87,17 @@ class FolderStore final : public Store {
     [[nodiscard]] std::string path_of(std::string_view name) const {
         return root_ + (root_.ends_with('/') ? "" : "/") + std::string(name);
     }
-    /// Gives a synced file the object's name, and puts that name on stable storage.
+    /// Renames a synced file to the object's name, and fsyncs the directories.
     Task<DiskResult<void>> publish(std::string unfinished, std::string name, bool only_if_absent);
-    /// Removes a file, and the folders that this leaves empty.
+    /// Removes a file, and any parent directories that become empty.
     Task<DiskResult<void>> remove_file(std::string name);
 
   private:
     Task<DiskResult<void>> make_root();
     Task<DiskResult<port::FilePtr>> create_file(std::string name, port::OpenMode mode);
     Task<DiskResult<port::FilePtr>> lock();
-    /// `folder` is empty or ends with a slash.
-    Task<Result<void>> walk(std::string folder, std::string prefix, Found* found);
+    /// `dir` is empty or ends with a slash.
+    Task<Result<void>> walk(std::string dir, std::string prefix, Found* found);
 
     const port::Ports ports_;
     port::Disk& disk_;
@@ -105,7 +105,7 @@ class FolderStore final : public Store {
     bool has_root_ = false;
 };
 
-/// A sync that runs beside the writes. It may outlive a writer that is dropped.
+/// A background fsync that overlaps the writes. It may outlive its writer.
 struct SyncAhead {
     bool is_running = false;
     DiskResult<void> result;
@@ -126,7 +126,7 @@ Task<void> run_sync_ahead(port::Disk* disk, port::FilePtr file, std::shared_ptr<
 
 class FileWriter final : public Writer {
   public:
-    FileWriter(FolderStore& store, std::string name, std::string unfinished, port::FilePtr file,
+    FileWriter(DirectoryStore& store, std::string name, std::string unfinished, port::FilePtr file,
                bool only_if_absent)
         : store_(store),
           disk_(store.ports().disk),
@@ -155,7 +155,7 @@ class FileWriter final : public Writer {
     Task<Result<void>> commit() override {
         if (failure_) co_return unexpected(*failure_);
         DLOG_ASSERT(file_ != nullptr, name_);
-        // The system reports a failed write-back to one sync only.
+        // The kernel reports a failed write-back to only one fsync, so wait for the background one.
         while (ahead_->is_running) co_await ahead_->ended.wait();
         DiskResult<void> done = ahead_->result;
         if (done) done = co_await sync_file(&disk_, file_);
@@ -179,7 +179,7 @@ class FileWriter final : public Writer {
         co_return unexpected(*failure_);
     }
 
-    FolderStore& store_;
+    DirectoryStore& store_;
     port::Disk& disk_;
     const std::string name_;
     const std::string unfinished_;
@@ -191,21 +191,21 @@ class FileWriter final : public Writer {
     std::optional<Error> failure_;
 };
 
-Task<Result<void>> FolderStore::walk(std::string folder, std::string prefix, Found* found) {
-    const auto names = co_await disk_.list(path_of(folder));
+Task<Result<void>> DirectoryStore::walk(std::string dir, std::string prefix, Found* found) {
+    const auto names = co_await disk_.list(path_of(dir));
     if (is_missing(names)) co_return {};
-    if (!names) co_return unexpected(error_of("cannot list", path_of(folder), names.error()));
+    if (!names) co_return unexpected(error_of("cannot list", path_of(dir), names.error()));
     for (const std::string& last : *names) {
-        const std::string name = folder + last;
+        const std::string name = dir + last;
         if (!name.starts_with(prefix) && !prefix.starts_with(name + '/')) continue;
         if (last.contains(kUnfinishedMark)) found->unfinished.push_back(name);
-        // This also ends a loop of symbolic links, since names have a greatest depth.
+        // This also stops symbolic link cycles, because valid names have a maximum depth.
         if (!is_valid_name(name)) continue;
         const auto info = co_await disk_.stat_path(path_of(name));
         if (is_missing(info)) continue;
         if (!info) co_return unexpected(error_of("cannot list", path_of(name), info.error()));
         if (info->is_directory) {
-            // A file system has this folder at its top, and only root may read it.
+            // Skip lost+found at the root of a file system, which only root can read.
             if (name != "lost+found") DLOG_CO_TRY(co_await walk(name + '/', prefix, found));
         } else if (name.starts_with(prefix)) {
             found->objects.push_back({name, info->size_bytes});
@@ -214,7 +214,7 @@ Task<Result<void>> FolderStore::walk(std::string folder, std::string prefix, Fou
     co_return {};
 }
 
-Task<Result<std::vector<Entry>>> FolderStore::list(std::string prefix) {
+Task<Result<std::vector<Entry>>> DirectoryStore::list(std::string prefix) {
     DLOG_CO_TRY(check_prefix(prefix));
     Found found;
     DLOG_CO_TRY(co_await walk("", std::move(prefix), &found));
@@ -224,12 +224,12 @@ Task<Result<std::vector<Entry>>> FolderStore::list(std::string prefix) {
 
 Task<DiskResult<Buffer>> read_range(port::Disk* disk, std::string path, std::uint64_t position,
                                     std::size_t length) {
-    // Opening a named pipe would wait for ever. Pipes and devices have no size.
+    // Check the size first: opening a named pipe would block, and pipes and devices have size 0.
     DLOG_CO_TRY_ASSIGN(port::FileInfo info, co_await disk->stat_path(path));
     if (info.is_directory) co_return unexpected(DiskError::kNotFound);
     if (position >= info.size_bytes) co_return Buffer();
     DLOG_CO_TRY_ASSIGN(const port::FilePtr file, co_await disk->open(path, port::OpenMode::kRead));
-    DLOG_CO_TRY_ASSIGN(info, co_await disk->stat(file));  // It may have been replaced meanwhile.
+    DLOG_CO_TRY_ASSIGN(info, co_await disk->stat(file));  // The file may have been replaced.
     if (position >= info.size_bytes || length == 0) co_return Buffer();
     Buffer bytes = Buffer::allocate(std::min<std::uint64_t>(length, info.size_bytes - position));
     DLOG_CO_TRY_ASSIGN(const std::size_t count,
@@ -237,15 +237,15 @@ Task<DiskResult<Buffer>> read_range(port::Disk* disk, std::string path, std::uin
     co_return bytes.slice(0, count);
 }
 
-Task<Result<Buffer>> FolderStore::read(std::string name, std::uint64_t position,
-                                       std::size_t length) {
+Task<Result<Buffer>> DirectoryStore::read(std::string name, std::uint64_t position,
+                                          std::size_t length) {
     DLOG_CO_TRY(check_name(name));
     auto bytes = co_await read_range(&disk_, path_of(name), position, length);
     if (!bytes) co_return unexpected(error_of("cannot read", path_of(name), bytes.error()));
     co_return *std::move(bytes);
 }
 
-Task<DiskResult<void>> FolderStore::make_root() {
+Task<DiskResult<void>> DirectoryStore::make_root() {
     if (has_root_) co_return {};
     std::vector<std::string> parents = {port::parent_path(root_)};
     while (parents.back() != "." && parents.back() != "/") {
@@ -254,18 +254,18 @@ Task<DiskResult<void>> FolderStore::make_root() {
     }
     DLOG_CO_TRY(co_await disk_.make_directories(root_));
     for (std::string& parent : parents) {
-        // A user may own a folder within one that the user cannot open.
-        const auto synced = co_await sync_folder(&disk_, std::move(parent));
+        // The user may own a directory but lack permission to open its parent.
+        const auto synced = co_await sync_dir(&disk_, std::move(parent));
         if (!synced && synced.error() != DiskError::kDenied) co_return synced;
     }
     has_root_ = true;
     co_return {};
 }
 
-Task<DiskResult<port::FilePtr>> FolderStore::create_file(std::string name, port::OpenMode mode) {
+Task<DiskResult<port::FilePtr>> DirectoryStore::create_file(std::string name, port::OpenMode mode) {
     DLOG_CO_TRY(co_await make_root());
     const std::string path = path_of(name);
-    // `remove_file` may take the folder away while it is still empty.
+    // Retry, because a concurrent `remove_file` may delete the directory while it is empty.
     for (int tries = 1;; ++tries) {
         const auto made = co_await disk_.make_directories(port::parent_path(path));
         DiskResult<port::FilePtr> file;
@@ -278,7 +278,7 @@ Task<DiskResult<port::FilePtr>> FolderStore::create_file(std::string name, port:
     }
 }
 
-Task<Result<WriterPtr>> FolderStore::create(std::string name, WriteOptions options) {
+Task<Result<WriterPtr>> DirectoryStore::create(std::string name, WriteOptions options) {
     DLOG_CO_TRY(check_name(name));
     const std::size_t last = name.rfind('/') + 1;  // 0 without a slash
     std::string unfinished = name.substr(0, last + kStemBytesMax);
@@ -292,13 +292,13 @@ Task<Result<WriterPtr>> FolderStore::create(std::string name, WriteOptions optio
     Error error = error_of("cannot write", path_of(name), file.error());
     if (error.fault == Fault::kNotFound || error.fault == Fault::kExists) {
         error.fault = Fault::kInvalid;
-        error.hint = "a part of this path is a file, and has to be a folder";
+        error.hint = "a component of this path is a file, not a directory";
     }
     co_return unexpected(std::move(error));
 }
 
-Task<DiskResult<port::FilePtr>> FolderStore::lock() {
-    const Instant deadline = ports_.clock.now() + kLockWaitMost;
+Task<DiskResult<port::FilePtr>> DirectoryStore::lock() {
+    const Instant deadline = ports_.clock.now() + kLockWaitMax;
     while (true) {
         auto held = co_await disk_.lock(path_of(kLockName));
         if (held || held.error() != DiskError::kLocked || ports_.clock.now() > deadline) {
@@ -308,10 +308,10 @@ Task<DiskResult<port::FilePtr>> FolderStore::lock() {
     }
 }
 
-Task<DiskResult<void>> FolderStore::publish(std::string unfinished, std::string name,
-                                            bool only_if_absent) {
+Task<DiskResult<void>> DirectoryStore::publish(std::string unfinished, std::string name,
+                                               bool only_if_absent) {
     {
-        // A lock works where links and RENAME_NOREPLACE do not, as on exFAT and NFS.
+        // Use a lock because exFAT and NFS do not reliably support links and RENAME_NOREPLACE.
         port::FilePtr held;
         if (only_if_absent) {
             DLOG_CO_TRY_ASSIGN(held, co_await lock());
@@ -321,29 +321,30 @@ Task<DiskResult<void>> FolderStore::publish(std::string unfinished, std::string 
         }
         DLOG_CO_TRY(co_await disk_.rename(path_of(unfinished), path_of(name)));
     }
-    // One by one: a sync of many folders would wait for all files of the file system.
+    // Sync the directories one at a time: a batch would flush the whole file system.
     for (std::string_view rest = name; !rest.empty();) {
         rest = rest.substr(0, rest.contains('/') ? rest.rfind('/') : 0);
-        DLOG_CO_TRY(co_await sync_folder(&disk_, rest.empty() ? root_ : path_of(rest)));
+        DLOG_CO_TRY(co_await sync_dir(&disk_, rest.empty() ? root_ : path_of(rest)));
     }
     co_return {};
 }
 
-Task<DiskResult<void>> FolderStore::remove_file(std::string name) {
+Task<DiskResult<void>> DirectoryStore::remove_file(std::string name) {
     DLOG_CO_TRY(co_await disk_.remove(path_of(name)));
     while (name.contains('/')) {
-        const std::string folder = name.substr(0, name.rfind('/'));
-        // Removing a symbolic link to a folder would succeed even if that folder has objects.
-        const auto left = co_await disk_.list(path_of(folder));
+        const std::string dir = name.substr(0, name.rfind('/'));
+        // Check for entries first: removing a symbolic link succeeds even if its target has
+        // objects.
+        const auto left = co_await disk_.list(path_of(dir));
         if (!left || !left->empty()) break;
-        if (!co_await disk_.remove(path_of(folder))) break;
-        name = folder;
+        if (!co_await disk_.remove(path_of(dir))) break;
+        name = dir;
     }
-    const auto synced = co_await sync_folder(&disk_, port::parent_path(path_of(name)));
+    const auto synced = co_await sync_dir(&disk_, port::parent_path(path_of(name)));
     co_return is_missing(synced) ? DiskResult<void>() : synced;
 }
 
-Task<Result<void>> FolderStore::remove(std::string name) {
+Task<Result<void>> DirectoryStore::remove(std::string name) {
     DLOG_CO_TRY(check_name(name));
     const auto info = co_await disk_.stat_path(path_of(name));
     if (info && info->is_directory) co_return {};
@@ -352,7 +353,7 @@ Task<Result<void>> FolderStore::remove(std::string name) {
     co_return unexpected(error_of("cannot remove", path_of(name), removed.error()));
 }
 
-Task<Result<void>> FolderStore::remove_unfinished(std::string prefix) {
+Task<Result<void>> DirectoryStore::remove_unfinished(std::string prefix) {
     DLOG_CO_TRY(check_prefix(prefix));
     Found found;
     DLOG_CO_TRY(co_await walk("", std::move(prefix), &found));
@@ -366,10 +367,10 @@ Task<Result<void>> FolderStore::remove_unfinished(std::string prefix) {
 
 }  // namespace
 
-StorePtr open_folder(const port::Ports& ports, std::string path) {
+StorePtr open_dir(const port::Ports& ports, std::string path) {
     DLOG_ASSERT(!path.empty());
     while (path.size() > 1 && path.ends_with('/')) path.pop_back();
-    return std::make_unique<FolderStore>(ports, std::move(path));
+    return std::make_unique<DirectoryStore>(ports, std::move(path));
 }
 
 }  // namespace dlog::objects

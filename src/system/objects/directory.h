@@ -1,4 +1,4 @@
-/// Objects as files in a folder.
+/// An object store that keeps objects as files in a directory.
 #pragma once
 
 #include <string>
@@ -8,8 +8,8 @@
 
 namespace dlog::objects {
 
-/// An object's name is its path below `path`. The first write makes the folder. Files that are not
-/// objects have a "~" in their names: unfinished objects, and one lock.
-[[nodiscard]] StorePtr open_folder(const port::Ports& ports, std::string path);
+/// An object's name is its path relative to `path`. The first write creates the directory.
+/// Unfinished objects and the lock file have a "~" in their names, which no object has.
+[[nodiscard]] StorePtr open_dir(const port::Ports& ports, std::string path);
 
 }  // namespace dlog::objects

@@ -25,12 +25,12 @@ port::Task<Result<std::string>> read_aws_file(port::Disk* disk, const Environmen
     if (path.starts_with("~/")) path.replace(0, 1, (*environment)("HOME"));
     const auto text = co_await port::read_file(*disk, path, kAwsFileBytesMax);
     if (text) co_return std::string(as_text(text->view()));
-    // A service often has its key in variables, and no access to home folders.
+    // A service often has its key in environment variables, and no access to home directories.
     const bool is_needed = (*environment)("AWS_ACCESS_KEY_ID").empty();
     if (text.error() == port::DiskError::kNotFound || !is_needed) co_return std::string();
     co_return unexpected(Error{Fault::kDenied,
                                port::disk_failure("cannot read", printable(path), text.error()),
-                               "set " + variable + " to a file that this user may read"});
+                               "set " + variable + " to a file that this user can read"});
 }
 
 }  // namespace
@@ -45,13 +45,12 @@ Environment process_environment() {
 port::Task<Result<StorePtr>> open_store(port::Ports ports, std::string location,
                                         Environment environment) {
     if (!location.empty() && !location.contains("://")) {
-        co_return open_folder(ports, std::move(location));
+        co_return open_dir(ports, std::move(location));
     }
     if (!location.starts_with(kS3Scheme)) {
         co_return unexpected(Error{
-            Fault::kInvalid, "'" + printable(location) + "' is neither a folder nor a bucket",
-            "give a path, or s3://BUCKET/PREFIX; the address of a server that is not AWS goes into "
-            "AWS_ENDPOINT_URL"});
+            Fault::kInvalid, "'" + printable(location) + "' is neither a directory nor a bucket",
+            "use a path or s3://BUCKET/PREFIX; for a server other than AWS, set AWS_ENDPOINT_URL"});
     }
     AwsFiles files;
     DLOG_CO_TRY_ASSIGN(files.credentials,

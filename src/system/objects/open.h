@@ -1,4 +1,4 @@
-/// Opens the store that a user names.
+/// Opens an object store by its path or URL.
 #pragma once
 
 #include <functional>
@@ -16,8 +16,8 @@ using Environment = std::function<std::string(const std::string& name)>;
 /// The environment of this process.
 [[nodiscard]] Environment process_environment();
 
-/// `location` is the path of a folder, or s3://BUCKET[/PREFIX]. A bucket's endpoint and credentials
-/// come from AWS' usual variables and files.
+/// `location` is a directory path or s3://BUCKET[/PREFIX]. The endpoint and credentials of a bucket
+/// come from the standard AWS environment variables and files.
 [[nodiscard]] port::Task<Result<StorePtr>> open_store(port::Ports ports, std::string location,
                                                       Environment environment);
 

@@ -24,12 +24,13 @@ using port::Task;
 namespace {
 
 constexpr std::size_t kPartsMax = 10'000;  // S3's limit
-/// For all writers of a store together. One connection to S3 carries less than 100 MB a second.
+/// Limits concurrent part uploads across all writers of a store. One S3 connection carries less
+/// than 100 MB/s.
 constexpr std::size_t kPartsUnderWayMax = 4;
-/// Ends a list that a server continues for ever. A page has 1,000 entries.
+/// Stops a listing that the server never ends. A page has 1,000 entries.
 constexpr std::size_t kPagesMax = 100'000;
-/// Each write stores a random mark with its object. If a reply is lost and the repeated request is
-/// refused, the mark shows whether the first request has succeeded.
+/// Each write stores a random marker with its object. If a response is lost and the retry is
+/// rejected, the marker shows whether the first attempt succeeded.
 constexpr std::string_view kMarkHeader = "x-amz-meta-dlog-write";
 
 constexpr int kPartialContent = 206;
@@ -37,14 +38,14 @@ constexpr int kNotFound = 404;
 constexpr int kPreconditionFailed = 412;
 constexpr int kRangeNotSatisfiable = 416;
 
-/// Shared with the parts that are under way, which may outlive a writer that is dropped.
+/// Shared with in-flight part uploads, which may outlive their writer.
 struct Bucket {
     Bucket(const port::Ports& ports, S3Settings settings, std::shared_ptr<tls::SecureNet> net)
         : client(ports, std::move(settings), std::move(net)) {}
 
     [[nodiscard]] Error nonsense(std::string_view action, std::string_view name) const {
-        return client.error(Fault::kUnavailable, action, name, "the server's answer is not valid",
-                            "check that AWS_ENDPOINT_URL names the S3 port of the server");
+        return client.error(Fault::kUnavailable, action, name, "invalid response from the server",
+                            "check that AWS_ENDPOINT_URL points to the server's S3 port");
     }
 
     S3Client client;
@@ -56,7 +57,7 @@ using BucketPtr = std::shared_ptr<Bucket>;
 struct Upload {
     std::string name;
     std::string id;                 ///< Empty until the object has more than one part.
-    std::vector<std::string> tags;  ///< One for each part that was begun.
+    std::vector<std::string> tags;  ///< One ETag for each started part.
     std::size_t parts_under_way = 0;
     std::optional<Error> failure;
 };
@@ -89,11 +90,11 @@ Task<Result<void>> abort_upload(BucketPtr bucket, std::string name, std::string 
                                               .name = std::move(name),
                                               .query = {{"uploadId", std::move(id)}},
                                               .expected_failures = {kNotFound},
-                                              .gives_up_early = true}));
+                                              .limits_retries = true}));
     co_return {};
 }
 
-/// An object of at most one part is written by one request.
+/// Uses a single PUT for an object that fits in one part, and a multipart upload otherwise.
 class BucketWriter final : public Writer {
   public:
     BucketWriter(BucketPtr bucket, std::string name, bool only_if_absent)
@@ -109,7 +110,7 @@ class BucketWriter final : public Writer {
             waiting_bytes_ += part.size();
             if (!part.empty()) waiting_.push_back(std::move(part));
         }
-        // A byte stays for `commit`, so the last part is never empty.
+        // Keep at least one byte for `commit`, so that the last part is never empty.
         while (!upload_->failure && waiting_bytes_ > client_.settings().part_bytes) {
             note(co_await begin_part(client_.settings().part_bytes));
         }
@@ -129,7 +130,7 @@ class BucketWriter final : public Writer {
         waiting_.clear();
         waiting_bytes_ = 0;
         if (std::exchange(has_ended_, true) || upload_->id.empty()) co_return;
-        // S3 may keep a part that arrives while its upload is aborted.
+        // Wait for in-flight parts, because S3 may keep a part that arrives during the abort.
         while (upload_->parts_under_way > 0) co_await bucket_->part_ended.wait();
         (void)co_await abort_upload(bucket_, upload_->name, upload_->id);
     }
@@ -186,7 +187,7 @@ class BucketWriter final : public Writer {
         co_return {};
     }
 
-    /// The mark of the object that has this name now; nothing if there is none.
+    /// Returns the write marker of the existing object, or nullopt if the object does not exist.
     Task<Result<std::optional<std::string>>> present_mark() {
         DLOG_CO_TRY_ASSIGN(const http::Reply reply,
                            co_await client_.send({.action = "write",
@@ -219,7 +220,8 @@ class BucketWriter final : public Writer {
         const std::string& name = upload_->name;
         const Error exists = client_.error(Fault::kExists, "write", name, "it already exists");
         if (only_if_absent_) {
-            // Older servers ignore If-None-Match. An error is left to the write, which says more.
+            // Check first, because older servers ignore If-None-Match. Most errors are left to the
+            // write, which reports more detail.
             const auto before = co_await present_mark();
             if (before && *before) co_return unexpected(exists);
             if (!before && before.error().fault == Fault::kUnavailable) {
@@ -247,7 +249,7 @@ class BucketWriter final : public Writer {
     bool has_ended_ = false;
 };
 
-/// True if "bytes FIRST-LAST/SIZE" (RFC 9110 §14.4) and the body are the range that was asked for.
+/// Returns true if Content-Range (RFC 9110 §14.4) and the body match the requested range.
 bool is_range(const http::Reply& reply, std::uint64_t position, std::size_t length) {
     const std::uint64_t end = position + reply.body.size();
     const std::string begin =
@@ -295,7 +297,7 @@ class BucketStore final : public Store {
     Task<Result<Buffer>> read(std::string name, std::uint64_t position,
                               std::size_t length) override {
         DLOG_CO_TRY(check_name(name));
-        // Servers read the numbers of a range as signed ones.
+        // Servers parse range bounds as signed integers.
         constexpr std::uint64_t kEndMax = std::numeric_limits<std::int64_t>::max();
         position = std::min(position, kEndMax - 1);
         const std::size_t asked = std::clamp<std::uint64_t>(length, 1, kEndMax - position);
@@ -315,7 +317,7 @@ class BucketStore final : public Store {
         if (reply.status == kRangeNotSatisfiable) co_return Buffer();
         std::string_view bytes = reply.body;
         if (reply.status != kPartialContent) {
-            // A server may answer a range with the whole object (RFC 9110 §14.2).
+            // A server may ignore Range and return the whole object (RFC 9110 §14.2).
             bytes.remove_prefix(std::min<std::uint64_t>(position, bytes.size()));
         } else if (!is_range(reply, position, asked)) {
             co_return unexpected(bucket_->nonsense("read", name));
@@ -361,7 +363,7 @@ class BucketStore final : public Store {
     }
 
   private:
-    /// Returns the name of the key's object, or nothing unless it begins with `prefix`.
+    /// Converts an S3 key to an object name. Returns nullopt if it is invalid or outside `prefix`.
     [[nodiscard]] std::optional<std::string> name_of(const std::string& key,
                                                      const std::string& prefix) const {
         if (!key.starts_with(prefix_ + prefix)) return std::nullopt;
@@ -381,14 +383,14 @@ Result<StorePtr> open_s3(const port::Ports& ports, S3Settings settings) {
     DLOG_ASSERT(settings.part_bytes > 0 && settings.attempts_max > 0);
     std::shared_ptr<tls::SecureNet> net;
     if (bucket_url(settings).is_secure) {
-        auto identity = tls::Identity::load_client({.authority = settings.authority_file});
+        auto identity = tls::Identity::load_client({.authority = settings.ca_file});
         if (!identity) {
             return unexpected(Error{Fault::kInvalid, std::move(identity).error(),
-                                    "AWS_CA_BUNDLE names a file of certificates in PEM"});
+                                    "AWS_CA_BUNDLE must name a PEM certificate file"});
         }
         net = std::make_shared<tls::SecureNet>(
             ports, std::make_shared<tls::Credentials>(*std::move(identity)),
-            tls::SecureOptions{.complaint = "the server of a bucket is not trusted"});
+            tls::SecureOptions{.complaint = "the S3 server is not trusted"});
     }
     return std::make_unique<BucketStore>(
         std::make_shared<Bucket>(ports, std::move(settings), std::move(net)));

@@ -1,4 +1,4 @@
-/// Objects in a bucket of S3, or of a server that has its API.
+/// An object store backed by a bucket of S3 or an S3-compatible server.
 #pragma once
 
 #include "objects/s3_settings.h"
@@ -7,7 +7,7 @@
 
 namespace dlog::objects {
 
-/// Sends nothing yet. Fails if the certificates of the authorities cannot be read.
+/// Sends no request. Fails if the CA certificates cannot be read.
 [[nodiscard]] Result<StorePtr> open_s3(const port::Ports& ports, S3Settings settings);
 
 }  // namespace dlog::objects

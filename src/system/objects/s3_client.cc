@@ -12,16 +12,14 @@
 
 namespace dlog::objects {
 
-using port::Task;
-
 namespace {
 
-/// A wrong address should fail at once. A server that has answered before is waited for.
+/// Retry only briefly until the server has responded once, so that a wrong address fails fast.
 constexpr int kEarlyAttemptsMax = 3;
 constexpr Duration kBackoffFirst = milliseconds(100);
-constexpr Duration kBackoffMost = seconds(20);
+constexpr Duration kBackoffMax = seconds(20);
 constexpr std::size_t kInlineHashBytesMax = 64 << 10;
-constexpr std::size_t kRefusalBytesMax = 64 << 10;
+constexpr std::size_t kRejectionBytesMax = 64 << 10;
 
 template <class T>
 bool is_among(const T& value, std::initializer_list<std::type_identity_t<T>> values) {
@@ -35,21 +33,21 @@ bool may_pass(int status, std::string_view code) {
                      "ConditionalRequestConflict", "IncompleteBody", "XAmzContentSHA256Mismatch"});
 }
 
-/// Returns the reason for which the request failed, or nothing if it succeeded.
-std::optional<Refusal> refusal_of(const S3Request& request, const http::Reply& reply) {
-    // CompleteMultipartUpload sends its status before it knows the outcome.
+/// Returns the S3 error, or nullopt if the request succeeded.
+std::optional<Rejection> rejection_of(const S3Request& request, const http::Reply& reply) {
+    // CompleteMultipartUpload sends status 200 before it finishes, and may still fail in the body.
     if (reply.status / 100 == 2) {
-        return request.method == "POST" ? read_refusal(reply.body) : std::nullopt;
+        return request.method == "POST" ? read_rejection(reply.body) : std::nullopt;
     }
-    Refusal refusal = read_refusal(reply.body).value_or(Refusal());
+    Rejection rejection = read_rejection(reply.body).value_or(Rejection());
     const std::string_view region = reply.header("x-amz-bucket-region");
-    if (!region.empty()) refusal.region = region;
-    return refusal;
+    if (!region.empty()) rejection.region = region;
+    return rejection;
 }
 
-/// Doubles with each attempt. Half of it is random, so that clients do not return together.
+/// Exponential backoff. Half of the delay is jitter, so that clients do not retry in lockstep.
 Duration backoff(int attempt, port::Entropy& entropy) {
-    const Duration most = std::min(kBackoffFirst * (1 << std::min(attempt - 1, 20)), kBackoffMost);
+    const Duration most = std::min(kBackoffFirst * (1 << std::min(attempt - 1, 20)), kBackoffMax);
     const auto half = static_cast<std::uint64_t>(most.ns / 2);
     return nanoseconds(static_cast<std::int64_t>(half + entropy.next() % half));
 }
@@ -88,10 +86,10 @@ http::Call S3Client::call_of(const S3Request& request, const std::string& body_h
             .target = target_of(signable),
             .headers = {signable.headers.begin(), signable.headers.end()},
             .body = request.body,
-            .reply_bytes_max = std::max(request.reply_bytes_max, kRefusalBytesMax)};
+            .reply_bytes_max = std::max(request.reply_bytes_max, kRejectionBytesMax)};
 }
 
-Task<Result<http::Reply>> S3Client::send(S3Request request) {
+port::Task<Result<http::Reply>> S3Client::send(S3Request request) {
     std::string body_hash;
     const auto hash = [&] { body_hash = sha256_hex(request.body.view()); };
     if (request.body.size() > kInlineHashBytesMax) {
@@ -104,26 +102,27 @@ Task<Result<http::Reply>> S3Client::send(S3Request request) {
         const std::string region = settings_.region;
         auto reply = co_await http_.send(call_of(request, body_hash));
         has_reached_ = has_reached_ || reply.has_value();
-        const bool is_early = request.gives_up_early || !has_reached_;
+        const bool is_early = request.limits_retries || !has_reached_;
         const bool is_last =
             attempt >= settings_.attempts_max || (is_early && attempt >= kEarlyAttemptsMax);
         if (reply) {
-            const std::optional<Refusal> refusal = refusal_of(request, *reply);
+            const std::optional<Rejection> rejection = rejection_of(request, *reply);
             const bool is_expected =
                 std::ranges::count(request.expected_failures, reply->status) > 0;
-            if (!refusal || (is_expected && refusal->code != "NoSuchBucket")) {
+            if (!rejection || (is_expected && rejection->code != "NoSuchBucket")) {
                 co_return *std::move(reply);
             }
-            // Only the region is taken from a redirect, so a server cannot name another host.
+            // Take only the region from a redirect, so that a server cannot redirect to another
+            // host.
             if (!is_redirected && is_among(reply->status, {301, 307, 400}) &&
-                is_valid_region(refusal->region) && refusal->region != region) {
-                settings_.region = refusal->region;
+                is_valid_region(rejection->region) && rejection->region != region) {
+                settings_.region = rejection->region;
                 is_redirected = true;
                 --attempt;
                 continue;
             }
-            if (is_last || !may_pass(reply->status, refusal->code)) {
-                co_return unexpected(explain(request, reply->status, *refusal));
+            if (is_last || !may_pass(reply->status, rejection->code)) {
+                co_return unexpected(explain(request, reply->status, *rejection));
             }
         } else if (is_last || (!has_reached_ && reply.error().error == port::NetError::kDenied)) {
             co_return unexpected(explain(request, reply.error()));
@@ -145,10 +144,10 @@ Error S3Client::explain(const S3Request& request, const http::CallFailure& failu
     if (failure.error == port::NetError::kDenied && net_ != nullptr && net_->refused() > 0) {
         return error(Fault::kDenied, request.action, request.name,
                      "TLS with " + server + " failed: " + net_->last_fault(),
-                     "if the server has an authority of its own, set AWS_CA_BUNDLE to the file of "
-                     "its certificate; if it has no TLS, begin AWS_ENDPOINT_URL with http://");
+                     "if the server uses a private CA, set AWS_CA_BUNDLE to its certificate file; "
+                     "if it has no TLS, begin AWS_ENDPOINT_URL with http://");
     }
-    const char* const hint = has_reached_ ? "try again later; AWS_MAX_ATTEMPTS allows more attempts"
+    const char* const hint = has_reached_ ? "try again later, or raise AWS_MAX_ATTEMPTS"
                              : settings_.endpoint
                                  ? "check AWS_ENDPOINT_URL, and that the server is running"
                                  : "check the network and AWS_REGION; for a server that is not "
@@ -157,12 +156,12 @@ Error S3Client::explain(const S3Request& request, const http::CallFailure& failu
                  hint);
 }
 
-Error S3Client::explain(const S3Request& request, int status, const Refusal& refusal) const {
-    const std::string_view code = refusal.code;
+Error S3Client::explain(const S3Request& request, int status, const Rejection& rejection) const {
+    const std::string_view code = rejection.code;
     const std::string reason =
         code.empty()
-            ? "the server answered with the status " + std::to_string(status)
-            : refusal.message + (refusal.message.empty() ? "(" : " (") + refusal.code + ")";
+            ? "the server returned status " + std::to_string(status)
+            : rejection.message + (rejection.message.empty() ? "(" : " (") + rejection.code + ")";
     const auto make = [&](Fault fault, std::string hint) {
         return error(fault, request.action, request.name, reason, std::move(hint));
     };
@@ -178,7 +177,7 @@ Error S3Client::explain(const S3Request& request, int status, const Refusal& ref
         return make(Fault::kDenied, "renew the temporary key and its AWS_SESSION_TOKEN");
     }
     if (code == "RequestTimeTooSkewed") {
-        return make(Fault::kDenied, "set this machine's clock: S3 allows 15 minutes of difference");
+        return make(Fault::kDenied, "correct the system clock: S3 allows 15 minutes of skew");
     }
     if (code == "InvalidObjectState") {
         return make(Fault::kDenied, "the object is archived: run aws s3api restore-object first");
@@ -197,10 +196,10 @@ Error S3Client::explain(const S3Request& request, int status, const Refusal& ref
         return make(Fault::kInvalid, "the server must support conditional writes (If-None-Match)");
     }
     if (may_pass(status, code)) {
-        return make(Fault::kUnavailable, "try again later; AWS_MAX_ATTEMPTS allows more attempts");
+        return make(Fault::kUnavailable, "try again later, or raise AWS_MAX_ATTEMPTS");
     }
     if (code == "NoSuchUpload")
-        return make(Fault::kUnavailable, "the upload was aborted by others");
+        return make(Fault::kUnavailable, "another client aborted the upload");
     return make(Fault::kInvalid, "check AWS_ENDPOINT_URL and AWS_REGION");
 }
 

@@ -1,5 +1,4 @@
-/// Sends one request to a bucket: signs it, repeats it while a failure may pass, and explains a
-/// failure that stays.
+/// Sends S3 requests: signs them, retries transient failures, and explains permanent ones.
 #pragma once
 
 #include <cstddef>
@@ -19,44 +18,45 @@
 
 namespace dlog::objects {
 
-/// Every request may be repeated without harm.
+/// Every request must be safe to retry.
 struct S3Request {
-    std::string_view action;  ///< For messages: "read", "write".
+    std::string_view action;  ///< The verb for error messages: "read", "write".
     std::string method;
-    std::string name = {};  ///< Of an object; empty for a request to the bucket.
+    std::string name = {};  ///< The object name. Empty for a bucket request.
     Parameters query = {};
     Parameters headers = {};
     Buffer body = {};
-    /// Statuses of failures that the caller handles. A bucket that is missing is always an error.
+    /// Error statuses that the caller handles. A missing bucket is always an error.
     std::vector<int> expected_failures = {};
     std::size_t reply_bytes_max = 16 << 20;
-    /// For cleaning up after a failure, which should not take as long again.
-    bool gives_up_early = false;
+    /// Limits retries, so that cleanup after a failure does not repeat the whole backoff.
+    bool limits_retries = false;
 };
 
-/// Belongs to one core. Several requests may be under way.
+/// Belongs to one core. Requests may run concurrently.
 class S3Client {
   public:
-    /// `net` is null if the endpoint is not encrypted.
+    /// `net` is null if the endpoint does not use TLS.
     S3Client(const port::Ports& ports, S3Settings settings, std::shared_ptr<tls::SecureNet> net);
 
     [[nodiscard]] const port::Ports& ports() const { return ports_; }
     [[nodiscard]] const S3Settings& settings() const { return settings_; }
     [[nodiscard]] const std::string& location() const { return location_; }
 
-    /// Returns a reply with a status of 2xx, or one of the expected failures.
+    /// Returns a response whose status is 2xx or one of `expected_failures`.
     [[nodiscard]] port::Task<Result<http::Reply>> send(S3Request request);
-    /// "cannot ACTION s3://…/NAME: REASON"
+    /// Builds an error of the form "cannot ACTION s3://…/NAME: REASON".
     [[nodiscard]] Error error(Fault fault, std::string_view action, std::string_view name,
                               std::string_view reason, std::string hint = "") const;
 
   private:
     [[nodiscard]] http::Call call_of(const S3Request& request, const std::string& body_hash) const;
     [[nodiscard]] Error explain(const S3Request& request, const http::CallFailure& failure) const;
-    [[nodiscard]] Error explain(const S3Request& request, int status, const Refusal& refusal) const;
+    [[nodiscard]] Error explain(const S3Request& request, int status,
+                                const Rejection& rejection) const;
 
     const port::Ports ports_;
-    S3Settings settings_;  ///< The region changes if the server names another one.
+    S3Settings settings_;  ///< The region is updated if the server redirects to another one.
     const std::string location_;
     const std::shared_ptr<tls::SecureNet> net_;
     http::Client http_;

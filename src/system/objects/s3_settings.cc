@@ -3,11 +3,11 @@
 #include "objects/s3_settings.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include "base/ascii.h"
 #include "base/assert.h"
+#include "base/parse_number.h"
 #include "base/result.h"
 #include "base/split.h"
 #include "base/text.h"
@@ -26,7 +26,7 @@ std::unexpected<Error> invalid(std::string text, std::string hint) {
     return unexpected(Error{Fault::kInvalid, std::move(text), std::move(hint)});
 }
 
-/// True if the text has only small letters, digits and `others`.
+/// Returns true if `text` contains only lowercase letters, digits and `others`.
 bool is_made_of(std::string_view text, std::string_view others) {
     return std::ranges::all_of(text, [&](char letter) {
         return (letter >= 'a' && letter <= 'z') || (letter >= '0' && letter <= '9') ||
@@ -38,10 +38,10 @@ bool is_one_word(std::string_view text) {
     return std::ranges::all_of(text, [](char letter) { return letter > ' ' && letter <= '~'; });
 }
 
-/// Adds the settings of one section of an INI file. Settings that are there already stay.
+/// Adds the settings of one section of an INI file, without overwriting existing ones.
 void read_section(std::string_view text, std::string_view section, Parameters& settings) {
     bool is_inside = false;
-    bool is_nested = false;  // behind a line such as "s3 ="
+    bool is_nested = false;  // inside a nested block such as "s3 ="
     for (const std::string_view raw : split_at(text, '\n')) {
         const std::string_view line = trim(raw);
         if (line.empty() || line.starts_with('#') || line.starts_with(';')) continue;
@@ -54,7 +54,7 @@ void read_section(std::string_view text, std::string_view section, Parameters& s
     }
 }
 
-/// The variables, and behind them one profile of the files.
+/// Looks up settings in the environment first, then in one profile of the AWS files.
 class Sources {
   public:
     Sources(const Environment& environment, const AwsFiles& files) : environment_(environment) {
@@ -94,9 +94,8 @@ Result<void> read_location(std::string_view location, S3Settings& settings) {
     const std::string_view rest = location.substr(kS3Scheme.size());
     settings.bucket = rest.substr(0, rest.find('/'));
     if (settings.bucket.size() < 3 || !is_made_of(lower_ascii(settings.bucket), ".-_")) {
-        return invalid(printable(location) + " names no bucket",
-                       "write s3://BUCKET/PREFIX; the address of a server that is not AWS goes "
-                       "into AWS_ENDPOINT_URL");
+        return invalid(printable(location) + " has no valid bucket name",
+                       "use s3://BUCKET/PREFIX; for a server other than AWS, set AWS_ENDPOINT_URL");
     }
     const std::string_view prefix = trim(rest.substr(settings.bucket.size()), "/");
     const auto is_odd = [](std::string_view part) {
@@ -105,7 +104,7 @@ Result<void> read_location(std::string_view location, S3Settings& settings) {
     if (prefix.size() >= kKeyBytesMax - kNameBytesMax || printable(prefix) != prefix ||
         std::ranges::any_of(split_at(prefix, '/'), is_odd)) {
         return invalid("the prefix of " + printable(location) + " is not valid",
-                       "it has at most 255 bytes, and no part that is empty, . or ..");
+                       "use at most 255 bytes, and no empty, . or .. segments");
     }
     if (!prefix.empty()) settings.prefix = std::string(prefix) + '/';
     return {};
@@ -123,7 +122,8 @@ Result<void> read_key(const Sources& sources, S3Settings& settings) {
         key = {sources.setting("aws_access_key_id"), sources.setting("aws_secret_access_key"),
                sources.setting("aws_session_token")};
         settings.key_source = sources.profile_text();
-        // The key of such a profile is not the identity that the user means.
+        // A profile with role_arn is meant to assume that role, so its own key is the wrong
+        // identity.
         if (!sources.setting("role_arn").empty()) key = {};
     }
     if (key.id.empty() || key.secret.empty()) {
@@ -133,7 +133,7 @@ Result<void> read_key(const Sources& sources, S3Settings& settings) {
                       sources.profile_text() + "; " + std::string(kExportHint)});
     }
     if (!is_one_word(key.id) || !is_one_word(key.session_token)) {
-        return invalid("the access key or its session token has a blank or a control character",
+        return invalid("the access key or session token has whitespace or a control character",
                        "check " + settings.key_source + ", and AWS_SESSION_TOKEN");
     }
     return {};
@@ -144,11 +144,11 @@ Result<void> read_endpoint(const Sources& sources, S3Settings& settings) {
         sources.first_of({"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"}, "endpoint_url");
     if (text.empty()) return {};
     auto url = http::parse_url(text);
-    // Where the port cannot be read, `parse_url` leaves it in the host.
+    // `parse_url` leaves an unparsable port in the host.
     const bool has_bad_port = url && url->endpoint.host.contains(':') && !text.contains("]:");
-    // The message leaves the text out, since it may have a password.
+    // The error omits the URL, which may contain a password.
     if (!url || has_bad_port || !is_one_word(text) || text.find_first_of("@?#%") != text.npos) {
-        return invalid("the endpoint of S3 is not a valid URL",
+        return invalid("the S3 endpoint is not a valid URL",
                        "set AWS_ENDPOINT_URL to https://HOST[:PORT] or http://HOST[:PORT]");
     }
     if (!url->path.ends_with('/')) url->path += '/';
@@ -169,7 +169,7 @@ Result<S3Settings> read_s3_settings(std::string_view location, const Environment
     DLOG_TRY(read_location(location, settings));
     DLOG_TRY(read_key(sources, settings));
     DLOG_TRY(read_endpoint(sources, settings));
-    settings.authority_file = sources.first_of({"AWS_CA_BUNDLE"}, "ca_bundle");
+    settings.ca_file = sources.first_of({"AWS_CA_BUNDLE"}, "ca_bundle");
     const std::string region = sources.first_of({"AWS_REGION", "AWS_DEFAULT_REGION"}, "region");
     if (!region.empty()) settings.region = region;
     if (!is_valid_region(settings.region)) {
@@ -178,9 +178,7 @@ Result<S3Settings> read_s3_settings(std::string_view location, const Environment
     }
     const std::string attempts = sources.first_of({"AWS_MAX_ATTEMPTS"}, "max_attempts");
     if (attempts.empty()) return settings;
-    const char* const end = attempts.data() + attempts.size();
-    const auto parsed = std::from_chars(attempts.data(), end, settings.attempts_max);
-    if (parsed.ec != std::errc() || parsed.ptr != end || settings.attempts_max < 1) {
+    if (!parse_into(attempts, settings.attempts_max) || settings.attempts_max < 1) {
         return invalid("'" + printable(attempts) + "' is not a number of attempts",
                        "set AWS_MAX_ATTEMPTS to 1 or more");
     }
@@ -193,8 +191,8 @@ http::Url bucket_url(const S3Settings& settings) {
         http::Url{.is_secure = true,
                   .endpoint = {"s3." + settings.region + ".amazonaws" + domain, 443},
                   .path = "/"});
-    // AWS' certificate covers one label before its own name. Other servers often have no such
-    // names.
+    // Use virtual-hosted style only for AWS, whose wildcard certificate covers one label. Other
+    // servers often have no DNS names for buckets.
     if (!settings.endpoint && is_made_of(settings.bucket, "-")) {
         url.endpoint.host.insert(0, settings.bucket + '.');
     } else {

@@ -1,4 +1,4 @@
-/// Finds a bucket's address and credentials where AWS' own tools look for them. Pure.
+/// Resolves a bucket's endpoint and credentials from the same sources as the AWS tools. No I/O.
 #pragma once
 
 #include <cstddef>
@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "http/response_parser.h"
+#include "http/url.h"
 #include "objects/open.h"
 #include "objects/signature.h"
 #include "objects/store.h"
@@ -21,26 +21,26 @@ struct S3Settings {
     std::string region = "us-east-1";
     std::optional<http::Url> endpoint;  ///< Not set for AWS itself.
     AccessKey key;
-    std::string key_source;      ///< For messages: the variable or the profile that has the key.
-    std::string authority_file;  ///< Empty: the authorities of this machine.
+    std::string key_source;  ///< The origin of the key, for error messages.
+    std::string ca_file;     ///< The CA bundle. Empty: the system's trust store.
     int attempts_max = 10;
-    /// All parts of a multipart upload but the last have this size, as Cloudflare R2 demands.
+    /// Every part of a multipart upload except the last has this size, as Cloudflare R2 requires.
     std::size_t part_bytes = 8 << 20;
 };
 
-/// The texts of ~/.aws/credentials and ~/.aws/config.
+/// The contents of ~/.aws/credentials and ~/.aws/config.
 struct AwsFiles {
     std::string credentials;
     std::string config;
 };
 
-/// `location` begins with kS3Scheme. A variable wins over the files.
+/// `location` must begin with kS3Scheme. Environment variables override the files.
 [[nodiscard]] Result<S3Settings> read_s3_settings(std::string_view location,
                                                   const Environment& environment,
                                                   const AwsFiles& files);
 
 [[nodiscard]] bool is_valid_region(std::string_view region);
-/// The URL of the bucket. Its path ends with a slash, and the keys of objects follow it.
+/// Returns the bucket's URL. Its path ends with a slash, so an object key can be appended.
 [[nodiscard]] http::Url bucket_url(const S3Settings& settings);
 
 }  // namespace dlog::objects

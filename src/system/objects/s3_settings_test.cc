@@ -48,7 +48,7 @@ const AwsFiles kFiles = {
         "[default]\nregion = eu-central-1\n[profile work]\ns3 =\n  region = nested\n"
         "endpoint_url = http://minio:9000\n[profile role]\nrole_arn = arn:aws:iam::1:role/r"};
 
-/// The key, the region and the URL of the prefix; or the error.
+/// Returns the key, the region and the URL of the prefix, or the error.
 std::string settings_text(std::string_view location, Parameters variables = {}) {
     const auto settings = read_s3_settings(
         location, [&](const std::string& name) { return variables[name]; }, kFiles);
@@ -76,7 +76,7 @@ TEST_CASE("variables win over the profile, and AWS' buckets are named in the hos
 
 TEST_CASE("wrong locations and settings are refused") {
     for (const char* location : {"s3://", "s3:///a", "s3://host:9000/logs"}) {
-        CHECK(settings_text(location).ends_with("names no bucket"));
+        CHECK(settings_text(location).ends_with("has no valid bucket name"));
     }
     CHECK(settings_text("s3://logs/a/../b").ends_with("is not valid"));
     for (const char* profile : {"none", "role"}) {
@@ -88,7 +88,7 @@ TEST_CASE("wrong locations and settings are refused") {
               .contains("control character"));
     for (const char* url : {"minio:9000", "http://minio:port", "https://ann:secret@minio"}) {
         CHECK(settings_text("s3://logs", {{"AWS_ENDPOINT_URL", url}}) ==
-              "the endpoint of S3 is not a valid URL");
+              "the S3 endpoint is not a valid URL");
     }
     CHECK(settings_text("s3://logs", {{"AWS_REGION", "evil.example/"}}).ends_with("not a region"));
     CHECK(settings_text("s3://logs", {{"AWS_MAX_ATTEMPTS", "0"}}).ends_with("of attempts"));

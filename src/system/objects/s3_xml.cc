@@ -1,15 +1,15 @@
 #include "objects/s3_xml.h"
 
-#include <charconv>
 #include <pugixml.hpp>
 
+#include "base/parse_number.h"
 #include "base/text.h"
 
 namespace dlog::objects {
 
 namespace {
 
-/// Returns the root element if the text is a document with this root. pugixml loads no entities.
+/// Returns the root element if `xml` is a document with that root. pugixml loads no entities.
 pugi::xml_node load(pugi::xml_document& document, std::string_view xml, const char* root) {
     if (!document.load_buffer(xml.data(), xml.size(), pugi::parse_default, pugi::encoding_utf8)) {
         return {};
@@ -34,11 +34,11 @@ struct TextWriter final : pugi::xml_writer {
 
 }  // namespace
 
-std::optional<Refusal> read_refusal(std::string_view xml) {
+std::optional<Rejection> read_rejection(std::string_view xml) {
     pugi::xml_document document;
     const pugi::xml_node root = load(document, xml, "Error");
     if (!root) return std::nullopt;
-    return Refusal{shown(root, "Code"), shown(root, "Message"), shown(root, "Region")};
+    return Rejection{shown(root, "Code"), shown(root, "Message"), shown(root, "Region")};
 }
 
 std::optional<ObjectPage> read_object_page(std::string_view xml) {
@@ -48,14 +48,11 @@ std::optional<ObjectPage> read_object_page(std::string_view xml) {
     ObjectPage page;
     for (const pugi::xml_node object : root.children("Contents")) {
         Entry& entry = page.entries.emplace_back(object.child_value("Key"));
-        const std::string_view size = object.child_value("Size");
-        const char* const end = size.data() + size.size();
-        const auto parsed = std::from_chars(size.data(), end, entry.size_bytes);
-        if (parsed.ec != std::errc() || parsed.ptr != end) return std::nullopt;
+        if (!parse_into(object.child_value("Size"), entry.size_bytes)) return std::nullopt;
     }
     if (!is_truncated(root)) return page;
     page.next_token = root.child_value("NextContinuationToken");
-    // A part of the list must never be taken for all of it.
+    // A truncated listing must never be mistaken for a complete one.
     if (page.next_token.empty()) return std::nullopt;
     return page;
 }
@@ -67,7 +64,7 @@ std::optional<UploadPage> read_upload_page(std::string_view xml) {
     UploadPage page;
     for (const pugi::xml_node upload : root.children("Upload")) {
         page.uploads.push_back({upload.child_value("Key"), upload.child_value("UploadId")});
-        // Without an id, the request that aborts an upload might delete the object.
+        // Without an upload ID, the abort request might delete the object instead.
         if (page.uploads.back().id.empty()) return std::nullopt;
     }
     if (is_truncated(root)) {

@@ -1,4 +1,4 @@
-/// The XML documents of S3's API. Pure. A reader returns nothing if the document is not valid.
+/// Reads and writes the XML documents of the S3 API. Readers return nullopt for invalid input.
 #pragma once
 
 #include <optional>
@@ -10,15 +10,15 @@
 
 namespace dlog::objects {
 
-/// A server's reason for a failure. The texts are short and printable.
-struct Refusal {
+/// An S3 error response. The strings are truncated and printable.
+struct Rejection {
     std::string code;
     std::string message;
     std::string region;  ///< The bucket's region, if the request was signed for another one.
 };
-[[nodiscard]] std::optional<Refusal> read_refusal(std::string_view xml);
+[[nodiscard]] std::optional<Rejection> read_rejection(std::string_view xml);
 
-/// An answer to ListObjectsV2. The names are whole keys.
+/// A ListObjectsV2 response. The entry names are full keys.
 struct ObjectPage {
     std::vector<Entry> entries;
     std::string next_token;  ///< Empty on the last page.
@@ -29,18 +29,18 @@ struct UploadName {
     std::string key;
     std::string id;
 };
-/// An answer to ListMultipartUploads.
+/// A ListMultipartUploads response.
 struct UploadPage {
     std::vector<UploadName> uploads;
     std::optional<UploadName> next;
 };
 [[nodiscard]] std::optional<UploadPage> read_upload_page(std::string_view xml);
 
-/// Reads the answer to CreateMultipartUpload.
+/// Parses a CreateMultipartUpload response.
 [[nodiscard]] std::optional<std::string> read_upload_id(std::string_view xml);
-/// The body of CompleteMultipartUpload, for the ETags of the parts in their order.
+/// Returns the CompleteMultipartUpload request body. `tags` are the ETags in part order.
 [[nodiscard]] std::string completion_xml(const std::vector<std::string>& tags);
-/// True if this is the answer to a CompleteMultipartUpload that succeeded.
+/// Returns true if `xml` is a successful CompleteMultipartUpload response.
 [[nodiscard]] bool is_completion(std::string_view xml);
 
 }  // namespace dlog::objects

@@ -1,5 +1,4 @@
-// Any bytes as the response of a server of S3: its head, its body, and each document that it may
-// be.
+// Fuzzes S3 responses: the head, the body, and every XML document type.
 #include <cstddef>
 #include <cstdint>
 #include <cstdlib>
@@ -21,8 +20,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     }
     const http::Reply reply = reader.take();
     if (reply.body.size() > kBodyBytesMax || reply.status < 200) std::abort();
-    const auto refusal = objects::read_refusal(reply.body);
-    if (refusal && !is_utf8(refusal->code + refusal->message)) std::abort();
+    const auto rejection = objects::read_rejection(reply.body);
+    if (rejection && !is_utf8(rejection->code + rejection->message)) std::abort();
     (void)objects::read_object_page(reply.body);
     (void)objects::read_upload_page(reply.body);
     if (objects::read_upload_id(reply.body) == "") std::abort();

@@ -2,7 +2,6 @@
 // Payload in a Single Chunk".
 #include "objects/signature.h"
 
-#include "base/ascii.h"
 #include "base/assert.h"
 #include "base/hex.h"
 #include "base/split.h"
@@ -15,30 +14,17 @@ namespace {
 
 constexpr std::string_view kAlgorithm = "AWS4-HMAC-SHA256";
 
-/// Encodes all but the unreserved characters of RFC 3986 §2.3, and those of `kept`.
-std::string encoded(std::string_view text, std::string_view kept = "") {
-    std::string out;
-    for (const char letter : text) {
-        const char small = lower_ascii(letter);
-        const bool is_plain = (small >= 'a' && small <= 'z') || (small >= '0' && small <= '9') ||
-                              std::string_view("-._~").contains(small) || kept.contains(small);
-        out += is_plain ? std::string(1, letter)
-                        : '%' + upper_ascii(hex(static_cast<unsigned char>(letter), 2));
-    }
-    return out;
-}
-
-/// Names need no encoding, so their order is that of the encoded names too.
+/// Parameter names need no encoding, so the map's order is already the canonical order.
 std::string query_text(const Parameters& query) {
     std::string text;
     for (const auto& [name, value] : query) {
-        DLOG_ASSERT(encoded(name) == name, name);
-        text += (text.empty() ? "" : "&") + name + '=' + encoded(value);
+        DLOG_ASSERT(percent_encoded(name) == name, name);
+        text += (text.empty() ? "" : "&") + name + '=' + percent_encoded(value);
     }
     return text;
 }
 
-/// "20130524T000000Z"
+/// Formats a time like "20130524T000000Z".
 std::string compact_time(Timestamp time) {
     std::string text = utc_text(time).substr(0, 19);
     std::erase_if(text, [](char letter) { return letter == '-' || letter == ':'; });
@@ -52,7 +38,7 @@ std::string sha256_hex(ByteView bytes) {
 }
 
 std::string target_of(const Signable& request) {
-    return encoded(request.path, "/") + (request.query.empty() ? "" : "?") +
+    return percent_encoded(request.path, "/") + (request.query.empty() ? "" : "?") +
            query_text(request.query);
 }
 
@@ -63,7 +49,7 @@ void sign(Signable& request, const AccessKey& key, std::string_view region, Time
     request.headers["x-amz-content-sha256"] = request.body_hash;
     if (!key.session_token.empty()) request.headers["x-amz-security-token"] = key.session_token;
 
-    std::string canonical = request.method + '\n' + encoded(request.path, "/") + '\n' +
+    std::string canonical = request.method + '\n' + percent_encoded(request.path, "/") + '\n' +
                             query_text(request.query) + '\n';
     std::string names;
     for (const auto& [name, value] : request.headers) {

@@ -1,4 +1,4 @@
-/// Signs requests to S3 by AWS Signature Version 4. Pure.
+/// Signs S3 requests with AWS Signature Version 4. No I/O.
 #pragma once
 
 #include <map>
@@ -21,17 +21,18 @@ using Parameters = std::map<std::string, std::string>;
 /// The parts of a request that a signature covers.
 struct Signable {
     std::string method;
-    std::string path;  ///< Not encoded.
-    Parameters query;  ///< Not encoded.
-    /// With "host". Names are in lower case, and values have no blanks at their ends or in a row.
+    std::string path;  ///< Not percent-encoded.
+    Parameters query;  ///< Not percent-encoded.
+    /// Must include "host". Names are lowercase. Values have no leading, trailing or repeated
+    /// spaces.
     Parameters headers;
     std::string body_hash;
 };
 
 [[nodiscard]] std::string sha256_hex(ByteView bytes);
-/// The path and the query for the request's first line.
+/// Returns the encoded path and query for the request line.
 [[nodiscard]] std::string target_of(const Signable& request);
-/// Adds the header "authorization", and the headers "x-amz-…" that it needs.
+/// Adds the "authorization" header and the "x-amz-…" headers that it requires.
 void sign(Signable& request, const AccessKey& key, std::string_view region, Timestamp now);
 
 }  // namespace dlog::objects

@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include "base/ascii.h"
 #include "base/assert.h"
 #include "base/result.h"
 #include "base/text.h"
@@ -12,23 +13,21 @@ namespace dlog::objects {
 
 namespace {
 
-constexpr std::size_t kPartBytesMax = 255;  // NAME_MAX of Linux' file systems
+constexpr std::size_t kPartBytesMax = 255;  // NAME_MAX on Linux
 
-bool is_name_character(char character) {
-    return (character >= 'a' && character <= 'z') || (character >= 'A' && character <= 'Z') ||
-           (character >= '0' && character <= '9') ||
-           std::string_view("._-=+,@").contains(character);
+bool is_key_character(char character) {
+    return is_alphanumeric(character) || std::string_view("._-=+,@").contains(character);
 }
 
 bool is_valid_part(std::string_view part) {
     return !part.empty() && part.size() <= kPartBytesMax && part != "." && part != ".." &&
-           std::ranges::all_of(part, is_name_character);
+           std::ranges::all_of(part, is_key_character);
 }
 
 Error invalid_name(std::string_view name) {
     return {.fault = Fault::kInvalid,
-            .text = "'" + printable(name.substr(0, 120)) + "' is not a valid name for an object",
-            .hint = "a name has letters, digits and . _ - = + , @ between slashes, and no part .."};
+            .text = "'" + printable(name.substr(0, 120)) + "' is not a valid object name",
+            .hint = "use letters, digits and . _ - = + , @ between slashes, and no .. segment"};
 }
 
 }  // namespace

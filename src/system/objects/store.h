@@ -1,4 +1,4 @@
-/// A place that keeps named objects: a folder, or a bucket of S3.
+/// The interface of an object store: a directory or an S3 bucket.
 #pragma once
 
 #include <cstddef>
@@ -16,18 +16,18 @@ namespace dlog::objects {
 
 enum class Fault : std::uint8_t {
     kNotFound,     ///< The store has no object of that name.
-    kExists,       ///< The object was to be written only if it is absent.
+    kExists,       ///< An `only_if_absent` write found an existing object.
     kNoSpace,      ///< The disk or a quota is full.
     kDenied,       ///< Permissions or credentials are missing or wrong.
     kInvalid,      ///< The name, the location or a setting is not valid.
     kTooLarge,     ///< The object is larger than the caller's limit, or the store's.
-    kUnavailable,  ///< The device or the server failed, also after retries.
+    kUnavailable,  ///< The device or the server failed, even after retries.
 };
 
 struct Error {
     Fault fault = Fault::kUnavailable;
     std::string text;  ///< What went wrong and where: "cannot write backups/x: no space left…".
-    std::string hint;  ///< What to do about it; may be empty.
+    std::string hint;  ///< A suggested fix. May be empty.
 };
 
 template <class T>
@@ -36,9 +36,9 @@ using Result = std::expected<T, Error>;
 inline constexpr std::size_t kNameBytesMax = 768;
 inline constexpr std::size_t kNameDepthMax = 8;
 
-/// A name has up to kNameDepthMax parts with "/" between them. A part has 1 to 255 letters, digits
-/// and ". _ - = + , @", and is neither "." nor "..". Stores refuse other names with kInvalid and do
-/// not list them, so a name from outside never leads out of a store.
+/// A name has up to kNameDepthMax segments separated by "/". A segment has 1 to 255 letters, digits
+/// and ". _ - = + , @", and is neither "." nor "..". Stores reject other names with kInvalid and do
+/// not list them, which prevents path traversal.
 [[nodiscard]] bool is_valid_name(std::string_view name);
 [[nodiscard]] Result<void> check_name(std::string_view name);
 /// A prefix is the beginning of a valid name. It may be empty.
@@ -52,52 +52,53 @@ struct Entry {
 };
 
 struct WriteOptions {
-    /// Fails with kExists if the object is there. Of two such writes at most one succeeds.
+    /// Fails with kExists if the object exists. Of two concurrent such writes, at most one
+    /// succeeds.
     bool only_if_absent = false;
-    /// Other users of the machine cannot read the file. In a bucket, its policy decides.
+    /// Makes the file readable only by its owner. In S3, the bucket policy controls access instead.
     bool is_secret = false;
 };
 
-/// Writes one object, which appears whole at `commit` or not at all. One call runs at a time. After
-/// a failed call, what was written is removed, and later calls return the same error.
+/// Writes one object, which appears atomically at `commit`. Calls must not overlap. After a failed
+/// call, the partial data is removed, and later calls return the same error.
 class Writer {
   public:
     virtual ~Writer() = default;
-    /// Appends the parts; the caller does not change their bytes afterwards. Calls of a megabyte or
-    /// more reach the speed of the disk.
+    /// Appends the buffers, which the caller must not modify afterwards. Writes of a megabyte or
+    /// more reach full disk throughput.
     virtual port::Task<Result<void>> write(std::vector<Buffer> parts) = 0;
-    /// Returns when the object is on stable storage under its name. It replaces an older one.
-    /// After kUnavailable the object may be there all the same, and then it is whole.
+    /// Returns when the object is durable under its name, replacing any older one. After
+    /// kUnavailable the object may still have been created, but never partially.
     virtual port::Task<Result<void>> commit() = 0;
-    /// Removes what was written; does nothing after `commit`. A writer that is only dropped leaves
-    /// its bytes for `Store::remove_unfinished`, as a killed process does.
+    /// Removes the partial data. Does nothing after `commit`. A writer destroyed without `abort`
+    /// leaves its data for `Store::remove_unfinished`, as a killed process does.
     virtual port::Task<void> abort() = 0;
 };
 using WriterPtr = std::unique_ptr<Writer>;
 
-/// Belongs to one core, and outlives its writers. Several calls may run at a time.
+/// Belongs to one core, and must outlive its writers. Calls may run concurrently.
 class Store {
   public:
     virtual ~Store() = default;
     /// The path or URL, for messages.
     [[nodiscard]] virtual const std::string& location() const = 0;
 
-    /// All objects whose names begin with `prefix`, at any depth, sorted by name. A folder that
-    /// does not exist has none.
+    /// Lists all objects whose names begin with `prefix`, at any depth, sorted by name. A missing
+    /// directory is treated as empty.
     virtual port::Task<Result<std::vector<Entry>>> list(std::string prefix) = 0;
-    /// Reads `length` bytes from `position` on; fewer only at the object's end.
+    /// Reads `length` bytes starting at `position`. Returns fewer only at the end of the object.
     virtual port::Task<Result<Buffer>> read(std::string name, std::uint64_t position,
                                             std::size_t length) = 0;
     virtual port::Task<Result<WriterPtr>> create(std::string name, WriteOptions options) = 0;
-    /// An object that is not there is no error.
+    /// Succeeds if the object does not exist.
     virtual port::Task<Result<void>> remove(std::string name) = 0;
-    /// Removes what writers of names with this prefix have left behind. A writer that is still at
-    /// work there fails.
+    /// Removes the uncommitted data of objects with this prefix. Any such writer that is still
+    /// active fails.
     virtual port::Task<Result<void>> remove_unfinished(std::string prefix) = 0;
 
-    /// Reads a whole object; kTooLarge if it has more than `bytes_max`.
+    /// Reads a whole object. Fails with kTooLarge if it exceeds `bytes_max`.
     port::Task<Result<Buffer>> get(std::string name, std::size_t bytes_max);
-    /// Writes a whole object, atomically and to stable storage.
+    /// Writes a whole object atomically and durably.
     port::Task<Result<void>> put(std::string name, Buffer contents, WriteOptions options = {});
 };
 using StorePtr = std::unique_ptr<Store>;

@@ -164,9 +164,9 @@ struct Scene {
     sim::Host& host = world.add_host("client");
 };
 
-struct FolderScene : Scene {
+struct DirectoryScene : Scene {
     using Scene::Scene;
-    StorePtr open() { return open_folder(host.ports(), "/disk/new/backups/"); }
+    StorePtr open() { return open_dir(host.ports(), "/disk/new/backups/"); }
     std::vector<std::string> files() { return *run(host.ports().disk.list("/disk/new/backups")); }
 };
 
@@ -189,7 +189,7 @@ struct BucketScene : Scene {
 
 TEST_CASE("a folder keeps the promises of a store, and nothing else stays in it") {
     for (std::uint64_t seed = 1; seed <= 10; ++seed) {
-        FolderScene scene(seed);
+        DirectoryScene scene(seed);
         const StorePtr store = scene.open();
         REQUIRE(sim::run_task(scene.world, scene.host.ports(),
                               check_store(&scene.host.ports(), store.get(), 9'500)));
@@ -210,7 +210,7 @@ TEST_CASE("after a loss of power a folder has all committed objects, and only wh
     int with_leftovers = 0;
     for (std::uint64_t seed = 1; seed <= 100; ++seed) {
         CAPTURE(seed);
-        FolderScene scene(seed);
+        DirectoryScene scene(seed);
         StorePtr store = scene.open();
         std::size_t committed = 0;
         scene.host.ports().spawn.spawn(count_up(store.get(), &committed));
@@ -235,7 +235,7 @@ TEST_CASE("after a loss of power a folder has all committed objects, and only wh
 }
 
 TEST_CASE("a full or failing disk gives an error, and leaves the old object and nothing else") {
-    FolderScene scene(1);
+    DirectoryScene scene(1);
     const StorePtr store = scene.open();
     REQUIRE(said(scene.run(store->put("old", bytes_of("kept")))) == "ok");
     scene.host.disk().set_capacity(50'000);
@@ -265,10 +265,10 @@ TEST_CASE("a bucket keeps the promises of a store while requests and replies are
             scene.world.options().net.reset.one_in = 200;
             bucket.before = [&](const http::Request&) -> std::optional<http::Response> {
                 if (!random.chance(1, 12)) return std::nullopt;
-                return FakeBucket::refusal(503, "SlowDown");
+                return FakeBucket::rejection(503, "SlowDown");
             };
             bucket.after = [&](http::Response& response) {
-                if (random.chance(1, 6)) response = FakeBucket::refusal(500, "InternalError");
+                if (random.chance(1, 6)) response = FakeBucket::rejection(500, "InternalError");
             };
         }
         REQUIRE(sim::run_task(scene.world, scene.host.ports(),
@@ -285,7 +285,7 @@ TEST_CASE("an upload that fails is aborted, and a dropped one is removed later")
     bucket.before = [](const http::Request& request) -> std::optional<http::Response> {
         const std::string* const part = request.head.parameter("partNumber");
         if (part == nullptr || *part != "3") return std::nullopt;
-        return FakeBucket::refusal(507, "XMinioStorageFull");
+        return FakeBucket::rejection(507, "XMinioStorageFull");
     };
     CHECK(fault_of(scene.run(stream(store, "full", noise(20'000)))) == Fault::kNoSpace);
     // S3 may report the failure of CompleteMultipartUpload with the status 200.
@@ -319,7 +319,7 @@ TEST_CASE("a bucket's refusals are explained and not repeated") {
                                                          {"&#27;[2J", "(\\x1b[2J)"}};
     for (const auto& [code, hint] : cases) {
         scene.bucket().requests = 0;
-        scene.bucket().before = [&](const auto&) { return FakeBucket::refusal(403, code); };
+        scene.bucket().before = [&](const auto&) { return FakeBucket::rejection(403, code); };
         const auto put = scene.run(scene.store->put("x", Buffer()));
         CHECK(fault_of(put) == Fault::kDenied);
         CHECK(said(put).contains(hint));
@@ -370,12 +370,12 @@ void run_on_real_store(const std::string& location, std::size_t large_bytes) {
 
 TEST_CASE("a real folder keeps the promises of a store, and a secret is its owner's alone") {
     namespace fs = std::filesystem;
-    std::string folder = fs::temp_directory_path() / "dlog-objects-XXXXXX";
-    REQUIRE(::mkdtemp(folder.data()) != nullptr);
-    run_on_real_store(folder + "/store", 100'000);
-    CHECK(fs::status(folder + "/store/secret").permissions() ==
+    std::string dir = fs::temp_directory_path() / "dlog-objects-XXXXXX";
+    REQUIRE(::mkdtemp(dir.data()) != nullptr);
+    run_on_real_store(dir + "/store", 100'000);
+    CHECK(fs::status(dir + "/store/secret").permissions() ==
           (fs::perms::owner_read | fs::perms::owner_write));
-    fs::remove_all(folder);
+    fs::remove_all(dir);
 }
 
 // tests/copies/bucket_test.py starts a server and runs this case.

@@ -1,4 +1,4 @@
-/// For tests: a server of S3's API with one bucket in memory, and with faults.
+/// For tests: an S3 server with one in-memory bucket and fault injection.
 #pragma once
 
 #include <functional>
@@ -15,8 +15,8 @@
 
 namespace dlog::objects::testing {
 
-/// Listens at s3:80 for the bucket "backups". It checks the region and the hash of the body; real
-/// servers check the signature in the long tests.
+/// Serves the bucket "backups" at s3:80. It checks the region and the body hash. The full test
+/// suite checks signatures against real servers.
 class FakeBucket final : public sim::Program {
   public:
     struct Object {
@@ -31,8 +31,8 @@ class FakeBucket final : public sim::Program {
 
     explicit FakeBucket(port::Ports& ports) : server_(ports) { ports.spawn.spawn(listen(&ports)); }
 
-    static http::Response refusal(int status, const std::string& code,
-                                  const std::string& more = "") {
+    static http::Response rejection(int status, const std::string& code,
+                                    const std::string& more = "") {
         return {
             .status = status,
             .body = "<Error><Code>" + code + "</Code><Message>No.</Message>" + more + "</Error>"};
@@ -44,7 +44,7 @@ class FakeBucket final : public sim::Program {
     int requests = 0;
     /// If this returns a response, the request has no effect.
     std::function<std::optional<http::Response>(const http::Request&)> before;
-    /// May spoil the response to a request that has had its effect.
+    /// May corrupt the response after the request has taken effect.
     std::function<void(http::Response&)> after;
 
   private:
@@ -76,15 +76,15 @@ class FakeBucket final : public sim::Program {
 
     http::Response answer(const http::RequestHead& head, const std::string& body) {
         if (!text_of(head.header("authorization")).contains("/" + region + "/s3/")) {
-            return refusal(400, "AuthorizationHeaderMalformed", element("Region", region));
+            return rejection(400, "AuthorizationHeaderMalformed", element("Region", region));
         }
         if (text_of(head.header("x-amz-content-sha256")) != sha256_hex(as_bytes(body))) {
-            return refusal(400, "XAmzContentSHA256Mismatch");
+            return rejection(400, "XAmzContentSHA256Mismatch");
         }
         if (head.path == "/backups") {
             return head.parameter("uploads") != nullptr ? list_uploads(head) : list_objects(head);
         }
-        if (!head.path.starts_with("/backups/")) return refusal(404, "NoSuchBucket");
+        if (!head.path.starts_with("/backups/")) return rejection(404, "NoSuchBucket");
         const std::string key = head.path.substr(9);
         const std::string mark = text_of(head.header("x-amz-meta-dlog-write"));
         if (head.parameter("uploadId") != nullptr) return answer_upload(head, body);
@@ -101,19 +101,19 @@ class FakeBucket final : public sim::Program {
 
     http::Response put(const http::RequestHead& head, const std::string& key, Object object) {
         if (head.header("if-none-match") != nullptr && objects.contains(key)) {
-            return refusal(412, "PreconditionFailed");
+            return rejection(412, "PreconditionFailed");
         }
         objects[key] = std::move(object);
         return {};
     }
 
     http::Response get(const http::RequestHead& head, const std::string& key) {
-        if (!objects.contains(key)) return refusal(404, "NoSuchKey");
+        if (!objects.contains(key)) return rejection(404, "NoSuchKey");
         const auto& [bytes, mark] = objects[key];
         const std::string range = text_of(head.header("range"));
         if (range.empty()) return {.headers = {{"X-Amz-Meta-Dlog-Write", mark}}, .body = bytes};
         const std::size_t first = std::stoull(range.substr(6));
-        if (first >= bytes.size()) return refusal(416, "InvalidRange");
+        if (first >= bytes.size()) return rejection(416, "InvalidRange");
         const std::size_t last =
             std::min<std::size_t>(std::stoull(range.substr(range.find('-') + 1)), bytes.size() - 1);
         return {.status = 206,
@@ -125,7 +125,7 @@ class FakeBucket final : public sim::Program {
 
     http::Response answer_upload(const http::RequestHead& head, const std::string& body) {
         const auto found = uploads.find(*head.parameter("uploadId"));
-        if (found == uploads.end()) return refusal(404, "NoSuchUpload");
+        if (found == uploads.end()) return rejection(404, "NoSuchUpload");
         Upload& upload = found->second;
         if (head.method == "PUT") {
             upload.parts[std::stoi(*head.parameter("partNumber"))] = body;
@@ -136,7 +136,7 @@ class FakeBucket final : public sim::Program {
             for (const auto& [number, part] : upload.parts) {
                 const std::string named = element("PartNumber", std::to_string(number)) +
                                           element("ETag", '"' + sha256_hex(as_bytes(part)) + '"');
-                if (!body.contains(named)) return refusal(400, "InvalidPart");
+                if (!body.contains(named)) return rejection(400, "InvalidPart");
                 object.bytes += part;
             }
             if (auto stored = put(head, upload.key, object); stored.status != 200) return stored;

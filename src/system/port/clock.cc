@@ -1,7 +1,5 @@
 #include "port/clock.h"
 
-#include <utility>
-
 namespace dlog::port {
 
 Timer::~Timer() {

@@ -1,4 +1,4 @@
-/// The Clock port: what time it is, and being woken.
+/// The Clock port: the current time, and timers.
 #pragma once
 
 #include <coroutine>
@@ -10,7 +10,7 @@
 
 namespace dlog::port {
 
-/// A one-shot alarm that its owner embeds. It fires on its clock's core. Destroying an armed timer
+/// A one-shot timer, embedded in its owner. It fires on its clock's core. Destroying an armed timer
 /// disarms it.
 class Timer {
   public:
@@ -18,7 +18,7 @@ class Timer {
     Timer(const Timer&) = delete;
     Timer& operator=(const Timer&) = delete;
     virtual ~Timer();
-    /// Called once when the deadline has come; the timer is then disarmed and may be armed again.
+    /// Called once at the deadline. The timer is already disarmed and may be armed again.
     virtual void fired() = 0;
 
     [[nodiscard]] bool is_armed() const { return clock_ != nullptr; }
@@ -29,28 +29,28 @@ class Timer {
     class Clock* clock_ = nullptr;
     Instant deadline_ = kNever;
     std::uint64_t sequence_ = 0;  // orders equal deadlines by when they were armed
-    std::size_t slot_ = 0;        // the clock's own note of where it keeps this timer
+    std::size_t slot_ = 0;        // the clock's index for this timer
 };
 
 class Clock {
   public:
     virtual ~Clock() = default;
-    /// May stand still within one turn of the core's loop.
+    /// Monotonic time. It may be cached for one iteration of the event loop.
     [[nodiscard]] virtual Instant now() const = 0;
-    /// Never stands still, to measure with: what lies within one turn, too.
+    /// Uncached monotonic time, for measuring durations within one event loop iteration.
     [[nodiscard]] virtual Instant exact_now() const { return now(); }
     /// Milliseconds since the Unix epoch; may jump.
     [[nodiscard]] virtual Timestamp wall_now() const = 0;
 
-    /// Arms `timer`, which is not armed, to fire at `deadline` or as soon after it as the core can.
+    /// Arms `timer`, which must be disarmed, to fire at `deadline` or as soon as possible after it.
     void arm(Timer& timer, Instant deadline);
     void disarm(Timer& timer);
 
   protected:
-    /// The body keeps armed timers in order of (deadline, sequence).
+    /// Implementations keep armed timers ordered by (deadline, sequence).
     virtual void insert(Timer& timer) = 0;
     virtual void erase(Timer& timer) = 0;
-    /// For bodies: takes the timer out of the armed state and calls it.
+    /// For implementations: marks the timer as disarmed and calls `fired`.
     static void fire(Timer& timer);
     [[nodiscard]] static std::uint64_t sequence_of(const Timer& timer) { return timer.sequence_; }
     [[nodiscard]] static std::size_t& slot_of(Timer& timer) { return timer.slot_; }
@@ -59,7 +59,7 @@ class Clock {
     std::uint64_t next_sequence_ = 0;
 };
 
-/// `co_await SleepUntil(clock, deadline)`.
+/// An awaitable sleep: `co_await SleepUntil(clock, deadline)`.
 class SleepUntil final : public Timer {
   public:
     SleepUntil(Clock& clock, Instant deadline) : clock_to_use_(clock), wanted_(deadline) {}

@@ -1,4 +1,4 @@
-/// Limits for what is done on a connection.
+/// Guards that close a connection on a timeout or a stop signal.
 #pragma once
 
 #include "port/clock.h"
@@ -8,7 +8,7 @@
 
 namespace dlog::port {
 
-/// Closes the connection when its time is up, which ends what is pending on it.
+/// Closes the connection after `span`, which cancels its pending operations.
 class CloseAfter final : public Timer {
   public:
     CloseAfter(Clock& clock, Connection& connection, Duration span) : connection_(connection) {
@@ -20,7 +20,7 @@ class CloseAfter final : public Timer {
     Connection& connection_;
 };
 
-/// Closes the connection when the core stops, which then does not wait for its client.
+/// Closes the connection when `stopping` is raised, so that shutdown does not wait for the peer.
 class CloseAtStop final : public Notifier::Listener {
   public:
     CloseAtStop(StopSignal& stopping, Connection& connection) : connection_(connection) {

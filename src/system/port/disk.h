@@ -1,4 +1,4 @@
-/// The Disk port: files and folders. No call blocks a core's loop.
+/// The Disk port: files and directories. No call blocks the event loop.
 #pragma once
 
 #include <cstdint>
@@ -18,11 +18,11 @@ namespace dlog::port {
 enum class DiskError : std::uint8_t {
     kNotFound,
     kExists,
-    kNoSpace,       ///< The device or a quota is full; the operation may be tried again later.
+    kNoSpace,       ///< The device or a quota is full. The operation can be retried later.
     kLocked,        ///< Another process holds the lock file.
     kTooManyFiles,  ///< The process has no file descriptors left.
     kDenied,
-    kIo,  ///< The device failed; what was being written may or may not be there.
+    kIo,  ///< The device failed. A write may or may not have taken effect.
 };
 
 [[nodiscard]] std::string_view disk_error_name(DiskError error);
@@ -30,8 +30,8 @@ enum class DiskError : std::uint8_t {
 template <class T>
 using DiskResult = std::expected<T, DiskError>;
 
-/// An open file. Closed when the last reference goes. Positions are explicit; there is no file
-/// cursor.
+/// An open file, closed when the last reference is dropped. It has no cursor: every call takes an
+/// explicit position.
 class File {
   public:
     virtual ~File() = default;
@@ -40,11 +40,11 @@ class File {
 using FilePtr = std::shared_ptr<File>;
 
 enum class OpenMode : std::uint8_t {
-    kRead,          ///< Must exist.
-    kReadWrite,     ///< Must exist.
-    kCreate,        ///< Read and write; made empty when it does not exist.
-    kCreateNew,     ///< Read and write; fails with kExists when it exists.
-    kCreateSecret,  ///< Like kCreateNew; other users of the machine cannot read the file.
+    kRead,          ///< The file must exist.
+    kReadWrite,     ///< The file must exist.
+    kCreate,        ///< Read and write. Creates the file if it is missing.
+    kCreateNew,     ///< Read and write. Fails with kExists if the file exists.
+    kCreateSecret,  ///< Like kCreateNew, but only the owner can read the file.
 };
 
 struct FileInfo {
@@ -57,25 +57,25 @@ struct SpaceInfo {
     std::uint64_t total_bytes = 0;
 };
 
-/// Paths are relative to the process or absolute, '/'-separated. Bytes from `write` are seen by
-/// `read` and by `Connection::write` at once, but survives a crash of the machine only after
-/// `sync`; a name that was made, removed or renamed survives one only after its folder was synced.
+/// Paths are '/'-separated, and absolute or relative to the working directory. Written bytes are
+/// immediately visible to `read` and `Connection::write`, but survive a machine crash only after
+/// `sync`. A create, remove or rename survives one only after its directory is synced.
 class Disk {
   public:
     virtual ~Disk() = default;
 
     virtual Task<DiskResult<FilePtr>> open(std::string path, OpenMode mode) = 0;
-    /// Reads up to into.size() bytes; returns how many, fewer only at the file's end.
+    /// Reads up to into.size() bytes and returns the count, which is short only at the end of the
+    /// file.
     virtual Task<DiskResult<std::size_t>> read(FilePtr file, std::uint64_t position,
                                                MutableBytes into) = 0;
-    /// Writes all parts one after another from `position` on. After an error any prefix of each
-    /// page may be there.
+    /// Writes the buffers contiguously, starting at `position`. After an error, any prefix of each
+    /// page may have been written.
     virtual Task<DiskResult<void>> write(FilePtr file, std::uint64_t position,
                                          std::vector<Buffer> parts) = 0;
-    /// Returns when everything written to all of `files` before the call, and the names in all of
-    /// `directories`, are on stable storage. One call for many files costs much less than many
-    /// calls. A file that the device refused takes no more writes and syncs until it is opened
-    /// anew, and what it refused is not written by a later sync either.
+    /// Returns when all earlier writes to `files`, and the entries of `directories`, are durable.
+    /// One call for many files is much cheaper than many calls. After a device error, a file
+    /// rejects writes and syncs until it is reopened, and no later sync writes the failed data.
     virtual Task<DiskResult<void>> sync(std::vector<FilePtr> files,
                                         std::vector<std::string> directories) = 0;
     virtual Task<DiskResult<void>> truncate(FilePtr file, std::uint64_t size) = 0;
@@ -83,31 +83,31 @@ class Disk {
 
     virtual Task<DiskResult<FileInfo>> stat_path(std::string path) = 0;
     virtual Task<DiskResult<void>> remove(std::string path) = 0;
-    /// Removes a folder and all that is in it.
+    /// Removes a directory recursively.
     virtual Task<DiskResult<void>> remove_all(std::string path) = 0;
-    /// Replaces `to` when it exists.
+    /// Replaces `to` if it exists.
     virtual Task<DiskResult<void>> rename(std::string from, std::string to) = 0;
-    /// Makes the folder and its parents; no error when it is there already.
+    /// Creates the directory and its parents. Succeeds if it already exists.
     virtual Task<DiskResult<void>> make_directories(std::string path) = 0;
-    /// Names of a folder's entries, sorted, without "." and "..".
+    /// Returns the sorted entry names of a directory, without "." and "..".
     virtual Task<DiskResult<std::vector<std::string>>> list(std::string path) = 0;
     virtual Task<DiskResult<SpaceInfo>> space(std::string path) = 0;
-    /// Creates the file and holds an exclusive lock on it until the result is dropped. kLocked when
-    /// another process has it.
+    /// Creates the file and locks it exclusively until the result is dropped. Fails with kLocked if
+    /// another process holds the lock.
     virtual Task<DiskResult<FilePtr>> lock(std::string path) = 0;
 };
 
-/// Reads the whole file; kNotFound when it is not there.
+/// Reads a whole file. Fails with kNotFound if it is missing, and kIo if it exceeds `limit_bytes`.
 Task<DiskResult<Buffer>> read_file(Disk& disk, std::string path, std::uint64_t limit_bytes);
 
-/// Writes a file with `contents` and nothing else under `path`, not yet on stable storage.
+/// Creates or overwrites `path` with `contents`, without syncing it.
 Task<DiskResult<FilePtr>> write_file(Disk& disk, std::string path, Buffer contents);
 
-/// Replaces `path` by a file with `contents` so that a crash leaves either the old or the new one:
-/// writes `path`.tmp, syncs it, renames it and syncs the folder.
+/// Atomically replaces `path` with `contents`: writes `path`.tmp, syncs it, renames it and syncs
+/// the directory. A crash leaves either the old file or the new one.
 Task<DiskResult<void>> replace_file(Disk& disk, std::string path, Buffer contents);
 
-/// The folder part of a path, "." when it has none.
+/// Returns the directory part of a path, or "." if it has none.
 [[nodiscard]] std::string parent_path(std::string_view path);
 
 }  // namespace dlog::port

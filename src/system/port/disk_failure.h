@@ -1,4 +1,4 @@
-/// Errors of a disk in words.
+/// Formats disk errors as messages.
 #pragma once
 
 #include <string>
@@ -8,7 +8,7 @@
 
 namespace dlog::port {
 
-/// `what` stands before the path of the file or folder, as in "cannot read /data/meta: …".
+/// `what` precedes the path, as in "cannot read /data/meta: …".
 [[nodiscard]] inline std::string disk_failure(std::string_view what, std::string_view path,
                                               DiskError error) {
     return std::string(what).append(" ").append(path).append(": ").append(disk_error_name(error));

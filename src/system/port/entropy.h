@@ -1,5 +1,4 @@
-/// The Entropy port: numbers that nobody can predict (the system's generator), or that a seed
-/// decides (the simulator).
+/// The Entropy port: random numbers, unpredictable in production and seeded in the simulator.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,6 @@
 #include "port/net.h"
 
-#include <charconv>
-
+#include "base/parse_number.h"
 #include "base/result.h"
 
 namespace dlog::port {
@@ -52,10 +51,8 @@ bool parse_endpoint(std::string_view text, Endpoint& endpoint) {
     const std::size_t colon = text.rfind(':');
     if (colon == std::string_view::npos) return false;
     std::string_view host = text.substr(0, colon);
-    const std::string_view digits = text.substr(colon + 1);
     std::uint16_t port = 0;
-    const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), port);
-    if (error != std::errc() || end != digits.data() + digits.size()) return false;
+    if (!parse_into(text.substr(colon + 1), port)) return false;
     if (host.starts_with('[') && host.ends_with(']')) {
         host = host.substr(1, host.size() - 2);
     } else if (host.find(':') != std::string_view::npos) {

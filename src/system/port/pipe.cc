@@ -15,9 +15,9 @@ namespace dlog::port {
 
 namespace {
 
-constexpr std::size_t kWaitingMost = 1 << 20;
+constexpr std::size_t kWaitingMax = 1 << 20;
 
-/// The bytes that go one way.
+/// The buffer for one direction of the pipe.
 struct Flow {
     std::deque<Buffer> bytes;
     std::size_t size = 0;
@@ -51,7 +51,7 @@ class PipeEnd final : public Connection {
             while (!is_closed_ && in_.bytes.empty() && !in_.is_writer_gone) {
                 co_await in_.changed.wait();
             }
-            // As with a socket, whoever wrote goes on before the other side answers.
+            // As with a socket, let the writer continue before the reader responds.
             if (!is_closed_) co_await yield(spawn_);
         }
         if (is_closed_) co_return std::unexpected(NetError::kClosed);
@@ -69,7 +69,7 @@ class PipeEnd final : public Connection {
                 if (!loaded) co_return std::unexpected(NetError::kFile);
                 bytes = *std::move(loaded);
             }
-            while (!is_closed_ && !out_.is_reader_gone && out_.size >= kWaitingMost) {
+            while (!is_closed_ && !out_.is_reader_gone && out_.size >= kWaitingMax) {
                 co_await out_.changed.wait();
             }
             if (is_closed_) co_return std::unexpected(NetError::kClosed);
@@ -85,7 +85,7 @@ class PipeEnd final : public Connection {
     void close() override {
         if (is_closed_) return;
         is_closed_ = true;
-        // A reader or writer that is woken here may drop this end.
+        // A reader or writer that is woken here may destroy this end.
         const std::shared_ptr<Flows> flows = flows_;
         Flow& in = in_;
         Flow& out = out_;
@@ -99,7 +99,7 @@ class PipeEnd final : public Connection {
     [[nodiscard]] const std::string& peer() const override { return peer_; }
 
   private:
-    /// Nothing is there only when the other end has finished.
+    /// Moves buffered bytes into `into`. Returns 0 only if the other end has closed.
     std::size_t take(MutableBytes into) {
         std::size_t taken = 0;
         while (taken < into.size() && !in_.bytes.empty()) {
@@ -113,9 +113,9 @@ class PipeEnd final : public Connection {
                 front = front.slice(size, front.size() - size);
             }
         }
-        const bool was_full = in_.size >= kWaitingMost;
+        const bool was_full = in_.size >= kWaitingMax;
         in_.size -= taken;
-        if (was_full && in_.size < kWaitingMost) in_.changed.notify_all();
+        if (was_full && in_.size < kWaitingMax) in_.changed.notify_all();
         return taken;
     }
 

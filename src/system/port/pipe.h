@@ -1,4 +1,4 @@
-/// A stream between two parts of one core.
+/// An in-memory connection between two components on the same core.
 #pragma once
 
 #include <string>
@@ -9,14 +9,14 @@
 
 namespace dlog::port {
 
-/// Both ends belong to the core that made them and cannot leave it.
+/// Both ends belong to the core that created them and cannot move to another.
 struct Pipe {
     ConnectionPtr client;
     ConnectionPtr server;
 };
 
-/// `peer` is what either end says of the other. Parts that are ranges of files are read from
-/// `disk`. An end that is not read holds up the other once a megabyte waits for it.
+/// Both ends report `peer` as the peer address. File ranges are read from `disk`. A writer waits
+/// once a megabyte is buffered for the other end.
 [[nodiscard]] Pipe make_pipe(Disk& disk, Spawn& spawn, std::string peer);
 
 }  // namespace dlog::port

@@ -44,7 +44,7 @@ TEST_CASE("an end of a pipe reads what the other one writes, and then its end") 
     std::optional<NetResult<void>> written;
     ports.spawn.spawn(write(pipe.client.get(), one(bytes(60, 1)), &written));
     CHECK(written.has_value());
-    // The writer goes on first.
+    // The writer continues before the reader resumes.
     CHECK_FALSE(size.has_value());
     REQUIRE(world.run_until([&] { return size.has_value(); }, seconds(1)));
     CHECK(**size == 60);

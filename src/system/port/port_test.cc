@@ -19,7 +19,7 @@ using namespace dlog::port;
 
 namespace {
 
-/// Time that a test moves.
+/// A clock that the test advances.
 class FakeClock final : public Clock {
   public:
     [[nodiscard]] Instant now() const override { return now_; }
@@ -70,7 +70,7 @@ Task<void> store_sum(int a, int b, int* sum) {
     *sum = co_await add(a, b);
 }
 
-/// Tells when it is destroyed.
+/// Records its own destruction.
 class Witness {
   public:
     explicit Witness(std::vector<int>* log, int number) : log_(log), number_(number) {}
@@ -185,7 +185,7 @@ Task<void> sleep_and_count(Clock* clock, Duration span, int* count) {
 
 // ---- fakes of Net and Disk
 
-/// Gives what it holds in pieces of a fixed size, then `end`.
+/// Returns its data in fixed-size pieces, then `end`.
 class FakeConnection final : public Connection {
   public:
     FakeConnection(std::string bytes, std::size_t piece, NetResult<std::size_t> end)
@@ -234,7 +234,7 @@ class FakeFile final : public File {
     std::string path_;
 };
 
-/// Writes down what it is asked to do and fails at the step it is told to.
+/// Records its calls, and fails at a configurable step.
 class FakeDisk final : public Disk {
   public:
     std::vector<std::string> steps;
@@ -349,7 +349,7 @@ TEST_CASE("an armed timer fires once, and not after it was disarmed or destroyed
     clock.arm(*destroyed, Instant{10});
     CHECK(fires.is_armed());
     clock.disarm(disarmed);
-    clock.disarm(disarmed);  // again changes nothing
+    clock.disarm(disarmed);  // idempotent
     destroyed.reset();
     CHECK(clock.armed_count() == 1);
     clock.advance_to(Instant{9});
@@ -385,7 +385,7 @@ TEST_CASE("a notification wakes all who wait, in the order they came") {
     CHECK(woken.empty());
     notifier.notify_all();
     CHECK(woken == std::vector<int>{1, 2, 3});
-    notifier.notify_all();  // nothing is stored, nobody waits
+    notifier.notify_all();  // no waiters, and the signal is not stored
     CHECK(woken.size() == 3);
 }
 
@@ -407,7 +407,8 @@ TEST_CASE("a notification within a notification wakes newcomers only") {
     start_detached(wait_then_notify(&notifier, &woken));
     start_detached(wait_and_note(&notifier, 3, &woken));
     notifier.notify_all();
-    // The second waiter's own notification finds the first, which waits again, and not the third.
+    // The second waiter's nested notification wakes the first, which is waiting again, but not the
+    // third.
     CHECK(woken == std::vector<int>{1, 10, 2, 11, 3});
     CHECK(!notifier.has_waiters());
 }

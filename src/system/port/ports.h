@@ -1,4 +1,4 @@
-/// The world as one core of a node sees it.
+/// The interfaces (ports) through which one core of a node accesses time, I/O and randomness.
 #pragma once
 
 namespace dlog {
@@ -13,8 +13,8 @@ class Net;
 class Spawn;
 class Entropy;
 
-/// References to one core's ports. The program that is composed keeps the bodies alive longer than
-/// every driver.
+/// References to one core's clock, I/O and randomness interfaces. Their implementations outlive all
+/// code that uses them.
 struct Ports {
     Clock& clock;
     Disk& disk;

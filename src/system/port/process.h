@@ -1,4 +1,4 @@
-/// Another program that the node runs.
+/// A child process of the node.
 #pragma once
 
 #include <expected>
@@ -13,47 +13,47 @@
 
 namespace dlog::port {
 
-/// Any core may call it. Its streams tell of its end.
+/// Callable from any core. The process's streams close when it exits.
 class Process {
   public:
     virtual ~Process() = default;
-    /// Ends it at once, wherever it is.
+    /// Kills the process immediately.
     virtual void kill() = 0;
-    /// Waits on the core that started it until it has ended, and kills it if that takes longer than
-    /// `patience`. Returns how it ended, as in "exit status 1" or "signal 9 (Killed)". To be
-    /// awaited once, before this is destroyed.
+    /// Waits for the process to exit, and kills it after `patience`. Returns the exit reason, such
+    /// as "exit status 1" or "signal 9 (Killed)". Await this once before destruction, on the core
+    /// that started the process.
     [[nodiscard]] virtual Task<std::string> ended(Duration patience) = 0;
 };
 
-/// Memory that this process and another one both have. Any core may use its part.
+/// Memory shared with another process. Any core may use its own region.
 class SharedMemory {
   public:
     virtual ~SharedMemory() = default;
     [[nodiscard]] virtual MutableBytes bytes() = 0;
 };
 
-/// Passes connections to a process. For one core at a time.
-class Lender {
+/// Hands sockets off to a child process. Only one core may use it at a time.
+class SocketHandoff {
   public:
-    virtual ~Lender() = default;
-    /// Gives the process a descriptor of the connection, which leaves its core until `Net::adopt`
-    /// takes it back. Never waits. Returns false, and changes nothing, unless the connection is a
-    /// plain socket on which nothing is pending.
+    virtual ~SocketHandoff() = default;
+    /// Sends the connection's descriptor to the process, and detaches the connection from its core
+    /// until `Net::adopt`. Never blocks. Returns false, and changes nothing, unless the connection
+    /// is a plain socket with no pending operation.
     [[nodiscard]] virtual bool lend(Connection& connection) = 0;
 };
 
 struct StartedProcess {
     std::unique_ptr<Process> process;
-    /// They belong to the core that started it.
+    /// The streams belong to the core that started the process.
     std::vector<ConnectionPtr> streams;
-    std::vector<std::unique_ptr<Lender>> lenders = {};
-    /// The process can only read this.
+    std::vector<std::unique_ptr<SocketHandoff>> lenders = {};
+    /// Read-only for the child process.
     std::shared_ptr<SharedMemory> memory = {};
-    /// The process writes this, so nothing in it can be trusted.
+    /// Written by the child process, so its contents are untrusted.
     std::shared_ptr<SharedMemory> notes = {};
 };
 
-/// The error is a sentence without a full stop.
+/// The error is a message without a final period.
 using StartResult = std::expected<StartedProcess, std::string>;
 
 }  // namespace dlog::port

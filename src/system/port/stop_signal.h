@@ -1,4 +1,4 @@
-/// A stop that loops of one core pause for.
+/// A cancellation signal that interrupts the sleeps of background loops on one core.
 #pragma once
 
 #include <coroutine>
@@ -10,23 +10,23 @@
 
 namespace dlog::port {
 
-/// Raised once, and it stays raised. A Notifier reaches only those who wait at that moment: a loop
-/// that was busy then would sleep through the stop. None of it may be touched from another core.
+/// Stays raised once it is raised. A Notifier wakes only its current waiters, so a loop that was
+/// busy at that moment would miss the stop. Must not be accessed from another core.
 class StopSignal {
   public:
     class Pause;
 
     [[nodiscard]] bool is_raised() const { return is_raised_; }
-    /// Wakes all who pause. Raising it again does nothing.
+    /// Wakes all paused coroutines. Idempotent.
     void raise() {
         is_raised_ = true;
         raised_.notify_all();
     }
-    /// `if (!co_await stopping.pause_until(clock, time)) break;`: true at that time, false as soon
-    /// as the signal is raised, and at once if it is.
+    /// Sleeps until `time` and yields true, or yields false as soon as the signal is raised. Usage:
+    /// `if (!co_await stopping.pause_until(clock, time)) break;`.
     [[nodiscard]] Pause pause_until(Clock& clock, Instant time);
     [[nodiscard]] Pause pause_for(Clock& clock, Duration span);
-    /// Calls `listener` when the signal is raised, which it is not yet.
+    /// Calls `listener` when the signal is raised. The signal must not be raised yet.
     void add(Notifier::Listener& listener) {
         DLOG_ASSERT(!is_raised_);
         raised_.add(listener);

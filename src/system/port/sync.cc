@@ -42,8 +42,8 @@ void Notifier::add(Listener& listener) {
 
 void Notifier::notify_all() {
     if (waiters_.is_alone() || Teardown::is_under_way()) return;
-    // The present waiters move to a list of this call's own: a called listener may wait here again,
-    // destroy another one or this very Notifier.
+    // Move the current waiters to a local list, because a listener may wait here again, destroy
+    // another listener, or destroy this Notifier.
     detail::WaitLink woken;
     woken.insert_before(waiters_);
     waiters_.unlink();

@@ -1,4 +1,4 @@
-/// Coroutines of one core wait for each other by these. No other core may touch them.
+/// Synchronization primitives for the coroutines of one core. They are not thread-safe.
 #pragma once
 
 #include <coroutine>
@@ -12,7 +12,7 @@ namespace dlog::port {
 
 namespace detail {
 
-/// A place in a circular list; alone, it points at itself.
+/// A node of an intrusive circular list. An unlinked node points to itself.
 struct WaitLink {
     WaitLink* previous = this;
     WaitLink* next = this;
@@ -38,8 +38,8 @@ struct WaitLink {
 
 }  // namespace detail
 
-/// Wakes all who wait. There is no stored signal: check the condition, then wait, in a loop. A
-/// coroutine that is destroyed while it waits leaves the list.
+/// A condition variable for coroutines. Notifications are not stored, so check the condition and
+/// wait in a loop. A waiting coroutine that is destroyed is removed from the list.
 class Notifier {
   public:
     Notifier() = default;
@@ -47,27 +47,26 @@ class Notifier {
     Notifier& operator=(const Notifier&) = delete;
     ~Notifier();
 
-    /// Resumes, in the order they came, those who were waiting at the time of the call.
+    /// Resumes the current waiters in FIFO order.
     void notify_all();
     [[nodiscard]] bool has_waiters() const { return !waiters_.is_alone(); }
 
     class Listener;
     class Waiter;
-    /// Calls `listener` at the next notification, once; it listens nowhere else. By a listener at
-    /// each, one coroutine waits for many notifiers.
+    /// Calls `listener` once, at the next notification. It must not be registered elsewhere. A
+    /// coroutine can wait for several notifiers by adding one listener to each.
     void add(Listener& listener);
 
-    /// `co_await notifier.wait()`.
+    /// Usage: `co_await notifier.wait()`.
     [[nodiscard]] Waiter wait();
-    /// `bool notified = co_await notifier.wait_until(clock, deadline)`: false when the deadline
-    /// came first.
+    /// Awaiting the result yields true on a notification, and false if the deadline passes first.
     [[nodiscard]] Waiter wait_until(Clock& clock, Instant deadline);
 
   private:
     detail::WaitLink waiters_;
 };
 
-/// Called by a notification. Its destructor, or `stop_listening`, takes it off the list.
+/// A notification callback. Its destructor and `stop_listening` unregister it.
 class Notifier::Listener : private detail::WaitLink {
   public:
     [[nodiscard]] bool is_listening() const { return !is_alone(); }
@@ -100,10 +99,10 @@ class Notifier::Waiter final : private Timer, private Listener {
     bool was_notified_ = false;
 };
 
-/// Counts what is under way so that a stop can wait for it.
+/// Counts in-flight operations, so that shutdown can wait for them.
 class Gate {
   public:
-    /// Held while a piece of work runs.
+    /// An RAII guard for one in-flight operation.
     class Hold {
       public:
         Hold() = default;
@@ -127,7 +126,7 @@ class Gate {
     [[nodiscard]] std::uint64_t held() const { return held_; }
     [[nodiscard]] bool is_closed() const { return is_closed_; }
     void close() { is_closed_ = true; }
-    /// `co_await` in a loop: `while (gate.held() > 0) co_await gate.left().wait();`
+    /// Notified when the count reaches 0: `while (gate.held() > 0) co_await gate.left().wait();`
     [[nodiscard]] Notifier& left() { return left_; }
 
   private:

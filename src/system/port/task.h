@@ -1,5 +1,4 @@
-/// `Task<T>`: a coroutine that starts when it is awaited and hands its result to the one that
-/// awaits it.
+/// `Task<T>` is a lazy coroutine: it starts when awaited, and returns its result to the awaiter.
 #pragma once
 
 #include <coroutine>
@@ -30,7 +29,7 @@ struct TaskPromiseBase {
 
     [[nodiscard]] std::suspend_always initial_suspend() const noexcept { return {}; }
     [[nodiscard]] FinalAwaiter final_suspend() const noexcept { return {}; }
-    // Exceptions are caught at the edge of the room that owns the library that throws them.
+    // Exceptions must be caught at the boundary of the module that wraps the throwing library.
     [[noreturn]] void unhandled_exception() const noexcept { std::terminate(); }
 };
 
@@ -57,7 +56,7 @@ struct TaskPromise<void> : TaskPromiseBase {
 
 }  // namespace detail
 
-/// Owns its coroutine. Await it exactly once, or give it to `Spawn::spawn`, or drop it unstarted.
+/// Owns its coroutine. Await it exactly once, pass it to `Spawn::spawn`, or destroy it unstarted.
 template <class T>
 class [[nodiscard]] Task {
   public:
@@ -85,8 +84,7 @@ class [[nodiscard]] Task {
         T await_resume() const { return handle.promise().take(); }
     };
 
-    /// The frame lives as long as this Task object, which the awaiting expression keeps until its
-    /// end.
+    /// The frame lives as long as this Task, which lasts until the end of the awaiting expression.
     Awaiter operator co_await() && {
         DLOG_ASSERT(handle_);
         return Awaiter{handle_};
@@ -110,7 +108,7 @@ inline Task<void> TaskPromise<void>::get_return_object() {
     return Task<void>(std::coroutine_handle<TaskPromise<void>>::from_promise(*this));
 }
 
-/// The coroutine under `start_detached`: starts at once, frees itself at its end.
+/// The coroutine type of `start_detached`. It starts eagerly and frees itself when it finishes.
 struct Detached {
     struct promise_type {
         Detached get_return_object() const noexcept { return {}; }
@@ -123,7 +121,7 @@ struct Detached {
 
 }  // namespace detail
 
-/// Runs `task` here and now until it first suspends; from then on it lives by itself.
+/// Runs `task` inline until it first suspends. It then continues detached.
 inline detail::Detached start_detached(Task<void> task) {
     co_await std::move(task);
 }

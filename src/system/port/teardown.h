@@ -1,6 +1,5 @@
-/// Destroying suspended coroutines. A simulated crash, or a test that gives up, destroys a node's
-/// coroutine frames where they stand; this is what keeps their destructors from waking each other
-/// meanwhile.
+/// Supports destroying suspended coroutines. A simulated crash or an aborted test destroys all of a
+/// node's coroutine frames, and their destructors must not resume other coroutines.
 #pragma once
 
 namespace dlog::port {
@@ -9,8 +8,8 @@ namespace detail {
 inline constinit thread_local bool is_tearing_down = false;
 }  // namespace detail
 
-/// While one lives, nothing on this thread resumes a coroutine: notifications are dropped, and
-/// objects that would assert that nobody waits for them let go of their waiters instead.
+/// While an instance exists, nothing on this thread resumes a coroutine. Notifications are dropped,
+/// and objects unlink their waiters instead of asserting that they have none.
 class Teardown {
   public:
     Teardown() : was_under_way_(detail::is_tearing_down) { detail::is_tearing_down = true; }
@@ -18,7 +17,7 @@ class Teardown {
     Teardown& operator=(const Teardown&) = delete;
     ~Teardown() { detail::is_tearing_down = was_under_way_; }
 
-    /// Asked by whatever resumes a coroutine from a destructor.
+    /// Code that resumes a coroutine from a destructor must check this first.
     [[nodiscard]] static bool is_under_way() { return detail::is_tearing_down; }
 
   private:

@@ -1,4 +1,4 @@
-/// Lets a long loop share its core without starving.
+/// Lets a long-running loop yield its core without being starved.
 #pragma once
 
 #include <coroutine>
@@ -8,8 +8,8 @@
 
 namespace dlog::port {
 
-/// Like `yield_if_due`, but after each yield the coroutine may run for kLength. Otherwise it would
-/// make one iteration per turn while other coroutines use up each turn before it.
+/// Like `yield_if_due`, but guarantees the coroutine kLength of run time after each yield.
+/// Otherwise, on a busy core, it would advance only one step per event loop iteration.
 class TimeSlice {
   public:
     static constexpr Duration kLength = milliseconds(1);
@@ -31,7 +31,7 @@ class TimeSlice {
         }
     };
 
-    /// `ports` belong to the core that runs now.
+    /// `ports` must belong to the current core.
     [[nodiscard]] Awaiter yield_if_due(const Ports& ports) {
         return {port::yield_if_due(ports), end_};
     }

@@ -7,7 +7,7 @@
 namespace dlog::port {
 namespace {
 
-/// A loop with one coroutine, whose time the test moves.
+/// An event loop with one coroutine, and a clock that the test advances.
 struct SteppedLoop final : Clock, Spawn {
     [[nodiscard]] Instant now() const override { return turn_start; }
     [[nodiscard]] Instant exact_now() const override { return time; }

@@ -1,4 +1,4 @@
-/// Keeps the turns of an event loop short. No turn is long in the simulator.
+/// Keeps each iteration (turn) of the event loop short. In the simulator, turns take no time.
 #pragma once
 
 #include "base/time.h"
@@ -19,13 +19,14 @@ struct YieldIfDue : Yield {
     [[nodiscard]] bool await_ready() const { return !is_turn_over(clock); }
 };
 
-/// `co_await yield_if_due(ports)` belongs in each loop whose length a client chooses.
+/// Use `co_await yield_if_due(ports)` in every loop whose length a client controls.
 [[nodiscard]] inline YieldIfDue yield_if_due(const Ports& ports) {
     return {{ports.spawn}, ports.clock};
 }
 
-/// For coroutines that are woken in large numbers: after a single yield, all of them would run in
-/// the next turn. The wait is bounded, because every turn of a saturated loop is long.
+/// Yields until the current event loop turn has time left. Use it for coroutines that are woken in
+/// bulk: after a single yield, all would run in the next turn. The wait is bounded, because every
+/// turn of a saturated loop is long.
 [[nodiscard]] inline Task<void> await_short_turn(const Ports* ports) {
     constexpr int kTurnsMax = 32;
     for (int i = 0; i < kTurnsMax && is_turn_over(ports->clock); ++i) co_await yield(ports->spawn);

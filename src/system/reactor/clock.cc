@@ -39,8 +39,7 @@ void CoreClock::refresh() {
 }
 
 void CoreClock::fire_due() {
-    // At most as many as are armed now: one that arms itself again for the past cannot keep the
-    // loop here.
+    // Limit the count, so that a timer that rearms itself with a past deadline cannot loop forever.
     for (std::size_t left = heap_.size(); left > 0 && !heap_.empty(); --left) {
         if (heap_.front().deadline > now_) return;
         port::Timer& timer = *heap_.front().timer;

@@ -1,5 +1,4 @@
-/// The real clock of one core: CLOCK_MONOTONIC read once or twice a loop turn, and its timers in a
-/// heap.
+/// The production Clock of one core: a cached CLOCK_MONOTONIC reading and a timer heap.
 #pragma once
 
 #include <vector>
@@ -9,13 +8,12 @@
 
 namespace dlog::reactor {
 
-/// CLOCK_MONOTONIC. Any thread.
+/// Reads CLOCK_MONOTONIC. Thread-safe.
 [[nodiscard]] Instant monotonic_now();
 
-/// Owned by one core's loop. `now()` is cached: it is read when the loop wakes and again after it
-/// has handled the events it woke for, so within one turn time stands still. `wall_now()` is read
-/// each time. Timers lie in a 4-ary heap by (deadline, sequence); arming and disarming cost O(log
-/// n) and no allocation.
+/// Owned by one core's event loop. `now()` is cached: it is refreshed when the loop wakes, and
+/// again after the loop has handled its events. `wall_now()` is not cached. Timers are in a 4-ary
+/// heap ordered by (deadline, sequence). Arming and disarming take O(log n) and do not allocate.
 class CoreClock final : public port::Clock {
   public:
     CoreClock() { refresh(); }
@@ -24,10 +22,10 @@ class CoreClock final : public port::Clock {
     [[nodiscard]] Timestamp wall_now() const override;
 
     void refresh();
-    /// Fires what is due. A timer that is armed meanwhile, even for the past, waits for the next
-    /// call.
+    /// Fires the expired timers. A timer armed during the call waits for the next call, even if its
+    /// deadline has passed.
     void fire_due();
-    /// kNever when no timer is armed.
+    /// Returns kNever if no timer is armed.
     [[nodiscard]] Instant next_deadline() const;
     [[nodiscard]] std::size_t armed_count() const { return heap_.size(); }
 

@@ -1,4 +1,4 @@
-/// The heap of timers against a plain model.
+/// Compares the timer heap with a simple model.
 #include "reactor/clock.h"
 
 #include <doctest/doctest.h>
@@ -25,7 +25,7 @@ class Noting final : public port::Timer {
     std::vector<int>& fired_numbers_;
 };
 
-/// Arms itself again for a time that has passed.
+/// Rearms itself with a past deadline.
 class Restless final : public port::Timer {
   public:
     explicit Restless(port::Clock& clock) : clock_(clock) {}

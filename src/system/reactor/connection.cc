@@ -27,12 +27,12 @@ using port::Task;
 
 namespace {
 
-/// Reads shorter than this read ahead, this much at most.
+/// The read-ahead buffer size. Only reads smaller than this use it.
 constexpr std::size_t kAheadBytes = 4096;
-/// The most bytes of one system call: bounds how long the loop or a pool thread is held.
+/// Limits the bytes per system call, and so how long it occupies the event loop or a pool thread.
 constexpr std::size_t kBytesPerCall = 256 * 1024;
 constexpr std::size_t kVectorsPerCall = 64;
-/// This many bytes cost about as much as a call without any.
+/// Transferring this many bytes costs about as much as the overhead of one system call.
 constexpr std::uint64_t kBytesPerStep = 16 * 1024;
 
 std::uint64_t cost_of(std::uint64_t size_bytes) {
@@ -74,7 +74,7 @@ bool TcpConnection::join(Loop& loop) {
         errno = ECONNABORTED;
         return false;
     }
-    // The socket's present state comes as its first event.
+    // epoll reports the socket's current readiness as the first event.
     if (!loop.watch(*this, fd_, EPOLLIN | EPOLLOUT | EPOLLRDHUP)) return false;
     loop_ = &loop;
     share_ = {};
@@ -83,8 +83,7 @@ bool TcpConnection::join(Loop& loop) {
 
 TcpConnection::~TcpConnection() {
     close();
-    // A write that the pool still performs when the loop has finished ends before this is
-    // destroyed.
+    // Any thread pool write that outlasts the event loop has finished before this destructor runs.
     close_descriptor();
 }
 
@@ -92,7 +91,8 @@ void TcpConnection::close() {
     if (std::exchange(is_closed_, true)) return;
     if (loop_ != nullptr) loop_->unwatch(*this, fd_);
     if (is_pool_sending_) {
-        // The pool uses the descriptor: end what it does; the write closes it afterwards.
+        // A pool thread is using the descriptor. Interrupt it, and let the write close the
+        // descriptor.
         ::shutdown(fd_, SHUT_RDWR);
     } else {
         close_descriptor();
@@ -112,7 +112,7 @@ void TcpConnection::on_events(std::uint32_t events) {
         is_writable_ = true;
         has_seen_writable_ = true;
     }
-    FairLine& line = loop_->line();
+    FairQueue& line = loop_->line();
     if (reader_ && is_readable_) line.wait(share_, std::exchange(reader_, nullptr));
     if (writer_ && is_writable_) line.wait(share_, std::exchange(writer_, nullptr));
 }
@@ -147,7 +147,7 @@ Task<NetResult<std::size_t>> TcpConnection::read(MutableBytes into) {
 std::int64_t TcpConnection::receive(MutableBytes into) {
     if (into.size() < kAheadBytes) return receive_ahead(into);
     const ssize_t count = ::recv(fd_, into.data(), into.size(), 0);
-    // A short read has emptied the socket: what comes later is a new event (epoll(7)).
+    // A short read has drained the socket, so later data triggers a new event (epoll(7)).
     if (count > 0 && static_cast<std::size_t>(count) < into.size()) is_readable_ = is_hung_up_;
     return count;
 }
@@ -184,12 +184,12 @@ std::size_t TcpConnection::take_ahead(MutableBytes into) {
 Task<NetResult<void>> TcpConnection::write(std::vector<OutPart> parts) {
     DLOG_ASSERT(!is_writing_);
     is_writing_ = true;
-    // Empty parts may not follow MSG_MORE.
+    // Drop empty parts: a send with MSG_MORE must be followed by more data.
     std::erase_if(parts, is_empty);
     const auto range_count = std::count_if(parts.begin(), parts.end(), [](const OutPart& part) {
         return std::holds_alternative<FileRange>(part);
     });
-    // Between several ranges the kernel would push a short segment after each.
+    // Without TCP_CORK, the kernel would send a short segment after each file range.
     const bool is_corked = range_count > 1 && !is_closed_;
     if (is_corked) set_cork(true);
     Cursor cursor;
@@ -237,7 +237,7 @@ TcpConnection::Step TcpConnection::send_buffers(const std::vector<OutPart>& part
         msghdr message{};
         message.msg_iov = vectors.data();
         message.msg_iovlen = count;
-        // The next bytes share a segment with these.
+        // MSG_MORE lets the next part share a TCP segment with these bytes.
         const int more = end < parts.size() ? MSG_MORE : 0;
         const ssize_t result = ::sendmsg(fd_, &message, MSG_NOSIGNAL | more);
         if (result < 0 && errno == EINTR) return Step::kMoved;
@@ -279,8 +279,8 @@ Task<TcpConnection::Step> TcpConnection::send_range(const FileRange* range, Curs
             *loop_, nullptr, [&] { return send_file(fd_, *range, cursor->offset, wanted); });
         is_pool_sending_ = false;
         if (is_closed_) close_descriptor();
-        // The socket may have drained between the pool's attempt and now: then its event has come
-        // already.
+        // If the pool thread's send would have blocked, the socket may have become writable since.
+        // That epoll event has already been consumed, so use the flag that it set.
         if (result.step == Step::kWouldBlock) is_writable_ = has_seen_writable_;
     }
     write_errno_ = result.error;

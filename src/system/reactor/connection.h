@@ -1,4 +1,4 @@
-/// The real Connection: one non-blocking socket in its core's loop.
+/// The production Connection: a non-blocking socket on one core's event loop.
 #pragma once
 
 #include <coroutine>
@@ -12,14 +12,14 @@
 
 namespace dlog::reactor {
 
-/// Owned by one core. Edge-triggered: the socket is in epoll once, for both directions, and a flag
-/// for each remembers whether trying is worth a system call. A request that is answered at once
-/// costs one recv, one sendmsg and one epoll_wait. Short reads (a frame's length) read on into a
-/// borrowed block, from which the next reads are served. File ranges that are in the page cache are
-/// sent by the loop; others by the I/O pool, which may wait for the device.
+/// Owned by one core. The socket is registered with epoll once, edge-triggered, and a flag per
+/// direction caches its readiness. A request with an immediate response costs one recv, one sendmsg
+/// and one epoll_wait. Small reads (such as a frame length) read ahead into a pooled buffer that
+/// serves the next reads. The event loop sends file ranges that are in the page cache. The I/O
+/// thread pool sends the others, because they may block on the disk.
 class TcpConnection final : public port::Connection, private Pollable {
   public:
-    /// Takes `fd` over; null, with errno, when epoll has no room for it.
+    /// Takes ownership of `fd`. Returns null and sets errno if epoll registration fails.
     [[nodiscard]] static port::ConnectionPtr adopt(Loop& loop, int fd, std::string peer);
     TcpConnection(int fd, std::string peer);
     ~TcpConnection() override;
@@ -28,9 +28,9 @@ class TcpConnection final : public port::Connection, private Pollable {
     port::Task<port::NetResult<void>> write(std::vector<port::OutPart> parts) override;
     void close() override;
     void leave() override;
-    /// Goes on in `loop` after `leave`. False as for `adopt`.
+    /// Attaches the connection to `loop` after `leave`. Returns false and sets errno on failure.
     [[nodiscard]] bool join(Loop& loop);
-    /// The socket, if it is open, nothing is pending, and nothing was read ahead; else -1.
+    /// Returns the descriptor if the socket is open, idle and has no read-ahead data. Otherwise -1.
     [[nodiscard]] int idle_descriptor() const {
         const bool is_busy = is_reading_ || is_writing_ || is_pool_sending_ || ahead_ != nullptr;
         return is_closed_ || is_busy || loop_ == nullptr ? -1 : fd_;
@@ -38,7 +38,7 @@ class TcpConnection final : public port::Connection, private Pollable {
     [[nodiscard]] const std::string& peer() const override { return peer_; }
 
   private:
-    /// The position that a write has reached.
+    /// The progress of a write through its parts.
     struct Cursor {
         std::size_t part = 0;
         std::uint64_t offset = 0;
@@ -49,7 +49,7 @@ class TcpConnection final : public port::Connection, private Pollable {
         std::uint64_t sent = 0;
         int error = 0;
     };
-    /// Waits until `slot` is resumed: by an event, or by close.
+    /// Suspends until an epoll event or `close` resumes `slot`.
     struct Wait {
         std::coroutine_handle<>& slot;
         [[nodiscard]] bool await_ready() const { return false; }
@@ -57,7 +57,7 @@ class TcpConnection final : public port::Connection, private Pollable {
         void await_resume() const {}
     };
 
-    /// Waits for this connection's turn in the loop's line.
+    /// Waits for this connection's turn in the event loop's fair queue.
     struct Turn {
         TcpConnection& owner;
         [[nodiscard]] bool await_ready() const { return false; }
@@ -69,7 +69,7 @@ class TcpConnection final : public port::Connection, private Pollable {
 
     void on_events(std::uint32_t events) override;
     void on_stop() override { close(); }
-    /// The result of one recv: bytes, or -1 with errno.
+    /// Performs one recv. Returns the byte count, or -1 with errno set.
     std::int64_t receive(MutableBytes into);
     std::int64_t receive_ahead(MutableBytes into);
     std::size_t take_ahead(MutableBytes into);
@@ -80,21 +80,21 @@ class TcpConnection final : public port::Connection, private Pollable {
     void set_cork(bool is_corked) const;
     void close_descriptor();
 
-    Loop* loop_ = nullptr;  // null between two cores
+    Loop* loop_ = nullptr;  // null while moving between cores
     int fd_;
     bool is_closed_ = false;
     bool is_readable_ = false;
     bool is_writable_ = true;
-    bool is_hung_up_ = false;  // the peer has finished or gone: more reading is always worth it
+    bool is_hung_up_ = false;  // the peer has closed, so a read never blocks
     bool is_reading_ = false;
     bool is_writing_ = false;
     bool is_pool_sending_ = false;
     bool has_seen_writable_ = false;
     int write_errno_ = 0;
-    FairLine::Share share_;
+    FairQueue::Share share_;
     std::coroutine_handle<> reader_;
     std::coroutine_handle<> writer_;
-    std::unique_ptr<std::uint8_t[]> ahead_;  // kAheadBytes when it is there
+    std::unique_ptr<std::uint8_t[]> ahead_;  // the kAheadBytes read-ahead buffer, or null
     std::uint16_t ahead_begin_ = 0;
     std::uint16_t ahead_end_ = 0;
     const std::string peer_;

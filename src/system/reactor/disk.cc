@@ -1,7 +1,5 @@
 #include "reactor/disk.h"
 
-#include <utility>
-
 #include "base/assert.h"
 #include "reactor/files.h"
 
@@ -11,7 +9,7 @@ using port::FilePtr;
 
 namespace {
 
-/// Longer reads go to the pool even when they are in memory: copying them would hold up the loop.
+/// Larger reads use the thread pool even if cached, because the copy would stall the event loop.
 constexpr std::size_t kInlineReadMax = 256 * 1024;
 
 }  // namespace
@@ -27,7 +25,7 @@ CoreDisk::Result<std::size_t> CoreDisk::read(FilePtr file, std::uint64_t positio
     if (into.size() <= kInlineReadMax) {
         const std::int64_t count = read_resident(os_file(file), position, into);
         if (count > 0) done = static_cast<std::size_t>(count);
-        if (count == 0 || done == into.size()) co_return done;  // at the end, or all of it
+        if (count == 0 || done == into.size()) co_return done;  // EOF, or a complete read
     }
     auto rest = co_await on_pool(
         [&] { return blocking::read(os_file(file), position + done, into.subspan(done)); });

@@ -1,4 +1,4 @@
-/// The real Disk of one core: every call that may block runs on the node's I/O pool.
+/// The production Disk of one core. Every call that may block runs on the node's I/O thread pool.
 #pragma once
 
 #include <memory>
@@ -9,7 +9,7 @@
 
 namespace dlog::reactor {
 
-/// Owned by one core. Reads from the page cache are answered at once, on the loop.
+/// Owned by one core. Reads that hit the page cache complete inline on the event loop.
 class CoreDisk final : public port::Disk {
   public:
     CoreDisk(Loop& loop, std::shared_ptr<WorkerPool> io_pool, Syncer& syncer)

@@ -1,4 +1,4 @@
-/// Files: what the Disk port promises, on the real file system.
+/// Tests the guarantees of the Disk port on a real file system.
 #include <doctest/doctest.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -77,11 +77,11 @@ port::Task<void> write_many_parts(port::Disk* disk, std::string path) {
     DLOG_ASSERT(file.has_value());
     CHECK((co_await disk->write(*file, 0, std::move(parts))).has_value());
     Buffer read = Buffer::allocate(expected.size() + 1);
-    // Longer than what is read on the loop.
+    // This read is too large to run inline on the event loop.
     auto count = co_await disk->read(*file, 0, read.mutable_view());
     CHECK((count && *count == expected.size()));
     CHECK(as_text(read.view().subspan(0, expected.size())) == expected);
-    // Not in memory any more, and in short pieces.
+    // Evict the file from the page cache, and read it in small pieces.
     CHECK((co_await disk->sync({*file}, {})).has_value());
     const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
     CHECK(::posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED) == 0);
@@ -92,7 +92,7 @@ port::Task<void> write_many_parts(port::Disk* disk, std::string path) {
         CHECK((count && *count == wanted));
         CHECK(as_text(read.view().subspan(0, wanted)) == expected.substr(position, wanted));
     }
-    // Removed, it is still there for who has it open.
+    // A removed file stays readable through an open handle.
     CHECK((co_await disk->remove(path)).has_value());
     count = co_await disk->read(*file, 0, read.mutable_view());
     CHECK((count && *count == expected.size()));
@@ -112,8 +112,8 @@ port::Task<void> use_names(port::Disk* disk, std::string root) {
     CHECK((co_await disk->sync({}, {root + "/a", root})).has_value());
     const auto fewer = co_await disk->list(root + "/a");
     CHECK((fewer && *fewer == std::vector<std::string>{"b", "two"}));
-    const auto folder = co_await disk->stat_path(root + "/a");
-    CHECK((folder && folder->is_directory));
+    const auto dir = co_await disk->stat_path(root + "/a");
+    CHECK((dir && dir->is_directory));
     CHECK((co_await disk->remove_all(root + "/a")).has_value());
     const auto space = co_await disk->space(root);
     CHECK((space && space->free_bytes > 0 && space->free_bytes <= space->total_bytes));
@@ -141,7 +141,7 @@ port::Task<void> sync_files(port::Disk* disk, std::string root, int count, int r
         auto file = co_await disk->open(root + "/" + std::to_string(i), OpenMode::kCreate);
         DLOG_ASSERT(file.has_value());
         files.push_back(*file);
-        files.push_back(*file);  // twice is once
+        files.push_back(*file);  // duplicates are allowed
     }
     for (int i = 0; i < count * rounds; ++i) {
         const auto& file = files[static_cast<std::size_t>(i) % files.size()];
@@ -150,8 +150,8 @@ port::Task<void> sync_files(port::Disk* disk, std::string root, int count, int r
     }
 }
 
-/// The files' folder has another name when they are synced, so that the file system cannot be found
-/// by it.
+/// Renames the files' directory before the sync, so that its old path no longer finds the file
+/// system.
 port::Task<void> sync_renamed(port::Disk* disk, std::string root) {
     CHECK((co_await disk->make_directories(root + "/old")).has_value());
     std::vector<port::FilePtr> files;
@@ -181,13 +181,13 @@ port::Task<void> fill_up(port::Disk* disk, std::string path) {
     CHECK((co_await disk->write(*file, 0, {bytes})).has_value());
     CHECK(failed_with(co_await disk->write(*file, 8'000, {bytes}), DiskError::kNoSpace));
     ::setrlimit(RLIMIT_FSIZE, &before);
-    // The file is not damaged: the same write succeeds when there is room.
+    // The file is still usable: the same write succeeds once there is space.
     CHECK((co_await disk->write(*file, 8'000, {bytes})).has_value());
     CHECK((co_await disk->sync({*file}, {})).has_value());
 }
 
 port::Task<void> distrust_after_failed_sync(port::Disk* disk) {
-    // A device that cannot be synced stands for one that fails to.
+    // A device that does not support fsync simulates an fsync failure.
     auto file = co_await disk->open("/dev/null", OpenMode::kReadWrite);
     DLOG_ASSERT(file.has_value());
     CHECK((co_await disk->write(*file, 0, {text("x")})).has_value());
@@ -204,32 +204,31 @@ port::Task<void> try_to_lock(port::Disk* disk, std::string path,
 }  // namespace
 
 TEST_CASE("a file holds what was written where it was written") {
-    const TempFolder folder;
+    const TempDirectory dir;
     Reactor reactor({.core_count = 1});
-    reactor.run_and_wait(CoreId(0), [&](port::Ports& ports) {
-        return write_and_read(&ports.disk, folder.file("f"));
-    });
+    reactor.run_and_wait(
+        CoreId(0), [&](port::Ports& ports) { return write_and_read(&ports.disk, dir.file("f")); });
 }
 
 TEST_CASE("many parts are one write, and large and cold reads are whole") {
-    const TempFolder folder;
+    const TempDirectory dir;
     Reactor reactor({.core_count = 1});
     reactor.run_and_wait(CoreId(0), [&](port::Ports& ports) {
-        return write_many_parts(&ports.disk, folder.file("f"));
+        return write_many_parts(&ports.disk, dir.file("f"));
     });
 }
 
 TEST_CASE("names are made, listed, renamed, removed, and missed by their error") {
-    const TempFolder folder;
+    const TempDirectory dir;
     Reactor reactor({.core_count = 1});
     reactor.run_and_wait(CoreId(0),
-                         [&](port::Ports& ports) { return use_names(&ports.disk, folder.path()); });
+                         [&](port::Ports& ports) { return use_names(&ports.disk, dir.path()); });
 }
 
 TEST_CASE("one call syncs many files, also from two cores at once") {
     const std::size_t descriptors_before = open_descriptor_count();
-    const TempFolder left;
-    const TempFolder right;
+    const TempDirectory left;
+    const TempDirectory right;
     {
         Reactor reactor({.core_count = 2});
         reactor.run_and_wait(CoreId(0), [&](port::Ports& ports) {
@@ -241,23 +240,23 @@ TEST_CASE("one call syncs many files, also from two cores at once") {
         reactor.run_and_wait(CoreId(1), [&](port::Ports& ports) {
             return sync_files(&ports.disk, right.path(), 20, 5);
         });
-        // The other core's part is file operations, which a stop lets end.
+        // The other core performs file operations, which shutdown lets finish.
     }
     CHECK(open_descriptor_count() == descriptors_before);
 }
 
 TEST_CASE("files are synced one by one when their folder has gone") {
-    const TempFolder folder;
+    const TempDirectory dir;
     Reactor reactor({.core_count = 1});
-    reactor.run_and_wait(
-        CoreId(0), [&](port::Ports& ports) { return sync_renamed(&ports.disk, folder.path()); });
+    reactor.run_and_wait(CoreId(0),
+                         [&](port::Ports& ports) { return sync_renamed(&ports.disk, dir.path()); });
 }
 
 TEST_CASE("a full device and a size limit are no-space, and pass") {
-    const TempFolder folder;
+    const TempDirectory dir;
     Reactor reactor({.core_count = 1});
-    reactor.run_and_wait(
-        CoreId(0), [&](port::Ports& ports) { return fill_up(&ports.disk, folder.file("f")); });
+    reactor.run_and_wait(CoreId(0),
+                         [&](port::Ports& ports) { return fill_up(&ports.disk, dir.file("f")); });
     CHECK(disk_error_of(ENOSPC) == DiskError::kNoSpace);
     CHECK(disk_error_of(EDQUOT) == DiskError::kNoSpace);
     CHECK(disk_error_of(EMFILE) == DiskError::kTooManyFiles);
@@ -272,8 +271,8 @@ TEST_CASE("a file whose sync failed takes no more writes") {
 }
 
 TEST_CASE("a lock held by another process, or twice in this one, is refused until it is dropped") {
-    const TempFolder folder;
-    const std::string path = folder.file("lock");
+    const TempDirectory dir;
+    const std::string path = dir.file("lock");
     int held[2];
     int release[2];
     REQUIRE(::pipe(held) == 0);

@@ -11,7 +11,7 @@ namespace dlog::reactor {
 
 std::uint64_t CoreEntropy::next() {
     if (used_ == numbers_.size()) {
-        // Up to 256 bytes come whole once the kernel's generator is seeded (getrandom(2)).
+        // Once the generator is seeded, reads of up to 256 bytes are never short (getrandom(2)).
         ssize_t count = -1;
         do {
             count = ::getrandom(numbers_.data(), sizeof(numbers_), 0);

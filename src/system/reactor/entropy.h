@@ -1,4 +1,4 @@
-/// The real Entropy: the kernel's generator.
+/// The production Entropy, backed by the kernel's random number generator.
 #pragma once
 
 #include <array>
@@ -8,7 +8,7 @@
 
 namespace dlog::reactor {
 
-/// Owned by one core. Draws 32 numbers a system call and wipes each as it gives it out.
+/// Owned by one core. Fetches 32 numbers per system call, and zeroes each one after use.
 class CoreEntropy final : public port::Entropy {
   public:
     [[nodiscard]] std::uint64_t next() override;

@@ -6,7 +6,7 @@
 
 namespace dlog::reactor {
 
-void FairLine::wait(Share& share, std::coroutine_handle<> handle) {
+void FairQueue::wait(Share& share, std::coroutine_handle<> handle) {
     DLOG_ASSERT(handle);
     share.used_until_ = std::max(share.used_until_, now_ - std::min(now_, kCreditMax));
     heap_.push_back({.start = share.used_until_,
@@ -16,7 +16,7 @@ void FairLine::wait(Share& share, std::coroutine_handle<> handle) {
     std::push_heap(heap_.begin(), heap_.end());
 }
 
-std::coroutine_handle<> FairLine::next() {
+std::coroutine_handle<> FairQueue::next() {
     DLOG_ASSERT(!heap_.empty());
     std::pop_heap(heap_.begin(), heap_.end());
     const Place place = heap_.back();

@@ -1,4 +1,4 @@
-/// Decides which connection of a core goes next.
+/// Schedules the connections of one core fairly.
 #pragma once
 
 #include <coroutine>
@@ -8,37 +8,36 @@
 
 namespace dlog::reactor {
 
-/// Start-time fair queuing (Goyal, Vin, Cheng 1996): connections wait in the order of what they
-/// have used so far, in a virtual time that follows the one let through last. So a connection that
-/// asks little goes before those that ask all the time, however many they are, and these share the
-/// work evenly. A connection gets credit for what it did not use, up to a limit. Owned by one
-/// core.
-class FairLine {
+/// Start-time fair queuing (Goyal, Vin, Cheng 1996). Waiting connections are ordered by their usage
+/// so far, in a virtual time that follows the last one scheduled. A mostly idle connection
+/// therefore runs before any number of busy ones, and the busy ones share the core evenly. Idle
+/// time earns credit, up to a limit. Owned by one core.
+class FairQueue {
   public:
-    /// The work that one connection has used, in steps: a system call with little data is one step.
+    /// The usage of one connection, in steps. A system call with little data costs one step.
     class Share {
       public:
         void use(std::uint64_t cost) {
             used_until_ += cost;
             since_let_through_ += cost;
         }
-        /// Returns true if the connection has used so much that others come first.
+        /// Returns true if the connection has used up its quantum and must queue again.
         [[nodiscard]] bool must_wait() const { return since_let_through_ >= kQuantum; }
 
       private:
-        friend class FairLine;
+        friend class FairQueue;
         std::uint64_t used_until_ = 0;
         std::uint64_t since_let_through_ = 0;
     };
 
-    /// Steps of a connection before it stands in line again.
+    /// The number of steps that a connection may run before it must queue again.
     static constexpr std::uint64_t kQuantum = 4;
-    /// The most credit of a connection that has asked little: a few dozen requests.
+    /// The maximum credit of an idle connection, enough for a few dozen requests.
     static constexpr std::uint64_t kCreditMax = 64;
 
-    /// `share` outlives the wait.
+    /// `share` must outlive the wait.
     void wait(Share& share, std::coroutine_handle<> handle);
-    /// Lets the next one through; the line is not empty.
+    /// Dequeues the next coroutine to resume. The queue must not be empty.
     [[nodiscard]] std::coroutine_handle<> next();
     [[nodiscard]] bool is_empty() const { return heap_.empty(); }
     void clear() { heap_.clear(); }
@@ -46,7 +45,7 @@ class FairLine {
   private:
     struct Place {
         std::uint64_t start = 0;
-        std::uint64_t sequence = 0;  // first come, first served
+        std::uint64_t sequence = 0;  // breaks ties in FIFO order
         Share* share = nullptr;
         std::coroutine_handle<> handle;
         [[nodiscard]] bool operator<(const Place& other) const {

@@ -27,15 +27,15 @@ using port::DiskResult;
 
 namespace {
 
-/// Longer reads, which are those of compaction and of replicas that catch up, are made in steps,
-/// between which other threads get the processor. Writes are not: producers wait for them.
+/// Large reads (compaction, replica catch-up) are split into steps of this size, and yield the CPU
+/// between steps. Writes are not split, because producers wait for them.
 constexpr std::size_t kReadStep = std::size_t{128} << 10;
 
 std::unexpected<DiskError> last_error() {
     return std::unexpected(disk_error_of(errno));
 }
 
-/// A descriptor that closes itself.
+/// An RAII wrapper for a file descriptor.
 class Descriptor {
   public:
     explicit Descriptor(int fd) : fd_(fd) {}
@@ -51,19 +51,19 @@ class Descriptor {
     int fd_;
 };
 
-/// The last close of a removed file takes its pages out of the cache in one go, a few milliseconds
-/// for a segment. To be called before it: does that in steps.
+/// Evicts a deleted file from the page cache in steps. Call this before the last close, which would
+/// otherwise evict it all at once and take a few milliseconds for a log segment.
 void forget_removed(int fd) {
     constexpr off_t kForgotten = 1 << 20;
     struct stat info{};
     if (::fstat(fd, &info) != 0 || info.st_nlink > 0) return;
     for (off_t at = 0; at + kForgotten <= info.st_size; at += kForgotten) {
         ::posix_fadvise(fd, at, kForgotten, POSIX_FADV_DONTNEED);
-        give_way();
+        yield_cpu();
     }
 }
 
-/// Closes a descriptor on a pool and frees itself.
+/// Closes a descriptor on a thread pool, then deletes itself.
 struct CloseJob : PoolJob {
     explicit CloseJob(int closed_fd) : fd(closed_fd) {
         perform = [](PoolJob& job) {
@@ -79,7 +79,7 @@ DiskResult<port::FilePtr> wrap(const std::string& path, Descriptor& descriptor,
                                std::shared_ptr<WorkerPool> closer) {
     struct stat info{};
     if (::fstat(descriptor.get(), &info) != 0) return last_error();
-    // Opening a folder read-only works on Linux; reading it as a file does not.
+    // Linux allows opening a directory read-only, but reading it would fail.
     if (S_ISDIR(info.st_mode)) return std::unexpected(DiskError::kDenied);
     return std::make_shared<OsFile>(path, descriptor.release(), info.st_dev, std::move(closer));
 }
@@ -173,14 +173,14 @@ DiskResult<port::FilePtr> lock(const std::string& path) {
         if (errno == EWOULDBLOCK) return std::unexpected(DiskError::kLocked);
         return last_error();
     }
-    // Closed at once where it is dropped, so that the lock is free when the drop returns.
+    // Close synchronously, so that the lock is released as soon as the file is destroyed.
     return wrap(path, descriptor, nullptr);
 }
 
 DiskResult<std::size_t> read(const OsFile& file, std::uint64_t position, MutableBytes into) {
     std::size_t done = 0;
     while (done < into.size()) {
-        if (done > 0) give_way();
+        if (done > 0) yield_cpu();
         const ssize_t count =
             ::pread(file.fd(), into.data() + done, std::min(into.size() - done, kReadStep),
                     static_cast<off_t>(position + done));
@@ -193,7 +193,7 @@ DiskResult<std::size_t> read(const OsFile& file, std::uint64_t position, Mutable
 }
 
 DiskResult<void> write(const OsFile& file, std::uint64_t position, std::span<const Buffer> parts) {
-    if (file.is_distrusted()) return std::unexpected(DiskError::kIo);
+    if (file.has_failed_sync()) return std::unexpected(DiskError::kIo);
     constexpr std::size_t kPartsPerCall = 256;
     std::array<iovec, kPartsPerCall> vectors;
     std::size_t part = 0;
@@ -224,7 +224,7 @@ DiskResult<void> write(const OsFile& file, std::uint64_t position, std::span<con
 }
 
 DiskResult<void> sync(OsFile& file) {
-    if (file.is_distrusted()) return std::unexpected(DiskError::kIo);
+    if (file.has_failed_sync()) return std::unexpected(DiskError::kIo);
     int status = -1;
     do {
         status = ::fdatasync(file.fd());
@@ -254,7 +254,7 @@ DiskResult<port::FileInfo> stat_path(const std::string& path) {
 }
 
 DiskResult<void> remove(const std::string& path) {
-    // Held open, so that it is not the removal that forgets the pages.
+    // Keep the file open, so that `forget_removed` and not the unlink evicts its cached pages.
     const Descriptor held(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
     const auto removed = checked(::remove(path.c_str()));
     if (removed && held.get() >= 0) forget_removed(held.get());
@@ -281,12 +281,12 @@ DiskResult<void> make_directories(const std::string& path) {
 }
 
 DiskResult<std::vector<std::string>> list(const std::string& path) {
-    const std::unique_ptr<DIR, int (*)(DIR*)> folder(::opendir(path.c_str()), &::closedir);
-    if (folder == nullptr) return last_error();
+    const std::unique_ptr<DIR, int (*)(DIR*)> dir(::opendir(path.c_str()), &::closedir);
+    if (dir == nullptr) return last_error();
     std::vector<std::string> names;
     for (;;) {
         errno = 0;
-        const dirent* const entry = ::readdir(folder.get());
+        const dirent* const entry = ::readdir(dir.get());
         if (entry == nullptr) break;
         const std::string_view name = entry->d_name;
         if (name != "." && name != "..") names.emplace_back(name);
@@ -332,7 +332,7 @@ std::int64_t read_resident(const OsFile& file, std::uint64_t position, MutableBy
 }
 
 bool is_resident(const OsFile& file, std::uint64_t position, std::uint64_t length) {
-    // cachestat(2), Linux 6.5; its number and its structures are newer than the C library here.
+    // cachestat(2) is new in Linux 6.5, and our libc lacks its number and structures.
     constexpr long kCachestat = 451;
     constexpr std::uint64_t kPage = 4096;
     struct {
@@ -347,7 +347,7 @@ bool is_resident(const OsFile& file, std::uint64_t position, std::uint64_t lengt
         const std::uint64_t last = (position + length - 1) / kPage;
         return pages.cached >= last - first + 1;
     }
-    // An older kernel: the range's two ends stand for what lies between them.
+    // On older kernels, approximate by probing the first and last byte of the range.
     std::uint8_t byte = 0;
     return read_resident(file, position, {&byte, 1}) == 1 &&
            read_resident(file, position + length - 1, {&byte, 1}) == 1;

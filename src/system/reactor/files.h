@@ -1,5 +1,4 @@
-/// File operations as plain blocking calls with the port's errors. They run on the I/O pool's
-/// threads.
+/// Blocking file operations that return the Disk port's errors. They run on the I/O thread pool.
 #pragma once
 
 #include <cstdint>
@@ -15,11 +14,11 @@ namespace dlog::reactor {
 
 class WorkerPool;
 
-/// The port's name of an errno value.
+/// Maps an errno value to a DiskError.
 [[nodiscard]] port::DiskError disk_error_of(int errno_value);
 
-/// An open file. May be dropped on any thread: the descriptor is closed on the I/O pool, because
-/// the last close of a removed file frees its blocks.
+/// An open file that any thread may destroy. The descriptor is closed on the I/O thread pool,
+/// because the last close of a deleted file frees its blocks and can be slow.
 class OsFile final : public port::File {
   public:
     OsFile(std::string path, int fd, std::uint64_t device, std::shared_ptr<WorkerPool> closer);
@@ -31,11 +30,10 @@ class OsFile final : public port::File {
     [[nodiscard]] int fd() const { return fd_; }
     [[nodiscard]] std::uint64_t device() const { return device_; }
 
-    /// After a failed sync the kernel may have dropped the pages it could not write and call them
-    /// clean, so a later sync that succeeds proves nothing: the file refuses writes and syncs from
-    /// then on. Any thread.
+    /// Makes the file reject all further writes and syncs. After a failed fsync the kernel may mark
+    /// unwritten pages as clean, so a later successful fsync proves nothing. Thread-safe.
     void distrust() { __atomic_store_n(&is_distrusted_, true, __ATOMIC_RELEASE); }
-    [[nodiscard]] bool is_distrusted() const {
+    [[nodiscard]] bool has_failed_sync() const {
         return __atomic_load_n(&is_distrusted_, __ATOMIC_ACQUIRE);
     }
 
@@ -47,7 +45,7 @@ class OsFile final : public port::File {
     bool is_distrusted_ = false;
 };
 
-/// The file behind the port's pointer, which this room made.
+/// Downcasts a file that this module has opened.
 [[nodiscard]] inline const OsFile& os_file(const port::FilePtr& file) {
     return static_cast<const OsFile&>(*file);
 }
@@ -64,7 +62,7 @@ DiskResult<port::FilePtr> open(const std::string& path, port::OpenMode mode,
 DiskResult<port::FilePtr> lock(const std::string& path);
 DiskResult<std::size_t> read(const OsFile& file, std::uint64_t position, MutableBytes into);
 DiskResult<void> write(const OsFile& file, std::uint64_t position, std::span<const Buffer> parts);
-/// fdatasync; a failure makes the file distrusted.
+/// Calls fdatasync. A failure marks the file as distrusted.
 DiskResult<void> sync(OsFile& file);
 DiskResult<void> truncate(const OsFile& file, std::uint64_t size);
 DiskResult<port::FileInfo> stat(const OsFile& file);
@@ -75,20 +73,19 @@ DiskResult<void> rename(const std::string& from, const std::string& to);
 DiskResult<void> make_directories(const std::string& path);
 DiskResult<std::vector<std::string>> list(const std::string& path);
 DiskResult<void> sync_directory(const std::string& path);
-/// Returns the number of the file system that a path is on.
+/// Returns the device ID of the file system that contains `path`.
 DiskResult<std::uint64_t> device_of(const std::string& path);
-/// Opens a folder if it is on `device`; kNotFound if it is on another.
+/// Opens a directory. Fails with kNotFound if it is not on `device`.
 DiskResult<int> open_directory(const std::string& path, std::uint64_t device);
 DiskResult<port::SpaceInfo> space(const std::string& path);
 
 }  // namespace blocking
 
-/// The part of [position, position + into.size()) that is in the page cache, read without blocking;
-/// -1 when none is.
+/// Reads the cached part of [position, position + into.size()) without blocking. Returns -1 if none
+/// of it is in the page cache.
 [[nodiscard]] std::int64_t read_resident(const OsFile& file, std::uint64_t position,
                                          MutableBytes into);
-/// True when every page of the range is in the page cache, so that sendfile will not wait for the
-/// device.
+/// Returns true if the whole range is in the page cache, so that sendfile will not block on disk.
 [[nodiscard]] bool is_resident(const OsFile& file, std::uint64_t position, std::uint64_t length);
 
 }  // namespace dlog::reactor

@@ -13,19 +13,17 @@
 namespace dlog::reactor {
 
 using port::Endpoint;
-using port::NetError;
 using port::NetResult;
 
 namespace {
 
-/// How long a core waits after accept failed for want of descriptors or memory.
+/// The backoff after accept fails for lack of descriptors or memory.
 constexpr Duration kAcceptPause = milliseconds(100);
 
-/// Connections dealt to a core that it has not accepted yet.
+/// The maximum number of connections queued for one core.
 constexpr std::size_t kDealtMax = 64;
 
-/// `co_await`: a connection dealt to this core, or nothing when the wait has ended for another
-/// reason.
+/// Awaits a connection for this core. Yields nullopt after any suspension, and the caller retries.
 struct AcceptWait {
     ListenGroup& group;
     CoreListener& listener;
@@ -88,8 +86,7 @@ std::optional<ListenGroup::Taken> ListenGroup::accept(CoreId core, std::coroutin
     const std::lock_guard lock(mutex_);
     Member& mine = member(core);
     DLOG_ASSERT(!mine.waiter, core);  // one accept at a time
-    // Connections may have come while nobody had room, when their event found nobody to give them
-    // to.
+    // Connections that arrived while all queues were full get no new event, so accept them now.
     error = mine.dealt.empty() ? deal_all() : EAGAIN;
     if (mine.dealt.empty()) {
         mine.waiter = waiter;
@@ -142,7 +139,7 @@ int ListenGroup::take(Taken& taken) {
         taken.fd =
             ::accept4(fd_, taken.peer.get(), &taken.peer.length, SOCK_NONBLOCK | SOCK_CLOEXEC);
         if (taken.fd >= 0) return 0;
-        // Errors of the one connection that was next are not the listener's (accept(2)).
+        // These errors concern one pending connection, not the listener, so retry (accept(2)).
         const bool is_its_own = errno == ECONNABORTED || errno == EINTR || errno == EPROTO ||
                                 errno == ENOPROTOOPT || errno == EHOSTDOWN || errno == ENONET ||
                                 errno == EHOSTUNREACH || errno == ENETUNREACH || errno == ENETDOWN;
@@ -178,7 +175,7 @@ CoreListener::~CoreListener() {
 
 bool CoreListener::start() {
     group_->attach(loop_);
-    // One core at a time is woken for a connection.
+    // EPOLLEXCLUSIVE avoids waking every core for each connection.
     return loop_.watch(*this, group_->fd(), EPOLLIN | EPOLLEXCLUSIVE);
 }
 
@@ -187,7 +184,7 @@ void CoreListener::close() {
     loop_.clock().disarm(retry_);
     loop_.unwatch(*this, group_->fd());
     group_->leave(loop_);
-    // An event for this core may have been a connection for another.
+    // This core may have consumed the event for a connection that another core must now get.
     (void)group_->pump();
 }
 
@@ -202,7 +199,7 @@ port::Task<NetResult<port::ConnectionPtr>> CoreListener::accept() {
         if (connection != nullptr) co_return connection;
         pause(errno);
     }
-    co_return std::unexpected(NetError::kClosed);
+    co_return std::unexpected(port::NetError::kClosed);
 }
 
 void CoreListener::on_events(std::uint32_t) {

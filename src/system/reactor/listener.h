@@ -15,13 +15,12 @@
 
 namespace dlog::reactor {
 
-/// One listening socket and the cores that accept from it. The core that wakes takes connections
-/// off the socket and deals them out to the cores in turn, so that each gets its share whatever it
-/// is busy with; a core that does not accept gets a few dozen and then no more. Used from any core,
-/// under its lock.
+/// A listening socket and the cores that accept from it. The core that wakes accepts connections
+/// and distributes them round-robin, so each core gets its share even while busy. A core that stops
+/// accepting is skipped once a few dozen are queued for it. Thread-safe.
 class ListenGroup {
   public:
-    /// A connection that was taken off the socket. Owns the descriptor.
+    /// An accepted connection. Owns the descriptor.
     struct Taken {
         Taken() = default;
         Taken(Taken&& other) noexcept : fd(std::exchange(other.fd, -1)), peer(other.peer) {}
@@ -43,21 +42,21 @@ class ListenGroup {
 
     [[nodiscard]] const port::Endpoint& bound() const { return bound_; }
     [[nodiscard]] int fd() const { return fd_; }
-    /// Returns true if a request to listen on `endpoint` means this group.
+    /// Returns true if a request to listen on `endpoint` should use this group.
     [[nodiscard]] bool serves(const port::Endpoint& endpoint) const;
 
     /// Returns false if the core is a member already.
     [[nodiscard]] bool join(CoreId core);
-    /// From now on the member gets connections.
+    /// Starts distributing connections to the member that runs `loop`.
     void attach(Loop& loop);
-    /// Resumes the member's waiter with nothing and gives what it had to the others.
+    /// Removes the member, wakes its pending accept, and redistributes its queued connections.
     void leave(Loop& loop);
 
-    /// The next connection dealt to this core, or `waiter` is resumed when there is one. `error` is
-    /// EAGAIN, or what keeps the socket from being emptied.
+    /// Returns the next connection queued for this core. If there is none, `waiter` is resumed when
+    /// one arrives. `error` is set to EAGAIN, or to the errno of a failed accept.
     [[nodiscard]] std::optional<Taken> accept(CoreId core, std::coroutine_handle<> waiter,
                                               int& error);
-    /// Deals out what has come. EAGAIN when all is well.
+    /// Accepts and distributes pending connections. Returns EAGAIN on success, or else the errno.
     [[nodiscard]] int pump();
 
   private:
@@ -79,15 +78,15 @@ class ListenGroup {
     const int fd_;
     std::mutex mutex_;
     std::vector<Member> members_;
-    std::size_t next_ = 0;  // whose turn it is
+    std::size_t next_ = 0;  // the round-robin position
 };
 
-/// The groups of one node. Any thread.
+/// The listen groups of one node. Thread-safe.
 class ListenRegistry {
   public:
     /// Joins the oldest group for `endpoint` that `core` is not in, or opens a new socket at
-    /// `address`. So the cores share an endpoint, and port 0 means the port that the first core
-    /// got; the second call for port 0 on the same core begins another group.
+    /// `address`. Cores thus share an endpoint, and port 0 means the port assigned to the first
+    /// core. A second call for port 0 on the same core starts another group.
     [[nodiscard]] port::NetResult<std::shared_ptr<ListenGroup>> join(CoreId core,
                                                                      const port::Endpoint& endpoint,
                                                                      const SocketAddress& address);
@@ -97,7 +96,7 @@ class ListenRegistry {
     std::vector<std::weak_ptr<ListenGroup>> groups_;
 };
 
-/// One core's end of a group.
+/// One core's listener in a ListenGroup.
 class CoreListener final : public port::Listener, private Pollable {
   public:
     CoreListener(Loop& loop, std::shared_ptr<ListenGroup> group);
@@ -108,12 +107,12 @@ class CoreListener final : public port::Listener, private Pollable {
     [[nodiscard]] port::Endpoint endpoint() const override { return group_->bound(); }
     void close() override;
 
-    /// Logs, once until an accept succeeds, that the process lacks descriptors or memory, and has
-    /// the group pumped again after a pause.
+    /// Schedules a retry after running out of descriptors or memory. Logs one warning until an
+    /// accept succeeds.
     void pause(int error);
 
   private:
-    /// Tries again after the process ran out of descriptors.
+    /// Retries accepting after the process ran out of descriptors.
     class Retry final : public port::Timer {
       public:
         explicit Retry(CoreListener& listener) : listener_(listener) {}

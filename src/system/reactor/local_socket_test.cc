@@ -1,4 +1,4 @@
-/// Sockets that are files of this machine.
+/// Tests Unix domain sockets.
 #include <doctest/doctest.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -18,7 +18,7 @@
 namespace dlog::reactor {
 namespace {
 
-/// A byte from one end to the other.
+/// Sends one byte through the socket.
 port::Task<void> talk_through(port::Ports* ports, std::string path) {
     const port::Endpoint endpoint{.host = "unix:" + path};
     auto listener = co_await ports->net.listen(endpoint);
@@ -43,19 +43,19 @@ port::Task<void> talk_through(port::Ports* ports, std::string path) {
 }
 
 TEST_CASE("a local socket is its owner's alone, however long its path is") {
-    const TempFolder folder;
+    const TempDirectory dir;
     Reactor reactor({.core_count = 1});
-    const std::string deep = folder.file(std::string(100, 'd') + "/" + std::string(100, 'e'));
+    const std::string deep = dir.file(std::string(100, 'd') + "/" + std::string(100, 'e'));
     std::filesystem::create_directories(deep);
-    for (const std::string& path : {folder.file("s"), deep + "/s"}) {
-        // The remains of a process that was killed are no obstacle.
+    for (const std::string& path : {dir.file("s"), deep + "/s"}) {
+        // A stale socket file from a killed process does not prevent listening.
         for (int round = 0; round < 2; ++round) {
             reactor.run_and_wait(CoreId{0},
                                  [&](port::Ports& ports) { return talk_through(&ports, path); });
             CHECK(!std::filesystem::exists(path));
             const int left = ::socket(AF_UNIX, SOCK_STREAM, 0);
             sockaddr_un address{.sun_family = AF_UNIX, .sun_path = {}};
-            const std::string short_path = folder.file("left");
+            const std::string short_path = dir.file("left");
             short_path.copy(address.sun_path, sizeof(address.sun_path) - 1);
             REQUIRE(::bind(left, reinterpret_cast<sockaddr*>(&address), sizeof(address)) == 0);
             std::filesystem::rename(short_path, path);
@@ -69,8 +69,8 @@ port::Task<void> fail_to_listen(port::Ports* ports, std::string path) {
 }
 
 TEST_CASE("a local socket takes the place of no other file") {
-    const TempFolder folder;
-    const std::string path = folder.file("precious");
+    const TempDirectory dir;
+    const std::string path = dir.file("precious");
     std::ofstream(path) << "data";
     Reactor reactor({.core_count = 1});
     reactor.run_and_wait(CoreId{0},

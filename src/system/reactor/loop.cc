@@ -18,9 +18,9 @@ thread_local Loop* current_loop = nullptr;
 
 constexpr std::int64_t kNsPerSecond = 1'000'000'000;
 
-/// A write of so many bytes has a run of its own: no small one waits for it.
+/// A write of at least this size gets its own WriteRun, so that it does not delay small writes.
 constexpr std::size_t kLargeWriteBytes = std::size_t{64} << 10;
-/// A run of this many bytes is handed over, and the next write begins another.
+/// A WriteRun is submitted when it reaches this size, and the next write starts a new one.
 constexpr std::size_t kRunBytesMax = std::size_t{1} << 20;
 
 }  // namespace
@@ -40,7 +40,7 @@ class WriteRun final : private PoolJob {
         size_bytes_ += size_bytes;
     }
     [[nodiscard]] bool is_full() const { return size_bytes_ >= kRunBytesMax; }
-    /// The pool frees it once it is performed.
+    /// Releases ownership. The job deletes itself after it has run.
     static PoolJob& release(std::unique_ptr<WriteRun> run) { return *run.release(); }
 
   private:
@@ -50,7 +50,7 @@ class WriteRun final : private PoolJob {
             job->perform(*job);
             waiters.push_back(job->waiter);
         }
-        // From here on the frames that hold the jobs may be gone.
+        // After the post, the frames that hold the jobs may be destroyed at any time.
         loop_.post_all(waiters);
     }
 
@@ -73,7 +73,7 @@ Loop::Loop(CoreId core, LogSink& log, WorkerPool& io_pool, DrainBoard& board)
       wake_fd_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
       events_(kEventsPerTurn) {
     DLOG_ASSERT(epoll_fd_ >= 0 && wake_fd_ >= 0, errno);
-    // Edge-triggered, so that nobody needs to read the counter: each write is one event.
+    // Edge-triggered, so the eventfd counter never needs to be read: each write is one event.
     epoll_event event{.events = EPOLLIN | EPOLLET, .data = {.ptr = nullptr}};
     const int status = ::epoll_ctl(epoll_fd_, EPOLL_CTL_ADD, wake_fd_, &event);
     DLOG_ASSERT(status == 0, errno);
@@ -175,7 +175,7 @@ void Loop::return_block(std::unique_ptr<std::uint8_t[]> block) {
 }
 
 void Loop::submit_io(PoolJob& job) {
-    // A loop that has finished drops the job: its frame is about to be destroyed.
+    // A finished loop drops the job, whose coroutine frame is about to be destroyed.
     if (is_finish_wanted_.load(std::memory_order_acquire)) return;
     DLOG_ASSERT(current_loop == this);
     ++outstanding_;
@@ -183,7 +183,7 @@ void Loop::submit_io(PoolJob& job) {
 }
 
 void Loop::submit_write(WriteJob& job, std::size_t size_bytes) {
-    // As for any other job.
+    // A finished loop drops the job, as in `submit_io`.
     if (is_finish_wanted_.load(std::memory_order_acquire)) return;
     DLOG_ASSERT(current_loop == this);
     ++outstanding_;
@@ -196,7 +196,7 @@ void Loop::submit_write(WriteJob& job, std::size_t size_bytes) {
 
 void Loop::submit(WorkerPool& pool, PoolJob& job) {
     ++outstanding_;
-    // A pool that has stopped drops the job: its frame is about to be destroyed.
+    // A stopped pool drops the job, whose coroutine frame is about to be destroyed.
     if (!pool.submit(job)) --outstanding_;
 }
 
@@ -210,7 +210,7 @@ void Loop::turn() {
         polls_skipped_ = 0;
     }
     clock_.refresh();
-    // First the mailbox, then the flags: whoever sets one pokes the mailbox after it.
+    // Read the mailbox before the flags, because setters poke the mailbox after setting a flag.
     (void)mailbox_.take(ready_, false);
     if (is_drain_wanted_.load(std::memory_order_acquire)) {
         board_.report(core_, false);
@@ -222,13 +222,15 @@ void Loop::turn() {
     run_line();
     const Instant began = clock_.now();
     clock_.refresh();
-    // Otherwise a coroutine that has yielded would continue before any socket is read.
+    // After a long turn, force a poll, or a yielded coroutine would resume before any socket is
+    // read.
     if (clock_.now() - began > port::kLoopTurnMax) polls_skipped_ = kPollsSkippedMax;
     clock_.fire_due();
     flush_outboxes();
     flush_io();
-    // It will not sleep, and the pool may have no other processor.
-    if (!line_.is_empty() && outstanding_ > 0) give_way();
+    // Yield the CPU: this loop will not sleep, and the I/O thread pool may have no other CPU to run
+    // on.
+    if (!line_.is_empty() && outstanding_ > 0) yield_cpu();
 }
 
 bool Loop::prepare_to_sleep() {
@@ -236,7 +238,7 @@ bool Loop::prepare_to_sleep() {
                            clock_.next_deadline() > clock_.now() &&
                            !is_finish_wanted_.load(std::memory_order_acquire);
     if (!mailbox_.take(ready_, may_sleep)) return false;
-    // The mailbox has marked this loop as asleep, so whatever comes from now on wakes it.
+    // The mailbox has marked this loop as asleep, so any later post wakes it.
     if (is_stopping_) board_.report(core_, outstanding_ == 0);
     return true;
 }
@@ -273,8 +275,8 @@ void Loop::dispatch(int count) {
     event_count_ = 0;
 }
 
-/// One request can wake the writers of thousands of partitions. Those that do not fit into this
-/// turn are the first of the next one, so the order is kept.
+/// One request can wake the writers of thousands of partitions. Coroutines that do not fit into
+/// this turn run first in the next one, which preserves their order.
 void Loop::run_ready() {
     constexpr std::size_t kResumesPerCheck = 16;
     running_.swap(ready_);

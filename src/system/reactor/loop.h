@@ -1,4 +1,4 @@
-/// One core's event loop: epoll, a mailbox, timers, and the turn that runs them.
+/// One core's event loop, built from epoll, a mailbox and timers.
 #pragma once
 
 #include <sys/epoll.h>
@@ -26,42 +26,44 @@ class LogSink;
 
 namespace dlog::reactor {
 
-/// Handles the events of a file descriptor that a loop watches. It is stopped with the loop.
+/// Handles the events of a file descriptor that an event loop watches. It is stopped with the loop.
 class Pollable : public port::detail::WaitLink {
   public:
     Pollable() = default;
     virtual ~Pollable() { unlink(); }
-    /// Epoll's event bits. `this` may be destroyed by what this resumes, so resuming comes last.
+    /// `events` are epoll's bits. Resume coroutines last, because they may destroy `this`.
     virtual void on_events(std::uint32_t events) = 0;
-    /// Ends what is pending with kClosed. Called once.
+    /// Fails pending operations with kClosed. Called once.
     virtual void on_stop() = 0;
 };
 
-/// Loops that are draining report here when they have nothing left to do. The board notices when
-/// all of them are idle.
+/// During shutdown, each event loop reports here whether it is idle, so that the reactor can detect
+/// when all of them are.
 class DrainBoard {
   public:
     virtual ~DrainBoard() = default;
     virtual void report(CoreId core, bool is_idle) = 0;
 };
 
-/// File writes of one turn, performed one after another by one thread of the pool. The page cache
-/// takes most writes in a few microseconds: waking a thread for each, and the loop after each,
-/// would cost more than they do.
+/// The file writes of one event loop turn, performed sequentially by one pool thread. Most writes
+/// reach the page cache in a few microseconds, which is less than the cost of waking a thread and
+/// then the loop for each.
 class WriteRun;
 
-/// A write that waits for its turn in a `WriteRun`, which resumes `waiter` after all of them.
+/// One write in a `WriteRun`, which resumes `waiter` after all its writes have finished.
 struct WriteJob {
     WriteJob* next = nullptr;
     void (*perform)(WriteJob& self) = nullptr;
     std::coroutine_handle<> waiter;
 };
 
-/// Owned by one core's thread, which alone calls everything that is not marked otherwise.
-/// A turn: wait for events (or for a timer, or the mailbox) and handle them, resume what became
-/// ready, let some connections through, fire what is due, hand this turn's messages to the other
-/// cores and its file operations to the I/O pool, each in one batch: a wake costs more than most of
-/// what it is for.
+/// Owned by one core's thread. Only methods marked thread-safe may be called from other threads.
+/// One turn (iteration) of the loop does the following:
+/// 1. Waits for socket events, a timer or the mailbox, and handles the events.
+/// 2. Resumes ready coroutines, then some connections from the fair queue.
+/// 3. Fires expired timers.
+/// 4. Sends the turn's messages to other cores and its file operations to the I/O thread pool. Both
+///    are batched, because a wakeup usually costs more than the work itself.
 class Loop {
   public:
     Loop(CoreId core, LogSink& log, WorkerPool& io_pool, DrainBoard& board);
@@ -69,41 +71,42 @@ class Loop {
     Loop& operator=(const Loop&) = delete;
     ~Loop();
 
-    /// Runs turns on this thread until `finish`.
+    /// Runs the loop on this thread until `finish` is called.
     void run();
-    /// Any thread: stop every pollable, refuse new ones, report to the board when idle; keep
-    /// running.
+    /// Starts shutdown: stops all pollables and rejects new ones. The loop keeps running, and
+    /// reports to the DrainBoard when it is idle. Thread-safe.
     void begin_drain();
-    /// Any thread: leave `run` after this turn.
+    /// Makes `run` return after the current turn. Thread-safe.
     void finish();
-    /// After `run` has returned: forgets what is still queued.
+    /// Discards all queued work. Call this only after `run` has returned.
     void forget_queued();
 
-    /// Any thread.
+    /// Thread-safe.
     [[nodiscard]] bool has_empty_mailbox() { return mailbox_.is_empty(); }
 
-    /// Any thread: resume `handle` on this loop, after what was posted before from the same thread.
-    /// From another loop's thread it goes at the end of that loop's turn, with all that goes here.
+    /// Resumes `handle` on this loop, after earlier posts from the same thread. Posts from another
+    /// loop are batched until the end of that loop's turn. Thread-safe.
     void post(std::coroutine_handle<> handle);
     void post_all(std::span<const std::coroutine_handle<>> handles);
-    /// This thread: resume `handle` in the next turn.
+    /// Resumes `handle` in the next turn.
     void make_ready(std::coroutine_handle<> handle) { ready_.push_back(handle); }
-    /// This thread: the line in which connections wait for their turn.
-    [[nodiscard]] FairLine& line() { return line_; }
+    /// The queue in which connections wait to be scheduled.
+    [[nodiscard]] FairQueue& line() { return line_; }
 
-    /// Watches `fd` edge-triggered. False when the system has no room for it (errno says why).
+    /// Registers `fd` with epoll, edge-triggered. Returns false and sets errno on failure.
     [[nodiscard]] bool watch(Pollable& pollable, int fd, std::uint32_t events);
-    /// Forgets `fd`, which is still open, and events for it that were fetched but not handled yet.
+    /// Unregisters `fd`, which must still be open, and discards its fetched but unhandled events.
     void unwatch(Pollable& pollable, int fd);
 
-    /// Queues a job for the I/O pool at this turn's end; `outstanding` counts it until `job_done`.
+    /// Queues a job for the I/O thread pool until the end of the turn. The job counts as
+    /// outstanding until `job_done`.
     void submit_io(PoolJob& job);
     void submit(WorkerPool& pool, PoolJob& job);
-    /// Queues a write of `size_bytes` for this turn's end, together with the others of the turn.
+    /// Adds a write of `size_bytes` to the batch that is submitted at the end of the turn.
     void submit_write(WriteJob& job, std::size_t size_bytes);
     void job_done() { --outstanding_; }
 
-    /// A block of 4 KiB for bytes that were read ahead; a few are kept for the next borrower.
+    /// Returns a 4 KiB read-ahead buffer. A few returned buffers are cached for reuse.
     [[nodiscard]] std::unique_ptr<std::uint8_t[]> borrow_block();
     void return_block(std::unique_ptr<std::uint8_t[]> block);
 
@@ -116,7 +119,7 @@ class Loop {
 
   private:
     void turn();
-    /// True when there is nothing to do before the next event or timer.
+    /// Returns true if there is no work before the next event or timer.
     bool prepare_to_sleep();
     int wait_for_events(Instant deadline);
     void dispatch(int count);
@@ -128,15 +131,14 @@ class Loop {
     void flush_outboxes();
 
     static constexpr int kEventsPerTurn = 256;
-    /// The most turns with work at hand before the sockets are asked again.
+    /// The maximum number of consecutive busy turns that skip polling the sockets.
     static constexpr std::uint32_t kPollsSkippedMax = 2;
-    /// Of each turn, for connections that stand in line. A request that goes through the I/O pool
-    /// takes a few turns; what a turn hands over goes in batches, which are worth more the longer
-    /// it is.
+    /// The time budget per turn for connections in the fair queue. A shorter budget speeds up
+    /// requests that need several turns for file I/O, and a longer one makes batches larger.
     static constexpr Duration kLineTime = microseconds(100);
     static constexpr std::size_t kBlockBytes = 4096;
     static constexpr std::size_t kSpareBlocksMax = 64;
-    /// Handles for another core are sent at once when this many wait, not only at the turn's end.
+    /// A batch for another core is sent before the end of the turn once it reaches this size.
     static constexpr std::size_t kOutboxMax = 16;
 
     const CoreId core_;
@@ -151,7 +153,7 @@ class Loop {
         Loop* target = nullptr;
         std::vector<std::coroutine_handle<>> handles;
     };
-    std::vector<Outbox> outboxes_;  ///< For the other cores that this one has ever posted to.
+    std::vector<Outbox> outboxes_;  ///< One for each core that this core has ever posted to.
     JobList io_batch_;
     std::unique_ptr<WriteRun> write_run_;
     std::uint64_t outstanding_ = 0;
@@ -159,24 +161,24 @@ class Loop {
     bool is_stopping_ = false;
     std::vector<std::coroutine_handle<>> ready_;
     std::vector<std::coroutine_handle<>> running_;
-    FairLine line_;
+    FairQueue line_;
     port::detail::WaitLink pollables_;
     std::vector<std::unique_ptr<std::uint8_t[]>> spare_blocks_;
-    int event_next_ = 0;  // the events in [next, count) of this turn are not handled yet
+    int event_next_ = 0;  // the events in [next, count) are still unhandled
     int event_count_ = 0;
     std::vector<epoll_event> events_;
     std::atomic<bool> is_drain_wanted_ = false;
     std::atomic<bool> is_finish_wanted_ = false;
 };
 
-/// `auto result = co_await BlockingCall(loop, pool, [&] { … })`: runs the closure on a pool's
-/// thread and continues on `loop`, which runs now. The closure lives in the awaiting frame; no
-/// memory is allocated.
+/// `auto result = co_await BlockingCall(loop, pool, [&] { … })` runs the closure on a pool thread
+/// and resumes on `loop`, which must be the current loop. The closure lives in the awaiting
+/// coroutine's frame, so nothing is allocated.
 template <class Work>
 class BlockingCall final : private PoolJob {
   public:
     using Result = decltype(std::declval<Work&>()());
-    /// `pool` null is the loop's I/O pool, in the batch of this turn.
+    /// A null `pool` selects the loop's I/O thread pool, and adds the job to this turn's batch.
     BlockingCall(Loop& loop, WorkerPool* pool, Work work)
         : loop_(loop), pool_(pool), work_(std::move(work)) {}
     BlockingCall(const BlockingCall&) = delete;
@@ -202,7 +204,7 @@ class BlockingCall final : private PoolJob {
     static void run(PoolJob& job) {
         auto& self = static_cast<BlockingCall&>(job);
         self.result_.emplace(self.work_());
-        // From the post on, the frame that holds `self` may be gone.
+        // After the post, the frame that holds `self` may be destroyed at any time.
         self.loop_.post(self.waiter_);
     }
 
@@ -213,8 +215,8 @@ class BlockingCall final : private PoolJob {
     std::optional<Result> result_;
 };
 
-/// `auto result = co_await BlockingWrite(loop, size_bytes, [&] { … })`: like BlockingCall, in the
-/// turn's WriteRun.
+/// `auto result = co_await BlockingWrite(loop, size_bytes, [&] { … })` is like BlockingCall, but
+/// runs in the current turn's WriteRun.
 template <class Work>
 class BlockingWrite final : private WriteJob {
   public:

@@ -1,4 +1,4 @@
-/// A core's mailbox: coroutines that other threads want to run on that core.
+/// A core's mailbox: the queue of coroutines that other threads have posted to that core.
 #pragma once
 
 #include <coroutine>
@@ -8,19 +8,18 @@
 
 namespace dlog::reactor {
 
-/// Many senders, one receiver, first come first served. The lock is held for a push or a swap. The
-/// receiver says when it is about to sleep; the first sender after that is told to wake it, so that
-/// a burst costs one wake.
+/// A multi-producer, single-consumer FIFO queue. The lock is held only for a push or a swap. Only
+/// the first producer after the consumer goes to sleep wakes it, so a burst costs one wakeup.
 class Mailbox {
   public:
-    /// Any thread. True when the receiver sleeps and the caller must wake it.
+    /// Returns true if the consumer is asleep and the caller must wake it. Thread-safe.
     [[nodiscard]] bool push(std::coroutine_handle<> handle);
     [[nodiscard]] bool push_all(std::span<const std::coroutine_handle<>> handles);
-    /// Any thread. Like `push`, but without a handle.
+    /// Like `push`, but without a handle. Thread-safe.
     [[nodiscard]] bool poke();
 
-    /// The receiver: appends what has come to `into`. With `may_sleep` and nothing there it is
-    /// marked as sleeping. True when it may sleep.
+    /// Appends the queued handles to `into`. If there are none and `may_sleep` is set, marks the
+    /// consumer as asleep. Returns true if the consumer may sleep.
     [[nodiscard]] bool take(std::vector<std::coroutine_handle<>>& into, bool may_sleep);
     [[nodiscard]] bool is_empty();
     void clear();

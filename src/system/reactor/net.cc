@@ -13,17 +13,16 @@ namespace dlog::reactor {
 
 using port::ConnectionPtr;
 using port::Endpoint;
-using port::ListenerPtr;
 using port::NetError;
 using port::NetResult;
 using port::Task;
 
 namespace {
 
-/// How long each address of a host may take to answer.
+/// The connect timeout for each address of a host.
 constexpr Duration kConnectTimeout = seconds(10);
 
-/// A socket that is connecting: `co_await` it, then take the descriptor or the error.
+/// An awaitable non-blocking connect. It yields the descriptor or an error.
 class Connecting final : private Pollable, private port::Timer {
   public:
     Connecting(Loop& loop, int fd) : loop_(loop), fd_(fd) {}
@@ -91,7 +90,7 @@ Task<std::vector<SocketAddress>> CoreNet::find(Endpoint endpoint) {
     co_return addresses;
 }
 
-Task<NetResult<ListenerPtr>> CoreNet::listen(Endpoint endpoint) {
+Task<NetResult<port::ListenerPtr>> CoreNet::listen(Endpoint endpoint) {
     const std::vector<SocketAddress> addresses = co_await find(endpoint);
     if (addresses.empty()) co_return std::unexpected(NetError::kUnknownHost);
     if (loop_.is_stopping()) co_return std::unexpected(NetError::kClosed);
@@ -115,7 +114,7 @@ Task<NetResult<ConnectionPtr>> CoreNet::connect(Endpoint endpoint) {
 }
 
 bool CoreNet::adopt(port::Connection& connection) {
-    // Connections of this program are all of this kind.
+    // Every connection of the reactor is a TcpConnection.
     return static_cast<TcpConnection&>(connection).join(loop_);
 }
 

@@ -1,4 +1,4 @@
-/// The real Net of one core.
+/// The production Net of one core.
 #pragma once
 
 #include "port/net.h"
@@ -8,8 +8,8 @@
 
 namespace dlog::reactor {
 
-/// Owned by one core. Host names are looked up on the pool for long work, numeric addresses at
-/// once. An endpoint that several cores listen on is written the same way by all of them.
+/// Owned by one core. Host names are resolved on the compute thread pool, and numeric addresses
+/// inline. Cores that share a listening endpoint must all spell it identically.
 class CoreNet final : public port::Net {
   public:
     CoreNet(Loop& loop, WorkerPool& name_pool, ListenRegistry& registry)

@@ -226,7 +226,7 @@ port::Task<void> close_while_pending(port::Ports* ports) {
     ports->spawn.spawn(write_all(pair.server.get(), std::move(parts), &written, gate.enter()));
     CHECK(gate.held() == 2);
     pair.server->close();
-    CHECK(gate.held() == 2);  // nobody is resumed inside close
+    CHECK(gate.held() == 2);  // close resumes no coroutine inline
     co_await drain(&gate);
     CHECK(read == port::NetResult<std::size_t>(std::unexpected(port::NetError::kClosed)));
     CHECK(written == port::NetResult<void>(std::unexpected(port::NetError::kClosed)));
@@ -247,7 +247,7 @@ port::Task<void> finish_and_reset(port::Ports* ports) {
     CHECK((count && *count == 10));
     const auto end = co_await pair.server->read(words.mutable_view());
     CHECK((end && *end == 0));
-    // Writing to a peer that is gone fails once its reset has come, at the latest when the socket's
+    // A write to a closed peer fails once the reset arrives, or at the latest when the socket
     // buffer is full.
     port::NetResult<void> written;
     while (written) {
@@ -328,7 +328,7 @@ port::Task<void> accept_without_descriptors(port::Ports* ports, WarningSink* sin
 constexpr int kGreedy = 30;
 constexpr std::size_t kMessages = 400;
 
-/// Clients whose messages were answered, in order; after 1,000 the modest client sends its own.
+/// The order in which clients got responses. The idle client sends its message after 1,000.
 struct Answered {
     int modest_fd = -1;
     std::vector<int> clients;
@@ -388,9 +388,9 @@ TEST_CASE("a connection that asks little is answered before those that ask all t
         CoreId(0), [&](port::Ports& ports) { return serve_greedy_and_modest(&ports, &answered); });
     const auto modest = std::find(answered.clients.begin(), answered.clients.end(), 0);
     REQUIRE(modest != answered.clients.end());
-    // The rest of one turn; all the others' turns would be hundreds of messages.
+    // The idle client waits for at most one turn, not for hundreds of the busy clients' messages.
     CHECK(modest - answered.clients.begin() < 1000 + 2 * kGreedy);
-    // And those share evenly: when half of all is answered, half of each is.
+    // The busy clients share evenly: at the halfway point, each has half of its responses.
     std::vector<int> count(kGreedy + 1);
     for (std::size_t i = 0; i < kGreedy * kMessages / 2; ++i) {
         ++count[static_cast<std::size_t>(answered.clients[i])];
@@ -435,20 +435,20 @@ TEST_CASE("bytes arrive whole and in order, whatever the sizes of the writes and
 }
 
 TEST_CASE("file ranges are sent between buffers, from memory and from the device") {
-    const TempFolder folder;
+    const TempDirectory dir;
     Reactor reactor({.core_count = 1});
     for (const bool is_cold : {false, true}) {
         reactor.run_and_wait(CoreId(0), [&](port::Ports& ports) {
-            return send_file_parts(&ports, folder.file("ranges"), is_cold);
+            return send_file_parts(&ports, dir.file("ranges"), is_cold);
         });
     }
 }
 
 TEST_CASE("a file range that reaches past the file's end fails the write") {
-    const TempFolder folder;
+    const TempDirectory dir;
     Reactor reactor({.core_count = 1});
     reactor.run_and_wait(CoreId(0), [&](port::Ports& ports) {
-        return send_past_the_end(&ports, folder.file("short"));
+        return send_past_the_end(&ports, dir.file("short"));
     });
 }
 

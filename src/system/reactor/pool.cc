@@ -19,12 +19,12 @@ namespace dlog::reactor {
 
 namespace {
 
-/// A tenth of what a thread of nice 0 gets while both want to run.
+/// Under contention, this gets a tenth of the CPU share of a thread with nice 0.
 constexpr int kBackgroundNice = 10;
-/// Some times what a switch of threads takes.
+/// The minimum time between yields: a few times the cost of a context switch.
 constexpr Duration kTurn = microseconds(40);
-/// A thread that gives way to one that never sleeps loses its whole turn. It then keeps the
-/// processor this many times as long as it had to wait, unless it belongs to the background.
+/// A thread that yields to one that never sleeps loses a whole time slice. A normal-priority thread
+/// then keeps the CPU for this multiple of the time that it waited.
 constexpr std::int64_t kKeptTimes = 4;
 thread_local bool is_background = false;
 
@@ -57,12 +57,12 @@ PoolJob* JobList::pop() {
 WorkerPool::WorkerPool(std::string name, std::uint32_t threads_max, Priority priority)
     : name_(std::move(name)), threads_max_(threads_max), priority_(priority) {
     DLOG_ASSERT(threads_max > 0);
-    DLOG_ASSERT(name_.size() < 16, name_);  // what pthread_setname_np takes
+    DLOG_ASSERT(name_.size() < 16, name_);  // the limit of pthread_setname_np
 }
 
 void WorkerPool::Worker::wait() {
     while (is_woken.load(std::memory_order_acquire) == 0) {
-        // Returns at once when the word is not 0 any more.
+        // Returns immediately if the futex word is no longer 0.
         ::syscall(SYS_futex, &is_woken, FUTEX_WAIT_PRIVATE, 0, nullptr, nullptr, 0);
     }
     is_woken.store(0, std::memory_order_relaxed);
@@ -87,7 +87,7 @@ bool WorkerPool::submit(JobList& batch) {
         while (queue_.size() > coming_ && workers_.size() < threads_max_) start_worker();
     }
     while (woken != nullptr) {
-        // Once awake it may link itself elsewhere.
+        // Read the link first, because a woken worker may change it.
         Worker* const next = woken->next_idle;
         woken->wake();
         woken = next;
@@ -122,7 +122,7 @@ void WorkerPool::start_worker() {
         block_signals_here();
         pthread_setname_np(pthread_self(), name_.c_str());
         is_background = priority_ == Priority::kBackground;
-        // Linux has it for each thread. Never refused: it is no more than the thread has.
+        // On Linux, nice is per thread. Lowering the priority is always permitted.
         if (is_background && ::getpriority(PRIO_PROCESS, 0) < kBackgroundNice) {
             ::setpriority(PRIO_PROCESS, 0, kBackgroundNice);
         }
@@ -148,7 +148,7 @@ void WorkerPool::work(Worker& self) {
     }
 }
 
-void give_way() {
+void yield_cpu() {
     static thread_local Instant next;
     const Instant before = monotonic_now();
     if (before < next) return;

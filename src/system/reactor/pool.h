@@ -1,5 +1,5 @@
-/// A bounded pool of threads for calls that block: file I/O in one pool, long computations and
-/// names in another.
+/// A bounded thread pool for blocking calls. One pool does file I/O, and another does long
+/// computations and DNS lookups.
 #pragma once
 
 #include <atomic>
@@ -12,14 +12,14 @@
 
 namespace dlog::reactor {
 
-/// A piece of work, embedded in whatever waits for it. It belongs to the pool from `submit` until
-/// `perform` is called, which may hand its memory back to another thread before it returns.
+/// An intrusive job, embedded in its awaiter. The pool owns it from `submit` until it calls
+/// `perform`, which may release the job's memory to another thread before it returns.
 struct PoolJob {
     PoolJob* next = nullptr;
     void (*perform)(PoolJob& self) = nullptr;
 };
 
-/// Jobs in the order they came; owns none of them.
+/// A non-owning FIFO list of jobs.
 class JobList {
   public:
     void push(PoolJob& job);
@@ -34,21 +34,21 @@ class JobList {
     std::size_t size_ = 0;
 };
 
-/// Used from any thread. Threads are started as jobs need them, `threads_max` at most, and stay. Of
-/// the threads that wait the one that worked last is woken: its caches are warm.
+/// Thread-safe. Threads start on demand, up to `threads_max`, and run until the pool stops. The
+/// most recently active idle thread is woken first, because its CPU caches are warm.
 class WorkerPool {
   public:
-    /// Threads of a pool in the background run where others leave a processor idle, or little.
+    /// Background threads run at a lower scheduling priority, mostly on otherwise idle CPUs.
     enum class Priority : std::uint8_t { kNormal, kBackground };
     WorkerPool(std::string name, std::uint32_t threads_max, Priority priority = Priority::kNormal);
     WorkerPool(const WorkerPool&) = delete;
     WorkerPool& operator=(const WorkerPool&) = delete;
     ~WorkerPool() { stop(); }
 
-    /// Takes all jobs of `batch`. False, and `batch` keeps them, when the pool has stopped.
+    /// Takes all jobs from `batch`. Returns false and leaves them there if the pool has stopped.
     bool submit(JobList& batch);
     bool submit(PoolJob& job);
-    /// Performs what was submitted, then joins the threads.
+    /// Runs the remaining jobs, then joins the threads.
     void stop();
 
   private:
@@ -69,16 +69,16 @@ class WorkerPool {
     JobList queue_;
     std::vector<std::unique_ptr<Worker>> workers_;
     Worker* idle_ = nullptr;  // a stack
-    std::size_t coming_ =
-        0;  // workers that were woken or started and have not looked at the queue yet
+    std::size_t coming_ = 0;  // workers woken or started that have not yet checked the queue
     bool is_stopping_ = false;
 };
 
-/// Called again and again within a long job: lets others have the processor if the thread has had
-/// it for a while. Linux itself would let them wait until its next tick, up to 4 ms.
-void give_way();
+/// Yields the CPU if this thread has run for a while. Call it repeatedly in long jobs: otherwise
+/// Linux makes other threads wait for the next scheduler tick, up to 4 ms.
+void yield_cpu();
 
-/// Makes the calling thread and those it starts deaf to every signal that is not its own fault.
+/// Blocks signals in the calling thread and the threads that it starts, except for faults such as
+/// SIGSEGV, and SIGPROF.
 void block_signals_here();
 
 }  // namespace dlog::reactor

@@ -1,4 +1,4 @@
-/// Every job is performed once, on few threads, until the pool stops.
+/// Every job runs exactly once, on a bounded number of threads, until the pool stops.
 #include "reactor/pool.h"
 
 #include <doctest/doctest.h>
@@ -21,7 +21,7 @@ struct CountingJob : PoolJob {
     std::atomic<int>* count;
 };
 
-/// Lets the thread that performs it go on only when the test says so.
+/// Blocks its worker thread until the test releases it.
 struct BlockingJob : PoolJob {
     BlockingJob() {
         perform = [](PoolJob& job) {

@@ -13,7 +13,6 @@
 #include <cstring>
 #include <mutex>
 #include <string_view>
-#include <utility>
 
 #include "base/assert.h"
 #include "port/clock.h"
@@ -39,7 +38,7 @@ class ChildProcess final : public port::Process {
     ~ChildProcess() override { DLOG_ASSERT(has_ended_, pid_); }
 
     void kill() override {
-        // Once it was waited for, another process may have its number.
+        // Once the child is reaped, another process may reuse its PID.
         const std::lock_guard lock(mutex_);
         if (!has_ended_) ::kill(pid_, SIGKILL);
     }
@@ -74,14 +73,15 @@ class ChildProcess final : public port::Process {
 class MappedMemory final : public port::SharedMemory {
   public:
     enum class Writer : std::uint8_t { kThisProcess, kBoth };
-    /// Null, with errno, without memory or descriptors. `fd` gets a descriptor for the program.
+    /// Sets `fd` to a descriptor for the child. Returns null and sets errno on failure.
     static std::shared_ptr<MappedMemory> make(std::size_t size, Writer writer, int& fd) {
         fd = ::memfd_create("dlog-shared", MFD_CLOEXEC | MFD_ALLOW_SEALING);
         if (fd < 0 || ::ftruncate(fd, static_cast<off_t>(size)) != 0) return nullptr;
         if (::fcntl(fd, F_ADD_SEALS, F_SEAL_SHRINK | F_SEAL_GROW) != 0) return nullptr;
         void* const at = ::mmap(nullptr, size, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
         if (at == MAP_FAILED) return nullptr;
-        // Kernels before 5.1 do not know this seal. Nothing is read back from such memory.
+        // Kernels before 5.1 lack this seal. That is safe, because the node never reads this
+        // memory.
         if (writer == Writer::kThisProcess) ::fcntl(fd, F_ADD_SEALS, F_SEAL_FUTURE_WRITE);
         return std::make_shared<MappedMemory>(static_cast<std::uint8_t*>(at), size);
     }
@@ -96,12 +96,12 @@ class MappedMemory final : public port::SharedMemory {
     const std::size_t size_;
 };
 
-class SocketLender final : public port::Lender {
+class UnixSocketHandoff final : public port::SocketHandoff {
   public:
-    explicit SocketLender(int socket) : socket_(socket) {}
-    SocketLender(const SocketLender&) = delete;
-    SocketLender& operator=(const SocketLender&) = delete;
-    ~SocketLender() override { ::close(socket_); }
+    explicit UnixSocketHandoff(int socket) : socket_(socket) {}
+    UnixSocketHandoff(const UnixSocketHandoff&) = delete;
+    UnixSocketHandoff& operator=(const UnixSocketHandoff&) = delete;
+    ~UnixSocketHandoff() override { ::close(socket_); }
 
     bool lend(port::Connection& connection) override {
         const auto* const plain = dynamic_cast<const TcpConnection*>(&connection);
@@ -115,11 +115,11 @@ class SocketLender final : public port::Lender {
         message.msg_iovlen = 1;
         message.msg_control = control;
         message.msg_controllen = sizeof(control);
-        cmsghdr* const rights = CMSG_FIRSTHDR(&message);
-        rights->cmsg_level = SOL_SOCKET;
-        rights->cmsg_type = SCM_RIGHTS;
-        rights->cmsg_len = CMSG_LEN(sizeof(fd));
-        std::memcpy(CMSG_DATA(rights), &fd, sizeof(fd));
+        cmsghdr* const header = CMSG_FIRSTHDR(&message);
+        header->cmsg_level = SOL_SOCKET;
+        header->cmsg_type = SCM_RIGHTS;
+        header->cmsg_len = CMSG_LEN(sizeof(fd));
+        std::memcpy(CMSG_DATA(header), &fd, sizeof(fd));
         if (::sendmsg(socket_, &message, MSG_DONTWAIT | MSG_NOSIGNAL) != 1) return false;
         connection.leave();
         return true;
@@ -129,17 +129,18 @@ class SocketLender final : public port::Lender {
     const int socket_;
 };
 
-/// The program's descriptors. They lie above the numbers that it gets them by.
+/// The descriptors to pass to the child. They are kept above their target numbers, so that dup2
+/// cannot overwrite one.
 class ProgramEnds {
   public:
-    /// At most so many.
+    /// `most` is the maximum number of descriptors.
     explicit ProgramEnds(std::size_t most) : lowest_(kFirstStream + static_cast<int>(most)) {}
     ProgramEnds(const ProgramEnds&) = delete;
     ProgramEnds& operator=(const ProgramEnds&) = delete;
     ~ProgramEnds() {
         for (const int fd : all_) ::close(fd);
     }
-    /// Takes over `fd`. False without a free descriptor.
+    /// Takes ownership of `fd`. Returns false if no descriptor is free.
     bool add(int fd) {
         const int moved = ::fcntl(fd, F_DUPFD_CLOEXEC, lowest_);
         ::close(fd);
@@ -165,7 +166,7 @@ std::vector<char*> environment_of(const Command& command) {
     return variables;
 }
 
-// These return an errno value, and 0 if all is well.
+// This function and the following ones return an errno value, or 0 on success.
 
 int spawn_program(const Command& command, const std::vector<int>& descriptors, pid_t& pid) {
     std::vector<char*> arguments{const_cast<char*>(command.program.c_str())};
@@ -179,7 +180,7 @@ int spawn_program(const Command& command, const std::vector<int>& descriptors, p
     int error = ::posix_spawn_file_actions_init(&actions);
     if (error != 0) return error;
     error = ::posix_spawnattr_init(&attributes);
-    // The node's signals are blocked or ignored, which a program would inherit.
+    // Reset the signal mask and dispositions, which the child would inherit from the node.
     sigset_t all;
     sigset_t none;
     ::sigfillset(&all);
@@ -211,18 +212,18 @@ int add_stream(Loop& loop, const Command& command, ProgramEnds& ends,
                port::StartedProcess& started) {
     int pair[2];
     if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0) return errno;
-    // Only the node's end does not block.
+    // Only the node's end is non-blocking.
     ::fcntl(pair[0], F_SETFL, O_NONBLOCK);
     started.streams.push_back(TcpConnection::adopt(loop, pair[0], command.program));
     const int error = started.streams.back() == nullptr ? errno : 0;
     return ends.add(pair[1]) ? error : errno;
 }
 
-int add_lender(ProgramEnds& ends, port::StartedProcess& started) {
+int add_handoff(ProgramEnds& ends, port::StartedProcess& started) {
     int pair[2];
-    // Not SOCK_DGRAM: such a socket could send to any other of this machine.
+    // Not SOCK_DGRAM, which would let the child send to any other local socket.
     if (::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) != 0) return errno;
-    started.lenders.push_back(std::make_unique<SocketLender>(pair[0]));
+    started.lenders.push_back(std::make_unique<UnixSocketHandoff>(pair[0]));
     return ends.add(pair[1]) ? 0 : errno;
 }
 
@@ -240,13 +241,13 @@ int add_memory(std::size_t size, MappedMemory::Writer writer, ProgramEnds& ends,
 port::StartResult start_process(Loop& loop, const Command& command) {
     using enum MappedMemory::Writer;
     port::StartedProcess started;
-    ProgramEnds ends(command.stream_count + command.lender_count + 2);
+    ProgramEnds ends(command.stream_count + command.handoff_count + 2);
     int error = 0;
     for (std::size_t i = 0; i < command.stream_count && error == 0; ++i) {
         error = add_stream(loop, command, ends, started);
     }
-    for (std::size_t i = 0; i < command.lender_count && error == 0; ++i) {
-        error = add_lender(ends, started);
+    for (std::size_t i = 0; i < command.handoff_count && error == 0; ++i) {
+        error = add_handoff(ends, started);
     }
     if (error == 0) error = add_memory(command.memory_bytes, kThisProcess, ends, started.memory);
     if (error == 0) error = add_memory(command.notes_bytes, kBoth, ends, started.notes);

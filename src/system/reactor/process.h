@@ -1,4 +1,4 @@
-/// Starts another program, with streams to it.
+/// Starts a child process that is connected to the node by sockets.
 #pragma once
 
 #include <cstddef>
@@ -11,22 +11,23 @@
 namespace dlog::reactor {
 
 struct Command {
-    std::string program;  ///< a path
+    std::string program;  ///< the path of the executable
     std::vector<std::string> arguments;
-    /// The beginnings of the variables that it inherits, such as "LC_". Others may hold secrets.
+    /// Prefixes of the environment variables to inherit, such as "LC_". Others may hold secrets.
     std::vector<std::string> inherited = {};
-    /// The program finds them as the descriptors 3, 4 and so on.
+    /// The number of stream sockets. The child gets them as descriptors 3, 4 and so on.
     std::size_t stream_count = 0;
-    /// Behind them it finds sockets, on which each message brings a lent connection (SCM_RIGHTS).
-    std::size_t lender_count = 0;
-    /// Behind those it finds memory of this size, which it can map to read.
+    /// The number of handoff sockets, which follow the streams. Each message on one carries a
+    /// connection's descriptor (SCM_RIGHTS).
+    std::size_t handoff_count = 0;
+    /// The size of the shared memory that the child can map read-only. Its descriptor comes next.
     std::size_t memory_bytes = 0;
-    /// Last it finds memory of this size, which it can map to write.
+    /// The size of the shared memory that the child can map writable. Its descriptor comes last.
     std::size_t notes_bytes = 0;
 };
 
-/// To be called on the loop's core, whose thread lives as long as the process is needed: the
-/// program may ask to end with it. Waits until the program has begun, about a millisecond.
+/// Call this on the loop's core. Its thread must outlive the child, which may request to be killed
+/// when that thread exits. Blocks for about a millisecond, until the child has started.
 [[nodiscard]] port::StartResult start_process(Loop& loop, const Command& command);
 
 }  // namespace dlog::reactor

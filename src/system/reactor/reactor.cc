@@ -29,7 +29,7 @@ namespace dlog::reactor {
 
 namespace {
 
-/// Everything of one core but its thread.
+/// All state of one core except its thread.
 struct Core {
     Core(CoreId id, LogSink& log, DrainBoard& board, const std::vector<Loop*>& loops,
          std::shared_ptr<WorkerPool> io_pool, WorkerPool& compute_pool, Syncer& syncer,
@@ -57,9 +57,8 @@ class Quiet final : public DrainBoard {
         const std::lock_guard lock(mutex_);
         is_idle_.resize(loops_.size());
         is_idle_[core.value] = is_idle;
-        // A core that posts to another is not idle yet when its message lies in the other's
-        // mailbox; a core that takes a message has taken its report back first. So nothing can be
-        // under way between them here.
+        // A message in transit is in a mailbox, and a core withdraws its idle report before it
+        // handles one. So if all cores are idle and all mailboxes are empty, nothing is in flight.
         is_quiet_ = std::all_of(loops_.begin(), loops_.end(), [this](Loop* loop) {
             return is_idle_[loop->core().value] && loop->has_empty_mailbox();
         });
@@ -79,7 +78,7 @@ class Quiet final : public DrainBoard {
     bool is_quiet_ = false;
 };
 
-/// The signals that ask a node to stop, as events of a loop.
+/// Delivers stop signals as event loop events, using signalfd.
 class SignalSource final : public Pollable {
   public:
     using Handler = std::move_only_function<void(int)>;
@@ -118,7 +117,7 @@ std::uint32_t usable_processors() {
     return static_cast<std::uint32_t>(std::max(CPU_COUNT(&set), 1));
 }
 
-/// SIGHUP is left alone where it is ignored: `nohup` asks for that.
+/// SIGHUP is excluded if it is already ignored, as under `nohup`.
 sigset_t stop_signals() {
     sigset_t signals;
     sigemptyset(&signals);
@@ -130,7 +129,7 @@ sigset_t stop_signals() {
     return signals;
 }
 
-/// A thread that is no core waits here.
+/// A one-shot latch on which a non-core thread blocks.
 struct Latch {
     std::mutex mutex;
     std::condition_variable changed;
@@ -151,7 +150,7 @@ port::Task<void> run_started(port::Ports* ports, Reactor::Start start) {
     co_await start(*ports);
 }
 
-/// Opens the latch when the task has ended or was destroyed.
+/// Opens the latch when the task finishes or is destroyed.
 port::Task<void> run_and_open(port::Ports* ports, Reactor::Start start, Latch* latch) {
     const std::unique_ptr<Latch, void (*)(Latch*)> opener(latch, [](Latch* held) { held->open(); });
     Reactor::Start held_start = std::move(start);
@@ -172,8 +171,8 @@ class Reactor::Body {
           io_pool_(std::make_shared<WorkerPool>("dlog-io", options.io_threads)),
           compute_pool_("dlog-compute", options.compute_threads, WorkerPool::Priority::kBackground),
           quiet_(loops_) {
-        // sendfile has no flag against SIGPIPE, and a file at its size limit raises SIGXFSZ: both
-        // come as errors.
+        // Turn these signals into errors: sendfile cannot suppress SIGPIPE, and exceeding the file
+        // size limit raises SIGXFSZ.
         if (options_.ignores_signals) {
             ::signal(SIGPIPE, SIG_IGN);
             ::signal(SIGXFSZ, SIG_IGN);
@@ -222,7 +221,7 @@ class Reactor::Body {
         for (Loop* const loop : loops_) loop->begin_drain();
         const bool is_quiet = quiet_.wait(options_.drain_limit);
         if (!is_quiet) {
-            cores_.front()->loop.log().warn("stopping although cores still have work to do");
+            cores_.front()->loop.log().warn("shutdown timed out with work still pending");
         }
         for (Loop* const loop : loops_) loop->finish();
         for (std::thread& thread : threads_) thread.join();

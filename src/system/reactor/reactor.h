@@ -1,4 +1,4 @@
-/// The real world of a node: one loop per core on a thread of its own, and the five ports of each.
+/// The production runtime of a node: one event loop thread per core, each with its five ports.
 #pragma once
 
 #include <cstdint>
@@ -15,29 +15,28 @@
 namespace dlog::reactor {
 
 struct Options {
-    /// Loops and their threads; 0 is one for each processor this process may use.
+    /// The number of event loops. 0 means one for each CPU available to the process.
     std::uint32_t core_count = 0;
-    /// Threads for file I/O, shared by all cores. They start when they are needed.
+    /// Threads for file I/O, shared by all cores. They start on demand.
     std::uint32_t io_threads = 4;
-    /// Threads for `Spawn::offload` and host names; 0 is one for each core.
+    /// Threads for `Spawn::offload` and DNS lookups. 0 means one for each core.
     std::uint32_t compute_threads = 0;
-    /// Null drops all lines. Must outlive the reactor.
+    /// Null disables logging. The sink must outlive the reactor.
     LogSink* log = nullptr;
-    /// If true, `on_signal` handles SIGTERM, SIGINT and SIGHUP. Then the reactor must be made
+    /// If true, `on_signal` handles SIGTERM, SIGINT and SIGHUP. The reactor must then be created
     /// before the process starts any thread.
     bool handles_signals = false;
-    /// Whether SIGPIPE and SIGXFSZ are ignored from now on. A library in somebody else's process
-    /// leaves them alone: what it does to sockets raises neither, what it does to files may.
+    /// Whether to ignore SIGPIPE and SIGXFSZ process-wide. A library in a host application should
+    /// not. Its socket operations raise neither signal, but its file operations may.
     bool ignores_signals = true;
-    /// The longest time that `stop` waits for coroutines that still have I/O to do.
+    /// The maximum time that `stop` waits for coroutines with outstanding I/O.
     Duration drain_limit = seconds(10);
 };
 
-/// Made, and stopped, by a thread that is none of its cores, usually the main one.
-/// A stop: every connection and listener closes, so that what is pending on them ends with kClosed;
-/// file operations and what follows from them go on until no core has anything left to do but wait
-/// for time or for each other; then the threads are joined and the coroutines that still wait are
-/// destroyed, newest first.
+/// Must be created and stopped by a non-core thread, usually the main thread. Shutdown:
+/// 1. All connections and listeners close, and their pending operations fail with kClosed.
+/// 2. File operations continue until all coroutines wait only for timers or for each other.
+/// 3. The threads are joined, and the remaining coroutines are destroyed, newest first.
 class Reactor {
   public:
     explicit Reactor(Options options);
@@ -49,22 +48,21 @@ class Reactor {
     [[nodiscard]] port::Ports& ports(CoreId core);
 
     using Start = std::move_only_function<port::Task<void>(port::Ports&)>;
-    /// Any thread: calls `start` on `core` and lets its task live there. `start` itself lives as
-    /// long as the task.
+    /// Calls `start` on `core` and runs its task there. `start` is kept alive until the task ends.
+    /// Thread-safe.
     void run(CoreId core, Start start);
-    /// A thread that is no core: `run`, and wait for the task's end.
+    /// Like `run`, but blocks until the task ends. Must not be called on a core.
     void run_and_wait(CoreId core, Start start);
 
-    /// Calls `handler` on core 0 for each SIGTERM and SIGINT from now on. Once, with
-    /// `handles_signals`.
+    /// Calls `handler` on core 0 for each stop signal. Requires `handles_signals`. Call it once.
     void on_signal(std::move_only_function<void(int)> handler);
 
-    /// Starts another program. To be called on core 0, which gets the streams.
+    /// Starts a child process. Must be called on core 0, which owns the streams.
     [[nodiscard]] port::StartResult start_process(const Command& command);
 
-    /// Any thread, also a core's: makes `wait` return.
+    /// Makes `wait` return. Callable from any thread, including a core.
     void request_stop();
-    /// A thread that is no core: blocks until `request_stop`.
+    /// Blocks until `request_stop`. Must not be called on a core.
     void wait();
     void stop();
 

@@ -1,5 +1,5 @@
-/// The cost of the reactor: an echo, a stream, a hop, a write with its sync beside the bare system
-/// calls. Prints one line for each; CPU is that of the loop's thread.
+/// Benchmarks the reactor: echo, streaming, core hops, and write plus sync compared with raw system
+/// calls. Prints one line for each. CPU time is that of the event loop thread.
 #include "reactor/reactor.h"
 
 #include <fcntl.h>
@@ -13,7 +13,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <filesystem>
 #include <string>
 #include <vector>
@@ -173,21 +172,21 @@ void write_bare(const std::string& path, std::size_t rounds, bool is_synced,
 }
 
 void measure_disk(bool is_synced, std::size_t rounds) {
-    std::string folder = std::filesystem::temp_directory_path() / "dlog-bench-XXXXXX";
-    DLOG_ASSERT(::mkdtemp(folder.data()) != nullptr);
+    std::string dir = std::filesystem::temp_directory_path() / "dlog-bench-XXXXXX";
+    DLOG_ASSERT(::mkdtemp(dir.data()) != nullptr);
     std::vector<std::int64_t> bare;
     std::vector<std::int64_t> ours;
     {
         reactor::Reactor reactor({.core_count = 1});
         for (int pass = 0; pass < 5; ++pass) {  // alternately, so that both see the same disk
-            write_bare(folder + "/bare" + std::to_string(pass), rounds / 5, is_synced, &bare);
+            write_bare(dir + "/bare" + std::to_string(pass), rounds / 5, is_synced, &bare);
             reactor.run_and_wait(CoreId(0), [&](port::Ports& ports) {
-                return write_often(&ports, folder + "/ours" + std::to_string(pass), rounds / 5,
+                return write_often(&ports, dir + "/ours" + std::to_string(pass), rounds / 5,
                                    is_synced, &ours);
             });
         }
     }
-    std::filesystem::remove_all(folder);
+    std::filesystem::remove_all(dir);
     printf("%-28s median %9.1f us   bare system calls %9.1f us\n",
            is_synced ? "write 1 kB and sync" : "write 1 kB",
            static_cast<double>(median(ours)) * 1e-3, static_cast<double>(median(bare)) * 1e-3);
@@ -208,8 +207,8 @@ port::Task<void> accept_idle(port::Ports* ports, std::uint16_t* port_number,
     }
 }
 
-/// The heap that a pair of connections takes, one of them waiting in a read with a block of its
-/// own.
+/// Measures the heap usage of a connection pair, with one end waiting in a read with its own
+/// buffer.
 void measure_idle(std::size_t count) {
     reactor::Reactor reactor({.core_count = 1});
     std::vector<port::ConnectionPtr> idle;

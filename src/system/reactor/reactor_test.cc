@@ -81,7 +81,7 @@ port::Task<void> draw(port::Entropy* entropy, std::vector<std::uint64_t>* number
     co_return;
 }
 
-/// Counts how many of it live.
+/// Counts its live instances.
 struct Counted {
     explicit Counted(std::atomic<int>* live_count) : live(live_count) { ++*live; }
     Counted(Counted&& other) noexcept : live(std::exchange(other.live, nullptr)) {}
@@ -301,7 +301,7 @@ TEST_CASE("wait returns after a core has asked for the stop") {
     });
     reactor.wait();
     reactor.stop();
-    reactor.stop();  // once more changes nothing
+    reactor.stop();  // idempotent
 }
 
 namespace {

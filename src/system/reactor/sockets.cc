@@ -31,17 +31,17 @@ constexpr int kKeepaliveProbes = 6;
 
 constexpr std::string_view kLocal = "unix:";
 
-/// Returns nothing, with errno, if there is no such folder.
+/// Returns no address, and sets errno, if the directory does not exist.
 std::vector<SocketAddress> resolve_local(std::string path) {
     SocketAddress address;
     auto& local = reinterpret_cast<sockaddr_un&>(address.storage);
     if (path.size() >= sizeof(local.sun_path)) {
-        // An address holds 107 bytes: the folder is named by a descriptor instead (unix(7)).
+        // sun_path holds only 107 bytes (unix(7)), so address the directory by a descriptor.
         const std::size_t slash = path.rfind('/');
-        const std::string folder = slash == std::string::npos ? "." : path.substr(0, slash + 1);
-        const int fd = ::open(folder.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC);
+        const std::string dir = slash == std::string::npos ? "." : path.substr(0, slash + 1);
+        const int fd = ::open(dir.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC);
         if (fd < 0) return {};
-        address.folder = std::shared_ptr<const void>(nullptr, [fd](const void*) { ::close(fd); });
+        address.dir = std::shared_ptr<const void>(nullptr, [fd](const void*) { ::close(fd); });
         path = "/proc/self/fd/" + std::to_string(fd) + "/" + path.substr(slash + 1);
         if (path.size() >= sizeof(local.sun_path)) return {};
     }
@@ -51,18 +51,18 @@ std::vector<SocketAddress> resolve_local(std::string path) {
     return {std::move(address)};
 }
 
-/// Takes the place of a socket that an earlier process has left, and of nothing else.
+/// Removes a stale socket left by an earlier process, but never another type of file.
 void prepare_local(int fd, const SocketAddress& address) {
     const auto& local = reinterpret_cast<const sockaddr_un&>(address.storage);
     struct stat status{};
     const bool is_socket = ::lstat(local.sun_path, &status) == 0 && S_ISSOCK(status.st_mode);
     if (is_socket) (void)::unlink(local.sun_path);
-    // The file that `bind` makes has the socket's own mode: nobody finds it open for a moment.
+    // `bind` creates the file with the socket's mode, so others can never access it.
     (void)::fchmod(fd, S_IRUSR | S_IWUSR);
 }
 
 void set_option(int fd, int level, int name, int value) {
-    // A refusal costs an optimisation only.
+    // Ignore failures, which only lose an optimization.
     (void)::setsockopt(fd, level, name, &value, sizeof(value));
 }
 
@@ -139,8 +139,8 @@ int open_listening_socket(const SocketAddress& address) {
     const int fd =
         ::socket(address.storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0) return -1;
-    // Connections inherit these, which saves the calls at each accept. No SO_REUSEPORT: a second
-    // node that is started on the same port by mistake is refused.
+    // Accepted connections inherit these options, which saves system calls. SO_REUSEPORT is not
+    // set, so a second node started on the same port by mistake fails.
     if (address.storage.ss_family == AF_UNIX) {
         prepare_local(fd, address);
     } else {

@@ -1,4 +1,4 @@
-/// Socket addresses and options as plain values and calls.
+/// Helpers for socket addresses and socket options.
 #pragma once
 
 #include <sys/socket.h>
@@ -15,36 +15,35 @@ namespace dlog::reactor {
 struct SocketAddress {
     sockaddr_storage storage{};
     socklen_t length = 0;
-    /// Keeps the folder open that a local socket with a long path is named by.
-    std::shared_ptr<const void> folder;
+    /// Keeps open the directory through which a Unix socket with a long path is addressed.
+    std::shared_ptr<const void> dir;
 
     [[nodiscard]] const sockaddr* get() const {
         return reinterpret_cast<const sockaddr*>(&storage);
     }
     [[nodiscard]] sockaddr* get() { return reinterpret_cast<sockaddr*>(&storage); }
-    /// The numeric host and the port; "unix:" for a local socket.
+    /// Returns the numeric host and port, or "unix:" for a Unix socket.
     [[nodiscard]] port::Endpoint endpoint() const;
 };
 
-/// The port's name of an errno value of a socket call.
+/// Maps the errno value of a socket call to a NetError.
 [[nodiscard]] port::NetError net_error_of(int errno_value);
 
 enum class Resolve : std::uint8_t {
-    kNumericOnly,  ///< Never blocks; finds nothing for a name.
+    kNumericOnly,  ///< Never blocks, and does not resolve host names.
     kNames,        ///< May block for seconds.
 };
-/// The addresses of an endpoint in the order to try them; empty when the host is unknown.
+/// Returns the endpoint's addresses in the order to try. Empty if the host is unknown.
 [[nodiscard]] std::vector<SocketAddress> resolve(const port::Endpoint& endpoint, Resolve how);
 
-/// No delay of small segments; keepalive, so that a peer that vanished is noticed within about two
-/// minutes.
+/// Sets TCP_NODELAY, and enables keepalive to detect a dead peer within about two minutes.
 void set_stream_options(int fd);
 
-/// The path of a local socket, "unix:PATH"; empty for other hosts.
+/// Returns PATH for a "unix:PATH" endpoint, and an empty string otherwise.
 [[nodiscard]] std::string local_path(const port::Endpoint& endpoint);
 
-/// A non-blocking listening socket, or -1 with errno. The file of a local one replaces an older one
-/// and is its owner's alone.
+/// Returns a non-blocking listening socket, or -1 with errno set. A Unix socket replaces any stale
+/// socket file, and only its owner can access it.
 [[nodiscard]] int open_listening_socket(const SocketAddress& address);
 
 /// The port that a socket is bound to.

@@ -1,7 +1,5 @@
 #include "reactor/spawn.h"
 
-#include <utility>
-
 namespace dlog::reactor {
 
 void CoreSpawn::post(CoreId core, std::coroutine_handle<> handle) {
@@ -11,7 +9,7 @@ void CoreSpawn::post(CoreId core, std::coroutine_handle<> handle) {
 
 port::Task<void> CoreSpawn::offload_steps(std::move_only_function<bool()> step) {
     co_await BlockingCall(*loops_[core_.value], &compute_pool_, [&step] {
-        while (step()) give_way();
+        while (step()) yield_cpu();
         return true;
     });
 }

@@ -1,18 +1,18 @@
-/// The real Spawn of one core.
+/// The production Spawn of one core.
 #pragma once
 
 #include <functional>
 #include <vector>
 
 #include "port/spawn.h"
+#include "reactor/detached_tasks.h"
 #include "reactor/loop.h"
-#include "reactor/roots.h"
 
 namespace dlog::reactor {
 
 class CoreSpawn final : public port::Spawn {
   public:
-    /// `loops` are all loops of the node, by core; the vector and they outlive this.
+    /// `loops` are the node's event loops, indexed by core. They and the vector must outlive this.
     CoreSpawn(CoreId core, const std::vector<Loop*>& loops, WorkerPool& compute_pool)
         : core_(core), loops_(loops), compute_pool_(compute_pool) {}
 

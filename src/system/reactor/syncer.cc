@@ -10,6 +10,7 @@
 #include <optional>
 
 #include "base/assert.h"
+#include "base/sorted.h"
 #include "reactor/files.h"
 
 namespace dlog::reactor {
@@ -20,7 +21,7 @@ using port::FilePtr;
 
 namespace {
 
-/// Up to this many files and folders of one file system, syncing each is cheaper than one syncfs.
+/// For up to this many files and directories, individual syncs are cheaper than one syncfs.
 constexpr std::size_t kFew = 2;
 
 bool is_kernel_at_least(int major, int minor) {
@@ -59,8 +60,7 @@ DiskResult<void> Syncer::sync(std::span<FilePtr> files, std::span<const std::str
         }
     }
     for (auto& [device, batch] : batches) {
-        std::sort(batch.files.begin(), batch.files.end());
-        batch.files.erase(std::unique(batch.files.begin(), batch.files.end()), batch.files.end());
+        sort_unique(batch.files);
         const DiskResult<void> synced = sync_batch(device, batch);
         if (!synced) failure = synced.error();
     }
@@ -71,12 +71,12 @@ DiskResult<void> Syncer::sync(std::span<FilePtr> files, std::span<const std::str
 DiskResult<void> Syncer::sync_batch(std::uint64_t device, const Batch& batch) {
     const bool is_any_distrusted =
         std::any_of(batch.files.begin(), batch.files.end(),
-                    [](const OsFile* file) { return file->is_distrusted(); });
+                    [](const OsFile* file) { return file->has_failed_sync(); });
     if (batch.files.size() + batch.directories.size() > kFew && !is_any_distrusted) {
-        const std::string folder = batch.directories.empty()
-                                       ? port::parent_path(batch.files.front()->path())
-                                       : *batch.directories.front();
-        if (sync_file_system(device, folder)) return {};
+        const std::string dir = batch.directories.empty()
+                                    ? port::parent_path(batch.files.front()->path())
+                                    : *batch.directories.front();
+        if (sync_file_system(device, dir)) return {};
     }
     std::optional<DiskError> failure;
     for (OsFile* const file : batch.files) {
@@ -91,16 +91,16 @@ DiskResult<void> Syncer::sync_batch(std::uint64_t device, const Batch& batch) {
     return {};
 }
 
-bool Syncer::sync_file_system(std::uint64_t device, const std::string& folder) {
+bool Syncer::sync_file_system(std::uint64_t device, const std::string& dir) {
     if (!is_syncfs_usable_) return false;
     std::unique_lock lock(mutex_);
     FileSystem& file_system = file_systems_[device];
     if (file_system.fd < 0) {
-        const DiskResult<int> fd = blocking::open_directory(folder, device);
+        const DiskResult<int> fd = blocking::open_directory(dir, device);
         if (!fd) return false;
         file_system.fd = *fd;
     }
-    // A round that has started may have passed our pages already; the next one covers them.
+    // A running round may have missed our pages, so wait for the next one.
     const std::uint64_t wanted = file_system.started + 1;
     while (file_system.is_running && file_system.finished < wanted) round_ended_.wait(lock);
     if (file_system.finished < wanted) {
@@ -116,7 +116,7 @@ bool Syncer::sync_file_system(std::uint64_t device, const std::string& folder) {
         if (status != 0) file_system.last_failed = wanted;
         round_ended_.notify_all();
     }
-    // A later round's failure counts as ours too: then each file is asked for itself.
+    // A later round's failure also counts, and makes the caller sync each file individually.
     return file_system.last_failed < wanted;
 }
 

@@ -15,12 +15,12 @@ namespace dlog::reactor {
 
 class OsFile;
 
-/// One for a node, used by the I/O pool's threads. Up to two files and folders of one file system
-/// are synced by fdatasync and fsync, one after the other; more of them by one syncfs, which covers
-/// folders too. One syncfs runs at a time on each file system: callers that come meanwhile share
-/// the next. syncfs reports a failed writeback since Linux 5.8, and only once to each descriptor:
-/// hence one descriptor of our own for each file system, and after a failure each file is asked by
-/// fdatasync, which keeps its own account. Before 5.8 every file is synced by fdatasync.
+/// One per node, shared by the I/O pool's threads. Up to two files or directories on a file system
+/// are synced one by one, with fdatasync or fsync. More are synced with one syncfs, which also
+/// covers directories. Only one syncfs runs per file system, and callers that arrive meanwhile
+/// share the next one. syncfs reports writeback errors since Linux 5.8, and only once per
+/// descriptor. We therefore keep our own descriptor for each file system, and after a failure call
+/// fdatasync on each file, which tracks errors separately. Before 5.8, only fdatasync is used.
 class Syncer {
   public:
     Syncer();
@@ -32,7 +32,7 @@ class Syncer {
                                               std::span<const std::string> directories);
 
   private:
-    /// One file system's descriptor and the rounds of syncfs on it, numbered from 1.
+    /// One file system's descriptor and its syncfs rounds, which are numbered from 1.
     struct FileSystem {
         int fd = -1;
         bool is_running = false;
@@ -40,14 +40,14 @@ class Syncer {
         std::uint64_t finished = 0;
         std::uint64_t last_failed = 0;
     };
-    /// The files and folders of one file system that one call syncs.
+    /// The files and directories on one file system that one call syncs.
     struct Batch {
         std::vector<OsFile*> files;
         std::vector<const std::string*> directories;
     };
     [[nodiscard]] port::DiskResult<void> sync_batch(std::uint64_t device, const Batch& batch);
-    /// False when syncfs could not be used or failed. `folder` is any of that file system.
-    [[nodiscard]] bool sync_file_system(std::uint64_t device, const std::string& folder);
+    /// Returns false if syncfs is unusable or failed. `dir` is any directory on the file system.
+    [[nodiscard]] bool sync_file_system(std::uint64_t device, const std::string& dir);
 
     std::mutex mutex_;
     std::condition_variable round_ended_;

@@ -1,4 +1,4 @@
-/// Helpers for the tests of this room.
+/// Helpers for the tests of this module.
 #pragma once
 
 #include <dirent.h>
@@ -14,23 +14,23 @@ namespace dlog::reactor {
 
 /// Returns the number of descriptors that this process has open.
 [[nodiscard]] inline std::size_t open_descriptor_count() {
-    DIR* const folder = ::opendir("/proc/self/fd");
-    DLOG_ASSERT(folder != nullptr);
+    DIR* const dir = ::opendir("/proc/self/fd");
+    DLOG_ASSERT(dir != nullptr);
     std::size_t count = 0;
-    while (::readdir(folder) != nullptr) ++count;
-    ::closedir(folder);
+    while (::readdir(dir) != nullptr) ++count;
+    ::closedir(dir);
     return count;
 }
 
-/// A folder that is removed with all that is in it.
-class TempFolder {
+/// A temporary directory that the destructor removes recursively.
+class TempDirectory {
   public:
-    TempFolder() : path_(std::filesystem::temp_directory_path() / "dlog-reactor-XXXXXX") {
+    TempDirectory() : path_(std::filesystem::temp_directory_path() / "dlog-reactor-XXXXXX") {
         DLOG_ASSERT(::mkdtemp(path_.data()) != nullptr, path_);
     }
-    TempFolder(const TempFolder&) = delete;
-    TempFolder& operator=(const TempFolder&) = delete;
-    ~TempFolder() { std::filesystem::remove_all(path_); }
+    TempDirectory(const TempDirectory&) = delete;
+    TempDirectory& operator=(const TempDirectory&) = delete;
+    ~TempDirectory() { std::filesystem::remove_all(path_); }
 
     [[nodiscard]] const std::string& path() const { return path_; }
     [[nodiscard]] std::string file(const std::string& name) const { return path_ + "/" + name; }

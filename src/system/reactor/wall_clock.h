@@ -1,11 +1,11 @@
-/// The wall clock for spans and log lines. The Clock port has it only in milliseconds.
+/// A nanosecond wall clock for trace spans and logs. The Clock port has only milliseconds.
 #pragma once
 
 #include <cstdint>
 
 namespace dlog::reactor {
 
-/// Nanoseconds since 1970. Any thread may call it.
+/// Returns nanoseconds since the Unix epoch. Thread-safe.
 [[nodiscard]] std::int64_t unix_ns_now();
 
 }  // namespace dlog::reactor

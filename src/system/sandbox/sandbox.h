@@ -1,4 +1,4 @@
-/// What a process may still do once it runs what strangers have written.
+/// Restricts a process before it runs untrusted code.
 #pragma once
 
 #include <cstddef>
@@ -8,20 +8,19 @@
 
 namespace dlog::sandbox {
 
-/// Limits the memory that the process writes to, beside its shared libraries; stacks of threads
-/// count. It ends together with the thread that started it, leaves no core file, drops root's
-/// capabilities, gives way to other processes, and goes first when the machine has no memory left.
-/// Returns false if the kernel refuses.
+/// Limits the process's writable memory, including thread stacks but not shared libraries. It also
+/// disables core dumps, drops root's capabilities and lowers the CPU priority. The process becomes
+/// the OOM killer's first choice, and dies with its parent thread. Returns false on failure.
 [[nodiscard]] bool limit_process(std::size_t memory_bytes);
 
-/// From now on the calling thread, and those that it starts, can open only files in these folders.
-/// They may create and remove them there. Returns false if the kernel has no Landlock.
-[[nodiscard]] bool limit_files(const std::vector<std::string>& folders);
+/// Uses Landlock to confine the calling thread, and threads that it starts, to opening, creating
+/// and removing files in `dirs`. Returns false if the kernel lacks Landlock.
+[[nodiscard]] bool limit_files(const std::vector<std::string>& dirs);
 
 enum class Files : std::uint8_t { kAllowed, kForbidden };
-/// From now on all threads of the process can use memory, time, threads, and the descriptors that
-/// they have; files that they open only if those are allowed. All other calls of the system fail
-/// with EPERM. Returns false if the kernel refuses.
+/// Uses seccomp to restrict all threads to system calls for memory, time, threads and existing
+/// descriptors, and for files if `files` allows it. All other system calls fail with EPERM. Returns
+/// false if the kernel rejects the filter.
 [[nodiscard]] bool limit_calls(Files files);
 
 }  // namespace dlog::sandbox

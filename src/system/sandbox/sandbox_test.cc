@@ -35,21 +35,21 @@ std::size_t mapped_bytes() {
     return kilobytes * 1024;
 }
 
-/// A folder that anybody may use.
-struct Folder {
-    Folder() {
+/// A world-writable directory.
+struct Directory {
+    Directory() {
         char name[] = "/tmp/dlog-sandbox-XXXXXX";
         path = ::mkdtemp(name);
         REQUIRE(::chmod(path.c_str(), 0777) == 0);
     }
-    ~Folder() {
+    ~Directory() {
         ::unlink((path + "/file").c_str());
         ::rmdir(path.c_str());
     }
     std::string path;
 };
 
-/// Runs `attempt` in a process of its own, and returns the number that it gives.
+/// Runs `attempt` in a child process, and returns its result.
 template <class Attempt>
 int run_apart(uid_t user, Attempt attempt) {
     const pid_t child = ::fork();
@@ -64,9 +64,9 @@ int run_apart(uid_t user, Attempt attempt) {
 }
 
 /// Returns 0, or the number of the first attempt that succeeds.
-int try_to_escape(int stranger, int connected, const std::string& folder) {
+int try_to_escape(int stranger, int connected, const std::string& dir) {
     int number = 0;
-    const auto is_refused = [&](long result) {
+    const auto is_rejected = [&](long result) {
         ++number;
         return result < 0 && (errno == EPERM || errno == EACCES || errno == ENOSYS);
     };
@@ -74,43 +74,43 @@ int try_to_escape(int stranger, int connected, const std::string& folder) {
         .sin_family = AF_INET, .sin_port = 9, .sin_addr = {htonl(INADDR_LOOPBACK)}, .sin_zero = {}};
     const rlimit more{2 * kMemory, 2 * kMemory};
     const bool is_held =
-        is_refused(::open("/etc/passwd", O_RDONLY)) &&
-        is_refused(::open("/tmp/x", O_CREAT, 0600)) &&
-        is_refused(::open("/proc/1/mem", O_RDONLY)) &&
-        is_refused(::socket(AF_INET, SOCK_STREAM, 0)) &&
-        is_refused(
+        is_rejected(::open("/etc/passwd", O_RDONLY)) &&
+        is_rejected(::open("/tmp/x", O_CREAT, 0600)) &&
+        is_rejected(::open("/proc/1/mem", O_RDONLY)) &&
+        is_rejected(::socket(AF_INET, SOCK_STREAM, 0)) &&
+        is_rejected(
             ::connect(connected, reinterpret_cast<const sockaddr*>(&address), sizeof(address))) &&
-        is_refused(::execl("/bin/true", "true", nullptr)) && is_refused(::syscall(SYS_fork)) &&
-        is_refused(::kill(stranger, 0)) &&
-        is_refused(::syscall(SYS_tgkill, stranger, stranger, 0)) &&
-        is_refused(::ptrace(PTRACE_ATTACH, stranger, 0, 0)) &&
-        is_refused(::setrlimit(RLIMIT_DATA, &more)) &&
-        is_refused(::syscall(SYS_memfd_create, "x", 0)) &&
-        is_refused(::syscall(SYS_io_uring_setup, 1, nullptr)) &&
-        is_refused(::prctl(PR_SET_DUMPABLE, 1)) && is_refused(::fork()) &&
-        is_refused(::mkdir((folder + "/deep").c_str(), 0700)) &&
-        is_refused(::lseek(STDERR_FILENO, 0, SEEK_CUR)) &&
-        is_refused(::ftruncate(STDERR_FILENO, -1)) &&
-        is_refused(::syscall(SYS_clone3, nullptr, 0)) &&
-        is_refused(::fcntl(connected, F_SETOWN, stranger)) &&
-        is_refused(::fcntl(connected, F_SETFL, O_ASYNC)) &&
-        is_refused(::sendto(connected, "x", 1, MSG_FASTOPEN,
-                            reinterpret_cast<const sockaddr*>(&address), sizeof(address))) &&
-        is_refused(::syscall(SYS_mmap, nullptr, 2 * kMemory, PROT_READ | PROT_WRITE,
-                             MAP_SHARED | MAP_ANONYMOUS, -1, 0));
+        is_rejected(::execl("/bin/true", "true", nullptr)) && is_rejected(::syscall(SYS_fork)) &&
+        is_rejected(::kill(stranger, 0)) &&
+        is_rejected(::syscall(SYS_tgkill, stranger, stranger, 0)) &&
+        is_rejected(::ptrace(PTRACE_ATTACH, stranger, 0, 0)) &&
+        is_rejected(::setrlimit(RLIMIT_DATA, &more)) &&
+        is_rejected(::syscall(SYS_memfd_create, "x", 0)) &&
+        is_rejected(::syscall(SYS_io_uring_setup, 1, nullptr)) &&
+        is_rejected(::prctl(PR_SET_DUMPABLE, 1)) && is_rejected(::fork()) &&
+        is_rejected(::mkdir((dir + "/deep").c_str(), 0700)) &&
+        is_rejected(::lseek(STDERR_FILENO, 0, SEEK_CUR)) &&
+        is_rejected(::ftruncate(STDERR_FILENO, -1)) &&
+        is_rejected(::syscall(SYS_clone3, nullptr, 0)) &&
+        is_rejected(::fcntl(connected, F_SETOWN, stranger)) &&
+        is_rejected(::fcntl(connected, F_SETFL, O_ASYNC)) &&
+        is_rejected(::sendto(connected, "x", 1, MSG_FASTOPEN,
+                             reinterpret_cast<const sockaddr*>(&address), sizeof(address))) &&
+        is_rejected(::syscall(SYS_mmap, nullptr, 2 * kMemory, PROT_READ | PROT_WRITE,
+                              MAP_SHARED | MAP_ANONYMOUS, -1, 0));
     return is_held ? 0 : number;
 }
 
 TEST_CASE("whoever is in the sandbox reaches nothing outside of it") {
-    const Folder folder;
+    const Directory dir;
     int sockets[2];
     REQUIRE(::socketpair(AF_UNIX, SOCK_STREAM, 0, sockets) == 0);
     const pid_t parent = ::getpid();
     for (const uid_t user : {uid_t{0}, kNobody}) {
         const int first_escape = run_apart(user, [&] {
-            if (!limit_process(mapped_bytes() + kMemory) || !limit_files({folder.path})) return 101;
+            if (!limit_process(mapped_bytes() + kMemory) || !limit_files({dir.path})) return 101;
             if (!limit_calls(Files::kAllowed)) return 102;
-            return try_to_escape(parent, sockets[0], folder.path);
+            return try_to_escape(parent, sockets[0], dir.path);
         });
         CHECK(first_escape == 0);
     }
@@ -119,11 +119,11 @@ TEST_CASE("whoever is in the sandbox reaches nothing outside of it") {
 }
 
 TEST_CASE("the sandbox leaves its folder, threads' memory, and no more than its share") {
-    const Folder folder;
+    const Directory dir;
     const int result = run_apart(kNobody, [&] {
-        if (!limit_process(mapped_bytes() + kMemory) || !limit_files({folder.path})) return 101;
+        if (!limit_process(mapped_bytes() + kMemory) || !limit_files({dir.path})) return 101;
         if (!limit_calls(Files::kAllowed)) return 102;
-        const int file = ::open((folder.path + "/file").c_str(), O_CREAT | O_RDWR, 0600);
+        const int file = ::open((dir.path + "/file").c_str(), O_CREAT | O_RDWR, 0600);
         if (file < 0 || ::write(file, "x", 1) != 1) return 1;
         const auto take = [](std::size_t size) {
             return ::mmap(nullptr, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1,

@@ -17,7 +17,7 @@ bool happens(Random& random, Rate rate) {
     return rate.one_in != 0 && random.chance(1, rate.one_in);
 }
 
-/// The frame under one spawned task. Its promise stands in the host's list until the frame goes.
+/// The root frame of a spawned task. Its promise is in the host's list until it is destroyed.
 struct Roots::Root {
     struct promise_type : port::detail::WaitLink {
         Roots& roots;
@@ -128,7 +128,7 @@ port::Task<void> SimSpawn::offload_steps(std::move_only_function<bool()> step) {
     const Instant start = loop_.now() + draw(random_, options_.offload);
     co_await Pause(loop_, place, start);
     {
-        // The pool is no core: work that touches a core's ports is a race.
+        // The thread pool is not a core, so work that uses a core's ports fails an assertion.
         static Place pool{.host = UINT32_MAX, .core = UINT32_MAX};
         const Loop::Running running(loop_, &pool);
         while (step()) {

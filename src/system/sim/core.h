@@ -1,11 +1,9 @@
-/// One simulated core: its clock, its mailbox, its entropy, and the coroutines that were started on
-/// it.
+/// One simulated core: its clock, mailbox, entropy and spawned coroutines.
 #pragma once
 
 #include <coroutine>
 #include <cstdint>
 #include <map>
-#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -22,8 +20,7 @@ namespace dlog::sim {
 [[nodiscard]] Duration draw(Random& random, const Latency& latency);
 [[nodiscard]] bool happens(Random& random, Rate rate);
 
-/// All coroutines of a host that were given to `Spawn::spawn` and have not ended, in the order in
-/// which they were started.
+/// The unfinished coroutines that a host started with `Spawn::spawn`, in start order.
 class Roots {
   public:
     Roots() = default;
@@ -33,8 +30,8 @@ class Roots {
 
     /// Runs `task` until it first suspends, and owns it from then on.
     void start(port::Task<void> task);
-    /// Destroys every frame where it stands, the youngest first: what a coroutine started may refer
-    /// to what its starter holds.
+    /// Destroys all suspended frames, newest first, because a coroutine may refer to state that its
+    /// spawner owns.
     void destroy_all();
     [[nodiscard]] std::uint64_t count() const { return count_; }
 
@@ -45,10 +42,10 @@ class Roots {
     std::uint64_t count_ = 0;
 };
 
-/// How a host's clocks differ from the world's.
+/// The errors of a host's clocks relative to the simulation's true time.
 struct ClockErrors {
     Duration wall_skew;
-    /// The parts in a thousand by which its steady clock is fast.
+    /// How fast the monotonic clock runs ahead, in parts per thousand.
     std::int64_t drift = 0;
 };
 
@@ -67,9 +64,9 @@ class SimClock final : public port::Clock {
   private:
     void insert(port::Timer& timer) override;
     void erase(port::Timer& timer) override;
-    /// The clock's time at an instant of the world.
+    /// Converts true simulation time to this clock's time.
     [[nodiscard]] Instant shown_at(Instant world) const;
-    /// The first instant of the world at which the clock shows `deadline`, or one hardly later.
+    /// Returns the true time at which this clock reaches `deadline`, or slightly later.
     [[nodiscard]] Instant when_shown(Instant deadline) const;
     void await_first();
     void run_first();
@@ -80,7 +77,7 @@ class SimClock final : public port::Clock {
     const ClockErrors& errors_;
     Random random_;
     std::map<std::pair<Instant, std::uint64_t>, port::Timer*> armed_;
-    EventId wake_;  // the event that runs the first of them
+    EventId wake_;  // the event that fires the earliest timer
 };
 
 /// The virtual wall clock starts here.

@@ -41,8 +41,8 @@ class SimFile final : public port::File {
         return *inode_;
     }
     void lock() { inode_->locked_by = this; }
-    /// A sync has failed since it was opened: it takes no more writes and syncs.
-    [[nodiscard]] bool is_distrusted() const { return inode().failed_syncs != failed_syncs_; }
+    /// True if a sync has failed since the open. The handle then rejects writes and syncs.
+    [[nodiscard]] bool has_failed_sync() const { return inode().failed_syncs != failed_syncs_; }
 
   private:
     HostDisk& host_;
@@ -56,11 +56,11 @@ Inode& inode_of(const port::File& file) {
     return static_cast<const SimFile&>(file).inode();
 }
 
-bool is_distrusted(const FilePtr& file) {
-    return static_cast<const SimFile&>(*file).is_distrusted();
+bool has_failed_sync(const FilePtr& file) {
+    return static_cast<const SimFile&>(*file).has_failed_sync();
 }
 
-/// The device refuses one of the files at least. The others are as if nobody had asked.
+/// Fails the sync of at least one file. The other files stay unsynced but undamaged.
 void fail_sync(std::span<const FilePtr> files, std::uint64_t until, Random& random) {
     if (files.empty()) return;
     const std::size_t refused = random.below(files.size());
@@ -84,11 +84,11 @@ bool HostDisk::flip_bit(std::string_view path, std::uint64_t position, unsigned 
     return true;
 }
 
-bool HostDisk::spoil_page(std::string_view path, std::uint64_t position) {
+bool HostDisk::corrupt_page(std::string_view path, std::uint64_t position) {
     const DiskResult<InodePtr> found = image.find(path);
     if (!found || (*found)->is_directory || position >= (*found)->size) return false;
     loop.effects().fold(Effect::kDisk, position);
-    Image::spoil_page(**found, position);
+    Image::corrupt_page(**found, position);
     return true;
 }
 
@@ -163,7 +163,7 @@ Task<DiskResult<void>> SimDisk::write(FilePtr file, std::uint64_t position,
     }
     fold("write", file->path(), position);
     host_.loop.effects().fold_bytes(bytes);
-    if (is_distrusted(file) || !Image::renew_pages(inode_of(*file), position, bytes.size())) {
+    if (has_failed_sync(file) || !Image::renew_pages(inode_of(*file), position, bytes.size())) {
         co_await busy(host_.options.write);
         co_return unexpected(DiskError::kIo);
     }
@@ -179,7 +179,7 @@ Task<DiskResult<void>> SimDisk::write(FilePtr file, std::uint64_t position,
             break;
     }
     const ByteView all = bytes;
-    // Each part is at most a page of the cache, which is what writers and readers race on.
+    // A concurrent read may see only some pages of this write, as with the kernel's page cache.
     const auto put = [this, &file](std::uint64_t at, ByteView part) {
         return host_.image.write(inode_of(*file), at, part);
     };
@@ -204,7 +204,7 @@ Task<DiskResult<void>> SimDisk::sync(std::vector<FilePtr> files,
     fold("sync", "", files.size() + directories.size());
     const bool fails = happens(random_, host_.options.sync_error);
     if (fails) fail_sync(files, until, random_);
-    if (fails || std::ranges::any_of(files, is_distrusted)) {
+    if (fails || std::ranges::any_of(files, has_failed_sync)) {
         ++host_.failed_syncs;
         for (const FilePtr& file : files) fold("sync failed", file->path(), until);
         co_return unexpected(DiskError::kIo);

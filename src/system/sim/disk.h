@@ -1,6 +1,6 @@
-/// The Disk port's simulated body: an Image behind latencies and faults. Every operation takes
-/// virtual time; a write shows itself before, after or in two parts around its wait, so that a
-/// crash meets it under way.
+/// The simulated Disk: an Image with added latencies and faults. Every operation takes virtual
+/// time. A write takes effect before its delay, after it, or partly in each, so that a crash can
+/// interrupt it.
 #pragma once
 
 #include <cstdint>
@@ -16,8 +16,8 @@
 
 namespace dlog::sim {
 
-/// The state that the cores of a host share: the platters and the faults. It outlives every life of
-/// the host. The methods below `loop` are a test's handles on it.
+/// The disk contents and fault state that a host's cores share. It survives restarts of the host.
+/// Tests use the methods to inject faults and inspect files.
 class HostDisk {
   public:
     HostDisk(Loop& loop, DiskOptions options)
@@ -32,22 +32,22 @@ class HostDisk {
     Random random;
     Instant stalled_until{0};
     std::uint64_t life = 1;
-    std::uint64_t syncs = 0;         // how many sync calls have ended well
-    std::uint64_t failed_syncs = 0;  // in this life
-    bool is_traced = false;          // operations are printed to stderr
+    std::uint64_t syncs = 0;         // the number of successful syncs
+    std::uint64_t failed_syncs = 0;  // since the last boot
+    bool is_traced = false;          // print operations to stderr
 
-    /// No operation ends before `until`.
+    /// No operation completes before `until`.
     void stall(Instant until) { stalled_until = until; }
     void set_capacity(std::uint64_t bytes) { image.set_capacity_bytes(bytes); }
-    /// Flips a bit of a file at rest; false when there is no such byte.
+    /// Flips a bit of a stored file. Returns false if the byte does not exist.
     bool flip_bit(std::string_view path, std::uint64_t position, unsigned bit);
-    /// The page of `position` cannot be read any more; false when there is no such byte.
-    bool spoil_page(std::string_view path, std::uint64_t position);
-    /// The contents that a reader of the file would see now; empty if there is no file.
+    /// Makes the page at `position` unreadable. Returns false if the byte does not exist.
+    bool corrupt_page(std::string_view path, std::uint64_t position);
+    /// Returns the file's visible contents, which are empty if it does not exist.
     [[nodiscard]] std::vector<std::uint8_t> contents(std::string_view path) const;
     void lose_power();
     void forget_handles();
-    /// An empty disk in its place, while the host is down.
+    /// Replaces the disk with an empty one. The host must be down.
     void replace() { image = Image(image.capacity_bytes()); }
 };
 
@@ -76,7 +76,7 @@ class SimDisk final : public port::Disk {
     port::Task<port::DiskResult<port::FilePtr>> lock(std::string path) override;
 
   private:
-    /// For a call that moves `bytes`.
+    /// Waits for the duration of an operation that transfers `bytes`.
     [[nodiscard]] Pause busy(const Latency& latency, std::size_t bytes = 0);
     void fold(std::string_view operation, std::string_view path, std::uint64_t number);
 
@@ -85,8 +85,7 @@ class SimDisk final : public port::Disk {
     Random random_;
 };
 
-/// Reads a file that was opened on a SimDisk, at once and without errors; returns how many bytes
-/// there were.
+/// Reads a file opened on a SimDisk, without latency or faults. Returns the number of bytes read.
 std::size_t read_open_file(const port::File& file, std::uint64_t position, MutableBytes into);
 
 }  // namespace dlog::sim

@@ -1,5 +1,4 @@
-/// The running hash over everything that a simulated world did. Two runs of one seed must agree on
-/// it.
+/// A running hash of every effect in a simulation. Two runs with the same seed must agree on it.
 #pragma once
 
 #include <cstdint>
@@ -10,7 +9,7 @@
 
 namespace dlog::sim {
 
-/// The kind of the effect that is folded in. It keeps equal numbers of different kinds apart.
+/// The kind of a hashed effect. It distinguishes equal numbers from different sources.
 enum class Effect : std::uint8_t {
     kEvent,
     kCrash,

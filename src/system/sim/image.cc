@@ -96,7 +96,7 @@ InodePtr Image::make_inode(bool is_directory) {
 
 namespace {
 
-/// Takes the next component off a path; empty at its end.
+/// Consumes and returns the next path component. Returns an empty string at the end.
 std::string_view next_component(std::string_view& path) {
     while (true) {
         while (!path.empty() && path.front() == '/') path.remove_prefix(1);
@@ -182,7 +182,7 @@ Image::Result<void> Image::write(Inode& file, std::uint64_t position, ByteView b
         capacity_bytes_ > used_bytes() ? (capacity_bytes_ - used_bytes()) / kPageBytes : 0;
     const std::size_t wanted = bytes.size();
     while (file.visible.missing(position, bytes.size()) > free_pages) {
-        // Gives up the last page's worth until the rest fits.
+        // Drop the last page of the write until the rest fits.
         const std::uint64_t last = (position + bytes.size() - 1) / kPageBytes * kPageBytes;
         bytes = bytes.first(last > position ? last - position : 0);
     }
@@ -333,7 +333,7 @@ void Image::persist(const NameChange& change) {
 }
 
 void Image::sync_directory(const InodePtr& directory, std::uint64_t until) {
-    // A change is kept together with the earlier ones of the same names, in whichever folder.
+    // Persisting a change also persists earlier changes of the same names, in any directory.
     std::set<NameKey> needed;
     std::vector<bool> is_kept(name_changes_.size());
     for (std::size_t at = name_changes_.size(); at-- > 0;) {
@@ -360,7 +360,7 @@ void Image::sync_directory(const InodePtr& directory, std::uint64_t until) {
 }
 
 void Image::closed(Inode& file) {
-    if (file.handles == 0) return;  // of an earlier life
+    if (file.handles == 0) return;  // opened before the last crash
     --file.handles;
     release_if_gone(file);
 }
@@ -388,7 +388,7 @@ namespace {
 
 enum class Fate : std::uint8_t { kLost, kKept, kCut, kTorn };
 
-/// Writes what a power loss leaves of one write.
+/// Applies the part of one write that survives a power loss.
 void settle_write(Pages& pages, const Inode::Change& change, Fate fate, Random& random) {
     if (fate == Fate::kLost || change.bytes.empty()) return;
     const ByteView bytes = change.bytes;
@@ -414,7 +414,7 @@ void Image::fail_sync_of_file(Inode& file, std::uint64_t until, Random& random) 
         if (change.sequence >= until) break;
         if (change.is_truncation || change.bytes.empty()) continue;
         settle_write(file.durable, change, static_cast<Fate>(random.below(4)), random);
-        // Only its size remains, which belongs to the journal.
+        // Keep only the size change, which is journaled separately.
         change.bytes.clear();
     }
 }
@@ -425,7 +425,7 @@ void Image::settle_file(Inode& file, Random& random) {
     enum Style : std::uint64_t { kNone, kAll, kUpToOne, kEach, kStyles };
     const std::uint64_t style = random.below(kStyles);
     const std::size_t torn_one = random.below(count);
-    // How many changes of the size remain.
+    // The number of size changes that survive.
     std::size_t sizes_kept = random.below(count + 1);
     if (style == kNone) sizes_kept = random.chance(1, 2) ? 0 : sizes_kept;
     if (style == kAll) sizes_kept = count;
@@ -509,7 +509,7 @@ void Image::flip_bit(Inode& file, std::uint64_t position, unsigned bit) {
     file.durable.write(position, ByteView(&byte, 1));
 }
 
-void Image::spoil_page(Inode& file, std::uint64_t position) {
+void Image::corrupt_page(Inode& file, std::uint64_t position) {
     DLOG_ASSERT(position < file.size, position, file.size);
     file.bad_pages.insert(position / kPageBytes);
 }

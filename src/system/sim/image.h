@@ -1,33 +1,31 @@
 /// A simulated disk, and its contents after a power loss.
 ///
-/// The fault model
-/// - A sector is 512 bytes and never tears. Bytes that a `sync` of their file covered never change
-///   by themselves, except for bits that a test flips.
-/// - Content. Every write and truncation since the last sync is remembered. At a power loss each
-///   file is dealt with in one of four ways, at random: nothing of them remains; all of it remains;
-///   all up to one write, which is cut at a sector; or each write by itself is kept, lost or torn,
-///   torn meaning that any subset of its sectors is there, later writes without earlier ones too.
-/// - Size. It is changed by a journal of its own, in order: any prefix of the changes of a file's
-///   size remains, independently of the data. So a file may be longer than what is in it (the rest
-///   reads as zeros), or end before data that did reach the disk. A truncation is such a change.
-/// - Names. Making, removing or renaming a name is remembered until its folder is synced (a rename
-///   into another folder: either of the two). At a power loss each such change is kept or lost by
-///   itself, except that a change is lost with an earlier lost one of the same name. A rename is
-///   atomic: the new name is the old file or the new file, never none, and the old name is gone
-///   exactly when the new name is there. Syncing a file does not keep its name.
-/// - A failed sync leaves the covered writes visible until the power loss. Any of their sectors are
-///   on the disk by then; the others never will be, as in Linux, where the pages count as clean.
-///   The file takes no more writes and syncs from who has it open, until they open it anew. Other
-///   files of the same sync need not be hurt.
-///   A failed write leaves any prefix.
-/// - Full: space is counted in pages of 4 KiB; a write that does not fit leaves a prefix.
-/// - A bad page cannot be read, nor written in part.
+/// Fault model:
+/// - A sector is 512 bytes and is written atomically. Synced bytes never change, except for bits
+///   that a test flips.
+/// - Content. All writes and truncations since the last sync are tracked. At a power loss, each
+///   file gets one of four outcomes at random: all are lost; all are kept; all are kept up to one
+///   write, which is cut at a sector boundary; or each write is independently kept, lost or torn. A
+///   torn write keeps any subset of its sectors, and later writes can survive earlier ones.
+/// - Size. Size changes, including truncations, have their own ordered journal. Any prefix of it
+///   survives, independently of the data. A file may therefore end in zeros, or end before data
+///   that did reach the disk.
+/// - Names. A create, remove or rename is volatile until its directory is synced (either directory,
+///   for a rename between two). At a power loss each is kept or lost independently, but is always
+///   lost if an earlier change of the same name is. A rename is atomic: the new name refers to the
+///   old or the new file, and the old name is gone exactly if the rename survived. Syncing a file
+///   does not persist its name.
+/// - A failed sync leaves its writes visible until the power loss. Any subset of their sectors is
+///   on disk, and the rest never will be, because Linux marks the pages clean. Open handles reject
+///   writes and syncs until the file is reopened. Other files in the same sync may be unaffected.
+/// - A failed write leaves any prefix.
+/// - Space is counted in 4 KiB pages. A write that does not fit leaves a prefix.
+/// - A bad page can be neither read nor partially written.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -42,18 +40,17 @@ namespace dlog::sim {
 inline constexpr std::uint64_t kPageBytes = 4096;
 inline constexpr std::uint64_t kSectorBytes = 512;
 
-/// Sparse bytes; what was never written reads as zero. Copies share their pages until one of them
-/// writes.
+/// A sparse byte array in which unwritten bytes read as zero. Pages are copy-on-write.
 class Pages {
   public:
     void write(std::uint64_t position, ByteView bytes);
-    /// Like `write`, and shares the pages of `other` that have these very bytes.
+    /// Like `write`, but shares the pages of `other` that have identical contents.
     void write_shared(std::uint64_t position, ByteView bytes, const Pages& other);
     void read(std::uint64_t position, MutableBytes into) const;
-    /// Forgets everything from `size` on.
+    /// Discards all bytes from `size` on.
     void cut(std::uint64_t size);
     [[nodiscard]] std::uint64_t count() const { return pages_.size(); }
-    /// How many pages writing [position, position + length) would add.
+    /// Returns how many pages a write to [position, position + length) would allocate.
     [[nodiscard]] std::uint64_t missing(std::uint64_t position, std::uint64_t length) const;
 
   private:
@@ -68,9 +65,9 @@ class Pages {
 struct Inode;
 using InodePtr = std::shared_ptr<Inode>;
 
-/// A file or a folder.
+/// A file or a directory.
 struct Inode {
-    /// A change of a file's content that no sync has covered.
+    /// A write or truncation that has not been synced.
     struct Change {
         std::uint64_t sequence = 0;
         bool is_truncation = false;
@@ -88,17 +85,17 @@ struct Inode {
     std::uint64_t durable_size = 0;
     std::vector<Change> unsynced;
     std::uint64_t failed_syncs = 0;
-    std::set<std::uint64_t> bad_pages;  // by number
+    std::set<std::uint64_t> bad_pages;  // page numbers
 
     std::map<std::string, InodePtr> entries;
     std::map<std::string, InodePtr> durable_entries;
 
-    std::uint32_t names = 0;    // entries that it has now
-    std::uint32_t handles = 0;  // open files
+    std::uint32_t names = 0;    // the current link count
+    std::uint32_t handles = 0;  // open handles
     const void* locked_by = nullptr;
 };
 
-/// One host's file system. Synchronous; `SimDisk` adds time and errors.
+/// One host's file system. It is synchronous, and `SimDisk` adds latency and errors.
 class Image {
   public:
     explicit Image(std::uint64_t capacity_bytes);
@@ -108,7 +105,7 @@ class Image {
 
     [[nodiscard]] Result<InodePtr> find(std::string_view path) const;
     Result<InodePtr> open(std::string_view path, port::OpenMode mode);
-    /// Writes what fits; kNoSpace when that was not all.
+    /// Writes as much as fits. Fails with kNoSpace if the write is incomplete.
     Result<void> write(Inode& file, std::uint64_t position, ByteView bytes);
     static std::size_t read(const Inode& file, std::uint64_t position, MutableBytes into);
     void truncate(Inode& file, std::uint64_t size);
@@ -117,7 +114,7 @@ class Image {
     Result<void> rename(std::string_view from, std::string_view to);
     Result<void> make_directories(std::string_view path);
 
-    /// The number of changes so far. A sync covers those before it began.
+    /// The sequence number of the next change. A sync covers the changes made before it began.
     [[nodiscard]] std::uint64_t sequence() const { return next_sequence_; }
     static void sync_file(Inode& file, std::uint64_t until);
     static void fail_sync_of_file(Inode& file, std::uint64_t until, Random& random);
@@ -126,22 +123,21 @@ class Image {
     void opened(Inode& file) { ++file.handles; }
     void closed(Inode& file);
 
-    /// Power is lost: what is not durable is kept, torn or lost. No handle is used afterwards.
+    /// Simulates a power loss: unsynced changes are kept, torn or lost. Invalidates all handles.
     void lose_power(Random& random);
-    /// The process died, the system did not: everything visible stays.
+    /// Simulates a process crash: handles are closed, and all visible data stays.
     void forget_handles();
 
-    /// Flips one bit of what the file has, on the disk and in the cache.
+    /// Flips one bit of the file, both on disk and in the page cache.
     static void flip_bit(Inode& file, std::uint64_t position, unsigned bit);
 
-    /// The device reads the page of `position` no more, until all of it is written anew.
-    static void spoil_page(Inode& file, std::uint64_t position);
+    /// Makes the page at `position` unreadable until it is completely overwritten.
+    static void corrupt_page(Inode& file, std::uint64_t position);
     [[nodiscard]] static bool is_readable(const Inode& file, std::uint64_t position,
                                           std::uint64_t length);
-    /// Every page can be read again, as it was.
+    /// Makes all bad pages readable again, with their previous contents.
     void heal_pages();
-    /// False when a bad page would have to be read for a write there. Pages that it covers are good
-    /// again.
+    /// Repairs the bad pages that a write fully covers. Returns false if it partly covers one.
     [[nodiscard]] static bool renew_pages(Inode& file, std::uint64_t position,
                                           std::uint64_t length);
 
@@ -149,17 +145,17 @@ class Image {
     [[nodiscard]] std::uint64_t capacity_bytes() const { return capacity_bytes_; }
     void set_capacity_bytes(std::uint64_t bytes) { capacity_bytes_ = bytes; }
     [[nodiscard]] const InodePtr& root() const { return root_; }
-    /// Paths of all files under a folder, sorted.
+    /// Returns the sorted paths of all files in a directory tree.
     [[nodiscard]] std::vector<std::string> files_under(std::string_view path) const;
 
   private:
-    /// A change of names that no sync of a folder has covered.
+    /// A directory entry change that has not been synced.
     struct NameChange {
         std::uint64_t sequence = 0;
         InodePtr directory;
         std::string name;
         InodePtr made;  // null: the name was removed
-        // A rename also removes this one.
+        // For a rename, the source entry to remove.
         InodePtr from_directory;
         std::string from_name;
     };

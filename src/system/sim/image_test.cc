@@ -64,7 +64,7 @@ TEST_CASE("an unsynced write is lost, kept, torn at sectors, and its size goes i
             const std::uint8_t expected = at < 6000 ? 2 : 3;
             if (bytes[at] != 0) is_as_written = is_as_written && bytes[at] == expected;
             zeros += bytes[at] == 0;
-            // Within one write a sector is there or not.
+            // Each sector of a write is either complete or absent.
             if (at % kSectorBytes != 0 && at != 1000 && at != 6000) {
                 is_as_written = is_as_written && (bytes[at] == 0) == (bytes[at - 1] == 0);
             }
@@ -258,7 +258,7 @@ TEST_CASE("a full disk takes what fits and refuses the rest until space comes ba
     const auto full = image.write(*file, 2 * kPageBytes, fill(2 * kPageBytes, 2));
     REQUIRE(!full);
     CHECK(full.error() == DiskError::kNoSpace);
-    CHECK(image.write(*file, 10, fill(100, 3)));  // within what it has
+    CHECK(image.write(*file, 10, fill(100, 3)));  // within the allocated pages
     image.set_capacity_bytes(10 * kPageBytes);
     CHECK(image.write(*file, 2 * kPageBytes, fill(2 * kPageBytes, 2)));
     CHECK(image.used_bytes() == 4 * kPageBytes);

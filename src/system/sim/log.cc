@@ -24,15 +24,8 @@ void HostLog::write(LogLevel level, std::string_view message, std::span<const Lo
     loop_.effects().fold(Effect::kLog, static_cast<std::uint64_t>(level));
     loop_.effects().fold_text(line.text);
     if (options_.is_traced) std::fprintf(stderr, "%s\n", line.text.c_str());
-    ++counts_[static_cast<std::size_t>(level)];
     lines_.push_back(std::move(line));
     if (lines_.size() > options_.log_lines_kept) lines_.pop_front();
-}
-
-std::uint64_t HostLog::count_at_least(LogLevel level) const {
-    std::uint64_t sum = 0;
-    for (auto at = static_cast<std::size_t>(level); at < 4; ++at) sum += counts_[at];
-    return sum;
 }
 
 bool HostLog::has(std::string_view part) const {

@@ -1,4 +1,4 @@
-/// The log of a simulated host: the last lines are kept, each is folded into the world's hash.
+/// The log of a simulated host. It keeps the latest lines, and adds each line to the effect hash.
 #pragma once
 
 #include <cstdint>
@@ -30,9 +30,7 @@ class HostLog final : public LogSink {
 
     /// The last lines, oldest first.
     [[nodiscard]] const std::deque<LogLine>& lines() const { return lines_; }
-    /// How many lines of at least `level` were written, kept or not.
-    [[nodiscard]] std::uint64_t count_at_least(LogLevel level) const;
-    /// True when a kept line's text has `part` in it.
+    /// Returns true if a retained line contains `part`.
     [[nodiscard]] bool has(std::string_view part) const;
 
   private:
@@ -40,7 +38,6 @@ class HostLog final : public LogSink {
     const Options& options_;
     std::string host_;
     std::deque<LogLine> lines_;
-    std::uint64_t counts_[4] = {};
 };
 
 }  // namespace dlog::sim

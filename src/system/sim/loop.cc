@@ -57,7 +57,7 @@ void Loop::advance(Instant until) {
 
 void Loop::assert_may_use(const Place& place) const {
     if (current_ == nullptr) return;
-    // A core's ports belong to that core alone: this is a data race in the real program.
+    // Using another core's ports would be a data race in production.
     DLOG_ASSERT(current_ == &place, current_->host, current_->core, place.host, place.core);
 }
 

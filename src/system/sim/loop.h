@@ -1,4 +1,4 @@
-/// Virtual time: the queue of what will happen, and the one place from which everything runs.
+/// The simulator's event queue and virtual time. All simulated code runs from this loop.
 #pragma once
 
 #include <compare>
@@ -14,8 +14,8 @@
 
 namespace dlog::sim {
 
-/// A core of a host, as the loop sees it. Its life counts up at every crash: what was queued for an
-/// earlier life never runs.
+/// The event loop's state for one core of a host. `life` is incremented at each crash, so that
+/// events queued before the crash never run.
 struct Place {
     std::uint32_t host = 0;
     std::uint32_t core = 0;
@@ -24,7 +24,7 @@ struct Place {
     Processor processor;
 };
 
-/// Names a queued event. Events run in this order.
+/// Identifies a queued event. Events run in the order of their IDs.
 struct EventId {
     Instant time;
     std::uint64_t sequence = 0;
@@ -34,8 +34,8 @@ struct EventId {
 
 using Action = std::move_only_function<void()>;
 
-/// The clock jumps from one event to the next; nothing else moves it. One thread owns the loop and
-/// all that hangs on it.
+/// Virtual time advances only by jumping to the next event. One thread owns the loop and everything
+/// attached to it.
 class Loop {
   public:
     explicit Loop(std::uint64_t seed) : random_(seed) {}
@@ -44,27 +44,27 @@ class Loop {
 
     [[nodiscard]] Instant now() const { return now_; }
     [[nodiscard]] EffectHash& effects() { return effects_; }
-    /// The generator that the generators of all components are forked from.
+    /// The root random generator, from which each component's generator is forked.
     [[nodiscard]] Random& random() { return random_; }
 
-    /// Queues `action` for `at`, or for now when that has passed. With a place, it runs as that
-    /// core, in a turn of its processor, and only while the core lives the life it lives now.
+    /// Schedules `action` for `at`, or for now if that has passed. If `place` is set, the action
+    /// runs as that core when its processor is free, and is dropped if the core crashes first.
     EventId schedule(Instant at, Place* place, Action action);
-    /// False when it has run already.
+    /// Returns false if the event has already run.
     bool cancel(EventId id);
 
     [[nodiscard]] bool is_idle() const { return events_.empty(); }
-    /// The time of the next event; the queue is not empty.
+    /// Returns the time of the next event. The queue must not be empty.
     [[nodiscard]] Instant next_time() const { return events_.begin()->first.time; }
     /// Runs the next event.
     void step();
-    /// Lets time pass without anything happening; no event is due before `until`.
+    /// Advances time to `until`. No event may be due before then.
     void advance(Instant until);
 
     [[nodiscard]] bool is_stepping() const { return is_stepping_; }
-    /// The core that runs now; null between events and in the test's own code.
+    /// The running core. Null between events and in the test's own code.
     [[nodiscard]] Place* current() const { return current_; }
-    /// Asserts that the code that runs now may use what `place` owns.
+    /// Asserts that the running code may use the resources of the core `place`.
     void assert_may_use(const Place& place) const;
 
     /// Makes `place` the running core for a scope.
@@ -91,7 +91,7 @@ class Loop {
     Random random_;
     EffectHash effects_;
     std::map<EventId, Event> events_;
-    /// By sequence: when events run that found their core busy.
+    /// The new times of events that were postponed because their core was busy, by sequence.
     std::map<std::uint64_t, Instant> late_;
     Instant now_{0};
     std::uint64_t next_sequence_ = 1;
@@ -99,8 +99,8 @@ class Loop {
     bool is_stepping_ = false;
 };
 
-/// `co_await Pause(loop, place, until)`: resumes at that virtual time. Destroying it while
-/// suspended cancels the event.
+/// `co_await Pause(loop, place, until)` resumes at that virtual time. Destroying it while suspended
+/// cancels the event.
 class Pause {
   public:
     Pause(Loop& loop, Place& place, Instant until) : loop_(loop), place_(place), until_(until) {}
@@ -118,9 +118,8 @@ class Pause {
     EventId event_;
 };
 
-/// One coroutine at a time waits here until another one rings. Like a Notifier it stores no signal:
-/// check, then wait, in a loop. The waiter is resumed by an event of its own core, never inside
-/// `ring`.
+/// A condition variable for a single waiting coroutine. Signals are not stored, so check and wait
+/// in a loop. The waiter is resumed by an event on its own core, never inside `ring`.
 class Doorbell {
   public:
     Doorbell() = default;
@@ -129,7 +128,6 @@ class Doorbell {
     ~Doorbell();
 
     void ring();
-    [[nodiscard]] bool has_waiter() const { return waiter_ != nullptr; }
 
     class Wait {
       public:

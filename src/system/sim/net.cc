@@ -15,7 +15,6 @@ namespace dlog::sim {
 using port::ConnectionPtr;
 using port::Endpoint;
 using port::FileRange;
-using port::ListenerPtr;
 using port::NetError;
 using port::NetResult;
 using port::OutPart;
@@ -48,7 +47,7 @@ class SimConnection final : public port::Connection {
         mine().place->processor.call(network_.loop_.now(), bytes);
     }
     Task<NetResult<void>> wait_for_room();
-    /// How many of `wanted` bytes go into the next segment; there is room for one.
+    /// Returns how many of `wanted` bytes the next segment carries. The window must not be full.
     std::size_t next_length(std::uint64_t wanted);
     void send(ByteView bytes);
     Task<NetResult<void>> write_bytes(Buffer bytes);
@@ -136,7 +135,7 @@ Task<NetResult<void>> SimConnection::wait_for_room() {
 std::size_t SimConnection::next_length(std::uint64_t wanted) {
     DLOG_ASSERT(mine().outstanding < stream_->window_bytes && wanted > 0);
     std::uint64_t most = std::min<std::uint64_t>(
-        {wanted, stream_->window_bytes - mine().outstanding, network_.options_.segment_bytes_most});
+        {wanted, stream_->window_bytes - mine().outstanding, network_.options_.segment_bytes_max});
     if (happens(network_.random_, network_.options_.cut)) most = 1 + network_.random_.below(most);
     return most;
 }
@@ -246,7 +245,7 @@ bool SimNet::adopt(port::Connection& connection) {
     return static_cast<SimConnection&>(connection).join(place_);
 }
 
-Task<NetResult<ListenerPtr>> SimNet::listen(Endpoint endpoint) {
+Task<NetResult<port::ListenerPtr>> SimNet::listen(Endpoint endpoint) {
     Loop& loop = network_.loop_;
     loop.assert_may_use(place_);
     co_await Pause(loop, place_, loop.now() + draw(network_.random_, network_.options_.connect));
@@ -277,11 +276,11 @@ Task<NetResult<ConnectionPtr>> SimNet::connect(Endpoint endpoint) {
     }
     while (!network_.can_pass(place_.host, host) || !network_.can_pass(host, place_.host)) {
         if (loop.now() >= give_up) co_return unexpected(NetError::kTimedOut);
-        // The first segment is sent again and again.
+        // Simulate retransmission of the SYN.
         co_await Pause(loop, place_, loop.now() + seconds(1));
     }
     const std::vector<Listening*>& listeners = network_.listening_[{host, endpoint.port}];
-    if (listeners.empty() || happens(random, options.refuse)) {
+    if (listeners.empty() || happens(random, options.reject)) {
         co_return unexpected(NetError::kRefused);
     }
     Listening& chosen = *listeners[random.below(listeners.size())];

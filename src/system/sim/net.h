@@ -1,18 +1,18 @@
-/// The simulated network and the Net port's body over it.
+/// The simulated network, and the Net implementation on top of it.
 ///
-/// The fault model
-/// - A stream carries bytes in order, without loss or repetition, cut into segments of random
-///   length at random delays; reads return any part of what has arrived.
-/// - A stream holds at most its window of bytes that its reader has not taken: then a write waits.
-/// - A connection may be reset at any segment: what is under way is lost in both directions, each
-///   side hears of it at its own time, or when it next uses the stream.
-/// - A link between two hosts may be blocked, in one direction or both. Nothing is lost, it waits;
-///   a sender whose segments wait too long gets kTimedOut, and its peer hears nothing of that.
-/// - A host that loses power says nothing: its peers wait (half-open) until what they send times
-///   out or meets the restarted host, which answers with a reset. A process that dies resets its
+/// Fault model:
+/// - A stream delivers bytes in order, without loss or duplication, in segments of random length
+///   and delay. A read may return any part of the bytes that have arrived.
+/// - A write waits while the stream holds a full window of unread bytes.
+/// - A connection may be reset at any segment. In-flight data is lost in both directions, and each
+///   side notices after its own delay, or when it next uses the stream.
+/// - A link between two hosts may be blocked in one or both directions. Segments are delayed, not
+///   lost. A sender that waits too long gets kTimedOut, and its peer is not notified.
+/// - A host that loses power sends nothing. Its peers stay half-open until their data times out or
+///   reaches the restarted host, which responds with a reset. A process crash resets its
 ///   connections.
-/// - Connecting may be refused at random, is refused where nobody listens, and times out where the
-///   host is down or a link is blocked.
+/// - A connect may be refused at random. It is always refused if nothing listens, and times out if
+///   the host is down or a link is blocked.
 #pragma once
 
 #include <cstdint>
@@ -42,20 +42,20 @@ class Network {
     Network(Loop& loop, NetOptions& options);
     ~Network();
 
-    /// The host gets the address 10.0.0.(number + 1) and is found by its name.
+    /// Assigns the address 10.0.0.(number + 1) to the host, and makes its name resolvable.
     void add_host(std::uint32_t number, std::string name);
     [[nodiscard]] static std::string address_of(std::uint32_t host);
 
-    /// Blocks or opens the link from one host to another, in that direction.
+    /// Blocks or unblocks one direction of the link between two hosts.
     void set_blocked(std::uint32_t from, std::uint32_t to, bool is_blocked);
     void open_all_links();
-    /// Resets one live connection, chosen at random; false when there is none.
+    /// Resets a random live connection. Returns false if there is none.
     bool reset_one();
     [[nodiscard]] std::size_t live_streams() const;
 
-    /// The host lost power: its ends vanish.
+    /// Drops the host's connections without notifying their peers.
     void host_lost_power(std::uint32_t host);
-    /// The host's process died: the system closes its ends.
+    /// Closes the host's connections, as the kernel does when a process dies.
     void process_died(std::uint32_t host);
     void host_came_up(std::uint32_t host);
 

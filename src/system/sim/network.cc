@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include "base/assert.h"
@@ -80,7 +79,7 @@ StreamPtr Network::make_stream(Place& client, Place& server, std::uint16_t serve
     auto stream = std::make_shared<Stream>();
     stream->id = next_stream_++;
     stream->window_bytes = static_cast<std::uint64_t>(
-        random_.between(options_.window_bytes_least, options_.window_bytes_most));
+        random_.between(options_.window_bytes_min, options_.window_bytes_max));
     stream->ends[0].place = &client;
     stream->ends[0].peer = address_of(server.host) + ":" + std::to_string(server_port);
     stream->ends[1].place = &server;
@@ -138,7 +137,7 @@ void Network::park(const StreamPtr& stream, unsigned from) {
 }
 
 void Network::wake_parked() {
-    // A copy: waking may retire streams later, never here, but the map must not depend on that.
+    // Iterate over a copy, so that this stays safe if waking ever removes a stream from the map.
     for (const auto& [id, stream] : std::map<std::uint64_t, StreamPtr>(streams_)) {
         for (unsigned from = 0; from < 2; ++from) {
             StreamEnd& end = stream->ends[from];
@@ -159,7 +158,7 @@ void Network::receive(const StreamPtr& stream, unsigned to, Packet packet) {
     loop_.effects().fold(Effect::kNet, stream->id << 1 | to,
                          static_cast<std::uint64_t>(packet.kind));
     if (end.is_closed || end.is_vanished) {
-        // No program is there to take it (RFC 9293 §3.5.2).
+        // Data for a closed connection triggers a reset (RFC 9293 §3.5.2).
         if (packet.kind == Packet::Kind::kData) {
             Packet reset;
             reset.kind = Packet::Kind::kReset;
@@ -183,7 +182,7 @@ void Network::receive(const StreamPtr& stream, unsigned to, Packet packet) {
             end.writable.ring();
             break;
         case Packet::Kind::kReset:
-            // A reset may overtake what was received and not yet read.
+            // A reset may discard data that was received but not yet read.
             if (random_.chance(1, 2)) end.read_from = end.received.size();
             fail(stream, to, NetError::kReset);
             break;
@@ -238,7 +237,7 @@ void Network::close_end(const StreamPtr& stream, unsigned end) {
 
 void Network::retire_if_dead(const StreamPtr& stream) {
     if (stream->ends[0].is_alive() || stream->ends[1].is_alive()) return;
-    // A kept copy: the map's may be the last reference but the caller's.
+    // Hold a reference, because erasing the map entry may destroy the caller's.
     const StreamPtr keep = stream;
     stop_sending(keep->ends[0]);
     stop_sending(keep->ends[1]);

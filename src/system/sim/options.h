@@ -1,5 +1,4 @@
-/// The faults that a simulated world may cause in its programs. All of it may be changed while the
-/// world runs.
+/// The latencies and faults that a simulation injects. All options may change while it runs.
 #pragma once
 
 #include <cstdint>
@@ -9,8 +8,8 @@
 
 namespace dlog::sim {
 
-/// How long something takes: usually uniform in [least, most]; once in `slow_one_in` times,
-/// up to `slow_factor` times as long (never, when 0).
+/// A latency, uniform in [least, most]. With probability 1/`slow_one_in` (never if 0), it is
+/// multiplied by up to `slow_factor`.
 struct Latency {
     Duration least;
     Duration most;
@@ -18,7 +17,7 @@ struct Latency {
     std::uint32_t slow_factor = 10;
 };
 
-/// A fault that happens once in `one_in` chances; never, when 0.
+/// A fault probability of 1/`one_in`. 0 disables the fault.
 struct Rate {
     std::uint32_t one_in = 0;
 };
@@ -28,8 +27,8 @@ struct CoreOptions {
     Latency offload{microseconds(20), milliseconds(2), 20, 10};
     /// How late a timer fires.
     Latency timer{nanoseconds(0), microseconds(50), 100, 100};
-    /// Wall clocks of hosts differ from the true time by up to this.
-    Duration wall_skew_most = milliseconds(500);
+    /// The maximum skew between a host's wall clock and the true time.
+    Duration wall_skew_max = milliseconds(500);
 };
 
 struct DiskOptions {
@@ -41,7 +40,7 @@ struct DiskOptions {
     Rate read_error;
     Rate write_error;
     Rate sync_error;
-    /// For canaries: a sync reports success and keeps nothing.
+    /// Makes a sync report success but persist nothing, to check that tests detect data loss.
     bool sync_lies = false;
 };
 
@@ -49,19 +48,18 @@ struct NetOptions {
     Latency latency{microseconds(20), microseconds(300), 100, 50};
     Latency connect{microseconds(20), microseconds(500), 50, 20};
     std::uint64_t bytes_per_second = 1ULL << 30;
-    /// A stream's segments are at most so long.
-    std::uint32_t segment_bytes_most = 32 * 1024;
-    /// A segment, or what a read brings of what is there, is cut much shorter.
+    /// The maximum size of a stream segment.
+    std::uint32_t segment_bytes_max = 32 * 1024;
+    /// The probability that a segment or a read is shortened to a random length.
     Rate cut{4};
-    /// Bytes that a stream holds which its reader has not read yet; a window is drawn for each
-    /// stream.
-    std::uint32_t window_bytes_least = 4 * 1024;
-    std::uint32_t window_bytes_most = 256 * 1024;
-    /// A stream whose segments are not taken for so long ends with kTimedOut.
+    /// The range of each stream's random window size, which limits its unread bytes.
+    std::uint32_t window_bytes_min = 4 * 1024;
+    std::uint32_t window_bytes_max = 256 * 1024;
+    /// A stream fails with kTimedOut if its segments cannot be delivered for this long.
     Duration give_up_after = seconds(30);
-    /// For each segment: the connection is reset instead.
+    /// The probability, per segment, that the connection is reset.
     Rate reset;
-    Rate refuse;
+    Rate reject;
 };
 
 struct Options {
@@ -70,7 +68,7 @@ struct Options {
     NetOptions net;
     LogLevel log_level = LogLevel::kInfo;
     std::uint32_t log_lines_kept = 400;
-    /// Log lines go to stderr as they are written.
+    /// Also print log lines to stderr.
     bool is_traced = false;
 };
 

@@ -1,5 +1,5 @@
-/// The speed of a simulated core. It works in turns, as an event loop does: events that come while
-/// a turn's calls are under way wait for the next one, and are then handled together.
+/// Models the CPU time of a simulated core. As in an event loop, events that arrive during a turn's
+/// system calls wait for the next turn, and are then handled together.
 #pragma once
 
 #include <algorithm>
@@ -10,18 +10,18 @@
 
 namespace dlog::sim {
 
-/// All zero, unless a world is to show how much its hosts can do.
+/// The costs are zero unless a simulation measures throughput.
 struct ProcessorCosts {
-    Duration call;      ///< one read or write of a connection or a file, one sync
-    Duration kilobyte;  ///< a thousand bytes that such a call moves
+    Duration call;      ///< per socket or file read, write or sync
+    Duration kilobyte;  ///< per 1,000 bytes transferred
 };
 
 class Processor {
   public:
     ProcessorCosts costs;
 
-    /// Does a call that moves `bytes`; returns when it is done, which is `now` when calls cost
-    /// nothing.
+    /// Accounts for a call that transfers `bytes`. Returns its completion time, which is `now` if
+    /// calls are free.
     Instant call(Instant now, std::size_t bytes) {
         ++calls_;
         bytes_ += bytes;
@@ -31,13 +31,13 @@ class Processor {
         free_from_ = std::max(free_from_, now) + work;
         return free_from_;
     }
-    /// Whether something may run at `now`: in the turn that began then, or in a new one.
+    /// Returns true if an event may run at `now`, in the turn that began then or in a new one.
     [[nodiscard]] bool take_turn(Instant now) {
         if (now < free_from_ && now != turn_) return false;
         turn_ = now;
         return true;
     }
-    /// When the next turn may begin.
+    /// The earliest start of the next turn.
     [[nodiscard]] Instant free_from() const { return free_from_; }
 
     [[nodiscard]] std::uint64_t calls() const { return calls_; }

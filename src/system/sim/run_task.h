@@ -1,4 +1,4 @@
-/// One task in a simulated world, for tests.
+/// Runs one task to completion in a simulation, for tests.
 #pragma once
 
 #include <utility>
@@ -20,8 +20,8 @@ inline port::Task<void> note_end(port::Task<void> task, bool* has_ended) {
 
 }  // namespace detail
 
-/// Runs the task on the core of `ports`, and the world until it ends. Returns false if it takes
-/// longer than `most`; the world must not run on then.
+/// Spawns the task on the core of `ports`, and runs the simulation until it finishes. Returns false
+/// if that takes longer than `most`, in which case the simulation must not be resumed.
 [[nodiscard]] inline bool run_task(World& world, port::Ports& ports, port::Task<void> task,
                                    Duration most = seconds(600)) {
     bool has_ended = false;

@@ -1,4 +1,4 @@
-/// The insides of a simulated stream; only the network's own files include this.
+/// The internals of a simulated stream. Only the network's own files include this header.
 #pragma once
 
 #include <deque>
@@ -12,12 +12,12 @@
 
 namespace dlog::sim {
 
-/// The packets from one end of a stream to the other, in order.
+/// A packet from one end of a stream to the other. Packets arrive in order.
 struct Packet {
     enum class Kind : std::uint8_t { kData, kFinish, kTaken, kReset };
     Kind kind = Kind::kData;
     std::vector<std::uint8_t> bytes;
-    std::uint64_t taken = 0;  // kTaken: the reader took so many bytes
+    std::uint64_t taken = 0;  // for kTaken: the number of bytes that the reader consumed
     Instant arrival;
 };
 
@@ -25,30 +25,30 @@ struct StreamEnd {
     Place* place = nullptr;
     std::string peer;
 
-    // Towards this end.
+    // Inbound state.
     std::vector<std::uint8_t> received;
-    std::size_t read_from = 0;       // where in `received` the unread part begins
-    std::uint64_t not_reported = 0;  // bytes taken of which the sender has not heard
+    std::size_t read_from = 0;       // the start of the unread part of `received`
+    std::uint64_t not_reported = 0;  // bytes consumed but not yet acknowledged
     bool has_peer_finished = false;
     Doorbell readable;
 
-    // From this end.
+    // Outbound state.
     std::deque<Packet> wire;
     Instant last_arrival{0};
-    std::uint64_t outstanding = 0;  // bytes sent that the peer's reader has not taken
+    std::uint64_t outstanding = 0;  // bytes sent that the peer has not consumed
     EventId delivery;
     bool is_parked = false;
     EventId give_up;
     Doorbell writable;
 
     std::optional<port::NetError> error;
-    bool is_closed = false;    // by its owner
-    bool is_vanished = false;  // with its host
+    bool is_closed = false;    // closed by its owner
+    bool is_vanished = false;  // lost in a crash of its host
     [[nodiscard]] bool is_alive() const { return !is_closed && !is_vanished && !error; }
     [[nodiscard]] std::size_t unread() const { return received.size() - read_from; }
 };
 
-/// Ends: 0 connected, 1 was listening.
+/// A connection. End 0 is the client and end 1 is the server.
 struct Stream {
     std::uint64_t id = 0;
     std::uint64_t window_bytes = 0;

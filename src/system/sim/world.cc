@@ -31,7 +31,7 @@ Host::Host(Loop& loop, Network& network, Options& options, std::uint32_t number,
       disk_(loop, options.disk),
       log_(loop, options, name_) {
     DLOG_ASSERT(cores > 0);
-    const std::int64_t skew = options.core.wall_skew_most.ns;
+    const std::int64_t skew = options.core.wall_skew_max.ns;
     clock_errors_.wall_skew = {loop.random().between(-skew, skew)};
     for (std::uint32_t core = 0; core < cores; ++core) {
         places_[core].host = number;
@@ -63,7 +63,7 @@ void Host::die(Death death) {
         ++place.life;
         place.is_up = false;
     }
-    // The network first, so that no destructor says goodbye to a peer.
+    // Disconnect the network first, so that no destructor can notify a peer.
     if (death == Death::kPowerLoss) {
         network_.host_lost_power(number_);
     } else {
@@ -98,7 +98,7 @@ World::World(std::uint64_t seed, Options options)
       network_(loop_, options_.net) {}
 
 World::~World() {
-    // All frames before all programs and hosts: coroutines of one may refer to another.
+    // Destroy all frames before any program or host, because coroutines may refer to other hosts.
     for (auto host = hosts_.rbegin(); host != hosts_.rend(); ++host) {
         network_.host_lost_power((*host)->number());
         (*host)->roots_.destroy_all();
@@ -158,7 +158,7 @@ void World::restart(Host& host) {
 void World::heal(std::uint64_t capacity_bytes) {
     network_.open_all_links();
     options_.net.reset = {};
-    options_.net.refuse = {};
+    options_.net.reject = {};
     for (const std::unique_ptr<Host>& host : hosts_) {
         DiskOptions& disk = host->disk().options;
         disk.read_error = {};

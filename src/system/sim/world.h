@@ -1,4 +1,4 @@
-/// A simulated world: hosts with their disks, the network between them, one clock, one seed.
+/// A simulation: hosts with their disks, the network between them, one clock and one seed.
 #pragma once
 
 #include <cstdint>
@@ -17,8 +17,8 @@
 
 namespace dlog::sim {
 
-/// A program that runs on a host from its boot to its crash. After a crash its coroutines are
-/// destroyed first, then this object.
+/// A program that runs on a host from boot to crash. A crash destroys its coroutines first, then
+/// this object.
 class Program {
   public:
     virtual ~Program() = default;
@@ -27,7 +27,7 @@ class Program {
 class Host;
 using Boot = std::function<std::unique_ptr<Program>(Host&)>;
 
-/// One machine. Its disk outlives crashes; its cores, mailboxes and program do not.
+/// A simulated machine. Its disk survives a crash, but its cores, mailboxes and program do not.
 class Host {
   public:
     Host(Loop& loop, Network& network, Options& options, std::uint32_t number, std::string name,
@@ -48,15 +48,15 @@ class Host {
         return places_[core.value].processor;
     }
     [[nodiscard]] bool is_up() const { return is_up_; }
-    /// Counts boots; 1 in the first life.
+    /// The boot count, starting at 1.
     [[nodiscard]] std::uint64_t life() const { return places_[0].life; }
-    /// Coroutines that were spawned and have not ended.
+    /// The number of spawned coroutines that have not finished.
     [[nodiscard]] std::uint64_t running_coroutines() const { return roots_.count(); }
     void set_wall_skew(Duration skew) { clock_errors_.wall_skew = skew; }
-    /// In parts in a thousand, before the host boots.
+    /// `drift` is in parts per thousand. Set it before the host boots.
     void set_clock_drift(std::int64_t drift) { clock_errors_.drift = drift; }
 
-    /// Makes the host's program; called again by every `World::restart`.
+    /// Calls `boot` to create the host's program, now and at every `World::restart`.
     void boot(Boot boot);
     [[nodiscard]] Program* program() { return program_.get(); }
 
@@ -90,46 +90,48 @@ class Host {
     bool is_up_ = true;
 };
 
-/// The world runs only inside `run_until` and `run_for`, on the calling thread.
+/// The simulation advances only inside `run_until` and `run_for`, on the calling thread.
 class World {
   public:
     explicit World(std::uint64_t seed, Options options = {});
     World(const World&) = delete;
     World& operator=(const World&) = delete;
-    /// Destroys the coroutines that still run. Objects that they refer to must still be there.
+    /// Destroys the unfinished coroutines. Objects that they refer to must still exist.
     ~World();
 
     Host& add_host(std::string name, std::uint32_t cores = 1);
     [[nodiscard]] Instant now() const { return loop_.now(); }
     [[nodiscard]] std::uint64_t seed() const { return seed_; }
-    /// Everything that has happened so far, in one number.
+    /// The hash of all effects so far.
     [[nodiscard]] std::uint64_t hash() { return loop_.effects().value(); }
     [[nodiscard]] std::uint64_t effects() { return loop_.effects().count(); }
     [[nodiscard]] Loop& loop() { return loop_; }
     [[nodiscard]] Network& network() { return network_; }
-    /// Settings that may change while the world runs; a disk's own are in `Host::disk().options`.
+    /// These options may change while the simulation runs. Each disk has its own, in
+    /// `Host::disk().options`.
     [[nodiscard]] Options& options() { return options_; }
-    /// For a test's own choices; they belong to the seed like all others.
+    /// A generator for the test's own random choices, derived from the seed.
     [[nodiscard]] Random& random() { return random_; }
 
-    /// Runs until `is_done` holds, which is asked before every event. False when `limit` of virtual
-    /// time passed first, or when nothing is left that could happen.
+    /// Runs until `is_done`, which is checked before every event. Returns false if `limit` of
+    /// virtual time passes first, or if no events remain.
     bool run_until(const std::function<bool()>& is_done, Duration limit);
     void run_for(Duration span);
-    /// Called after every event, for checkers. May be empty.
+    /// Sets a callback that runs after every event, for invariant checkers. May be empty.
     void on_event(std::function<void()> check) { on_event_ = std::move(check); }
 
-    /// Power loss: the host's coroutines and program go, its disk keeps what the fault model says.
-    /// Called from within an event, it takes effect at the event's end.
+    /// Simulates a power loss: destroys the host's coroutines and program, and applies the disk
+    /// fault model. If called inside an event, it takes effect when the event ends.
     void crash(Host& host);
-    /// kill -9: like a crash, but the system lives on: nothing written is lost, peers hear of it.
+    /// Simulates kill -9. Unlike `crash`, no written data is lost and peers are notified.
     void kill(Host& host);
-    /// Starts a crashed or killed host again, with the program it had.
+    /// Restarts a crashed or killed host with the same program.
     void restart(Host& host);
-    /// Ends all faults: rates are zero, links open, disks unstalled, with `capacity_bytes` each.
+    /// Clears all faults: zeroes the fault rates, unblocks links, unstalls disks and sets their
+    /// capacity to `capacity_bytes`.
     void heal(std::uint64_t capacity_bytes = 1ULL << 40);
 
-    /// The hosts' last log lines in order of time, for a failure's report.
+    /// Returns the latest log lines of all hosts in time order, for failure reports.
     [[nodiscard]] std::string last_lines(std::size_t count) const;
 
   private:

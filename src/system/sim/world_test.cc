@@ -13,8 +13,6 @@ namespace {
 using port::ConnectionPtr;
 using port::Endpoint;
 using port::FilePtr;
-using port::ListenerPtr;
-using port::NetError;
 using port::OpenMode;
 using port::OutPart;
 using port::Ports;
@@ -182,7 +180,7 @@ std::string expected_lines(int count) {
     return text;
 }
 
-/// A host that receives, and one that sends it lines.
+/// A receiving host, and a host that sends lines to it.
 struct Talk {
     Talk(std::uint64_t seed, int lines, Options options = {}, Duration pause_between_reads = {})
         : world(seed, options), server(world.add_host("server")), client(world.add_host("client")) {
@@ -211,7 +209,7 @@ TEST_CASE("a stream's bytes arrive all, once and in order, whatever the segments
 
 TEST_CASE("a peer that never reads makes the writer wait with bounded memory") {
     Options options;
-    options.net.window_bytes_least = options.net.window_bytes_most = 8192;
+    options.net.window_bytes_min = options.net.window_bytes_max = 8192;
     Talk talk(1, 5000, options, seconds(100));
     talk.world.run_for(seconds(50));
     CHECK(!talk.sent.has_ended);
@@ -271,7 +269,7 @@ TEST_CASE(
         } else {
             talk.world.run_for(seconds(100));
             CHECK(talk.sent.error == "timed out");
-            CHECK(!talk.received.has_ended);  // it hears nothing: half-open
+            CHECK(!talk.received.has_ended);  // not notified: half-open
         }
     }
 }
@@ -340,7 +338,7 @@ struct Pieces {
     int alive = 0;
 };
 
-/// Counts itself, and touches a gate in its destructor as drivers' objects do.
+/// Counts its instances, and releases a gate in its destructor as driver objects do.
 class Piece {
   public:
     Piece(Pieces& pieces, port::Gate& gate) : pieces_(pieces), hold_(gate.enter()) {
@@ -446,7 +444,7 @@ struct ToyRun {
     int pieces_after_crash = -1;
 };
 
-/// Runs the toy; the server crashes (or is killed) after that many events, and comes back.
+/// Runs the toy program. The server crashes or is killed after `crash_after` events, then restarts.
 ToyRun run_toy(std::uint64_t seed, std::uint64_t crash_after, bool is_power_loss) {
     Pieces pieces;
     int answers = 0;
@@ -505,7 +503,7 @@ TEST_CASE(
 Task<void> crash_when_asked(World& world, Host& other, Ports ports) {
     co_await port::sleep_for(ports.clock, milliseconds(5));
     world.crash(other);
-    world.crash(other);  // twice is once
+    world.crash(other);  // idempotent
 }
 
 TEST_CASE("a crash that is asked for from within an event happens at that event's end") {
@@ -691,7 +689,6 @@ TEST_CASE("wall clocks differ between hosts, the log keeps its last lines in ord
     CHECK(a.log().lines().size() == 3);
     CHECK(a.log().has("line=4"));
     CHECK(!a.log().has("line=1"));
-    CHECK(b.log().count_at_least(LogLevel::kInfo) == 1);
     CHECK(world.last_lines(2) == "    2.000000 a info hello line=4\n    2.000000 b warn last\n");
 }
 

@@ -16,7 +16,7 @@ namespace dlog::tls {
 
 namespace {
 
-/// The attributes that RFC 2253 §2.3 names; others are written as their numbers.
+/// The attribute names of RFC 2253 §2.3. Other attributes are written as numeric OIDs.
 std::string_view name_of(int kind) {
     static constexpr std::pair<int, std::string_view> kNames[] = {
         {NID_commonName, "CN"},
@@ -111,7 +111,7 @@ std::string subject_text(const x509_st& certificate) {
     const X509_NAME* const subject = X509_get_subject_name(&certificate);
     std::string text;
     int before = -1;
-    // The last one comes first; those of one set are joined by a plus and keep their order.
+    // RDNs are written in reverse order. The attributes of one RDN keep their order, joined by "+".
     const int count = X509_NAME_entry_count(subject);
     for (int end = count; end > 0;) {
         int begin = end - 1;

@@ -1,4 +1,4 @@
-/// The subject of a certificate as text.
+/// Formats the subject of a certificate.
 #pragma once
 
 #include <string>
@@ -7,8 +7,8 @@ struct x509_st;
 
 namespace dlog::tls {
 
-/// In the form of RFC 2253 that Java's `X500Principal.getName()` has, letter by letter: Kafka's
-/// mapping rules are written for that.
+/// Returns exactly the RFC 2253 form of Java's `X500Principal.getName()`, which Kafka's principal
+/// mapping rules expect.
 [[nodiscard]] std::string subject_text(const x509_st& certificate);
 
 }  // namespace dlog::tls

@@ -1,4 +1,4 @@
-/// Any bytes as the subject of a certificate (DER): no crash, and a text that ends where it ends.
+/// Fuzzes DER certificate subjects. Nothing may crash, and the output must be well delimited.
 #include <openssl/x509.h>
 
 #include <cstddef>

@@ -3,7 +3,7 @@
 #include <openssl/ssl.h>
 
 #include "base/result.h"
-#include "tls/fault.h"
+#include "tls/errors.h"
 
 namespace dlog::tls {
 
@@ -18,7 +18,7 @@ IdentityResult Identity::load_client(const ClientFiles& files) {
             ? SSL_CTX_set_default_verify_paths(context) == 1
             : SSL_CTX_load_verify_locations(context, files.authority.c_str(), nullptr) == 1;
     if (!is_loaded) {
-        return std::unexpected(unusable_text("the authority's certificates", files.authority));
+        return std::unexpected(unusable_text("the CA certificates", files.authority));
     }
     if (files.certificate.empty()) return identity;
     DLOG_TRY(identity->use(files.certificate, files.key.empty() ? files.certificate : files.key));

@@ -1,18 +1,18 @@
-/// The certificate that a client shows to servers, and the authorities that it trusts.
+/// The certificate that a client presents, and the CAs that it trusts.
 #pragma once
 
 #include <string>
 
 namespace dlog::tls {
 
-/// Files in PEM.
+/// Paths of PEM files.
 struct ClientFiles {
-    /// Certificates of the authorities that may sign servers' ones; empty: those of this machine.
+    /// The CA certificates that verify servers. Empty: the system's trust store.
     std::string authority = {};
-    /// The client's certificate, then the chain to its authority; empty: the client shows none.
+    /// The client's certificate chain, leaf first. Empty: the client presents no certificate.
     std::string certificate = {};
     std::string key = {};
-    /// True if a server's certificate must contain the name or address that the client calls.
+    /// Enables host name verification of the server's certificate.
     bool checks_host = true;
 };
 

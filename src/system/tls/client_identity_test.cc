@@ -35,7 +35,7 @@ Task<void> listen_to(port::Net* net, std::string host, std::optional<std::string
     *heard = is_whole && *is_whole ? std::string(as_text(bytes)) : "";
 }
 
-/// The text that a client hears from a server on host n1; its error if it hears nothing.
+/// Returns what a client receives from a server on host n1, or the client's error.
 std::string heard(const ServerFiles& server_files, const ClientFiles& client_files,
                   bool speaks_tls = true) {
     sim::World world(1);
@@ -54,10 +54,10 @@ std::string heard(const ServerFiles& server_files, const ClientFiles& client_fil
 struct Setup {
     [[nodiscard]] ServerFiles server(const std::string& host) const {
         const IdentityFiles files =
-            folder.write("server", make_certificate("server", host, &authority), authority);
+            dir.write("server", make_certificate("server", host, &authority), authority);
         return {.certificate = files.certificate, .key = files.key, .authority = files.authority};
     }
-    Folder folder;
+    Directory dir;
     Signed authority = make_certificate("authority", "", nullptr);
 };
 
@@ -72,7 +72,7 @@ TEST_CASE("a server with a certificate for another name is refused, unless names
     const Setup setup;
     const ServerFiles server = setup.server("DNS:n7");
     CHECK(heard(server, {.authority = server.authority}) ==
-          "its certificate is refused: hostname mismatch");
+          "its certificate is rejected: hostname mismatch");
     CHECK(heard(server, {.authority = server.authority, .checks_host = false}) == "hello");
     CHECK(heard(server, {.checks_host = false}).contains("ssl.ca.location"));
 }
@@ -81,8 +81,8 @@ TEST_CASE("a client shows its certificate to a server that asks for one") {
     const Setup setup;
     ServerFiles server = setup.server("DNS:n1");
     server.client = ClientCertificate::kRequired;
-    CHECK(heard(server, {.authority = server.authority}) == "it asks for a certificate");
-    const IdentityFiles own = setup.folder.write(
+    CHECK(heard(server, {.authority = server.authority}) == "the peer requires a certificate");
+    const IdentityFiles own = setup.dir.write(
         "client", make_certificate("ann", "DNS:ann", &setup.authority), setup.authority);
     CHECK(heard(server,
                 {.authority = server.authority, .certificate = own.certificate, .key = own.key}) ==
@@ -93,13 +93,13 @@ TEST_CASE("a server that does not speak TLS is named as such") {
     const Setup setup;
     const ServerFiles server = setup.server("DNS:n1");
     CHECK(heard(server, {.authority = server.authority}, false) ==
-          "it does not speak TLS on this port");
+          "the peer does not use TLS on this port");
 }
 
 TEST_CASE("files that are none are refused by name") {
     const auto refused = Identity::load_client({.authority = "/nowhere/ca.pem"});
     REQUIRE_FALSE(refused);
-    CHECK(refused.error().starts_with("Cannot use the authority's certificates in /nowhere/ca"));
+    CHECK(refused.error().starts_with("Cannot use the CA certificates in /nowhere/ca"));
 }
 
 }  // namespace

@@ -24,10 +24,10 @@ constexpr std::size_t kSecretBytes = 32;
 constexpr std::size_t kSecretTextBytes = 2 * kSecretBytes;
 constexpr std::size_t kFileBytesMax = 64 << 10;
 constexpr std::size_t kNameBytes = 16;
-/// TLS_AES_128_GCM_SHA256 (RFC 8446 §B.4): the key is tied to its hash.
+/// TLS_AES_128_GCM_SHA256 (RFC 8446 §B.4). A pre-shared key is bound to its suite's hash.
 constexpr std::uint8_t kCipher[] = {0x13, 0x01};
 
-/// Different labels give values that say nothing of each other.
+/// Derives a key from `secret`. Different labels yield independent keys.
 std::string derive(std::string_view secret, std::string_view label) {
     const digest::Bytes made =
         digest::hmac(digest::Hash::kSha256, as_bytes(secret), as_bytes(label));
@@ -53,7 +53,7 @@ SSL_SESSION* session_with(SSL* session, std::string_view key) {
     return made;
 }
 
-/// The side that calls shows the first secret's name.
+/// The client's PSK callback: offers the identity of the first secret.
 int show_secret(SSL* session, const EVP_MD* hash, const std::uint8_t** name, std::size_t* size,
                 SSL_SESSION** found) {
     *name = nullptr;
@@ -94,13 +94,13 @@ std::expected<std::vector<std::string>, std::string> parse_cluster_secrets(std::
         while (line.ends_with('\r') || line.ends_with(' ')) line.remove_suffix(1);
         if (line.empty() || line.starts_with('#')) continue;
         if (line.size() < kSecretTextBytes) {
-            return std::unexpected("the secret in line " + std::to_string(number) +
-                                   " is too short: `dlog cluster secret` makes one");
+            return std::unexpected("the secret on line " + std::to_string(number) +
+                                   " is too short: generate one with `dlog cluster secret`");
         }
         secrets.emplace_back(line);
     }
     if (secrets.empty()) {
-        return std::unexpected("there is no secret in it: `dlog cluster secret` makes one");
+        return std::unexpected("it contains no secret: generate one with `dlog cluster secret`");
     }
     return secrets;
 }
@@ -115,8 +115,7 @@ IdentityPtr Identity::of_secrets(const std::vector<std::string>& secrets) {
     }
     SSL_CTX* const context = identity->context_.get();
     SSL_CTX_set_app_data(context, &identity->shared_keys_);
-    // Without a certificate there is no way but the secret; one that the other side shows is
-    // signed by nobody who is believed here.
+    // No CA is trusted, so any certificate fails verification and only the secret can authenticate.
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
     const int is_set = SSL_CTX_set_ciphersuites(context, "TLS_AES_128_GCM_SHA256");
     DLOG_ASSERT(is_set == 1);

@@ -10,15 +10,15 @@
 
 namespace dlog::tls {
 
-/// Makes a new secret: 32 random bytes as text, without an end of line.
+/// Generates a secret: 32 random bytes in hexadecimal, without a trailing newline.
 [[nodiscard]] std::string make_cluster_secret();
 
-/// Reads one secret a line; empty lines and lines that begin with '#' are skipped. Fails if a
-/// secret is shorter than those of `make_cluster_secret`; the error does not repeat the secret.
+/// Parses one secret per line, skipping empty lines and lines that begin with '#'. Fails if a
+/// secret is shorter than those of `make_cluster_secret`. The error never contains the secret.
 [[nodiscard]] std::expected<std::vector<std::string>, std::string> parse_cluster_secrets(
     std::string_view text);
 
-/// The identity of a node that knows the secrets in the file `path`.
+/// Loads a node identity from the secrets file `path`.
 [[nodiscard]] IdentityResult load_cluster_secrets(const std::string& path);
 
 }  // namespace dlog::tls

@@ -12,8 +12,8 @@ namespace dlog::tls {
 
 namespace {
 
-constexpr Duration kBetweenLooks = seconds(1);
-/// An operator who hears of it then can still act in working hours.
+constexpr Duration kRefreshInterval = seconds(1);
+/// Warn early enough that an operator can renew the certificate during working hours.
 constexpr std::int64_t kSoonMs = std::int64_t{14} * 24 * 3'600'000;
 
 void warn_of_end(const port::Ports& ports, const Identity& identity, std::string_view what) {
@@ -70,19 +70,19 @@ std::expected<bool, std::string> Credentials::refresh() {
     return true;
 }
 
-port::Task<void> keep_fresh(port::Gate::Hold hold, const port::Ports* ports,
-                            port::StopSignal* stopping, CredentialsPtr credentials,
-                            std::string what) {
+port::Task<void> keep_reloading(port::Gate::Hold hold, const port::Ports* ports,
+                                port::StopSignal* stopping, CredentialsPtr credentials,
+                                std::string what) {
     const port::Gate::Hold held = std::move(hold);
     warn_of_end(*ports, *credentials->identity(), what);
-    while (co_await stopping->pause_for(ports->clock, kBetweenLooks)) {
+    while (co_await stopping->pause_for(ports->clock, kRefreshInterval)) {
         std::expected<bool, std::string> renewed = false;
         co_await ports->spawn.offload([&] { renewed = credentials->refresh(); });
         if (!renewed) {
-            ports->log.error("files that have changed cannot be used; the ones before stay in use",
+            ports->log.error("cannot reload the changed TLS files; keeping the previous ones",
                              {{"of", what}, {"reason", renewed.error()}});
         } else if (*renewed) {
-            ports->log.info("files have changed and are used for new connections", {{"of", what}});
+            ports->log.info("reloaded the TLS files for new connections", {{"of", what}});
             warn_of_end(*ports, *credentials->identity(), what);
         }
     }

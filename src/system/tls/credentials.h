@@ -1,4 +1,4 @@
-/// An identity that is renewed while connections come and go.
+/// A TLS identity that is reloaded when its files change.
 #pragma once
 
 #include <expected>
@@ -16,22 +16,22 @@
 
 namespace dlog::tls {
 
-/// Used by all cores. Connections that stand keep the identity that they began with.
+/// Shared by all cores. Established connections keep the identity that they started with.
 class Credentials {
   public:
     using Load = std::function<IdentityResult()>;
 
-    /// Makes credentials that never change.
+    /// Creates credentials that are never reloaded.
     explicit Credentials(IdentityPtr identity) : identity_(std::move(identity)) {}
-    /// `load` makes an identity of `files`. The error is a sentence for the operator.
+    /// `load` builds an identity from `files`. The error is a message for the operator.
     [[nodiscard]] static std::expected<std::shared_ptr<Credentials>, std::string> open(
         std::vector<std::string> files, Load load);
 
     [[nodiscard]] IdentityPtr identity() const;
 
-    /// Checks the files; blocks. Returns true if they have changed and are used from now on. A
-    /// change counts once two checks in a row see the same: certificate and key are seldom written
-    /// at once. Unusable files are reported once and change nothing. One thread at a time.
+    /// Reloads the files if they have changed, and returns true if it did. A change must be stable
+    /// for two checks, because certificate and key are rarely written together. Invalid files are
+    /// reported once and ignored. Blocks, and must not be called concurrently.
     [[nodiscard]] std::expected<bool, std::string> refresh();
 
   private:
@@ -41,16 +41,17 @@ class Credentials {
     const Load load_;
     mutable std::mutex mutex_;
     IdentityPtr identity_;
-    std::string used_;  // what `look` saw when the files were read, and at the last look
+    // The state of the files (`look`) at the last load; `seen_` is that at the last check.
+    std::string used_;
     std::string seen_;
 
     Credentials(std::vector<std::string> files, Load load);
 };
 using CredentialsPtr = std::shared_ptr<Credentials>;
 
-/// Refreshes the credentials every few seconds until the stop, and logs each change.
-[[nodiscard]] port::Task<void> keep_fresh(port::Gate::Hold hold, const port::Ports* ports,
-                                          port::StopSignal* stopping, CredentialsPtr credentials,
-                                          std::string what);
+/// Periodically refreshes the credentials until `stopping` is raised, and logs each change.
+[[nodiscard]] port::Task<void> keep_reloading(port::Gate::Hold hold, const port::Ports* ports,
+                                              port::StopSignal* stopping,
+                                              CredentialsPtr credentials, std::string what);
 
 }  // namespace dlog::tls

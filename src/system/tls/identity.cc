@@ -11,22 +11,21 @@
 
 #include "base/assert.h"
 #include "base/result.h"
-#include "tls/fault.h"
+#include "tls/errors.h"
 
 namespace dlog::tls {
 
 namespace {
 
-/// A client's certificates; OpenSSL takes 100 KiB by default.
+/// Limits the size of a peer's certificate chain. OpenSSL's default is 100 KiB.
 constexpr long kCertificateBytesMax = 32 << 10;
 
-/// The first group is secure against quantum computers. OpenSSL has it from 3.5 on, and there a
-/// star sends a key before it is asked for, and what stands before a slash is preferred to the
-/// rest.
+/// Key exchange groups, with a fallback for OpenSSL before 3.5. X25519MLKEM768 is post-quantum. "*"
+/// sends a key share in the first message, and groups before "/" are preferred.
 constexpr const char* kGroups[] = {"*X25519MLKEM768/*X25519:P-256:P-384", "X25519:P-256:P-384"};
 
-/// No operator is there to be asked for a password.
-int refuse_password(char*, int, int, void*) {
+/// Fails instead of prompting for a passphrase, because the process runs unattended.
+int reject_password(char*, int, int, void*) {
     return -1;
 }
 
@@ -36,8 +35,8 @@ Timestamp end_of(const X509& certificate) {
     return {static_cast<std::int64_t>(::timegm(&end)) * 1000};
 }
 
-/// gRPC's clients offer only HTTP/2, and insist that the server agrees (RFC 7301). A client that
-/// also offers something else, as browsers do, gets no answer and so speaks HTTP/1.1.
+/// gRPC clients offer only HTTP/2 and require the server to select it with ALPN (RFC 7301). For a
+/// client that also offers HTTP/1.1, such as a browser, nothing is selected, so it uses HTTP/1.1.
 int choose_protocol(SSL* /*connection*/, const unsigned char** chosen, unsigned char* chosen_size,
                     const unsigned char* offers, unsigned size, void* /*data*/) {
     const std::string_view offered(reinterpret_cast<const char*>(offers), size);
@@ -57,7 +56,7 @@ std::expected<void, std::string> check_secret_file(const std::string& path) {
     }
     if ((status.st_mode & (S_IROTH | S_IWOTH)) == 0) return {};
     return std::unexpected("Every user of this machine can read " + path +
-                           ", which holds a secret: `chmod o= " + path + "` forbids it.");
+                           ", which holds a secret: run `chmod o= " + path + "`.");
 }
 
 void Identity::Free::operator()(ssl_ctx_st* context) const {
@@ -72,16 +71,16 @@ std::shared_ptr<Identity> Identity::make(Kind kind) {
     identity->kind_ = kind;
     SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION);
     SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
-    // Connections last. A session that is resumed would also outlive the certificate of its client.
+    // Disable resumption: connections are long-lived, and a session could outlive its certificate.
     SSL_CTX_set_num_tickets(context, 0);
     SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
     SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
-    // OpenSSL asks for one where clients are verified and a session is known already.
+    // OpenSSL requires a session ID context to reuse a session when it verifies clients.
     SSL_CTX_set_session_id_context(context, kSessionContext, sizeof(kSessionContext));
-    // Most connections are idle most of the time.
+    // Free the buffers of idle connections, because most connections are idle most of the time.
     SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS);
     SSL_CTX_set_max_cert_list(context, kCertificateBytesMax);
-    SSL_CTX_set_default_passwd_cb(context, &refuse_password);
+    SSL_CTX_set_default_passwd_cb(context, &reject_password);
     for (const char* const groups : kGroups) {
         if (SSL_CTX_set1_groups_list(context, groups) == 1) break;
     }
@@ -109,7 +108,7 @@ IdentityResult Identity::load(const IdentityFiles& files) {
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
     DLOG_TRY(identity->use(files.certificate, files.key));
     if (SSL_CTX_load_verify_locations(context, files.authority.c_str(), nullptr) != 1) {
-        return std::unexpected(unusable_text("the authority's certificates", files.authority));
+        return std::unexpected(unusable_text("the CA certificates", files.authority));
     }
     return identity;
 }
@@ -129,10 +128,9 @@ IdentityResult Identity::load_server(const ServerFiles& files) {
     STACK_OF(X509_NAME)* const names = SSL_load_client_CA_file(files.authority.c_str());
     if (names == nullptr ||
         SSL_CTX_load_verify_locations(context, files.authority.c_str(), nullptr) != 1) {
-        return std::unexpected(
-            unusable_text("the certificates of clients' authorities", files.authority));
+        return std::unexpected(unusable_text("the client CA certificates", files.authority));
     }
-    // Clients with several certificates choose by it.
+    // Clients that have several certificates use this list to choose one.
     SSL_CTX_set_client_CA_list(context, names);
     return identity;
 }

@@ -1,4 +1,4 @@
-/// The certificate or secret that one side of a connection shows, and those that it trusts.
+/// The certificate or secret that one side of a connection presents, and those that it trusts.
 #pragma once
 
 #include <cstdint>
@@ -13,20 +13,20 @@ struct ssl_ctx_st;
 
 namespace dlog::tls {
 
-/// Files in PEM.
+/// Paths of PEM files.
 struct IdentityFiles {
-    std::string certificate;  ///< the node's own, then the chain to the authority
+    std::string certificate;  ///< the node's certificate chain, leaf first
     std::string key;
-    std::string authority;  ///< certificates of the authorities that sign the others'
+    std::string authority;  ///< the CA certificates that verify other nodes
 };
 
 enum class ClientCertificate : std::uint8_t { kNone, kRequested, kRequired };
 
-/// The files of a listener for clients, in PEM.
+/// Paths of the PEM files of a client listener.
 struct ServerFiles {
-    std::string certificate;  ///< the server's own, then the chain to the authority
-    std::string key;          ///< may be the same file
-    std::string authority;    ///< of clients' certificates; empty when none are asked for
+    std::string certificate;  ///< the server's certificate chain, leaf first
+    std::string key;          ///< may be the same file as `certificate`
+    std::string authority;    ///< the CAs for client certificates; empty if none are requested
     ClientCertificate client = ClientCertificate::kNone;
     /// Allows TLS 1.2 as well as 1.3.
     bool allows_tls12 = true;
@@ -38,36 +38,37 @@ inline constexpr std::uint8_t kSessionContext[] = {'d', 'l', 'o', 'g'};
 struct ClientFiles;
 class Identity;
 using IdentityPtr = std::shared_ptr<const Identity>;
-/// The error is a sentence for the operator.
+/// The error is a message for the operator.
 using IdentityResult = std::expected<IdentityPtr, std::string>;
 
-/// Made once and shared by all cores.
+/// Immutable, and shared by all cores.
 class Identity {
   public:
     enum class Kind : std::uint8_t {
-        kNode,    ///< Both sides show certificates of one authority, or no byte is taken.
-        kSecret,  ///< Both sides know the same secret (cluster_secret.h).
-        kServer,  ///< The side that clients call.
-        kClient,  ///< The side that calls servers.
+        kNode,    ///< Mutual TLS between nodes, with certificates from the same CA.
+        kSecret,  ///< Both sides have the same pre-shared secret (cluster_secret.h).
+        kServer,  ///< The server side of a client listener.
+        kClient,  ///< The client side of a connection to a server.
     };
 
     [[nodiscard]] static IdentityResult load(const IdentityFiles& files);
     [[nodiscard]] static IdentityResult load_server(const ServerFiles& files);
-    /// TLS 1.2 or 1.3. A server is always refused if no trusted authority signed its certificate.
+    /// Allows TLS 1.2 and 1.3. A server is always rejected unless a trusted CA signed its
+    /// certificate.
     [[nodiscard]] static IdentityResult load_client(const ClientFiles& files);
-    /// TLS 1.3 with keys that both sides derive from a secret (RFC 8446 §4.2.11). This side shows
-    /// the first secret and accepts all of them. There is at least one.
+    /// TLS 1.3 with pre-shared keys derived from the secrets (RFC 8446 §4.2.11). This side offers
+    /// the first secret and accepts any of them. `secrets` must not be empty.
     [[nodiscard]] static IdentityPtr of_secrets(const std::vector<std::string>& secrets);
 
     [[nodiscard]] ssl_ctx_st& context() const { return *context_; }
     [[nodiscard]] Kind kind() const { return kind_; }
-    /// Returns true if the called side must show a certificate for the name it is called by.
+    /// Returns true if the server's certificate must match the host name.
     [[nodiscard]] bool checks_host() const { return checks_host_; }
-    /// The expiry of the identity's own certificate; the last of times if it has none.
+    /// The expiry of this identity's certificate, or the maximum timestamp if it has none.
     [[nodiscard]] Timestamp expires() const { return expires_; }
 
     struct SharedKey {
-        std::string name;  ///< public
+        std::string name;  ///< the PSK identity, which is not secret
         std::string key;
     };
 
@@ -85,8 +86,8 @@ class Identity {
     std::vector<SharedKey> shared_keys_;
 };
 
-/// Returns nothing if the secret file `path` exists and is closed to all but its owner and group;
-/// otherwise a sentence that says what to do.
+/// Checks that the secret file `path` exists and that only its owner and group can access it. The
+/// error says how to fix it.
 [[nodiscard]] std::expected<void, std::string> check_secret_file(const std::string& path);
 
 }  // namespace dlog::tls

@@ -20,7 +20,7 @@ using Entries = std::vector<std::pair<std::string, std::string>>;
 std::string subject_of(const Entries& entries) {
     const std::unique_ptr<X509, Freed> certificate(X509_new());
     for (const auto& [kind, value] : entries) {
-        // A plus before the kind: of one set with the entry before.
+        // A leading "+" adds the attribute to the previous RDN.
         const bool joins = kind.front() == '+';
         const int is_added = X509_NAME_add_entry_by_txt(
             X509_get_subject_name(certificate.get()), kind.c_str() + (joins ? 1 : 0), MBSTRING_UTF8,
@@ -32,7 +32,7 @@ std::string subject_of(const Entries& entries) {
 }
 
 TEST_CASE("a subject reads as Java prints it") {
-    // Each text is what X500Principal.getName() of OpenJDK 17 gave for such a certificate.
+    // The expected strings come from X500Principal.getName() in OpenJDK 17.
     CHECK(subject_of({{"C", "DE"}, {"O", "Org, Inc."}, {"OU", "a"}}) == "OU=a,O=Org\\, Inc.,C=DE");
     CHECK(subject_of({{"DC", "com"}, {"DC", "x"}, {"CN", " lead = x #"}}) ==
           "CN=\\ lead \\= x \\#,DC=x,DC=com");
@@ -46,10 +46,10 @@ TEST_CASE("a subject reads as Java prints it") {
 }
 
 TEST_CASE("a key that every user can read is refused, with what to do") {
-    const Folder folder;
+    const Directory dir;
     const Signed authority = make_certificate("authority", "", nullptr);
     const IdentityFiles files =
-        folder.write("n1", make_certificate("n1", "DNS:n1", &authority), authority);
+        dir.write("n1", make_certificate("n1", "DNS:n1", &authority), authority);
     CHECK(Identity::load(files));
     std::filesystem::permissions(files.key, std::filesystem::perms::others_read,
                                  std::filesystem::perm_options::add);
@@ -63,12 +63,12 @@ void copy(const std::string& from, const std::string& to) {
 }
 
 TEST_CASE("files that have changed are used once they are whole") {
-    const Folder folder;
+    const Directory dir;
     const Signed authority = make_certificate("authority", "", nullptr);
     const IdentityFiles files =
-        folder.write("n1", make_certificate("n1", "DNS:n1", &authority), authority);
+        dir.write("n1", make_certificate("n1", "DNS:n1", &authority), authority);
     const IdentityFiles next =
-        folder.write("next", make_certificate("next", "DNS:n1", &authority), authority);
+        dir.write("next", make_certificate("next", "DNS:n1", &authority), authority);
     const auto opened =
         Credentials::open({files.certificate, files.key}, [&] { return Identity::load(files); });
     REQUIRE(opened);
@@ -78,8 +78,8 @@ TEST_CASE("files that have changed are used once they are whole") {
 
     copy(next.certificate, files.certificate);
     CHECK(credentials.refresh() == false);  // may still be being written
-    CHECK(!credentials.refresh());          // the old key does not fit the new certificate
-    CHECK(credentials.refresh() == false);  // and that is told once
+    CHECK(!credentials.refresh());          // the old key does not match the new certificate
+    CHECK(credentials.refresh() == false);  // the error is reported only once
     CHECK(credentials.identity() == first);
 
     copy(next.key, files.key);
@@ -90,9 +90,9 @@ TEST_CASE("files that have changed are used once they are whole") {
 }
 
 TEST_CASE("a file of secrets is read as a key is") {
-    const Folder folder;
+    const Directory dir;
     const Signed authority = make_certificate("authority", "", nullptr);
-    const std::string path = folder.write("n1", authority, authority).key;
+    const std::string path = dir.write("n1", authority, authority).key;
     CHECK(!load_cluster_secrets(path + ".none"));
     std::ofstream(path) << make_cluster_secret() << "\n";
     const auto loaded = load_cluster_secrets(path);

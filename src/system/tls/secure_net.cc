@@ -21,17 +21,17 @@ using port::Task;
 
 namespace {
 
-/// An idle connection keeps the least of it; busy ones get up to the most.
-constexpr std::size_t kReadBytesLeast = 4 << 10;
-constexpr std::size_t kReadBytesMost = 64 << 10;
+/// The read buffer shrinks to the minimum on idle connections, and grows on busy ones.
+constexpr std::size_t kReadBytesMin = 4 << 10;
+constexpr std::size_t kReadBytesMax = 64 << 10;
 constexpr std::size_t kReadGrowth = 4;
-/// Encrypted bytes are sent when there are this many.
+/// Encrypted output is flushed when it reaches this size.
 constexpr std::size_t kWriteBytes = 256 << 10;
 constexpr Duration kBetweenComplaints = seconds(5);
-/// The first byte of every TLS connection (RFC 8446 §5.1), and of no frame between nodes.
+/// The first byte of every TLS connection (RFC 8446 §5.1). No plaintext RPC frame starts with it.
 constexpr std::uint8_t kHandshakeRecord = 0x16;
 
-/// Small pieces share a record.
+/// Coalesces small buffers into full TLS records.
 class Packer {
   public:
     explicit Packer(Session& session) : session_(session) {}
@@ -69,7 +69,7 @@ class SecureConnection final : public port::Connection, public port::Secured {
   public:
     enum class Start : std::uint8_t { kSecure, kMaybePlain, kPlain };
 
-    /// `called` is the endpoint of one that this side opened.
+    /// `called` is the remote endpoint of an outgoing connection, and empty for an accepted one.
     SecureConnection(SecureNet& net, port::ConnectionPtr inner, Session session, Start start,
                      std::string called = {})
         : net_(&net),
@@ -80,7 +80,7 @@ class SecureConnection final : public port::Connection, public port::Secured {
           state_(start == Start::kPlain ? State::kPlain : State::kNew) {}
 
     Task<NetResult<std::size_t>> read(MutableBytes into) override {
-        if (const auto known = co_await know_each_other(); !known) {
+        if (const auto known = co_await ensure_handshake(); !known) {
             co_return std::unexpected(known.error());
         }
         if (state_ == State::kPlain) co_return co_await read_plain(into);
@@ -92,7 +92,7 @@ class SecureConnection final : public port::Connection, public port::Secured {
                 case Session::Outcome::kFinished:
                     co_return 0;
                 case Session::Outcome::kFailed:
-                    co_return std::unexpected(refuse());
+                    co_return std::unexpected(reject());
                 case Session::Outcome::kNeedsInput:
                     break;
             }
@@ -104,7 +104,7 @@ class SecureConnection final : public port::Connection, public port::Secured {
     }
 
     Task<NetResult<void>> write(std::vector<port::OutPart> parts) override {
-        if (const auto known = co_await know_each_other(); !known) co_return known;
+        if (const auto known = co_await ensure_handshake(); !known) co_return known;
         if (state_ == State::kPlain) co_return co_await inner_->write(std::move(parts));
         Packer packer(session_);
         for (const port::OutPart& part : parts) {
@@ -114,13 +114,13 @@ class SecureConnection final : public port::Connection, public port::Secured {
                 const Buffer piece = co_await piece_of(&part, at, count);
                 if (piece.size() != count) co_return std::unexpected(NetError::kFile);
                 if (packer.add(piece.view()) != Session::Outcome::kDone) {
-                    co_return std::unexpected(refuse());
+                    co_return std::unexpected(reject());
                 }
                 if (session_.output_bytes() < kWriteBytes) continue;
                 if (const auto sent = co_await send(); !sent) co_return sent;
             }
         }
-        if (packer.finish() != Session::Outcome::kDone) co_return std::unexpected(refuse());
+        if (packer.finish() != Session::Outcome::kDone) co_return std::unexpected(reject());
         co_return co_await send();
     }
 
@@ -139,15 +139,15 @@ class SecureConnection final : public port::Connection, public port::Secured {
         NetResult<void> known;
         {
             const port::CloseAfter closer(clock, *inner_, limit);
-            known = co_await know_each_other();
+            known = co_await ensure_handshake();
         }
         if (known) co_return session_.agreement();
         if (clock.now() >= end) {
-            net_->complain(peer(), "it did not finish the handshake in time");
+            net_->complain(peer(), "the TLS handshake timed out");
             co_return std::unexpected(NetError::kTimedOut);
         }
         if (has_heard_ && known.error() == NetError::kReset) {
-            net_->complain(peer(), "it went away in the middle of the handshake");
+            net_->complain(peer(), "the peer disconnected during the handshake");
         }
         inner_->close();
         co_return std::unexpected(known.error());
@@ -156,12 +156,12 @@ class SecureConnection final : public port::Connection, public port::Secured {
   private:
     enum class State : std::uint8_t { kNew, kShaking, kKnown, kPlain, kFailed };
 
-    /// The first read or write does it; the other one waits.
-    Task<NetResult<void>> know_each_other() {
+    /// The first read or write performs the handshake, and a concurrent one waits for it.
+    Task<NetResult<void>> ensure_handshake() {
         while (state_ == State::kShaking) co_await shaken_.wait();
         if (state_ == State::kNew) {
             state_ = State::kShaking;
-            const auto done = co_await shake_hands();
+            const auto done = co_await do_handshake();
             state_ = !done ? State::kFailed : is_plain_ ? State::kPlain : State::kKnown;
             if (!done) error_ = done.error();
             if (!done && !called_.empty()) net_->note_failure(called_);
@@ -171,7 +171,7 @@ class SecureConnection final : public port::Connection, public port::Secured {
         co_return {};
     }
 
-    Task<NetResult<void>> shake_hands() {
+    Task<NetResult<void>> do_handshake() {
         if (is_maybe_plain_) {
             const auto has_more = co_await receive();
             if (!has_more) co_return std::unexpected(has_more.error());
@@ -181,13 +181,13 @@ class SecureConnection final : public port::Connection, public port::Secured {
             session_.received(input_.view().first(input_bytes_));
         }
         while (true) {
-            const Session::Outcome outcome = session_.shake_hands();
-            NetError refusal = NetError::kReset;
-            if (outcome == Session::Outcome::kFailed) refusal = refuse();
-            // The reason too: the other side is told it.
+            const Session::Outcome outcome = session_.do_handshake();
+            NetError rejection = NetError::kReset;
+            if (outcome == Session::Outcome::kFailed) rejection = reject();
+            // Send the output even after a failure, so that the peer gets the TLS alert.
             if (const auto sent = co_await send(); !sent) co_return sent;
             if (outcome == Session::Outcome::kDone) co_return {};
-            if (outcome != Session::Outcome::kNeedsInput) co_return std::unexpected(refusal);
+            if (outcome != Session::Outcome::kNeedsInput) co_return std::unexpected(rejection);
             const auto has_more = co_await receive();
             if (!has_more) co_return std::unexpected(has_more.error());
             if (!*has_more) co_return std::unexpected(NetError::kReset);
@@ -195,7 +195,7 @@ class SecureConnection final : public port::Connection, public port::Secured {
         }
     }
 
-    /// Decrypts as much as has come and fits; the last outcome only when nothing did.
+    /// Decrypts as much buffered input as fits. Returns kDone if it produced any bytes.
     Session::Outcome decrypt(MutableBytes into, std::size_t& count) {
         while (count < into.size()) {
             std::size_t more = 0;
@@ -208,7 +208,7 @@ class SecureConnection final : public port::Connection, public port::Secured {
         return Session::Outcome::kDone;
     }
 
-    /// Bytes that came before it was known that nothing is encrypted come first.
+    /// First returns the bytes that were read to detect that the connection is plaintext.
     Task<NetResult<std::size_t>> read_plain(MutableBytes into) {
         if (input_bytes_ == 0) co_return co_await inner_->read(into);
         const std::size_t count = std::min(into.size(), input_bytes_);
@@ -228,7 +228,7 @@ class SecureConnection final : public port::Connection, public port::Secured {
         co_return piece ? *std::move(piece) : Buffer();
     }
 
-    NetError refuse() {
+    NetError reject() {
         net_->complain(peer(), session_.fault());
         return NetError::kDenied;
     }
@@ -241,12 +241,12 @@ class SecureConnection final : public port::Connection, public port::Secured {
         co_return co_await inner_->write(std::move(parts));
     }
 
-    /// Renews `input_`, of which the session has taken all. False when the other side has finished.
+    /// Refills `input_`, which the session has fully consumed. Returns false at end of stream.
     Task<NetResult<bool>> receive() {
-        std::size_t wanted = std::max(input_.size(), kReadBytesLeast);
-        if (input_bytes_ == wanted) wanted = std::min(wanted * kReadGrowth, kReadBytesMost);
+        std::size_t wanted = std::max(input_.size(), kReadBytesMin);
+        if (input_bytes_ == wanted) wanted = std::min(wanted * kReadGrowth, kReadBytesMax);
         if (input_bytes_ < wanted / kReadGrowth)
-            wanted = std::max(wanted / kReadGrowth, kReadBytesLeast);
+            wanted = std::max(wanted / kReadGrowth, kReadBytesMin);
         if (input_.size() != wanted) input_ = Buffer::allocate(wanted);
         const auto count = co_await inner_->read(input_.mutable_view());
         input_bytes_ = count.value_or(0);
@@ -260,7 +260,7 @@ class SecureConnection final : public port::Connection, public port::Secured {
     Session session_;
     const std::string called_;
     Buffer input_;
-    std::size_t input_bytes_ = 0;  // of `input_`, that have come
+    std::size_t input_bytes_ = 0;  // the number of valid bytes in `input_`
     const bool is_maybe_plain_;
     bool is_plain_ = false;
     bool has_heard_ = false;
@@ -324,15 +324,16 @@ void SecureNet::note_failure(const std::string& endpoint) {
 }
 
 void SecureNet::complain(std::string_view peer, const std::string& reason) {
-    ++refused_;
+    ++rejected_;
     last_fault_ = reason;
     const Instant now = ports_.clock.now();
     Instant& next = next_complaints_[reason];
     if (now < next) return;
     next = now + kBetweenComplaints;
-    // In the message, so that the log does not take one reason for the repetition of another.
+    // The reason is part of the message, so that log deduplication does not merge different
+    // reasons.
     ports_.log.warn(std::string(options_.complaint) + ": " + reason,
-                    {{"peer", peer}, {"refused", refused_}});
+                    {{"peer", peer}, {"refused", rejected_}});
 }
 
 }  // namespace dlog::tls

@@ -1,4 +1,4 @@
-/// A Net whose connections are encrypted.
+/// A Net that wraps its connections in TLS.
 #pragma once
 
 #include <cstdint>
@@ -10,25 +10,24 @@
 #include "base/time.h"
 #include "port/net.h"
 #include "port/ports.h"
-#include "port/secured.h"
+#include "port/secure_connection.h"
 #include "tls/credentials.h"
 #include "tls/session.h"
 
 namespace dlog::tls {
 
 struct SecureOptions {
-    /// Begins the log lines about connections that are refused; the reason follows.
+    /// The prefix of the log message for a rejected connection. The reason is appended.
     std::string_view complaint =
-        "a connection between nodes is refused, its other side is not known";
-    /// Takes connections in the clear as well, and calls in the clear where TLS has just failed:
-    /// while the nodes of a running cluster get their secret one after the other.
+        "rejected a connection between nodes: the peer is not authenticated";
+    /// Also accepts plaintext connections, and connects in plaintext after TLS has failed. This
+    /// allows a rolling deployment of the secret to a running cluster.
     bool also_plain = false;
 };
 
-/// Of one core, over the Net of `ports`, which outlive it. Connections stand when the other side
-/// has been reached; its identity turns out with the first read or write, or with `introduce`: they
-/// are port::Secured too. If it is not believed, the log says so now and then, and the connection
-/// ends with kDenied.
+/// Belongs to one core, and wraps the Net of `ports`, which must outlive it. The TLS handshake is
+/// deferred until the first read or write, or `port::Secured::introduce`. If the peer fails
+/// verification, the operation fails with kDenied and a rate-limited warning is logged.
 class SecureNet final : public port::Net, public port::Encrypting {
   public:
     SecureNet(const port::Ports& ports, CredentialsPtr credentials, SecureOptions options = {})
@@ -43,21 +42,21 @@ class SecureNet final : public port::Net, public port::Encrypting {
     [[nodiscard]] const SecureOptions& options() const { return options_; }
     [[nodiscard]] IdentityPtr identity() const { return credentials_->identity(); }
     void complain(std::string_view peer, const std::string& reason);
-    /// TLS with the node at `endpoint` has failed.
+    /// Records that TLS with the node at `endpoint` has failed.
     void note_failure(const std::string& endpoint);
-    [[nodiscard]] std::uint64_t refused() const { return refused_; }
-    /// The reason of the last refusal; empty if there was none.
+    [[nodiscard]] std::uint64_t refused() const { return rejected_; }
+    /// The reason for the last rejection, or empty if there was none.
     [[nodiscard]] const std::string& last_fault() const { return last_fault_; }
 
   private:
     const port::Ports ports_;
     CredentialsPtr credentials_;
     const SecureOptions options_;
-    /// By reason; there are few reasons.
+    /// The earliest time of the next warning for each reason. There are few reasons.
     std::map<std::string, Instant> next_complaints_;
     /// Endpoints to which the next connection is made without TLS.
     std::set<std::string> plain_next_;
-    std::uint64_t refused_ = 0;
+    std::uint64_t rejected_ = 0;
     std::string last_fault_;
 };
 

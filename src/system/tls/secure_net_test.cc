@@ -18,10 +18,10 @@ using port::NetError;
 using port::NetResult;
 using port::Task;
 
-IdentityPtr identity_of(const Folder& folder, const std::string& name, const std::string& host,
+IdentityPtr identity_of(const Directory& dir, const std::string& name, const std::string& host,
                         const Signed& authority) {
     const Signed node = make_certificate(name, host, &authority);
-    auto identity = Identity::load(folder.write(name, node, authority));
+    auto identity = Identity::load(dir.write(name, node, authority));
     REQUIRE_MESSAGE(identity, identity.error());
     return *std::move(identity);
 }
@@ -36,14 +36,14 @@ std::string text_of(std::size_t size) {
     return text;
 }
 
-/// Answers with the `size` bytes that it has heard.
-Task<void> echo(port::Net* net, std::size_t size, std::optional<NetError>* refusal) {
+/// Reads `size` bytes and sends them back.
+Task<void> echo(port::Net* net, std::size_t size, std::optional<NetError>* rejection) {
     auto listener = co_await net->listen({"0.0.0.0", 9});
     auto connection = co_await (*listener)->accept();
     Buffer heard = Buffer::allocate(size);
     for (std::size_t at = 0; at < size;) {
         const auto count = co_await (*connection)->read(heard.mutable_view().subspan(at));
-        if (!count) *refusal = count.error();
+        if (!count) *rejection = count.error();
         if (!count || *count == 0) co_return;
         at += *count;
     }
@@ -74,14 +74,14 @@ Task<void> say(port::Net* net, std::string text, Said* said) {
     said->is_done = true;
 }
 
-/// The answer to a client that says `text` to host n1, each with its Net.
+/// A client that sends `text` to host n1 and records the response. Each side has its own Net.
 struct Talk {
     explicit Talk(std::uint64_t seed = 1)
         : world(seed), server(world.add_host("n1")), client(world.add_host("n2")) {}
 
     Said run(port::Net& server_net, port::Net& client_net, const std::string& text) {
         Said said;
-        server.ports().spawn.spawn(echo(&server_net, text.size(), &refusal));
+        server.ports().spawn.spawn(echo(&server_net, text.size(), &rejection));
         world.run_for(milliseconds(10));
         client.ports().spawn.spawn(say(&client_net, text, &said));
         CHECK(world.run_until([&] { return said.is_done; }, seconds(30)));
@@ -92,14 +92,14 @@ struct Talk {
     sim::World world;
     sim::Host& server;
     sim::Host& client;
-    std::optional<NetError> refusal;
+    std::optional<NetError> rejection;
 };
 
 TEST_CASE("two sides that know each other speak, and nobody reads it") {
-    const Folder folder;
+    const Directory dir;
     const Signed authority = make_certificate("authority", "", nullptr);
-    const IdentityPtr n1 = identity_of(folder, "n1", "DNS:n1", authority);
-    const IdentityPtr n2 = identity_of(folder, "n2", "DNS:n2", authority);
+    const IdentityPtr n1 = identity_of(dir, "n1", "DNS:n1", authority);
+    const IdentityPtr n2 = identity_of(dir, "n2", "DNS:n2", authority);
     for (const std::size_t size : {std::size_t{1}, std::size_t{3'000'000}}) {
         Talk talk(size);
         SecureNet server(talk.server.ports(), always(n1));
@@ -112,20 +112,20 @@ TEST_CASE("two sides that know each other speak, and nobody reads it") {
 }
 
 TEST_CASE("who has a certificate of another authority, or of another host, is refused") {
-    const Folder folder;
+    const Directory dir;
     const Signed authority = make_certificate("authority", "", nullptr);
     const Signed stranger = make_certificate("stranger", "", nullptr);
-    const IdentityPtr n2 = identity_of(folder, "n2", "DNS:n2", authority);
-    const IdentityPtr foreign = identity_of(folder, "x", "DNS:n1", stranger);
-    const IdentityPtr misnamed = identity_of(folder, "n3", "DNS:n3", authority);
-    const IdentityPtr n1 = identity_of(folder, "n1", "DNS:n1", authority);
+    const IdentityPtr n2 = identity_of(dir, "n2", "DNS:n2", authority);
+    const IdentityPtr foreign = identity_of(dir, "x", "DNS:n1", stranger);
+    const IdentityPtr misnamed = identity_of(dir, "n3", "DNS:n3", authority);
+    const IdentityPtr n1 = identity_of(dir, "n1", "DNS:n1", authority);
     const auto refuses = [](const IdentityPtr& server, const IdentityPtr& client) {
         Talk talk;
         SecureNet here(talk.server.ports(), always(server));
         SecureNet there(talk.client.ports(), always(client));
         const Said said = talk.run(here, there, "hello");
         CHECK(said.heard.empty());
-        CHECK(talk.world.last_lines(10).find("its other side is not known") != std::string::npos);
+        CHECK(talk.world.last_lines(10).find("peer is not authenticated") != std::string::npos);
         return said.error.has_value();
     };
     CHECK(refuses(foreign, n2));
@@ -134,12 +134,12 @@ TEST_CASE("who has a certificate of another authority, or of another host, is re
 }
 
 TEST_CASE("who speaks in the clear is refused on either side") {
-    const Folder folder;
+    const Directory dir;
     const Signed authority = make_certificate("authority", "", nullptr);
     Talk talk;
-    SecureNet server(talk.server.ports(), always(identity_of(folder, "n1", "DNS:n1", authority)));
+    SecureNet server(talk.server.ports(), always(identity_of(dir, "n1", "DNS:n1", authority)));
     const Said said = talk.run(server, talk.client.ports().net, "GET / HTTP/1.1\r\n\r\n");
-    CHECK(talk.refusal == NetError::kDenied);
+    CHECK(talk.rejection == NetError::kDenied);
     CHECK(said.heard != "GET / HTTP/1.1\r\n\r\n");
     Talk other;
     SecureNet client(other.client.ports(), always(server.identity()));
@@ -152,7 +152,7 @@ IdentityPtr knowing(std::initializer_list<char> letters) {
     return Identity::of_secrets(secrets);
 }
 
-/// The text that a client with `client` hears from a server with `server`; nothing if refused.
+/// Returns what a client receives from a server with these credentials. Empty if it is rejected.
 std::string said_between(const CredentialsPtr& server, const CredentialsPtr& client,
                          const SecureOptions& options = {}) {
     Talk talk;
@@ -162,7 +162,7 @@ std::string said_between(const CredentialsPtr& server, const CredentialsPtr& cli
     CHECK(said.error.has_value() == said.heard.empty());
     if (said.error) {
         CHECK_MESSAGE(
-            talk.world.last_lines(10).find("it does not know the secret") != std::string::npos,
+            talk.world.last_lines(10).find("not have the cluster secret") != std::string::npos,
             talk.world.last_lines(10));
     }
     return said.heard;
@@ -184,9 +184,9 @@ TEST_CASE("who knows the first secret of the caller is spoken to, and nobody els
 }
 
 TEST_CASE("a node with a secret and one with a certificate refuse each other") {
-    const Folder folder;
+    const Directory dir;
     const Signed authority = make_certificate("authority", "", nullptr);
-    const CredentialsPtr certified = always(identity_of(folder, "n1", "DNS:n1", authority));
+    const CredentialsPtr certified = always(identity_of(dir, "n1", "DNS:n1", authority));
     for (const bool is_server : {true, false}) {
         Talk talk;
         const CredentialsPtr secret = always(knowing({'a'}));
@@ -203,7 +203,7 @@ TEST_CASE("while nodes get their secret, those that have one also speak in the c
     Talk called;
     SecureNet server(called.server.ports(), secret, both);
     CHECK(called.run(server, called.client.ports().net, "hello").heard == "hello");
-    // The first try is a secure one, which an old node ends.
+    // The first attempt uses TLS, which a node without the secret rejects.
     Talk calling;
     SecureNet client(calling.client.ports(), secret, both);
     const std::string text = text_of(100);
@@ -253,11 +253,11 @@ Welcome welcome_with(const IdentityPtr& server, port::Net* client_net, Talk& tal
 }
 
 TEST_CASE("a listener for clients learns what was agreed on, and who calls") {
-    const Folder folder;
+    const Directory dir;
     const Signed authority = make_certificate("authority", "", nullptr);
     const IdentityFiles files =
-        folder.write("n1", make_certificate("n1", "DNS:n1", &authority), authority);
-    const IdentityPtr ann = identity_of(folder, "ann", "DNS:ann", authority);
+        dir.write("n1", make_certificate("n1", "DNS:n1", &authority), authority);
+    const IdentityPtr ann = identity_of(dir, "ann", "DNS:ann", authority);
     for (const auto rule : {ClientCertificate::kNone, ClientCertificate::kRequired}) {
         const auto server = Identity::load_server({.certificate = files.certificate,
                                                    .key = files.key,
@@ -275,7 +275,7 @@ TEST_CASE("a listener for clients learns what was agreed on, and who calls") {
     }
 }
 
-/// Says `text`, and then nothing more.
+/// Sends `text`, and then nothing more.
 Task<void> stop_short(port::Net* net, std::string text, bool is_to_leave) {
     auto connection = co_await net->connect({"n1", 9});
     std::vector<port::OutPart> parts;
@@ -286,10 +286,10 @@ Task<void> stop_short(port::Net* net, std::string text, bool is_to_leave) {
 }
 
 TEST_CASE("a client that stops in the middle of the handshake is let go with a word") {
-    const Folder folder;
+    const Directory dir;
     const Signed authority = make_certificate("authority", "", nullptr);
     const IdentityFiles files =
-        folder.write("n1", make_certificate("n1", "DNS:n1", &authority), authority);
+        dir.write("n1", make_certificate("n1", "DNS:n1", &authority), authority);
     const auto server = Identity::load_server(
         {.certificate = files.certificate, .key = files.key, .authority = ""});
     REQUIRE(server);
@@ -300,13 +300,13 @@ TEST_CASE("a client that stops in the middle of the handshake is let go with a w
         SecureNet here(talk.server.ports(), always(*server));
         talk.server.ports().spawn.spawn(welcome(&here, &result, &is_done));
         talk.world.run_for(milliseconds(10));
-        // A record that promises more than comes.
+        // A record whose length field exceeds the bytes sent.
         talk.client.ports().spawn.spawn(stop_short(
             &talk.client.ports().net, std::string("\x16\x03\x01\x01\x00\x01", 6), leaves));
         CHECK(talk.world.run_until([&] { return is_done; }, seconds(11)));
         CHECK(result.error() == (leaves ? NetError::kReset : NetError::kTimedOut));
         const std::string words =
-            leaves ? "went away in the middle of the handshake" : "did not finish the handshake";
+            leaves ? "disconnected during the handshake" : "handshake timed out";
         CHECK(talk.world.last_lines(10).find(words) != std::string::npos);
     }
 }
@@ -360,12 +360,12 @@ TEST_CASE("files that are none of ours are refused by their names") {
     const auto missing = Identity::load({.certificate = "/none.crt", .key = "", .authority = ""});
     REQUIRE(!missing);
     CHECK(missing.error().find("/none.crt") != std::string::npos);
-    const Folder folder;
+    const Directory dir;
     const Signed authority = make_certificate("authority", "", nullptr);
     const Signed one = make_certificate("n1", "DNS:n1", &authority);
     const Signed two = make_certificate("n2", "DNS:n2", &authority);
-    IdentityFiles files = folder.write("one", one, authority);
-    files.key = folder.write("two", two, authority).key;
+    IdentityFiles files = dir.write("one", one, authority);
+    files.key = dir.write("two", two, authority).key;
     CHECK(!Identity::load(files));
 }
 

@@ -12,18 +12,18 @@
 
 #include "base/assert.h"
 #include "tls/certificate_name.h"
-#include "tls/fault.h"
+#include "tls/errors.h"
 
 namespace dlog::tls {
 
 namespace {
 
-/// A record adds less than this to its plaintext.
+/// An upper bound on the overhead of one TLS record.
 constexpr std::size_t kOverheadBytes = 96;
 
 }  // namespace
 
-/// The two ends of the session's connection, in memory.
+/// The session's in-memory input and output buffers.
 struct Session::Wire {
     ByteView input;
     Buffer output;
@@ -41,7 +41,7 @@ void Session::FreeWire::operator()(Wire* wire) const {
     delete wire;
 }
 
-/// OpenSSL's own memory BIO copies each byte twice, and grows by copying.
+/// A custom BIO, because OpenSSL's memory BIO copies each byte twice and copies again to grow.
 struct WireMethod {
     static int read(BIO* bio, char* into, int size) {
         auto& wire = *static_cast<Session::Wire*>(BIO_get_data(bio));
@@ -89,7 +89,7 @@ Session::Session(IdentityPtr identity)
     DLOG_ASSERT(bio != nullptr);
     BIO_set_data(bio, wire_.get());
     BIO_set_init(bio, 1);
-    SSL_set_bio(session_.get(), bio, bio);  // owns it
+    SSL_set_bio(session_.get(), bio, bio);  // takes ownership
     SSL_set_accept_state(session_.get());
 }
 
@@ -121,11 +121,11 @@ Session::Outcome Session::outcome_of(int result) const {
     }
 }
 
-Session::Outcome Session::shake_hands() {
+Session::Outcome Session::do_handshake() {
     ERR_clear_error();
     const Outcome outcome = outcome_of(SSL_do_handshake(session_.get()));
     if (outcome != Outcome::kDone || identity_->kind() != Identity::Kind::kSecret) return outcome;
-    // With a secret there is no other way to know each other than by it.
+    // Only the pre-shared key may authenticate the peer. OpenSSL reports its use as session reuse.
     return SSL_session_reused(session_.get()) == 1 ? Outcome::kDone : Outcome::kFailed;
 }
 

@@ -9,7 +9,7 @@
 
 #include "base/buffer.h"
 #include "base/bytes.h"
-#include "port/secured.h"
+#include "port/secure_connection.h"
 #include "tls/identity.h"
 
 struct ssl_st;
@@ -22,36 +22,36 @@ inline constexpr std::size_t kRecordBytes = 16 << 10;
 /// Belongs to one core at a time.
 class Session {
   public:
-    /// Makes the side that was called.
+    /// Creates the server side.
     explicit Session(IdentityPtr identity);
-    /// Makes the side that calls `host`. The other side's certificate must contain that name or
-    /// address, unless the identity says otherwise.
+    /// Creates the client side. The server's certificate must match `host`, unless the identity
+    /// disables host name verification.
     Session(IdentityPtr identity, const std::string& host);
 
     enum class Outcome : std::uint8_t {
         kDone,
         kNeedsInput,
-        kFinished,  ///< The other side will send no more.
-        kFailed,    ///< fault() says why.
+        kFinished,  ///< The peer has closed its side.
+        kFailed,    ///< `fault` returns the reason.
     };
 
     /// Performs a step of the handshake; repeat it until kDone.
-    [[nodiscard]] Outcome shake_hands();
-    /// Takes bytes from the other side, at first or after kNeedsInput. They must stay unchanged
-    /// until an outcome is kNeedsInput again.
+    [[nodiscard]] Outcome do_handshake();
+    /// Supplies input from the peer, initially or after kNeedsInput. The bytes must stay valid and
+    /// unchanged until the next kNeedsInput.
     void received(ByteView bytes);
-    /// Returns the bytes to send to the other side; empty if there are none.
+    /// Returns the bytes to send to the peer, which may be empty.
     [[nodiscard]] Buffer take_output();
     [[nodiscard]] std::size_t output_bytes() const;
 
-    /// Encrypts bytes for the other side. Call it only after the handshake.
+    /// Encrypts bytes for the peer. Call it only after the handshake.
     [[nodiscard]] Outcome encrypt(ByteView bytes);
-    /// Decrypts bytes from the other side into `into`; `count` is 1 or more if kDone.
+    /// Decrypts the peer's bytes into `into`. On kDone, `count` is at least 1.
     [[nodiscard]] Outcome decrypt(MutableBytes into, std::size_t& count);
 
-    /// Call it only after the handshake.
+    /// Returns the negotiated parameters. Call it only after the handshake.
     [[nodiscard]] port::Agreement agreement() const;
-    /// Says why the session failed, for the operator. Call it right after kFailed, on that thread.
+    /// Explains the failure for the operator. Call it right after kFailed, on the same thread.
     [[nodiscard]] std::string fault() const;
 
   private:
@@ -66,7 +66,7 @@ class Session {
     [[nodiscard]] Outcome outcome_of(int result) const;
 
     IdentityPtr identity_;
-    std::unique_ptr<Wire, FreeWire> wire_;  // outlives the session, which reads and writes it
+    std::unique_ptr<Wire, FreeWire> wire_;  // outlives `session_`, which uses it
     std::unique_ptr<ssl_st, Free> session_;
 };
 

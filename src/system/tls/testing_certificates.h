@@ -1,4 +1,4 @@
-/// For tests: an authority, and certificates that it signs, as files.
+/// For tests: a CA and the certificates that it signs, as files.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -34,7 +34,7 @@ inline void add_extension(X509* certificate, int kind, const std::string& value)
     X509_EXTENSION_free(extension);
 }
 
-/// Signed by itself without an authority. `host` is as in "DNS:n1" or "IP:127.0.0.1".
+/// The certificate is self-signed if no CA is given. `host` is like "DNS:n1" or "IP:127.0.0.1".
 inline Signed make_certificate(const std::string& name, const std::string& host,
                                const Signed* authority) {
     Signed made{.key{EVP_PKEY_Q_keygen(nullptr, nullptr, "ED25519")}, .certificate{X509_new()}};
@@ -59,17 +59,17 @@ inline Signed make_certificate(const std::string& name, const std::string& host,
     return made;
 }
 
-/// A folder of files for this process, gone with the object.
-class Folder {
+/// A temporary directory for this process, removed by the destructor.
+class Directory {
   public:
-    Folder()
+    Directory()
         : path_(std::filesystem::temp_directory_path() /
                 ("dlog-tls-" + std::to_string(std::hash<const void*>{}(this)))) {
         std::filesystem::create_directories(path_);
     }
-    Folder(const Folder&) = delete;
-    Folder& operator=(const Folder&) = delete;
-    ~Folder() { std::filesystem::remove_all(path_); }
+    Directory(const Directory&) = delete;
+    Directory& operator=(const Directory&) = delete;
+    ~Directory() { std::filesystem::remove_all(path_); }
 
     [[nodiscard]] IdentityFiles write(const std::string& name, const Signed& node,
                                       const Signed& authority) const {

@@ -286,18 +286,19 @@ void check_random_steps() {
 
 void check_errors() {
     expect_error(
-        "topic typed_users has no column \"size\", which the struct has as std::int32_t; it has "
+        "topic typed_users has no column \"size\", which the struct declares as std::int32_t; it "
+        "has "
         "id BIGINT, name VARCHAR, age INTEGER",
         from<Missing>("typed_users"));
     expect_error(
-        "topic typed_users: column \"id\" is BIGINT, and the struct has it as std::int32_t",
+        "topic typed_users: column \"id\" is BIGINT, but the struct declares it as std::int32_t",
         from<Narrow>("typed_users"));
     struct Sure {
         int age;
     };
     expect_error(
-        "column 1 of the answer is NULL: its field must be a std::optional, or the query use "
-        "value_or",
+        "column 1 of the result is NULL: make its field a std::optional, or use value_or in the "
+        "query",
         from<Sure>("typed_users"));
 }
 

@@ -17,7 +17,7 @@ std::size_t quorum_or_majority(std::size_t write_quorum, std::size_t voters) {
 bool is_valid_set(const Voters& voters) {
     const auto by_node = [](const Voter& a, const Voter& b) { return a.node >= b.node; };
     return std::ranges::adjacent_find(voters.members, by_node) == voters.members.end() &&
-           voters.members.size() <= kVotersMost && voters.write_quorum >= 1 &&
+           voters.members.size() <= kVotersMax && voters.write_quorum >= 1 &&
            voters.write_quorum <= voters.members.size();
 }
 
@@ -37,7 +37,7 @@ std::vector<NodeId> Configuration::nodes() const {
     std::vector<NodeId> all;
     for (const Voter& voter : voters.members) all.push_back(voter.node);
     for (const Voter& voter : outgoing.members) all.push_back(voter.node);
-    sort_without_repeats(all);
+    sort_unique(all);
     return all;
 }
 

@@ -1,5 +1,4 @@
-/// The nodes that decide in a group: its voters, how many of them make a quorum, and how one set of
-/// voters gives way to the next.
+/// The configuration of a Raft group: its voters, its quorum sizes and membership changes.
 #pragma once
 
 #include <cstddef>
@@ -11,60 +10,64 @@
 
 namespace dlog::consensus {
 
-/// Slots of voters, and so the most voters that two sets of voters may have between them.
+/// The number of voter slots (see Voter). It limits the combined size of the old and new voter sets
+/// during a membership change.
 inline constexpr int kSlots = 32;
-inline constexpr std::size_t kVotersMost = kSlots / 2;
+inline constexpr std::size_t kVotersMax = kSlots / 2;
 
-/// A node that votes. Its slot is its own among all voters of a configuration: where quorums of an
-/// election need not meet, candidates of different slots never stand for the same term.
+/// A voting node and its slot, a number that is unique in the configuration. If two election
+/// quorums can be disjoint, each slot has its own terms, so that two candidates never win the same
+/// term.
 struct Voter {
     NodeId node;
     std::uint8_t slot = 0;
     bool operator==(const Voter&) const = default;
 };
 
-/// A set of N voters of which W hold an entry before it is committed. An election takes N - W + 1
-/// votes, so that it meets every quorum of a write (Howard, Malkhi and Spiegelman, "Flexible
-/// Paxos", 2016). Ascending by node.
+/// A set of N voters, sorted by node id, of which W must store an entry to commit it. An election
+/// needs N - W + 1 votes, so that it intersects every write quorum (Howard, Malkhi and Spiegelman,
+/// "Flexible Paxos", 2016).
 struct Voters {
     std::vector<Voter> members;
     std::size_t write_quorum = 0;
 
     [[nodiscard]] bool empty() const { return members.empty(); }
     [[nodiscard]] std::size_t election_quorum() const { return members.size() - write_quorum + 1; }
-    /// True when two elections of these voters may be won without a common vote.
-    [[nodiscard]] bool may_elect_apart() const { return 2 * election_quorum() <= members.size(); }
+    /// True if two election quorums of these voters can be disjoint.
+    [[nodiscard]] bool may_elect_disjoint() const {
+        return 2 * election_quorum() <= members.size();
+    }
     [[nodiscard]] const Voter* find(NodeId node) const;
     bool operator==(const Voters&) const = default;
 };
 
-/// The voters of a group; while they change also those before, and then both sets have to agree
-/// (joint consensus, Raft dissertation §4.3).
+/// The voters of a group. During a membership change it also has the old voters, and both sets must
+/// agree (joint consensus, Raft dissertation §4.3).
 struct Configuration {
     Voters voters;
-    /// Empty unless the voters are being changed.
+    /// The old voters during a membership change; otherwise empty.
     Voters outgoing;
 
     [[nodiscard]] bool is_joint() const { return !outgoing.empty(); }
     [[nodiscard]] const Voter* find(NodeId node) const;
-    /// Every voter once, ascending.
+    /// Returns the voters of both sets, sorted and without duplicates.
     [[nodiscard]] std::vector<NodeId> nodes() const;
     bool operator==(const Configuration&) const = default;
 };
 
-/// `write_quorum` voters of `nodes`, which are distinct, have to hold an entry; 0 stands for the
-/// majority. At most kVotersMost nodes.
+/// Builds a configuration of at most kVotersMax distinct `nodes`. A `write_quorum` of 0 means the
+/// majority.
 [[nodiscard]] Configuration make_configuration(std::span<const NodeId> nodes,
                                                std::size_t write_quorum = 0);
 
-/// The joint configuration that leads from `current`, which is not joint, to `nodes`. A voter that
-/// stays keeps its slot. A new one gets a slot that is free in both sets.
+/// Returns the joint configuration for a change from `current`, which must not be joint, to
+/// `nodes`. A remaining voter keeps its slot. A new voter gets a slot that is free in both sets.
 [[nodiscard]] Configuration joint_configuration(const Configuration& current,
                                                 std::span<const NodeId> nodes,
                                                 std::size_t write_quorum = 0);
 
-/// The rules for a configuration from outside: voters distinct and ascending, slots distinct,
-/// quorums within bounds.
+/// Validates an untrusted configuration: voters are distinct and sorted, slots are distinct, and
+/// quorums are within bounds.
 [[nodiscard]] bool is_valid(const Configuration& configuration);
 
 }  // namespace dlog::consensus

@@ -10,8 +10,7 @@ namespace dlog::consensus {
 
 namespace {
 
-/// Sets as bits of words, over the positions of nodes: whether one lies within another is a few
-/// instructions.
+/// A bitset over node indexes, so that a subset test takes a few instructions.
 class Bits {
   public:
     explicit Bits(std::size_t size) : words_((size + 63) / 64) {}
@@ -28,7 +27,7 @@ class Bits {
     std::vector<std::uint64_t> words_;
 };
 
-/// A node without a rack is a rack of its own, of a name that no rack has.
+/// A node without a rack gets a unique rack name that no real rack has.
 std::string rack_of(const Site& site) {
     return site.rack.empty() ? "\x01" + std::to_string(site.node.value) : site.rack;
 }
@@ -87,8 +86,8 @@ bool Copysets::fits(const Copyset& set, NodeId node) const {
 }
 
 Copyset Copysets::set_with(NodeId node, Random& random) const {
-    // Nodes that share no set with it yet come first, and of these the one that needs it most: a
-    // set then widens all of its nodes.
+    // Prefer nodes that share no copyset with `node` yet, and among them those that share data with
+    // the fewest nodes. Every member of the new copyset then gains new partners.
     std::set<NodeId> known;
     for (const Copyset& set : sets_) {
         if (std::ranges::find(set, node) != set.end()) known.insert(set.begin(), set.end());
@@ -103,7 +102,8 @@ Copyset Copysets::set_with(NodeId node, Random& random) const {
     for (const auto& [width, other] : wanted) {
         if (set.size() < rules_.replication_factor && fits(set, other)) set.push_back(other);
     }
-    // Racks of different sizes can leave no one that fits: then copies matter more than racks.
+    // If racks differ in size, no node may be left in an unused rack. Filling the copyset then
+    // takes priority over rack diversity.
     for (const auto& [width, other] : wanted) {
         if (set.size() == rules_.replication_factor) break;
         if (std::ranges::find(set, other) == set.end()) set.push_back(other);

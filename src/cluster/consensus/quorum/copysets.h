@@ -1,8 +1,8 @@
-/// Where replicas lie (Cidon, Rumble, Stutsman, Katti, Ousterhout and Rosenblum, "Copysets:
-/// Reducing the Frequency of Data Loss in Cloud Storage", USENIX ATC 2013). Data is lost when all
-/// nodes of some replica set fail at once. Random placement makes nearly every combination of nodes
-/// such a set; here few are, each node still sharing data with `scatter width` others, so that what
-/// a dead node held is rebuilt from and to many.
+/// Replica placement (Cidon, Rumble, Stutsman, Katti, Ousterhout and Rosenblum, "Copysets: Reducing
+/// the Frequency of Data Loss in Cloud Storage", USENIX ATC 2013). Data is lost when all nodes of a
+/// replica set fail at once. Random placement makes nearly every combination of nodes a replica
+/// set, whereas copysets use few combinations. Each node still shares data with `scatter width`
+/// others, so that many nodes take part in rebuilding a failed node's replicas.
 #pragma once
 
 #include <cstddef>
@@ -18,44 +18,47 @@
 
 namespace dlog::consensus {
 
-/// A node that may hold replicas. Nodes of one rack fail together; without a name each is its own.
+/// A node that can hold replicas. A rack is a failure domain. A node without a rack name counts as
+/// its own rack.
 struct Site {
     NodeId node;
     std::string rack;
 };
 
-/// The nodes of one set, ascending.
+/// A copyset: a set of nodes that can hold all replicas of a partition, sorted by id.
 using Copyset = std::vector<NodeId>;
 
 struct CopysetRules {
-    /// R. At most as many as there are nodes.
+    /// The number of nodes in each copyset (R in the Copysets paper). Must not exceed the number of
+    /// nodes.
     std::size_t replication_factor = 3;
-    /// S: with how many others a node shares data, at least; as far as the nodes allow.
+    /// The minimum number of other nodes that a node shares data with, if the cluster is large
+    /// enough (S in the Copysets paper).
     std::size_t scatter_width = 4;
 };
 
-/// In how many ways `k` of `n` can be chosen; exact as far as a double is.
+/// Returns the binomial coefficient "n choose k", within the precision of a double.
 [[nodiscard]] double combinations(std::size_t n, std::size_t k);
 
-/// The copysets of a cluster. Nodes of one copyset lie in different racks as long as there are
-/// enough of these.
+/// The copysets of a cluster. The nodes of a copyset are in different racks if there are enough
+/// racks.
 class Copysets {
   public:
-    /// No two sets are the same. Every node is in at least one.
+    /// All sets are distinct, and every node is in at least one.
     Copysets(std::span<const Site> sites, CopysetRules rules, Random& random);
 
     [[nodiscard]] const std::vector<Copyset>& sets() const { return sets_; }
-    /// How many others `node` is in a set with.
+    /// Returns the number of other nodes that share a copyset with `node`.
     [[nodiscard]] std::size_t scatter_width(NodeId node) const;
 
-    /// The sets that a new node joins are new; those that are stay.
+    /// Adds a node by creating new copysets. Existing copysets do not change.
     void add(const Site& site, Random& random);
-    /// Another node takes its place in every set that it was in. At least as many nodes as replicas
-    /// are left.
+    /// Replaces `node` with another node in each of its copysets. At least `replication_factor`
+    /// nodes must remain.
     void remove(NodeId node, Random& random);
 
-    /// Where the next partition goes: the set whose nodes hold the least, its least loaded node
-    /// first, as the one to lead. `load` says how many replicas a node holds.
+    /// Chooses the least loaded copyset for a new partition. Its least loaded node is first, as the
+    /// preferred leader. `load` is the replica count of each node.
     [[nodiscard]] std::vector<NodeId> place(const std::map<NodeId, std::size_t>& load,
                                             Random& random) const;
 
@@ -69,18 +72,18 @@ class Copysets {
 
     CopysetRules rules_;
     std::map<NodeId, std::string> racks_;
-    std::size_t rack_count_ = 0;  ///< of different ones in racks_
+    std::size_t rack_count_ = 0;  ///< The number of distinct racks in `racks_`.
     std::vector<Copyset> sets_;
 };
 
-/// How likely it is that `failed` nodes out of `nodes`, any with the same probability, hold all
-/// copies of something: `sets` are the replica sets that are in use. Exact where the combinations
-/// can be counted, else from `samples` of them.
+/// Returns the probability that a uniformly random failure of `failed` of the `nodes` destroys all
+/// replicas of one of `sets`. The result is exact if there are at most `samples` combinations, and
+/// otherwise estimated from that many samples.
 [[nodiscard]] double loss_probability(std::span<const NodeId> nodes, std::span<const Copyset> sets,
                                       std::size_t failed, Random& random,
                                       std::size_t samples = 200'000);
 
-/// The replica sets of `partitions` partitions that are each placed on any nodes.
+/// Returns the replica sets of `partitions` randomly placed partitions.
 [[nodiscard]] std::vector<Copyset> random_placement(std::span<const NodeId> nodes,
                                                     std::size_t replication_factor,
                                                     std::size_t partitions, Random& random);

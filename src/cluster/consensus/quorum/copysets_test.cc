@@ -44,7 +44,7 @@ TEST_CASE("each node is in copysets with as many others as the scatter width ask
         const Copysets copysets(all, {.replication_factor = 3, .scatter_width = width}, random);
         check_sets(copysets, all, 3);
         for (const Site& site : all) CHECK(copysets.scatter_width(site.node) >= width);
-        // The least there can be is width / (R - 1) * nodes / R sets; greedy comes near.
+        // The lower bound is width / (R - 1) * nodes / R sets. The greedy algorithm comes close.
         CHECK(copysets.sets().size() <= 2 * (width / 2 * 50 / 3 + 1));
     }
 }

@@ -1,4 +1,4 @@
-/// Counting: whether an election is won, and what a write quorum has reached.
+/// Quorum arithmetic: the result of an election, and the value that a write quorum has reached.
 #pragma once
 
 #include <algorithm>
@@ -14,14 +14,14 @@ namespace dlog::consensus {
 
 enum class Verdict : std::uint8_t { kPending, kWon, kLost };
 
-/// The state of an election: won with an election quorum of every set of voters, lost as soon as
-/// one set can no longer give its quorum.
+/// Counts votes. An election is won with an election quorum in every voter set, and lost as soon as
+/// one set can no longer reach its quorum.
 [[nodiscard]] Verdict tally(const Configuration& configuration, std::span<const NodeId> granted,
                             std::span<const NodeId> refused);
 
-/// The greatest value that a write quorum of `voters` has reached; `value_of(node)` says what each
-/// has. As far as positions in a log: what is committed. As far as times: until when no election
-/// can be won without one of those that promised to take part in none before.
+/// Returns the greatest `value_of(node)` that a write quorum of `voters` has reached. For log
+/// positions, this is the commit position. For lease expiry times, it is the time until which every
+/// election quorum includes a voter that has promised not to vote.
 template <class ValueOf>
 [[nodiscard]] auto reached_by_quorum(const Voters& voters, const ValueOf& value_of) {
     DLOG_ASSERT(!voters.empty());
@@ -32,7 +32,7 @@ template <class ValueOf>
     return values[voters.write_quorum - 1];
 }
 
-/// Like the function above, over every set of voters.
+/// Returns the minimum of the quorum value over both voter sets of a joint configuration.
 template <class ValueOf>
 [[nodiscard]] auto reached_by_quorum(const Configuration& configuration, const ValueOf& value_of) {
     const auto reached = reached_by_quorum(configuration.voters, value_of);

@@ -1,5 +1,5 @@
-/// Any bytes as a message, a heartbeat, the text of each kind of frame, and a journal: what is
-/// refused is refused, and what is taken comes back the same when it is written again.
+/// Fuzzes the decoders of messages, heartbeats, frame bodies and journals. Any input must either be
+/// rejected or survive a round trip.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>

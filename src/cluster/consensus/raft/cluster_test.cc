@@ -1,4 +1,4 @@
-/// The harness of these tests, and that its checks can fail.
+/// The test harness, and tests that its checks detect violations.
 #include "consensus/raft/testing_cluster.h"
 
 #include <doctest/doctest.h>
@@ -46,7 +46,7 @@ void TestCluster::restart(NodeId id) {
                   .spreads_records = spreads_records,
                   .answered_from_memory = answers_from_memory && !is_refill_skipped},
         random.fork());
-    if (answers_from_memory) node.group->answer_from_memory();
+    if (answers_from_memory) node.group->ack_before_sync();
     wake(node);
 }
 
@@ -54,8 +54,8 @@ bool TestCluster::may_lose_disk(NodeId id) const {
     const auto lost = static_cast<std::size_t>(std::ranges::count_if(nodes, [&](const auto& one) {
         return one.first == id || !one.second.refills_among.voters.empty();
     }));
-    // A leader that does not know yet what is committed cannot follow the start of a log that has
-    // the only records left of those that retention took elsewhere.
+    // A leader without a known commit position cannot advance its log start, even if retention has
+    // deleted the other copies of those records.
     if (spreads_records && lost > 1) return false;
     return std::ranges::all_of(nodes, [&](const auto& one) {
         const TestLog& log = one.second.is_up ? *one.second.log : *one.second.durable;
@@ -69,7 +69,7 @@ Configuration TestCluster::all_voters() const {
     std::set<NodeId> voters;
     for (const auto& [id, node] : nodes) {
         const TestLog& log = node.is_up ? *node.log : *node.durable;
-        // It may be about to vote, and was sent what the others may not have yet.
+        // The node may be about to vote, and may have entries that the others lack.
         if (log.history.end().term != kNoEpoch) voters.insert(id);
         for (const Epoch& epoch : node.durable->history.epochs()) {
             for (const NodeId voter : epoch.configuration.nodes()) {
@@ -159,9 +159,9 @@ void TestCluster::step(NodeId id, const Input& input, std::vector<Value> values)
     const LogPosition commit_before = node.group->commit();
     Effects effects = node.group->step(clock(node), node.failure_detector->peers(), input);
     if (!node.group->is_refilling()) node.refills_among = {};
-    // Where leaders need no common vote, a follower that started anew may have forgotten a later
-    // one than this, which had put other entries in the place of uncommitted ones.
-    const bool may_forget = node.group->history().configuration().voters.may_elect_apart();
+    // With disjoint election quorums, a restarted follower may have forgotten a later leader that
+    // replaced uncommitted entries.
+    const bool may_forget = node.group->history().configuration().voters.may_elect_disjoint();
     const bool has_old_disk = effects.forgetful && nodes.at(*effects.forgetful).disk == 0;
     if (has_old_disk && !may_forget && !answers_from_memory) ++forgetful;
     perform(node, effects, values);
@@ -292,7 +292,7 @@ void TestCluster::perform(Node& node, const Effects& effects, const std::vector<
         answer_early(node);
     }
     if (effects.install) {
-        begin_anew(node.log, *effects.install);
+        restart_empty(node.log, *effects.install);
         node.writing.push_back({.install = effects.install});
     }
     start_disk(node);
@@ -317,9 +317,9 @@ void TestCluster::load(NodeId id, const Load& load) {
     loaded_records += static_cast<std::uint64_t>(end.since(load.from.end));
     for (Offset o = load.from.end; o < end; ++o) {
         Value value = reader.log->at(o);
-        const bool is_outline =
+        const bool is_placeholder =
             load.extent == Extent::kOutline || (is_outlined_early && spreads_records);
-        if (is_outline) value |= kOutlined;
+        if (is_placeholder) value |= kOutlined;
         if (load.extent == Extent::kWhole) {
             const auto whole = find_whole(reader, o);
             if (!whole) return follow_start(id, load.to);
@@ -332,7 +332,7 @@ void TestCluster::load(NodeId id, const Load& load) {
          values);
 }
 
-/// Retention took the records where they were: a log that still has their outlines follows.
+/// Retention deleted the records, so a log that has only their placeholders advances its start too.
 void TestCluster::follow_start(NodeId id, NodeId waiting) {
     Offset start;
     for (const auto& [other, node] : nodes) {
@@ -366,7 +366,7 @@ std::size_t TestCluster::copies_of(Offset offset, NodeId node) const {
     std::size_t copies = 0;
     for (const NodeId voter : nodes.at(node).log->history.configuration().nodes()) {
         const TestLog& log = *nodes.at(voter).durable;
-        // Offsets before the log's beginning were there, and are not wanted any more.
+        // Offsets before the log start existed once and are no longer needed.
         const bool is_gone = offset < log.history.start().end;
         const bool is_here = !is_gone && offset < log.history.end().end;
         if (is_gone ||
@@ -378,7 +378,7 @@ std::size_t TestCluster::copies_of(Offset offset, NodeId node) const {
     return copies;
 }
 
-void TestCluster::begin_anew(std::optional<TestLog>& log, const Install& install) {
+void TestCluster::restart_empty(std::optional<TestLog>& log, const Install& install) {
     log = TestLog{.history = History(Epoch{.term = install.start.term,
                                            .start = install.start.end,
                                            .configuration = install.configuration})};
@@ -411,7 +411,7 @@ void TestCluster::deliver(NodeId from, NodeId to, std::function<void()> run) {
     }
 }
 
-/// Answers before records are on the disk. The beginnings of epochs are there before any answer.
+/// Acknowledges records before they are on disk. Epoch entries are always persisted first.
 void TestCluster::answer_early(Node& node) {
     const bool has_epochs = std::ranges::any_of(node.writing, [](const DiskWrite& writing) {
         return writing.write && !writing.write->epochs.empty();
@@ -439,7 +439,7 @@ void TestCluster::finish_write(Node& node, bool is_alive) {
         node.durable->cut(done.write->keep);
         node.durable->add(done.write->epochs, done.values);
     }
-    if (done.install) begin_anew(node.durable, *done.install);
+    if (done.install) restart_empty(node.durable, *done.install);
     if (done.trim) node.durable->trim(*done.trim);
     if (!is_alive) return;
     node.is_disk_busy = false;
@@ -532,7 +532,7 @@ void TestCluster::check_commit(Node& node, Offset from) {
         ensure(index <= committed.size(), "commits have no gaps");
         if (index == committed.size()) {
             committed.push_back(entry);
-            // Some may have lost what they answered for since.
+            // Some replicas may since have lost acknowledged records.
             const auto lost = std::ranges::count_if(
                 nodes, [](const auto& one) { return !one.second.refills_among.voters.empty(); });
             const std::size_t held = copies_of(o, node.id) + static_cast<std::size_t>(lost);

@@ -1,4 +1,5 @@
-/// The actions that a group asks for.
+/// The I/O actions that a Raft group requests from its driver, the code that accesses the disk and
+/// network.
 #pragma once
 
 #include <cstdint>
@@ -6,21 +7,21 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "consensus/raft/history.h"
+#include "consensus/raft/epoch_history.h"
 #include "consensus/raft/message.h"
 
 namespace dlog::consensus::raft {
 
-/// The term and the vote in it; on stable storage before anyone hears of it (§3.8).
+/// The current term and vote. A vote is persisted before it is sent (§3.8).
 struct Ballot {
     LeaderEpoch term = kNoEpoch;
     std::optional<NodeId> vote;
     bool operator==(const Ballot&) const = default;
 };
 
-/// Changes the log: cuts it off behind `keep`, then adds `epochs`, then the records of
-/// [from, end.end), which came beside the message of this step. Answered by Persisted, of this or
-/// of a later one.
+/// Asks the driver to truncate the log after `keep`, then append `epochs` and the records of [from,
+/// end.end) from the message being handled. The driver confirms this write, or a later one, with a
+/// Persisted input.
 struct WriteLog {
     LogPosition keep;
     std::vector<Epoch> epochs;
@@ -28,15 +29,16 @@ struct WriteLog {
     LogPosition end;
     bool operator==(const WriteLog&) const = default;
 };
-/// How much of a batch a follower is sent, where records are spread (spread.h).
+/// The part of a batch that a follower receives under record-level replication
+/// (record_replication.h).
 enum class Extent : std::uint8_t {
-    kAsHeld,   ///< what the leader's log has
-    kOutline,  ///< only the outline: enough others hold the records
-    kWhole,    ///< the records, even if the leader has to ask others for them
+    kAsHeld,   ///< the batch as the leader stores it
+    kOutline,  ///< only a placeholder batch: enough other replicas hold the records
+    kWhole,    ///< the records, even if the leader must fetch them from other replicas
 };
 
-/// Reads records for a follower: whole batches from `from`, at least one and then as many as
-/// `bytes` hold, not beyond `until`. Answered by Loaded.
+/// Asks the driver to read whole batches for a follower, from `from` up to at most `until`: at
+/// least one batch, then as many as fit in `bytes`. The driver responds with a Loaded input.
 struct Load {
     NodeId to;
     LeaderEpoch term;
@@ -46,8 +48,8 @@ struct Load {
     Extent extent = Extent::kAsHeld;
     bool operator==(const Load&) const = default;
 };
-/// The records of [previous.end, end.end) go beside an Append: what the Loaded of this step had
-/// read.
+/// A message to send. For an Append, the driver attaches the records of [previous.end, end.end),
+/// which it has just read and reported as Loaded.
 struct Outgoing {
     NodeId to;
     Message message;
@@ -59,7 +61,7 @@ struct Effects {
     std::optional<Install> install;
     std::vector<Load> loads;
     std::vector<Outgoing> messages;
-    /// The follower had said of more that it was on stable storage.
+    /// A follower that has lost records which it had reported as persisted.
     std::optional<NodeId> forgetful;
 };
 

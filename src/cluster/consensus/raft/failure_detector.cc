@@ -9,7 +9,8 @@ namespace dlog::consensus::raft {
 
 namespace {
 
-/// How often a process may end its support of a node before it used the next process's numbers.
+/// A support period's id has two parts: these low bits count the periods of one process, and the
+/// high bits identify the process.
 constexpr int kSupportBits = 24;
 
 }  // namespace
@@ -34,7 +35,8 @@ void FailureDetector::set_nodes(std::span<const NodeId> nodes) {
     });
     for (const NodeId node : nodes) {
         if (!contacts_.try_emplace(node).second) continue;
-        // Promises to the earlier process under its numbers are void under ours.
+        // Start above the support period ids of this node's previous process, so that its promises
+        // not to vote become invalid.
         PeerState state = peers_.of(node);
         state.support = std::max(state.support, (incarnation_ << kSupportBits) + 1);
         peers_.set(node, state);
@@ -45,7 +47,7 @@ void FailureDetector::set_close(Instant now, std::span<const NodeId> nodes) {
     for (auto& [node, contact] : contacts_) {
         const bool is_close = std::ranges::find(nodes, node) != nodes.end();
         if (std::exchange(contact.is_close, is_close) == is_close) continue;
-        // Before it can be missed sooner it learns how soon that is.
+        // The timeout for this peer has changed, so send a heartbeat at once to announce it.
         contact.next_heartbeat = now;
         contact.heard_at = now;
     }
@@ -61,7 +63,7 @@ Duration FailureDetector::patience_with(const Contact& contact) const {
     return options_.support * (contact.is_close ? 1 : options_.distance);
 }
 
-/// The interval that the other node needs.
+/// Returns the heartbeat interval that suits the peer's timeout.
 Duration FailureDetector::heartbeat_interval(const Contact& contact) const {
     const std::int64_t times = contact.patience.ns / options_.support.ns;
     return options_.heartbeat_interval * std::clamp<std::int64_t>(times, 1, options_.distance);
@@ -99,24 +101,24 @@ FailureDetector::Effects FailureDetector::received(Instant now, NodeId from,
                                                    const Heartbeat& heartbeat) {
     Effects effects;
     const auto at = contacts_.find(from);
-    // The heartbeat comes from an unknown node, or late, from a process that is gone.
+    // Ignore a heartbeat from an unknown node, or a late one from a previous incarnation.
     if (at == contacts_.end() || heartbeat.incarnation < peers_.of(from).incarnation)
         return effects;
     Contact& contact = at->second;
     const PeerState before = peers_.of(from);
     PeerState state = before;
     if (heartbeat.incarnation != state.incarnation)
-        begin_anew(contact, state, heartbeat.incarnation);
+        restart_empty(contact, state, heartbeat.incarnation);
     contact.heard_at = state.heard_at = now;
     state.is_supported = true;
     state.phase = std::max(state.phase, heartbeat.phase);
-    // A heartbeat that was overtaken says only that its sender lives.
+    // A reordered heartbeat proves only that its sender is alive.
     const bool is_latest = contact.echo <= heartbeat.sent_at;
     contact.echo = std::max(contact.echo, heartbeat.sent_at);
     if (is_latest && heartbeat.to_incarnation == incarnation_) {
         const Duration margin{heartbeat.support_for.ns / options_.clock_drift_divisor};
         const Instant until = heartbeat.echo + heartbeat.support_for - margin;
-        // A promise under another number does not apply to this one.
+        // A promise's expiry time applies only to the support period in which it was made.
         const bool is_same = state.granted == heartbeat.support;
         state.granted = heartbeat.support;
         state.granted_until = is_same ? std::max(state.granted_until, until) : until;
@@ -128,7 +130,8 @@ FailureDetector::Effects FailureDetector::received(Instant now, NodeId from,
     if (state.incarnation != before.incarnation || state.is_supported != before.is_supported ||
         state.granted != before.granted || state.phase != before.phase) {
         effects.changed.push_back(from);
-        // A node that has just come hears at once that it is heard: its leaders wait for that.
+        // Reply immediately, because the leaders on a newly connected node need this reply for
+        // their read leases.
         contact.next_heartbeat = now + heartbeat_interval(contact);
         effects.heartbeats.push_back({.to = from, .heartbeat = heartbeat_for(contact, state, now)});
     }
@@ -140,13 +143,13 @@ FailureDetector::Effects FailureDetector::met(NodeId from, std::uint64_t incarna
     const auto at = contacts_.find(from);
     PeerState state = peers_.of(from);
     if (at == contacts_.end() || incarnation <= state.incarnation) return effects;
-    begin_anew(at->second, state, incarnation);
+    restart_empty(at->second, state, incarnation);
     peers_.set(from, state);
     effects.changed.push_back(from);
     return effects;
 }
 
-void FailureDetector::begin_anew(Contact& contact, PeerState& state, std::uint64_t incarnation) {
+void FailureDetector::restart_empty(Contact& contact, PeerState& state, std::uint64_t incarnation) {
     DLOG_ASSERT(incarnation > state.incarnation, incarnation, state.incarnation);
     state = {.incarnation = incarnation, .support = state.support + 1, .heard_at = state.heard_at};
     contact.echo = {};

@@ -1,11 +1,12 @@
-/// Which nodes live, told by one heartbeat a pair of nodes, whatever the number of groups they
-/// share.
+/// Detects node failures with one heartbeat per pair of nodes, however many Raft groups they share.
 ///
-/// A node that hears another supports it: it takes part in no election against a leader there until
-/// `support` has passed without a heartbeat. Heartbeats that come back tell the other for how long
-/// it may count on that, so that its leaders serve reads without asking (leases, Raft dissertation
-/// §6.4.1). Support is numbered: it ends once and for all when heartbeats stay away, or when either
-/// process is a new one, and what a follower promised under one number is void under the next.
+/// A node that receives heartbeats from a peer *supports* it: it promises not to vote against any
+/// leader on that peer until the `support` timeout passes without a heartbeat. The node echoes the
+/// peer's heartbeats, so the peer knows when this promise expires. Until then, the peer's leaders
+/// can serve reads without a round trip (leases, Raft dissertation §6.4.1).
+///
+/// Each uninterrupted period of support has a number. The period ends on a heartbeat timeout or
+/// when either process restarts, and promises made in one period do not carry over to the next.
 #pragma once
 
 #include <cstdint>
@@ -20,56 +21,58 @@ namespace dlog::consensus::raft {
 
 struct FailureDetectorOptions {
     Duration heartbeat_interval = milliseconds(60);
-    /// Without a heartbeat for so long, a node counts as lost: the budget for detection.
+    /// The failure detection timeout: a node counts as failed after this long without a heartbeat.
     Duration support = milliseconds(300);
-    /// A node in no group with this one is missed after so many times as long, and as many times
-    /// fewer heartbeats go to it.
+    /// The factor by which the timeout and the heartbeat interval are longer for nodes that share
+    /// no Raft group with this one.
     std::int64_t distance = 5;
-    /// Clocks of two nodes run apart by at most one in so many.
+    /// The clocks of two nodes are assumed to drift apart by at most 1/N of the elapsed time.
     std::int64_t clock_drift_divisor = 20;
 };
 
-/// The phases of a process, in this order. On the wire: values stay as they are.
+/// The lifecycle phases of a process, in order. The values are part of the wire format.
 enum class NodePhase : std::uint8_t { kStarting = 0, kServing = 1, kStopping = 2 };
 
-/// One message each way every `heartbeat_interval`.
+/// Sent in each direction once per `heartbeat_interval`.
 struct Heartbeat {
-    /// The sender's process; grows with each start of the node and is never 0.
+    /// Identifies the sender's process. It increases with each restart and is never 0.
     std::uint64_t incarnation = 0;
-    /// The receiver's process as the sender knows it; 0 when it has heard nothing yet.
+    /// The receiver's incarnation as known to the sender, or 0 if unknown.
     std::uint64_t to_incarnation = 0;
-    /// The number of the sender's support of the receiver, 0 when it promises none.
+    /// Identifies the period in which the sender promises not to vote against the receiver's
+    /// leaders (its "support"); 0 if it makes no such promise.
     std::uint64_t support = 0;
-    /// How long that support lasts from the heartbeat which `echo` names, and how soon the sender
-    /// misses the receiver's heartbeats.
+    /// How long the promise in `support` lasts, counted from the heartbeat that `echo` identifies.
+    /// It is also the sender's timeout for the receiver's heartbeats.
     Duration support_for;
-    /// The sender's clock, and the receiver's as of its latest heartbeat that the sender has.
+    /// `sent_at` is on the sender's clock. `echo` is the `sent_at` of the latest heartbeat that the
+    /// sender has received.
     Instant sent_at;
     Instant echo;
     NodePhase phase = NodePhase::kStarting;
     bool operator==(const Heartbeat&) const = default;
 };
 
-/// A node's knowledge of another node, by which leaders and followers decide.
+/// The failure detector's state for one peer. Leaders and followers base their decisions on it.
 struct PeerState {
     std::uint64_t incarnation = 0;
-    /// The number of our support of it, never 0 and never that of an earlier process of ours, and
-    /// whether it stands.
+    /// Identifies the period in which this node promises not to vote against the peer's leaders,
+    /// and whether that promise is in force. The id is never 0 and is not reused after a restart.
     std::uint64_t support = 1;
     bool is_supported = false;
-    /// The phase that its process reported last.
+    /// The last phase that the peer reported.
     NodePhase phase = NodePhase::kStarting;
-    /// When its last heartbeat came.
+    /// The arrival time of the peer's last heartbeat.
     Instant heard_at;
-    /// The number of its support of us, and until when it stands by our clock.
+    /// Identifies the period in which the peer promises not to vote against this node's leaders,
+    /// and when that promise expires on the local clock.
     std::uint64_t granted = 0;
     Instant granted_until;
     bool operator==(const PeerState&) const = default;
 };
 
-/// The other nodes as one core sees them. A core never ends a support by itself: whoever runs
-/// FailureDetector does, and then tells every core, so that no core votes against what is still
-/// promised.
+/// One core's copy of the peer states. A peer's leader leases rely on this node not voting against
+/// it. Only the FailureDetector ends that guarantee, and each core honours it until it is notified.
 class Peers {
   public:
     [[nodiscard]] const PeerState& of(NodeId node) const;
@@ -79,7 +82,7 @@ class Peers {
     std::map<NodeId, PeerState> states_;
 };
 
-/// The machine of one node.
+/// The failure detection state machine. Each node has one.
 class FailureDetector {
   public:
     struct Outgoing {
@@ -88,26 +91,28 @@ class FailureDetector {
     };
     struct Effects {
         std::vector<Outgoing> heartbeats;
-        /// Nodes whose support, granted or given, began, ended or got another number, or which are
-        /// in another phase.
+        /// Peers whose lifecycle phase changed, or for which a promise not to vote (in either
+        /// direction) began, ended or got a new id.
         std::vector<NodeId> changed;
     };
 
     FailureDetector(std::uint64_t incarnation, FailureDetectorOptions options);
 
-    /// The nodes to keep in touch with; those that are new get a heartbeat at the next tick.
+    /// Sets the nodes to monitor. New nodes get a heartbeat at the next tick.
     void set_nodes(std::span<const NodeId> nodes);
-    /// Sets the nodes in groups with this one. The others count as lost later and are promised
-    /// nothing. Until the first call all nodes are close, and so are nodes that come later.
+    /// Sets the "close" nodes: those that share a Raft group with this one. Other nodes have a
+    /// longer timeout and get no promise not to vote. Until the first call all nodes count as
+    /// close, and so do nodes added later.
     void set_close(Instant now, std::span<const NodeId> nodes);
-    /// This process is in a later phase: the next tick tells every node.
+    /// Advances the phase of this process. The next tick notifies every node.
     void set_phase(Instant now, NodePhase phase);
-    /// Time has passed: sends what is due, gives up who is silent.
+    /// Sends the heartbeats that are due. For peers that timed out, ends the promise not to vote
+    /// against their leaders.
     [[nodiscard]] Effects tick(Instant now);
     [[nodiscard]] Effects received(Instant now, NodeId from, const Heartbeat& heartbeat);
-    /// A process has said that it is `from`, on a connection that is not the heartbeats'. When it
-    /// is a new one all that was known of the one before ends here; it is not supported before its
-    /// first heartbeat.
+    /// Records that the process `incarnation` of node `from` identified itself on a connection
+    /// other than the heartbeat connection. If the node has restarted, its state is reset and it
+    /// counts as down until its first heartbeat.
     [[nodiscard]] Effects met(NodeId from, std::uint64_t incarnation);
     [[nodiscard]] Instant next_deadline() const;
     [[nodiscard]] const Peers& peers() const { return peers_; }
@@ -118,11 +123,11 @@ class FailureDetector {
         Instant heard_at;
         Instant echo;
         bool is_close = true;
-        /// How soon it misses our heartbeats, as it said itself.
+        /// How long the peer waits for this node's heartbeats before it considers this node down.
         Duration patience;
     };
 
-    static void begin_anew(Contact& contact, PeerState& state, std::uint64_t incarnation);
+    static void restart_empty(Contact& contact, PeerState& state, std::uint64_t incarnation);
     [[nodiscard]] Duration patience_with(const Contact& contact) const;
     [[nodiscard]] Duration heartbeat_interval(const Contact& contact) const;
     [[nodiscard]] Heartbeat heartbeat_for(const Contact& contact, const PeerState& state,

@@ -8,7 +8,7 @@ namespace {
 constexpr NodeId kA{1};
 constexpr NodeId kB{2};
 
-/// Two nodes whose clocks have nothing in common, and whatever passes between them.
+/// Two nodes with unrelated clocks, and the messages between them.
 struct Pair {
     Instant now{5'000'000'000};
     FailureDetector a{1, {}};
@@ -78,7 +78,7 @@ TEST_CASE("nodes without a common group hear less of each other and are missed l
     };
     const int close = count();
     pair.a.set_close(pair.now, {});
-    // The other still counts on what it needs.
+    // The peer's lease is still valid.
     pair.run(seconds(1));
     CHECK(pair.b.peers().of(kA).is_supported);
     pair.b.set_close(pair.clock_b(), {});
@@ -179,7 +179,7 @@ TEST_CASE("a node's phase is known at once, and begins anew with its next proces
         CHECK(pair.b.peers().of(kA).phase == phase);
     }
     CHECK(pair.changes == 2);
-    // A heartbeat that was overtaken takes nothing back.
+    // A reordered heartbeat does not revert any state.
     const Heartbeat late{.incarnation = 1, .to_incarnation = 1, .phase = NodePhase::kServing};
     CHECK(pair.b.received(pair.clock_b(), kA, late).changed.empty());
     CHECK(pair.b.peers().of(kA).phase == NodePhase::kStopping);

@@ -176,7 +176,7 @@ Result<Call> decode_call(FrameKind kind, ByteView text) {
     const Call call{.correlation = load_little_endian<std::uint64_t>(text.data()),
                     .code = load_little_endian<std::uint16_t>(text.data() + 8),
                     .body = text.subspan(kCallHeadBytes)};
-    // A notice has no answer, whatever is answered has a number.
+    // Only a notification has correlation id 0, because it gets no response.
     if ((call.correlation == 0) != (kind == FrameKind::kNotice)) {
         return std::unexpected(Error::kMalformed);
     }

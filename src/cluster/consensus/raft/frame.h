@@ -1,6 +1,5 @@
-/// The bytes between two nodes: a greeting, then frames of many groups' messages, each with the
-/// records that go beside it, or heartbeats, or calls and their answers
-/// (docs/formats/between-nodes.md).
+/// The framing of inter-node connections: a handshake (Greeting), then frames with Raft messages of
+/// many groups and their records, heartbeats, or RPCs (docs/formats/between-nodes.md).
 ///
 /// Little-endian:
 ///
@@ -9,9 +8,9 @@
 ///     4   1      version of the frame, 1
 ///     5   1      kind
 ///     6   2      0
-///     8   4      length of the text
+///     8   4      length of the text (the frame body)
 ///     12  4      length of the records, which follow the text
-///     16  4      CRC-32C of the bytes 0 to 15 and the text; batches have checksums of their own
+///     16  4      CRC-32C of the bytes 0 to 15 and the text; batches have their own checksums
 ///     20         text, then records
 #pragma once
 
@@ -32,14 +31,14 @@
 namespace dlog::consensus::raft {
 
 inline constexpr std::size_t kFrameHeadBytes = 20;
-/// The largest batch has room beside a message, and in the answer to a call.
+/// Large enough for the largest batch, both with a Raft message and in an RPC response.
 inline constexpr std::uint32_t kFrameTextMax = 128 << 20;
 inline constexpr std::uint32_t kFrameRecordsMax = 128 << 20;
-/// The longest call, answer or notice.
+/// The maximum body size of an RPC request, response or notification.
 inline constexpr std::uint32_t kCallBodyMax = 112 << 20;
 
 enum class FrameKind : std::uint8_t {
-    kGreeting = 1,  ///< the first of each side
+    kGreeting = 1,  ///< the first frame in each direction
     kHeartbeat = 2,
     kMessages = 3,
     kRequest = 4,
@@ -47,15 +46,16 @@ enum class FrameKind : std::uint8_t {
     kNotice = 6,
 };
 
-/// The purpose of a connection. Kinds that must not delay each other have their own connections.
+/// The type of traffic on a connection. Types that must not delay each other use separate
+/// connections.
 enum class Purpose : std::uint8_t {
     kMessages = 0,
     kCalls = 1,
     kHeartbeats = 2,
 };
 
-/// Introduces a node. A node answers only to nodes of its own cluster. The side that opened the
-/// connection says its purpose and which core sends on it. The other side repeats both.
+/// The handshake of a connection. A node accepts only nodes of its own cluster. The initiator
+/// states the purpose and its sending core, and the other side echoes both.
 struct Greeting {
     std::string cluster_id;
     NodeId from;
@@ -63,13 +63,13 @@ struct Greeting {
     std::uint64_t incarnation = 0;
     Purpose purpose = Purpose::kMessages;
     CoreId core;
-    /// Where other nodes reach who greets: one that joins is not known yet.
+    /// The sender's inter-node address. Peers do not yet know the address of a joining node.
     std::string host = {};
     std::uint16_t port = 0;
     bool operator==(const Greeting&) const = default;
 };
 
-/// A group's message, and how many bytes of records go beside it.
+/// A Raft message of one group, and the size of the records that accompany it.
 struct Envelope {
     GroupId group;
     Message message;
@@ -77,8 +77,9 @@ struct Envelope {
     bool operator==(const Envelope&) const = default;
 };
 
-/// A request, an answer or a notice. `code` is what is asked for, or how it went: 0 well.
-/// `correlation` tells which request is answered; 0 in a notice.
+/// An RPC request, response or notification. `code` is the operation in a request and the status in
+/// a response (0 is success). `correlation` matches a response to its request, and is 0 in a
+/// notification.
 struct Call {
     std::uint64_t correlation = 0;
     std::uint16_t code = 0;
@@ -93,24 +94,24 @@ struct FrameHead {
     bool operator==(const FrameHead&) const = default;
 };
 
-/// Head and text; the records follow, in the order of the envelopes.
+/// The encoders return the frame header and body. The records follow in envelope order.
 [[nodiscard]] Buffer encode_greeting(const Greeting& greeting);
 [[nodiscard]] Buffer encode_heartbeat_frame(const Heartbeat& heartbeat);
 [[nodiscard]] Buffer encode_envelopes(std::span<const Envelope> envelopes);
-/// `kind` is one of the three that are calls; the body has at most kCallBodyMax bytes.
+/// `kind` must be one of the three RPC kinds, and the body at most kCallBodyMax bytes.
 [[nodiscard]] Buffer encode_call(FrameKind kind, const Call& call);
 
-/// `head` has kFrameHeadBytes. kMalformed also for lengths above the bounds; kUnsupportedVersion
-/// for a frame of a newer program.
+/// `head` must have kFrameHeadBytes. Returns kMalformed for invalid fields or excessive lengths,
+/// and kUnsupportedVersion for a frame from a newer version.
 [[nodiscard]] Result<FrameHead> decode_frame_head(ByteView head);
-/// Whether head and text arrived as they were sent.
+/// Verifies the CRC of the frame header and body.
 [[nodiscard]] bool is_intact(ByteView head, ByteView text);
 
 [[nodiscard]] Result<Greeting> decode_greeting(ByteView text);
-/// The records of all envelopes are `records_bytes` together.
+/// The record sizes of all envelopes must add up to `records_bytes`.
 [[nodiscard]] Result<std::vector<Envelope>> decode_envelopes(ByteView text,
                                                              std::uint32_t records_bytes);
-/// The body lies within `text`.
+/// The returned body points into `text`.
 [[nodiscard]] Result<Call> decode_call(FrameKind kind, ByteView text);
 
 }  // namespace dlog::consensus::raft

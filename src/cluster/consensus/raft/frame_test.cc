@@ -105,7 +105,7 @@ TEST_CASE("a head that promises more than anyone sends is refused before anythin
     CHECK(with(6, 1).error() == Error::kMalformed);
     CHECK(with(11, 0x7f).error() == Error::kMalformed);
     CHECK(with(15, 0x7f).error() == Error::kMalformed);
-    // Records go beside messages only.
+    // Only message frames can carry records.
     CHECK(with(5, static_cast<std::uint8_t>(FrameKind::kHeartbeat)).error() == Error::kMalformed);
 }
 

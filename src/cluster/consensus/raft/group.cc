@@ -23,7 +23,7 @@ Group::Group(NodeId self, GroupOptions options, Recovered recovered, Random rand
       verified_(recovered.commit) {
     DLOG_ASSERT(history_.start() <= commit_ && history_.contains(commit_), commit_.term,
                 commit_.end);
-    // A term is known by the ballot or by the entries that it left.
+    // The last log entry may have a later term than the persisted term and vote.
     if (ballot_.term < history_.end().term) ballot_ = {.term = history_.end().term, .vote = {}};
     const bool is_alone = history_.configuration().nodes().size() == 1;
     const bool has_lost_disk = !recovered.refills_among.voters.empty();
@@ -32,7 +32,7 @@ Group::Group(NodeId self, GroupOptions options, Recovered recovered, Random rand
                          .is_following = !has_lost_disk,
                          .is_newcomer = recovered.is_newcomer};
     }
-    if (answers_from_memory_) doubt_memory();
+    if (answers_from_memory_) suspend_voting();
     if (recovered.spreads_records) spread_.emplace(options_.spread);
     set_election_deadline(recovered.started_at, is_alone ? Duration{} : options_.election_stagger);
 }
@@ -44,7 +44,8 @@ Effects Group::step(Instant now, const Peers& peers, const Input& input) {
     finish_refill(step);
     choose_copyset(step);
     const bool may_go_back = answers_from_memory_ || std::holds_alternative<Lost>(input);
-    DLOG_ASSERT(commit <= commit_ || may_go_back, commit.end, commit_.end);
+    DLOG_ASSERT(commit <= commit_ || (may_go_back && role_ != Role::kLeader), commit.end,
+                commit_.end);
     DLOG_ASSERT(commit_ <= history_.end(), commit_.end, history_.end().end);
     DLOG_ASSERT(role_ != Role::kLeader || history_.end().term == ballot_.term, ballot_.term);
     for (Outgoing& outgoing : step.effects.messages) {
@@ -63,16 +64,17 @@ Instant Group::next_deadline() const {
 
 void Group::on(Step& step, const Tick& /*tick*/) {
     if (role_ != Role::kLeader) {
-        trust_memory(step.now);
+        resume_voting(step.now);
         if (!may_vote() && !is_asking_for_terms()) election_deadline_ = kNever;
         if (election_deadline_ > step.now) return;
-        return is_asking_for_terms() ? ask_for_terms(step) : ask_for_pre_votes(step);
+        return is_asking_for_terms() ? request_terms(step) : request_pre_votes(step);
     }
     for (auto& [node, follower] : followers_) {
         if (follower.deadline() <= step.now) probe_again(step, node);
     }
     if (handover_deadline_ <= step.now) {
-        // The other may stand at any time from now on: only a new term makes that void.
+        // The leadership transfer timed out. If TimeoutNow was sent, its target may still campaign
+        // at any time, so this leader must start a new term to prevent that.
         const bool may_stand = is_handover_sent_;
         handover_to_.reset();
         handover_deadline_ = kNever;
@@ -90,7 +92,8 @@ void Group::on(Step& step, const PeerChanged& changed) {
             on(step, LinkReset{.peer = changed.peer});
         }
         check_support(step);
-        // If no client writes, no later event finishes the change.
+        // Try to finish a pending membership change now: without client writes, no later event
+        // would.
         if (role_ == Role::kLeader) finish_change(step);
         return;
     }
@@ -138,7 +141,7 @@ void Group::on(Step& step, const BallotPersisted& persisted) {
 }
 
 void Group::on(Step& step, const Persisted& persisted) {
-    // The records were cut off meanwhile.
+    // Ignore the confirmation of a write whose records have since been truncated.
     if (!history_.contains(persisted.position)) return;
     persisted_ = std::max(persisted_, persisted.position);
     if (role_ == Role::kLeader) {
@@ -157,7 +160,8 @@ void Group::on(Step& step, const Installed& installed) {
 void Group::on(Step& step, const Lost& lost) {
     DLOG_ASSERT(history_.contains(lost.end), lost.end.term, lost.end.end);
     DLOG_ASSERT(!is_installing_);
-    // Nodes that voted for it, or would have, did so for a log that is no more.
+    // Stop leading or campaigning: the votes for this replica were granted for a log that it no
+    // longer has.
     if (role_ == Role::kLeader) {
         resign(step, ballot_.term);
     } else if (role_ != Role::kFollower) {
@@ -169,13 +173,13 @@ void Group::on(Step& step, const Lost& lost) {
     verified_ = std::min(verified_, lost.end);
     commit_ = std::min(commit_, lost.end);
     if (!answers_from_memory_ || !has_answered) return;
-    doubt_memory();
+    suspend_voting();
     if (!leader_) return set_election_deadline(step.now, options_.election_stagger);
     answer(step);
 }
 
-/// The leader resigns, since a replica that can read the record may lead instead. The record still
-/// counts as held here: an acknowledged record must not be forgotten.
+/// Resigns leadership after a record proved unreadable, so that a replica that can read it may
+/// lead. The record stays in this log, because an acknowledged record must not be forgotten.
 void Group::on(Step& step, const Unreadable& /*unreadable*/) {
     if (role_ != Role::kLeader) return;
     resign(step, ballot_.term);

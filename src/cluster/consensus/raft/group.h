@@ -1,10 +1,9 @@
-/// One replica of one Raft group, as a machine: every event is an input, time is an argument, and
-/// the actions that it asks for come back as effects (Ongaro, "Consensus: Bridging Theory and
-/// Practice", 2014, cited by section).
+/// One replica of a Raft group as a pure state machine: events are inputs, time is an argument, and
+/// I/O requests are returned as effects (Ongaro, "Consensus: Bridging Theory and Practice", 2014,
+/// cited by section).
 ///
-/// The log's records lie elsewhere: the machine knows their positions only. A partition's log is
-/// the log of its group: a term is Kafka's leader epoch, an index is an offset, committed records
-/// end at the high watermark.
+/// The state machine tracks only log positions, not records. A partition's log is the Raft log: a
+/// term is Kafka's leader epoch, an index is an offset, and the commit index is the high watermark.
 #pragma once
 
 #include <cstdint>
@@ -17,15 +16,15 @@
 #include "base/time.h"
 #include "consensus/quorum/configuration.h"
 #include "consensus/raft/effects.h"
+#include "consensus/raft/epoch_history.h"
 #include "consensus/raft/failure_detector.h"
+#include "consensus/raft/follower_progress.h"
 #include "consensus/raft/group_options.h"
-#include "consensus/raft/history.h"
 #include "consensus/raft/inputs.h"
 #include "consensus/raft/message.h"
-#include "consensus/raft/progress.h"
-#include "consensus/raft/refill.h"
+#include "consensus/raft/rebuild.h"
+#include "consensus/raft/record_replication.h"
 #include "consensus/raft/unclean_recovery.h"
-#include "consensus/raft/spread.h"
 
 namespace dlog::consensus::raft {
 
@@ -38,60 +37,63 @@ struct Recovered {
     /// A position known to be committed, at least the log's start.
     LogPosition commit;
     Instant started_at;
-    /// The end of the time in which the earlier process may have promised its support
-    /// (FailureDetector).
+    /// Until this time the replica must not vote: the node's previous process may have promised a
+    /// leader not to (failure_detector.h).
     Instant silent_until;
-    /// The end of the time in which this replica gives others a head start in elections: clients
-    /// that lost their connections to the earlier process may not come back before then.
+    /// Until this time the replica gives others a head start in elections, because clients may
+    /// still be backing off from this restarted node.
     Instant yields_until;
-    /// The nodes that may have voted beside this one, if its disk is new and it has forgotten its
-    /// votes and records. Then no message from or to an earlier process of this node may arrive
-    /// any more. Empty for a node that remembers.
+    /// If the replica lost its disk, and with it its votes and records: the nodes that may have
+    /// voted in the same elections. Otherwise empty. The caller must ensure that no message from or
+    /// to an earlier process of this node can still be delivered.
     Configuration refills_among = {};
-    /// See GroupState.
+    /// The replica joined an existing group and cannot vote until it has caught up (see
+    /// GroupState).
     bool is_newcomer = false;
-    /// Each record lies with a write quorum and no more (spread.h).
+    /// Record-level replication: each record is stored on a write quorum only
+    /// (record_replication.h).
     bool spreads_records = false;
-    /// Records that were reported as persisted may have been in memory only when the earlier
-    /// process ended. No message of that process may reach the others any more.
+    /// The node's previous process may have acknowledged records before fsync. The caller must
+    /// ensure that no message of that process can still be delivered.
     bool answered_from_memory = false;
-    /// Messages with another id are ignored.
-    RescueId rescue = {};
+    /// The id of the group's last unclean recovery. Messages that carry a different id are ignored.
+    RecoveryId rescue = {};
 };
 
-/// Owned by the partition's core. Invariants: commit <= the log's end; a leader never truncates;
-/// committed records are never truncated; a vote leaves only after its ballot is on stable storage.
-/// The commit index grows, but for Lost: then it has to come from the others again. Where replicas
-/// answer from memory, both can be undone when too many of them lose power together.
+/// One replica's Raft state machine, owned by the partition's core. Invariants: commit <= log end;
+/// a leader never truncates; committed records are never truncated; a vote is persisted before it
+/// is sent. The commit index only grows, except after a Lost input, when the records must be
+/// replicated again. If replicas acknowledge before fsync and too many lose power together,
+/// committed records can be truncated and the commit index can decrease.
 class Group {
   public:
     Group(NodeId self, GroupOptions options, Recovered recovered, Random random);
 
     [[nodiscard]] Effects step(Instant now, const Peers& peers, const Input& input);
-    /// From now on what is called persisted may be in memory only, here and with the others.
-    void answer_from_memory() { answers_from_memory_ = true; }
-    /// When to step with a Tick; kNever for a group at rest, which costs nothing.
+    /// From now on, all replicas may report records as persisted before fsync.
+    void ack_before_sync() { answers_from_memory_ = true; }
+    /// Returns when the next Tick is due, or kNever for an idle group.
     [[nodiscard]] Instant next_deadline() const;
 
     [[nodiscard]] Role role() const { return role_; }
     [[nodiscard]] LeaderEpoch term() const { return ballot_.term; }
     [[nodiscard]] const Ballot& ballot() const { return ballot_; }
-    [[nodiscard]] RescueId rescue() const { return rescue_; }
+    [[nodiscard]] RecoveryId rescue() const { return rescue_; }
     [[nodiscard]] std::optional<NodeId> leader() const { return leader_; }
     [[nodiscard]] const History& history() const { return history_; }
     [[nodiscard]] LogPosition commit() const { return commit_; }
     [[nodiscard]] LogPosition persisted() const { return persisted_; }
     [[nodiscard]] const std::map<NodeId, Progress>& followers() const { return followers_; }
-    /// True until a replica that may have forgotten what it answered for has it again, and votes.
+    /// True while a replica that may have lost acknowledged records is catching up and cannot vote.
     [[nodiscard]] bool is_refilling() const { return refill_.has_value(); }
-    /// True for a leader that is to stay one.
+    /// True for a leader with no leadership transfer in progress.
     [[nodiscard]] bool accepts_proposals() const { return role_ == Role::kLeader && !handover_to_; }
-    /// True when no other leader can have committed anything: what is read now up to commit() is
-    /// the latest there is (§6.4, §6.4.1).
+    /// True if no other leader can have committed anything, so that a read up to commit() is
+    /// linearizable (§6.4, §6.4.1).
     [[nodiscard]] bool may_serve_reads(Instant now, const Peers& peers) const {
         return now < serves_reads_until(peers);
     }
-    /// The end of the time in which that is true, unless the next step ends it sooner.
+    /// Returns the expiry time of the read lease. The next step may end the lease earlier.
     [[nodiscard]] Instant serves_reads_until(const Peers& peers) const;
 
   private:
@@ -124,12 +126,12 @@ class Group {
     void receive(Step& step, NodeId from, const Resigned& resigned);
 
     // group_election.cc
-    /// A voter that remembers what it answered for.
+    /// True for a voter that is not being rebuilt.
     [[nodiscard]] bool may_vote() const;
-    [[nodiscard]] bool holds_on_to_leader(const Step& step) const;
+    [[nodiscard]] bool is_bound_to_leader(const Step& step) const;
     [[nodiscard]] LeaderEpoch next_term() const;
     void become_follower(Step& step, LeaderEpoch term, std::optional<NodeId> leader);
-    void ask_for_pre_votes(Step& step);
+    void request_pre_votes(Step& step);
     void stand(Step& step, bool is_handover);
     void count_votes(Step& step);
     void become_leader(Step& step);
@@ -146,7 +148,7 @@ class Group {
     void advance_commit(Step& step);
     [[nodiscard]] bool may_win(const Step& step, const Configuration& configuration) const;
     void finish_change(Step& step);
-    void go_on_with_handover(Step& step);
+    void advance_transfer(Step& step);
     void check_support(Step& step);
     void resign(Step& step, LeaderEpoch term);
 
@@ -155,31 +157,31 @@ class Group {
     [[nodiscard]] bool follow(Step& step, NodeId from, LeaderEpoch term);
     [[nodiscard]] bool take_entries(Step& step, const Append& append);
     void answer(Step& step, std::uint64_t question = 0);
-    void refuse(Step& step, const Append& append);
+    void reject(Step& step, const Append& append);
 
-    // group_spread.cc
+    // group_record_replication.cc
     [[nodiscard]] LogPosition end_for(NodeId node) const;
     [[nodiscard]] Load load_for(NodeId node) const;
     void choose_copyset(Step& step);
     [[nodiscard]] Offset start_of_vote(NodeId node) const;
-    [[nodiscard]] bool have_newcomers_all() const;
+    [[nodiscard]] bool are_joiners_synced() const;
 
-    // group_refill.cc
+    // group_rebuild.cc
     [[nodiscard]] bool is_asking_for_terms() const { return refill_ && !refill_->is_following; }
-    void ask_for_terms(Step& step);
-    void tell_term(Step& step, NodeId from, const VoteRequest& request);
+    void request_terms(Step& step);
+    void report_term(Step& step, NodeId from, const VoteRequest& request);
     void hear_term(Step& step, NodeId from, LeaderEpoch term);
     void follow_once_answered(Step& step);
     [[nodiscard]] bool have_answered(const Voters& voters) const;
     void finish_refill(Step& step);
     void begin_voting(Step& step);
-    void doubt_memory();
-    void trust_memory(Instant now);
+    void suspend_voting();
+    void resume_voting(Instant now);
 
     NodeId self_;
     GroupOptions options_;
     Random random_;
-    RescueId rescue_;
+    RecoveryId rescue_;
 
     Ballot ballot_;
     bool is_ballot_persisted_ = true;
@@ -190,24 +192,25 @@ class Group {
     LogPosition commit_;
     Instant silent_until_;
     Instant yields_until_;
-    /// The process of the leader's that is followed.
+    /// Identifies the process of the current leader, so that a restart of the leader's node is
+    /// detected.
     std::uint64_t leader_incarnation_ = 0;
     bool answers_from_memory_ = false;
     Instant election_deadline_ = kNever;
 
-    // A follower's: up to where its log is the leader's, as the leader's messages showed.
+    // Follower state: the position up to which this log is known to match the leader's.
     LogPosition verified_;
     bool is_installing_ = false;
     std::optional<Refill> refill_;
 
-    // A candidate's.
+    // Candidate state.
     std::vector<NodeId> granted_;
-    std::vector<NodeId> refused_;
+    std::vector<NodeId> rejected_;
     bool is_handover_ = false;
     std::optional<Configuration> change_;
 
-    // A leader's.
-    /// Until then its followers need not have answered; kNever from then on.
+    // Leader state.
+    /// The end of a new leader's grace period for follower responses; kNever afterwards.
     Instant activation_deadline_ = kNever;
     std::map<NodeId, Progress> followers_;
     std::vector<NodeId> learners_;

@@ -1,4 +1,4 @@
-/// Standing for election and voting (Raft dissertation §3.4, §3.6.1, §9.6).
+/// Leader election and voting (Raft dissertation §3.4, §3.6.1, §9.6).
 #include <algorithm>
 
 #include "consensus/quorum/quorums.h"
@@ -10,7 +10,7 @@ bool Group::may_vote() const {
     return !refill_ && history_.configuration().find(self_) != nullptr;
 }
 
-bool Group::holds_on_to_leader(const Step& step) const {
+bool Group::is_bound_to_leader(const Step& step) const {
     if (role_ == Role::kLeader) return step.now < lease_until(step.peers);
     return leader_ && step.peers.of(*leader_).is_supported;
 }
@@ -24,8 +24,9 @@ LeaderEpoch Group::next_term() const {
         const bool is_far_ahead = term > options_.clock_term + kClockMarginS;
         term = is_far_ahead ? term + options_.restart_skip : std::max(term, options_.clock_term);
     }
-    const bool is_shared = configuration.voters.may_elect_apart() ||
-                           (configuration.is_joint() && configuration.outgoing.may_elect_apart());
+    const bool is_shared =
+        configuration.voters.may_elect_disjoint() ||
+        (configuration.is_joint() && configuration.outgoing.may_elect_disjoint());
     if (!is_shared) return term;
     const std::int32_t ahead = (self->slot - term.value % kSlots + kSlots) % kSlots;
     return term + ahead;
@@ -51,7 +52,7 @@ void Group::set_retry_deadline(Instant now) {
 void Group::become_follower(Step& step, LeaderEpoch term, std::optional<NodeId> leader) {
     DLOG_ASSERT(ballot_.term <= term, ballot_.term, term);
     if (ballot_.term < term) {
-        // A term without a vote need not be on stable storage: what it was good for is in the log.
+        // A term without a vote need not be persisted: any entry accepted in that term records it.
         ballot_ = {.term = term, .vote = {}};
         is_ballot_persisted_ = true;
     }
@@ -73,11 +74,11 @@ void Group::become_follower(Step& step, LeaderEpoch term, std::optional<NodeId> 
     }
 }
 
-void Group::ask_for_pre_votes(Step& step) {
+void Group::request_pre_votes(Step& step) {
     role_ = Role::kPreCandidate;
     leader_.reset();
     granted_.assign({self_});
-    refused_.clear();
+    rejected_.clear();
     set_retry_deadline(step.now);
     const VoteRequest request{.term = next_term(), .log_end = history_.end(), .is_pre_vote = true};
     for (const NodeId node : history_.configuration().nodes()) {
@@ -98,12 +99,12 @@ void Group::stand(Step& step, bool is_handover) {
     DLOG_ASSERT(!step.effects.ballot, ballot_.term);
     step.effects.ballot = ballot_;
     granted_.clear();
-    refused_.clear();
+    rejected_.clear();
     set_retry_deadline(step.now);
 }
 
 void Group::count_votes(Step& step) {
-    const Verdict verdict = tally(history_.configuration(), granted_, refused_);
+    const Verdict verdict = tally(history_.configuration(), granted_, rejected_);
     if (verdict != Verdict::kWon) return;
     if (role_ == Role::kPreCandidate) {
         stand(step, false);
@@ -135,15 +136,17 @@ void Group::become_leader(Step& step) {
 
 void Group::receive(Step& step, NodeId from, const VoteRequest& request) {
     if (refill_) {
-        // This replica waits for records from its leader, which may have resigned: ask it.
+        // A vote request suggests that the leader has resigned. This replica is being rebuilt from
+        // that leader, so contact it to find out.
         if (leader_ && leader_ != self_) answer(step);
-        return tell_term(step, from, request);
+        return report_term(step, from, request);
     }
     const bool is_behind = request.term < ballot_.term || request.log_end < history_.end() ||
                            (request.is_pre_vote && request.term == ballot_.term);
     const bool is_bound =
-        step.now < silent_until_ || (!request.is_handover && holds_on_to_leader(step));
-    // Is it still there? It says so, or that it is not.
+        step.now < silent_until_ || (!request.is_handover && is_bound_to_leader(step));
+    // This replica has promised its leader not to vote, so contact the leader. If it no longer
+    // leads, it replies with Resigned, which releases the promise.
     if (is_bound && leader_ && leader_ != self_) answer(step);
     if (request.is_pre_vote) {
         const bool is_granted = !is_behind && !is_bound;
@@ -181,7 +184,7 @@ void Group::receive(Step& step, NodeId from, const VoteReply& reply) {
                                            : role_ == Role::kCandidate && is_ballot_persisted_ &&
                                                  (!reply.is_granted || reply.term == ballot_.term);
     if (!is_mine) return;
-    std::vector<NodeId>& side = reply.is_granted ? granted_ : refused_;
+    std::vector<NodeId>& side = reply.is_granted ? granted_ : rejected_;
     if (std::ranges::find(side, from) == side.end()) side.push_back(from);
     count_votes(step);
 }

@@ -1,4 +1,4 @@
-/// Following: taking the leader's entries (Raft dissertation §3.5, §3.6).
+/// The follower side of log replication (Raft dissertation §3.5, §3.6).
 #include <algorithm>
 
 #include "consensus/raft/group_step.h"
@@ -7,7 +7,7 @@ namespace dlog::consensus::raft {
 
 namespace {
 
-/// A message is from outside: its parts have to fit each other.
+/// Validates an Append from a peer: its positions and epochs must be consistent.
 bool is_well_formed(const Append& append) {
     LogPosition at = append.previous;
     for (const Epoch& epoch : append.epochs) {
@@ -26,7 +26,7 @@ bool Group::follow(Step& step, NodeId from, LeaderEpoch term) {
         step.send(from, AppendReply{.term = ballot_.term});
         return false;
     }
-    // Two leaders of one term cannot be (§3.4): one of the two messages is not Raft's.
+    // A term has at most one leader (§3.4), so a second one violates the protocol.
     if (term == ballot_.term && leader_ && *leader_ != from) return false;
     if (term == ballot_.term && role_ == Role::kLeader) return false;
     const bool is_known = term == ballot_.term && leader_ == from;
@@ -34,8 +34,8 @@ bool Group::follow(Step& step, NodeId from, LeaderEpoch term) {
     return !is_installing_;
 }
 
-/// Up to here the log of any leader is the same: what is committed is in all of them (§3.6.3), but
-/// where it may have been in memory only.
+/// Returns the position up to which every leader's log matches this one. That is the commit
+/// position (§3.6.3), or the log start if replicas acknowledge before fsync.
 LogPosition Group::shared_end() const {
     return answers_from_memory_ ? history_.start() : commit_;
 }
@@ -52,7 +52,7 @@ void Group::answer(Step& step, std::uint64_t question) {
                                     .is_refilling = is_refilling()});
 }
 
-void Group::refuse(Step& step, const Append& append) {
+void Group::reject(Step& step, const Append& append) {
     DLOG_ASSERT(leader_ && !history_.contains(append.previous), append.previous.end);
     step.send(*leader_, AppendReply{.term = ballot_.term,
                                     .question = append.question,
@@ -64,7 +64,7 @@ void Group::refuse(Step& step, const Append& append) {
 void Group::receive(Step& step, NodeId from, const Append& append) {
     if (!is_well_formed(append) || !follow(step, from, append.term)) return;
     if (append.previous > shared_end() && !history_.contains(append.previous)) {
-        return refuse(step, append);
+        return reject(step, append);
     }
     const bool is_news = append.end > shared_end() && !history_.contains(append.end);
     if (is_news && !take_entries(step, append)) return;
@@ -76,10 +76,11 @@ void Group::receive(Step& step, NodeId from, const Append& append) {
     if (!is_news && is_asked) answer(step, append.question);
 }
 
-/// False when the logs part before this one starts, of which it has nothing to cut off. That takes
-/// replicas that answered from memory and lost power together.
+/// Returns false if the logs diverge before this log's start, where nothing can be truncated. That
+/// happens only if replicas acknowledged before fsync and lost power together.
 bool Group::take_entries(Step& step, const Append& append) {
-    // The greatest position that both logs go through.
+    DLOG_ASSERT(role_ == Role::kFollower, ballot_.term);
+    // Find the greatest position that both logs contain.
     LogPosition keep = std::max(append.previous, shared_end());
     LogPosition at = append.previous;
     for (std::size_t i = 0; i <= append.epochs.size(); ++i) {
@@ -112,7 +113,8 @@ bool Group::take_entries(Step& step, const Append& append) {
 
 void Group::receive(Step& step, NodeId from, const Install& install) {
     if (!consensus::is_valid(install.configuration) || !follow(step, from, install.term)) return;
-    // A late one, of what has come since: to begin anew would undo what was answered for.
+    // Ignore a late Install (log reset) for data that has since arrived: the reset would drop
+    // acknowledged records.
     if (install.start <= shared_end() || history_.contains(install.start)) return answer(step);
     history_ = History(Epoch{.term = install.start.term,
                              .start = install.start.end,

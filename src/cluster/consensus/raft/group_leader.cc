@@ -1,5 +1,29 @@
-/// Leading: sending the log, committing, leases, handing over, changing voters (Raft dissertation
-/// §3.5, §3.6.2, §3.10, §4.3, §6.4).
+/// The leader side of Raft, with flexible quorums and leases (sections of the Raft dissertation).
+/// Of N voters, W form a write quorum and N - W + 1 an election quorum, so the two always
+/// intersect.
+///
+/// 1. The election winner starts its term with an epoch entry, which takes no offset and carries
+///    the configuration (become_leader in group_election.cc).
+/// 2. It probes each follower for the last common position, then pipelines Appends within a flow
+///    control window. A follower that is behind the log start gets an Install (§3.5, §5.3).
+/// 3. It commits the greatest position that W voters have persisted, in both voter sets of a joint
+///    configuration, but only if that position is in its own term (§3.6.2, §4.3).
+/// 4. A follower's response names the support period in which it promises not to vote
+///    (failure_detector.h). The lease lasts while W voters, the leader included, are bound.
+/// 5. The leader serves reads while it has the lease and has committed in its own term (§6.4.1).
+///    After the activation period, it resigns when it finds the lease expired.
+/// 6. For a leadership transfer it stops accepting proposals, waits for the target to catch up,
+///    stops serving reads and sends TimeoutNow (§3.10).
+/// 7. A membership change takes two elections: one for the joint configuration, and one for the
+///    final configuration after the joint one is committed.
+///
+/// Invariants:
+/// - A term has at most one leader. If election quorums can be disjoint (2W > N + 1), each voter
+///   campaigns only for the terms of its own slot.
+/// - A leader's log ends in its own term. A leader never truncates its log.
+/// - A leader's commit position never decreases and never exceeds its log end.
+/// - A new leader has every committed entry, unless replicas acknowledged it before fsync and too
+///   many of them lost power together.
 #include <algorithm>
 
 #include "consensus/quorum/quorums.h"
@@ -16,7 +40,7 @@ Instant Group::lease_until(const Peers& peers) const {
         return peer.granted == follower->second.support() ? peer.granted_until : Instant{};
     };
     const auto of_set = [&](const Voters& voters) {
-        // Where all have to hold an entry nothing is committed without this node.
+        // If the write quorum is all voters, no other leader can commit without this node.
         const bool takes_all = voters.write_quorum == voters.members.size();
         if (takes_all && voters.find(self_) != nullptr) return kNever;
         return reached_by_quorum(voters, promised);
@@ -34,7 +58,7 @@ Instant Group::serves_reads_until(const Peers& peers) const {
 void Group::check_support(Step& step) {
     if (role_ != Role::kLeader) return;
     if (activation_deadline_ <= step.now) activation_deadline_ = kNever;
-    // Followers that have just elected it need the time to say that they follow.
+    // A new leader has no lease until its followers respond, so allow a grace period.
     if (activation_deadline_ != kNever || step.now < lease_until(step.peers)) return;
     resign(step, ballot_.term);
 }
@@ -96,7 +120,8 @@ void Group::send_to(Step& step, NodeId node) {
 
 void Group::probe_again(Step& step, NodeId node) {
     Progress& follower = followers_.at(node);
-    // A follower of which nothing is known mostly has the log almost whole, and says where it ends.
+    // If the follower's position is unknown, assume that it is almost caught up; its response
+    // reports its log end.
     const bool is_known = follower.match() != LogPosition{};
     follower.probe(is_known ? std::max(follower.match(), history_.start()) : history_.end());
     send_to(step, node);
@@ -109,7 +134,7 @@ void Group::send_to_all(Step& step) {
 void Group::on(Step& step, const Remind& /*remind*/) {
     if (role_ != Role::kLeader) return;
     for (auto& [node, follower] : followers_) {
-        follower.forget_news();
+        follower.resend_commit();
         send_to(step, node);
     }
 }
@@ -127,7 +152,8 @@ void Group::on(Step& step, const Loaded& loaded) {
     if (follower.loading() != loaded.from) return;
     follower.loaded();
     DLOG_ASSERT(loaded.from.end < loaded.end && loaded.end <= history_.end().end, loaded.end);
-    // Meanwhile the follower may have said that it has them, or the log's start may have moved.
+    // During the read, the follower may have acknowledged the records or the log start may have
+    // moved.
     if (follower.next() == loaded.from && history_.contains(loaded.from)) {
         send_append(step, loaded.to, history_.position_at(loaded.end), loaded.bytes);
         if (spread_) spread_->sent(loaded.bytes);
@@ -149,22 +175,22 @@ void Group::receive(Step& step, NodeId from, const AppendReply& reply) {
     const bool has_lost = reply.is_refilling && !follower.is_refilling();
     follower.set_refilling(reply.is_refilling);
     if (has_lost && follower.state() == Progress::State::kReplicate) {
-        // It may lack what it has answered for.
+        // The follower may have lost records that it acknowledged.
         probe_again(step, from);
     } else if (reply.is_accepted) {
-        // No follower of this term can have a position that this log lacks.
+        // A follower in this term cannot have a position that the leader's log lacks.
         if (!history_.contains(reply.received) || reply.persisted > reply.received) return;
         follower.accepted(reply, step.now + options_.flow.retry);
         advance_commit(step);
         if (role_ != Role::kLeader) return;
-        go_on_with_handover(step);
+        advance_transfer(step);
         finish_change(step);
         if (role_ != Role::kLeader) return;
     } else {
         const LogPosition next =
             reply.received < history_.start() ? reply.received : history_.nearest(reply.received);
         if (!follower.is_answer(reply)) {
-            follower.forget_news();
+            follower.resend_commit();
             return send_to(step, from);
         }
         if (next >= reply.refused) return;
@@ -176,20 +202,22 @@ void Group::receive(Step& step, NodeId from, const AppendReply& reply) {
 }
 
 void Group::advance_commit(Step& step) {
+    DLOG_ASSERT(role_ == Role::kLeader, ballot_.term);
     const auto held = [&](NodeId node) {
         if (node == self_) return persisted_;
         const auto follower = followers_.find(node);
         return follower == followers_.end() ? LogPosition{} : follower->second.match();
     };
     const LogPosition reached = reached_by_quorum(history_.configuration(), held);
-    // Entries of earlier terms count only with one of this term behind them (§3.6.2).
+    // Entries of earlier terms are committed only together with an entry of this term (§3.6.2).
     if (reached.term != ballot_.term || reached <= commit_) return;
     commit_ = reached;
     send_to_all(step);
     finish_change(step);
 }
 
-/// Enough voters live and follow to elect a leader: who stands without that only gives up its term.
+/// True if this leader could win an election among the voters that are alive and replicating from
+/// it. Otherwise a new election would only cost it the leadership.
 bool Group::may_win(const Step& step, const Configuration& configuration) const {
     const auto follows = [&](const Voter& voter) {
         if (voter.node == self_) return true;
@@ -209,12 +237,13 @@ void Group::finish_change(Step& step) {
     const Configuration& configuration = history_.configuration();
     if (!configuration.is_joint() || commit_.term != ballot_.term || handover_to_) return;
     if (!may_win(step, configuration)) return;
-    if (!have_newcomers_all()) return;
+    if (!are_joiners_synced()) return;
     if (configuration.voters.find(self_) != nullptr) {
         change_ = Configuration{.voters = configuration.voters, .outgoing = {}};
         return stand(step, true);
     }
-    // A voter that leaves does not end the change: one that stays does.
+    // This leader is being removed, so transfer leadership to a remaining voter to finish the
+    // change.
     const auto most =
         std::ranges::max_element(configuration.voters.members, {},
                                  [&](const Voter& v) { return followers_.at(v.node).match(); });
@@ -227,10 +256,10 @@ void Group::on(Step& step, const HandOver& handover) {
     if (!is_possible) return;
     handover_to_ = handover.to;
     handover_deadline_ = step.now + options_.handover;
-    go_on_with_handover(step);
+    advance_transfer(step);
 }
 
-void Group::go_on_with_handover(Step& step) {
+void Group::advance_transfer(Step& step) {
     if (!handover_to_ || is_handover_sent_) return;
     if (followers_.at(*handover_to_).match() != history_.end()) return;
     is_handover_sent_ = true;
@@ -242,7 +271,8 @@ void Group::on(Step& step, const ChangeVoters& change) {
     if (!accepts_proposals() || configuration.is_joint()) return;
     Configuration joint = joint_configuration(configuration, change.nodes, change.write_quorum);
     if (joint.voters == configuration.voters) return;
-    // A voter that has not followed could be asked to elect a node that it knows nothing about.
+    // New voters must already be replicating from this leader, or they could be asked to elect a
+    // node that they do not know.
     bool are_ready = true;
     for (const Voter& voter : joint.voters.members) {
         const auto learner = followers_.find(voter.node);
@@ -251,7 +281,7 @@ void Group::on(Step& step, const ChangeVoters& change) {
                               learner->second.match().term != kNoEpoch;
         if (is_ready) continue;
         are_ready = false;
-        // Its last word may be out of date.
+        // The learner's last response may be stale, so probe it again.
         if (learner != followers_.end()) on(step, LinkReset{.peer = voter.node});
     }
     if (!are_ready || !may_win(step, joint)) return;

@@ -1,4 +1,4 @@
-/// The objects that the code of one step of a group needs at hand.
+/// The context of one step of the Raft state machine.
 #pragma once
 
 #include <utility>
@@ -8,8 +8,8 @@
 
 namespace dlog::consensus::raft {
 
-/// A replica that had better not lead waits for a leader so many times election_retry: longer than
-/// the others take to elect one.
+/// A replica that should not lead waits this many times `election_retry` before it campaigns, which
+/// is longer than the others need to elect a leader.
 inline constexpr std::int64_t kElectionPatience = 10;
 
 struct Group::Step {

@@ -5,7 +5,7 @@
 namespace dlog::consensus::raft {
 namespace {
 
-/// Runs until someone leads, and says who.
+/// Runs until a leader is elected, and returns it.
 NodeId elect(TestCluster& cluster) {
     for (int i = 0; i < 200; ++i) {
         cluster.run_for(milliseconds(20));
@@ -312,7 +312,7 @@ TEST_CASE("a voter with a new disk votes again once it has what it had answered 
     cluster.propose(leader);
     cluster.run_for(seconds(1));
     cluster.crash(lost);
-    // No node tells in which term it may have voted while one of the others is away.
+    // The replica cannot learn the term that it may have voted in while another voter is down.
     const NodeId third(6 - leader.value - lost.value);
     cluster.crash(third);
     cluster.replace_disk(lost);
@@ -336,7 +336,7 @@ TEST_CASE("a voter with a new disk and a node that joins do not wait for each ot
     const NodeId joining(3);
     cluster.crash(lost);
     cluster.crash(leader);
-    // It needs no vote but its own, and nothing of its new term is committed without the other.
+    // It needs only its own vote, but cannot commit in its new term without the other node.
     cluster.restart(leader);
     cluster.run_for(seconds(2));
     REQUIRE(cluster.leader() == leader);
@@ -368,7 +368,7 @@ TEST_CASE("two of five voters with new disks do not wait for each other") {
 TEST_CASE("candidates whose elections need not meet never stand for the same term") {
     TestCluster cluster(16);
     cluster.start(3, 3, 3);
-    // Each alone: each may lead, each in a term of its own; the harness checks that.
+    // Each isolated node may lead, but in a distinct term. The harness checks that.
     for (const auto& [id, node] : cluster.nodes) cut_off(cluster, id);
     cluster.run_for(seconds(3));
     CHECK(cluster.leaders().size() == 3);
@@ -378,8 +378,8 @@ TEST_CASE("candidates whose elections need not meet never stand for the same ter
     CHECK(cluster.leaders().size() == 1);
 }
 
-/// Node 1 leads in term 0 by the vote of node 2, which dies before it got any entry, and comes back
-/// to find node 3 standing, who knows nothing of that term.
+/// Node 1 wins term 0 with the vote of node 2, which crashes before it receives an entry. After the
+/// restart, node 3 campaigns without knowing that term.
 bool are_two_elected_in_one_term(bool is_vote_forgotten) {
     TestCluster cluster(17);
     cluster.is_vote_forgotten = is_vote_forgotten;
@@ -407,8 +407,8 @@ TEST_CASE("a vote that a crash made forgotten would elect two leaders of one ter
 }
 
 TEST_CASE("an entry of an earlier term is not committed by counting its copies (§3.6.2)") {
-    // Figure 3.7: a leader of term 4 has brought an entry of term 2 to a majority. Until an entry
-    // of its own term is there too another leader may still undo it.
+    // Figure 3.7: a leader of term 4 has replicated an entry of term 2 to a majority. Another
+    // leader can still overwrite it until an entry of term 4 is replicated too.
     const auto configuration = make_configuration(std::vector{NodeId(1), NodeId(2), NodeId(3)});
     const Epoch first{.configuration = configuration};
     const Epoch second{.term = LeaderEpoch(2), .start = Offset(0), .configuration = configuration};
@@ -441,7 +441,7 @@ TEST_CASE("an entry of an earlier term is not committed by counting its copies (
     CHECK(group.commit() == LogPosition{});
     const LogPosition new_end{LeaderEpoch(4), Offset(5)};
     static_cast<void>(receive(reply(new_end)));
-    CHECK(group.commit() == LogPosition{});  // its own disk has not said so yet
+    CHECK(group.commit() == LogPosition{});  // the leader's own write is not durable yet
     static_cast<void>(step(Persisted{.position = new_end}));
     CHECK(group.commit() == new_end);
 }

@@ -1,4 +1,4 @@
-/// The events that can happen to a replica of a group.
+/// The input events of the Raft state machine.
 #pragma once
 
 #include <cstddef>
@@ -8,14 +8,14 @@
 
 #include "base/ids.h"
 #include "consensus/raft/effects.h"
-#include "consensus/raft/history.h"
+#include "consensus/raft/epoch_history.h"
 #include "consensus/raft/message.h"
 
 namespace dlog::consensus::raft {
 
-/// The deadline has come.
+/// The time returned by next_deadline() has been reached.
 struct Tick {};
-/// FailureDetector reports a change of this peer.
+/// The FailureDetector reports that this peer's state has changed.
 struct PeerChanged {
     NodeId peer;
 };
@@ -27,59 +27,61 @@ struct Received {
     NodeId from;
     Message message;
 };
-/// The ballot that was to be written is on stable storage.
+/// The requested write of the term and vote is durable.
 struct BallotPersisted {
     Ballot ballot;
 };
-/// The log is on stable storage up to here, with its epochs.
+/// The log and its epochs are durable up to `position`.
 struct Persisted {
     LogPosition position;
 };
-/// The leader's own log grew to here. Only while accepts_proposals().
+/// The leader appended records up to `end`. Allowed only while accepts_proposals() is true.
 struct Proposed {
     Offset end;
 };
-/// The records that a Load asked for have been read, whole batches of them, up to `end`.
+/// A Load has completed: whole batches were read up to `end`.
 struct Loaded {
     NodeId to;
-    /// The term in the Load.
+    /// The term of the Load request that this input responds to.
     LeaderEpoch term;
     LogPosition from;
     Offset end;
     std::uint64_t bytes = 0;
 };
-/// The log begins anew as an Install said, on stable storage.
+/// The log reset requested by an Install is durable.
 struct Installed {
     LogPosition start;
 };
-/// The log was cut off behind `end`, unasked: what had been written there could not be kept. The
-/// changes that were not done yet are void with it. A leader resigns.
+/// The log was truncated to `end` because later data could not be kept. Pending writes are
+/// cancelled, and a leader resigns.
 struct Lost {
     LogPosition end;
 };
-/// A leader's log is damaged where followers need it, after what is committed.
+/// The leader's log is corrupt in an uncommitted range that followers need.
 struct Unreadable {};
-/// The log's start moved.
+/// The log start offset advanced.
 struct Trimmed {
     Offset start;
 };
-/// A leader's followers are to hear from it again: what goes beside the log has changed.
+/// Makes the leader send an Append to its followers, because an offset that Appends carry, such as
+/// the log start, has changed.
 struct Remind {};
-/// The leader is to hand over to this voter.
+/// Requests a leadership transfer to the voter `to`.
 struct HandOver {
     NodeId to;
 };
-/// The leader is to bring these voters in; write_quorum 0 for the majority. Nothing happens while
-/// one of them who is new is not a learner that has what was committed.
+/// Requests a membership change. A `write_quorum` of 0 means the majority. Ignored unless every new
+/// voter is already a learner that has caught up.
 struct ChangeVoters {
     std::vector<NodeId> nodes;
     std::size_t write_quorum = 0;
 };
-/// Sets the nodes that get the log without a vote (§4.2.1).
+/// Sets the learners, which replicate the log but do not vote (§4.2.1).
 struct SetLearners {
     std::vector<NodeId> nodes;
 };
-/// For a replica with a new disk, as `Recovered::refills_among`: others have taken places since.
+/// For a replica that lost its disk: updates the nodes that it asks for their terms
+/// (`Recovered::refills_among`) after a membership change.
 struct SetPossibleVoters {
     Configuration among;
 };

@@ -17,12 +17,11 @@ namespace {
 
 using Entry = std::variant<BallotEntry, EpochsEntry, GroupEntry, RemovedEntry>;
 
-/// A file's head: magic, version, the CRC-32C of what follows in it, the size that the file began
-/// with.
+/// File header: magic, version, CRC-32C of the rest of the header, initial file size.
 constexpr std::uint32_t kJournalMagic = 0x4a474c44;  // "DLGJ"
 constexpr std::uint32_t kJournalVersion = 1;
 constexpr std::size_t kHeadBytes = 20;
-/// An entry's: its body's length, the CRC-32C of what follows, how much was synced before it.
+/// Entry header: body length, CRC-32C of the rest of the entry, bytes synced before the entry.
 constexpr std::size_t kEntryHeadBytes = 16;
 constexpr std::uint32_t kBodyBytesMax = 1 << 26;
 
@@ -84,7 +83,7 @@ std::optional<Note> from_entry(const GroupEntry& entry, const GroupId& group) {
     if (note.state.epochs.empty()) return {};
     note.state.ballot = *ballot;
     note.state.is_newcomer = entry.is_newcomer;
-    note.state.rescue = RescueId(entry.rescue);
+    note.state.rescue = RecoveryId(entry.rescue);
     return note;
 }
 
@@ -92,7 +91,7 @@ std::optional<Note> from_entry(const RemovedEntry& /*entry*/, const GroupId& gro
     return RemovedNote{.group = group};
 }
 
-/// The body of one entry; nullopt for what no version of ours has written.
+/// Decodes the body of an entry. Returns nullopt if no known version could have written it.
 std::optional<Note> decode_body(ByteView body) {
     auto entry = protocol::read_record<Entry>(body);
     if (!entry) return {};
@@ -119,13 +118,14 @@ std::optional<Framed> entry_at(ByteView file, std::size_t position) {
     const ByteView covered = file.subspan(position + 8, 8 + length);
     if (codec::crc32c(covered) != load_little_endian<std::uint32_t>(head + 4)) return {};
     const auto synced = load_little_endian<std::uint64_t>(head + 8);
-    // No entry knows of bytes behind itself; what says so is not one, by whatever chance.
+    // A real entry cannot claim that bytes after itself were synced, so this checksum matched by
+    // chance.
     if (synced > position) return {};
     return Framed{
         .body = covered.subspan(8), .synced_bytes = synced, .size_bytes = kEntryHeadBytes + length};
 }
 
-/// Whether any entry behind `position` knows that the bytes there were on stable storage.
+/// True if an entry after `position` shows that the byte at `position` was synced.
 bool was_synced(ByteView file, std::size_t position) {
     for (std::size_t at = position + 1; at + kEntryHeadBytes <= file.size(); ++at) {
         const auto synced = load_little_endian<std::uint64_t>(file.data() + at + 8);
@@ -210,16 +210,16 @@ Buffer begin_journal(const Groups& groups) {
 Result<JournalImage> read_journal(ByteView file) {
     if (file.size() < kHeadBytes ||
         load_little_endian<std::uint32_t>(file.data()) != kJournalMagic) {
-        return std::unexpected(Error::kDamaged);
+        return std::unexpected(Error::kCorrupt);
     }
     if (load_little_endian<std::uint32_t>(file.data() + 4) != kJournalVersion) {
         return std::unexpected(Error::kUnsupportedVersion);
     }
     const auto head_crc = load_little_endian<std::uint32_t>(file.data() + 8);
-    if (codec::crc32c(file.subspan(12, 8)) != head_crc) return std::unexpected(Error::kDamaged);
+    if (codec::crc32c(file.subspan(12, 8)) != head_crc) return std::unexpected(Error::kCorrupt);
     const auto begun_bytes = load_little_endian<std::uint64_t>(file.data() + 12);
     if (begun_bytes < kHeadBytes || begun_bytes > file.size()) {
-        return std::unexpected(Error::kDamaged);
+        return std::unexpected(Error::kCorrupt);
     }
     JournalImage image{.groups = {}, .size_bytes = kHeadBytes};
     while (image.size_bytes < file.size()) {
@@ -227,13 +227,13 @@ Result<JournalImage> read_journal(ByteView file) {
         if (!framed) {
             const bool was_there =
                 image.size_bytes < begun_bytes || was_synced(file, image.size_bytes);
-            if (was_there) return std::unexpected(Error::kDamaged);
+            if (was_there) return std::unexpected(Error::kCorrupt);
             return image;
         }
-        // The checksum is right: this was written so, by a newer program or by a broken one.
+        // The checksum is valid, so an undecodable entry was written by a newer or faulty version.
         const std::optional<Note> note = decode_body(framed->body);
         if (!note) return std::unexpected(Error::kUnsupportedVersion);
-        if (!fold(image.groups, *note)) return std::unexpected(Error::kDamaged);
+        if (!fold(image.groups, *note)) return std::unexpected(Error::kCorrupt);
         image.size_bytes += framed->size_bytes;
     }
     return image;
@@ -243,7 +243,7 @@ Result<History> recover_history(const GroupState& state, Offset start, Offset en
     std::vector<Epoch> epochs = state.epochs;
     while (!epochs.empty() && epochs.back().start > end) epochs.pop_back();
     while (epochs.size() > 1 && epochs[1].start < start) epochs.erase(epochs.begin());
-    if (!History::is_valid(epochs, start, end)) return std::unexpected(Error::kDamaged);
+    if (!History::is_valid(epochs, start, end)) return std::unexpected(Error::kCorrupt);
     return History(std::move(epochs), start, end);
 }
 

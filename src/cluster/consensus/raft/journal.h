@@ -1,11 +1,11 @@
-/// The state of a node's groups on stable storage, beside their logs: ballots, and epochs, which
-/// take no room in a log. One file for all groups of a core, so that a thousand groups that elect
-/// at once share one flush.
+/// The Raft journal persists the terms, votes and leader epochs of a node's groups, which are not
+/// stored in the logs. All groups of a core share one file, so a thousand simultaneous elections
+/// share one fsync.
 ///
-/// The bytes: docs/formats/group-journal.md. A file begins as a whole; then notes are appended,
-/// each with its checksum and with how much of the file was on stable storage before it. The first
-/// note that is not whole ends the file, unless it was there when the file began or a later one
-/// covers it.
+/// Format: docs/formats/group-journal.md. A file starts with a snapshot, followed by appended
+/// entries ("notes"). Each entry has a checksum and records how much of the file was synced before
+/// it. The first invalid entry counts as a torn write and ends the file. But if it is in the
+/// snapshot, or a later entry shows that it was synced, the file is corrupt.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +18,7 @@
 #include "base/ids.h"
 #include "consensus/error.h"
 #include "consensus/raft/effects.h"
-#include "consensus/raft/history.h"
+#include "consensus/raft/epoch_history.h"
 #include "consensus/raft/unclean_recovery.h"
 
 namespace dlog::consensus::raft {
@@ -29,16 +29,16 @@ struct GroupId {
     auto operator<=>(const GroupId&) const = default;
 };
 
-/// The journal's state of one group. The epochs may reach beyond the log's end, of which the last
-/// records were not on stable storage.
+/// The journaled state of one group. Epochs may extend past the log end if the last records were
+/// not synced.
 struct GroupState {
     Ballot ballot;
     std::vector<Epoch> epochs;
-    /// It joined a group that others had begun, and may have been in it before: it has no vote
-    /// until a ballot says that it has all that was committed.
+    /// The replica joined an existing group and may have been a member before. It cannot vote until
+    /// it has caught up with the commit position and persisted its term and vote again.
     bool is_newcomer = false;
-    /// The last rescue that this replica has adopted.
-    RescueId rescue = {};
+    /// The last unclean recovery that this replica has adopted.
+    RecoveryId rescue = {};
     bool operator==(const GroupState&) const = default;
 };
 
@@ -47,14 +47,14 @@ struct BallotNote {
     Ballot ballot;
     bool operator==(const BallotNote&) const = default;
 };
-/// The log was cut off behind `keep`; then these epochs began.
+/// Records that the log was truncated after `keep`, and that `epochs` began afterwards.
 struct EpochsNote {
     GroupId group;
     LogPosition keep;
     std::vector<Epoch> epochs;
     bool operator==(const EpochsNote&) const = default;
 };
-/// Replaces the earlier notes of this group: the replica is new, or began anew.
+/// Replaces all earlier entries of the group. Written when a replica is created or reset.
 struct GroupNote {
     GroupId group;
     GroupState state;
@@ -68,28 +68,27 @@ using Note = std::variant<BallotNote, EpochsNote, GroupNote, RemovedNote>;
 
 using Groups = std::map<GroupId, GroupState>;
 
-/// False when the note does not follow from what is known: epochs that do not continue the group's,
-/// a ballot of an earlier term, a group that is not there.
+/// Applies the journal entry `note` to `groups`. Returns false if its epochs do not continue the
+/// group's epochs, if it would lower the group's term, or if the group is unknown.
 [[nodiscard]] bool fold(Groups& groups, const Note& note);
 
-/// A new file that says what `groups` does; to be on stable storage before it gets its name.
+/// Encodes a new journal file with a snapshot of `groups`. Sync it before renaming it into place.
 [[nodiscard]] Buffer begin_journal(const Groups& groups);
-/// A note as it is appended to a file whose first `synced_bytes` bytes are on stable storage.
+/// Encodes an entry for a file whose first `synced_bytes` bytes are durable.
 [[nodiscard]] Buffer encode_note(const Note& note, std::uint64_t synced_bytes);
 
 struct JournalImage {
     Groups groups;
-    /// The size to cut the file to before it is appended to: later bytes were never synced.
+    /// Truncate the file to this size before appending. Later bytes were never synced.
     std::uint64_t size_bytes = 0;
 };
-/// kDamaged when a byte of what the file began with, or below what a later note knew to be on
-/// stable storage, is not as it was written; what a loss of power left behind that ends the file
+/// Returns kCorrupt if the initial snapshot is invalid, or if an entry is invalid although a later
+/// entry shows that it was synced. Any other invalid entry is a torn write, and ends the file
 /// without an error.
 [[nodiscard]] Result<JournalImage> read_journal(ByteView file);
 
-/// The history of a group whose log lies on [start, end): epochs that begin behind the log's end
-/// were never acknowledged and are dropped. kDamaged when the journal knows no epoch for the log's
-/// start.
+/// Returns the history of a log that spans [start, end). Epochs that begin after the log end were
+/// never acknowledged and are dropped. Returns kCorrupt if no epoch covers the log start.
 [[nodiscard]] Result<History> recover_history(const GroupState& state, Offset start, Offset end);
 
 }  // namespace dlog::consensus::raft

@@ -20,7 +20,7 @@ Ballot ballot(std::int32_t term, int vote) {
     return {.term = LeaderEpoch(term), .vote = NodeId(vote)};
 }
 
-/// A journal as a driver writes it, and what it should say after each note.
+/// A journal as a driver writes it, and its expected state after each entry.
 struct Journal {
     std::vector<std::uint8_t> file;
     std::vector<std::size_t> ends;
@@ -47,7 +47,7 @@ struct Journal {
     }
 };
 
-/// The life of two groups: `sync` after each note if `is_synced`.
+/// Builds a journal of two groups, with a `sync` after each entry if `is_synced`.
 Journal sample_journal(bool is_synced) {
     Journal journal;
     const std::vector<Note> notes{
@@ -117,7 +117,7 @@ TEST_CASE("what a file began with is damaged by any changed byte and by any cut"
         std::vector<std::uint8_t> changed = file;
         changed[at] ^= 0x20;
         CHECK(!read_journal(changed).has_value());
-        CHECK(read_journal(ByteView(file).first(at)).error() == Error::kDamaged);
+        CHECK(read_journal(ByteView(file).first(at)).error() == Error::kCorrupt);
     }
 }
 
@@ -147,7 +147,7 @@ TEST_CASE("no bytes, however hostile, make a journal that contradicts itself") {
         CHECK(image->size_bytes <= bytes.size());
         for (const auto& [id, state] : image->groups) CHECK(!state.epochs.empty());
     }
-    CHECK(read_journal({}).error() == Error::kDamaged);
+    CHECK(read_journal({}).error() == Error::kCorrupt);
     std::vector<std::uint8_t> newer = journal.file;
     newer[4] = 2;
     CHECK(read_journal(newer).error() == Error::kUnsupportedVersion);

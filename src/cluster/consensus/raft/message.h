@@ -1,4 +1,5 @@
-/// The messages between the replicas of one group. Records travel beside a message, never in it.
+/// The Raft messages between the replicas of a group. Records are sent separately, in the same
+/// frame.
 #pragma once
 
 #include <cstdint>
@@ -6,113 +7,115 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "consensus/raft/history.h"
+#include "consensus/raft/epoch_history.h"
 #include "consensus/raft/unclean_recovery.h"
 
 namespace dlog::consensus::raft {
 
-/// "Would you, will you vote for me?" (Raft dissertation §3.4, pre-vote §9.6).
+/// Requests a vote or a pre-vote (Raft dissertation §3.4, §9.6).
 struct VoteRequest {
-    /// The term that the sender stands for.
+    /// The term that the sender campaigns for.
     LeaderEpoch term;
     LogPosition log_end;
-    /// A question only: nobody's term changes by it.
+    /// A pre-vote does not change any replica's term.
     bool is_pre_vote = false;
-    /// The leader itself wants this election (§3.10): no one holds on to it.
+    /// The current leader requested this election (§3.10), so voters may ignore their promise not
+    /// to vote against it.
     bool is_handover = false;
-    RescueId rescue = {};
+    RecoveryId rescue = {};
     bool operator==(const VoteRequest&) const = default;
 };
 
 struct VoteReply {
-    /// The term that was stood for when granted, else the voter's own.
+    /// The requested term if the vote is granted, otherwise the voter's current term.
     LeaderEpoch term;
     bool is_pre_vote = false;
     bool is_granted = false;
-    RescueId rescue = {};
+    RecoveryId rescue = {};
     bool operator==(const VoteReply&) const = default;
 };
 
-/// The entries behind `previous` up to `end`: the epochs that begin there, and the records of
-/// [previous.end, end.end) beside it (AppendEntries, §3.5). Without entries it is the news of what
-/// is committed.
+/// Replicates the entries after `previous` up to `end`: the epochs that begin in that range and the
+/// records of [previous.end, end.end) (AppendEntries, §3.5). Without entries it only announces the
+/// commit position.
 struct Append {
     LeaderEpoch term;
     LogPosition previous;
     LogPosition end;
     LogPosition commit;
     std::vector<Epoch> epochs;
-    /// Readers find nothing before it any more. The log's owner fills it in and acts on it. The
-    /// machine ignores it.
+    /// The log start offset. The partition sets and reads it; the Raft state machine ignores it.
     Offset log_start;
-    /// Every replica has all before it on stable storage. Of the same kind.
+    /// Every replica has persisted the log before this offset. Like `log_start`, the Raft state
+    /// machine ignores it.
     Offset held_by_all;
-    /// A write quorum has synced all before it. Of the same kind, and 0 unless the log is compacted
-    /// and its replicas answer from memory.
+    /// A write quorum has fsynced the log before this offset. The Raft state machine ignores it. It
+    /// is 0 unless the log is compacted and its replicas acknowledge before fsync.
     Offset synced_by_quorum = {};
-    /// Does the follower hold `previous`? The answer bears the question's number; 0 asks nothing.
+    /// If not 0, this Append is a probe that tests whether the follower has the position
+    /// `previous`, and this is its id. The response echoes the id.
     std::uint64_t question = 0;
-    RescueId rescue = {};
+    RecoveryId rescue = {};
     bool operator==(const Append&) const = default;
 };
 
 struct AppendReply {
     LeaderEpoch term;
-    /// False when the follower does not hold `previous`; `received` is then a hint where to try
-    /// next.
+    /// False if the follower lacks `previous`. `received` is then a hint for the next probe.
     bool is_accepted = false;
     std::uint64_t question = 0;
-    /// The `previous` that is answered, of a refusal.
+    /// In a rejection, the `previous` of the rejected Append.
     LogPosition refused;
-    /// Up to here the follower has the leader's log, on stable storage up to `persisted`.
+    /// The follower's log matches the leader's up to `received`, and is durable up to `persisted`.
     LogPosition received;
     LogPosition persisted;
-    /// As in Append: the start that the follower has on stable storage.
+    /// The follower's persisted log start offset. The Raft state machine ignores it.
     Offset log_start;
-    /// The follower's part in `Append::synced_by_quorum`: it has synced all before it.
+    /// The follower has synced the log before this offset. Input for `Append::synced_by_quorum`.
     Offset synced = {};
-    /// The epoch in which the follower's node supports the leader's (see FailureDetector), 0 for
-    /// not.
+    /// Identifies the period in which the follower promises not to vote against the leader
+    /// (failure_detector.h); 0 for no promise.
     std::uint64_t support = 0;
-    /// The follower lost its disk and does not yet have again what it held.
+    /// The follower lost its disk and has not caught up yet.
     bool is_refilling = false;
-    RescueId rescue = {};
+    RecoveryId rescue = {};
     bool operator==(const AppendReply&) const = default;
 };
 
-/// The entries that a follower lacks are gone from the leader's log: it is to begin anew at
-/// `start`, with the snapshot of what was before, where the group has one (InstallSnapshot, §5.3).
+/// Resets a follower's log to `start`, because the leader no longer has the entries that it lacks.
+/// If the group has a snapshot, the follower starts from that (InstallSnapshot, §5.3).
 struct Install {
     LeaderEpoch term;
     LogPosition start;
     Configuration configuration;
-    RescueId rescue = {};
+    RecoveryId rescue = {};
     bool operator==(const Install&) const = default;
 };
 
-/// "Stand for election now" (leadership transfer, §3.10).
+/// Makes the receiver start an election immediately (leadership transfer, §3.10).
 struct TimeoutNow {
     LeaderEpoch term;
-    RescueId rescue = {};
+    RecoveryId rescue = {};
     bool operator==(const TimeoutNow&) const = default;
 };
 
-/// "I lead no longer in this term": nobody needs to hold on to the sender, whose node lives.
+/// Announces that the sender no longer leads in `term`. Followers may then vote although its node
+/// is alive.
 struct Resigned {
     LeaderEpoch term;
-    RescueId rescue = {};
+    RecoveryId rescue = {};
     bool operator==(const Resigned&) const = default;
 };
 
 using Message =
     std::variant<VoteRequest, VoteReply, Append, AppendReply, Install, TimeoutNow, Resigned>;
 
-/// The rescue after which the sender's group began (unclean_recovery.h).
-[[nodiscard]] inline RescueId rescue_of(const Message& message) {
+/// Returns the id of the last unclean recovery that the sender adopted (unclean_recovery.h).
+[[nodiscard]] inline RecoveryId rescue_of(const Message& message) {
     return std::visit([](const auto& one) { return one.rescue; }, message);
 }
 
-/// Tells only what is committed: nobody waits for an answer to it.
+/// True for an Append that only announces the commit position and needs no response.
 [[nodiscard]] inline bool is_news(const Message& message) {
     const auto* append = std::get_if<Append>(&message);
     return append != nullptr && append->previous == append->end && append->question == 0;

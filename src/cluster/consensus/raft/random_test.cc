@@ -9,8 +9,8 @@
 namespace dlog::consensus::raft {
 namespace {
 
-/// One seeded life of a group: clients propose while nodes, disks and links fail and voters change;
-/// then all heals, and the group has to come together again.
+/// One seeded simulation of a group. Clients propose while nodes, disks and links fail and voters
+/// change. Then all faults heal, and the group must converge.
 class Life {
   public:
     explicit Life(std::uint64_t seed, bool spreads_records = false) : cluster_(seed) {
@@ -34,8 +34,8 @@ class Life {
         }
     }
 
-    /// The nodes fall into two parts again and again, some starting anew in between: one election
-    /// after the other, with leaders that others have deposed.
+    /// Repeatedly partitions the network and restarts some nodes, which causes many elections and
+    /// deposed leaders.
     void split(int turns) {
         for (int i = 0; i < turns; ++i) {
             cluster_.cut.clear();
@@ -51,7 +51,7 @@ class Life {
                     cluster_.cut.insert({other, one});
                 }
             }
-            // Leaders that have just been elected are cut off with what they began.
+            // Isolate newly elected leaders together with their uncommitted entries.
             const std::size_t terms = cluster_.leader_of.size();
             const std::int64_t lasts_ms = cluster_.random.between(5, 1200);
             for (std::int64_t ms = 0; ms < lasts_ms; ms += 5) {
@@ -62,13 +62,13 @@ class Life {
         }
     }
 
-    /// Nodes lose their power: several at once, or each when the others have what they answered
-    /// for.
+    /// Nodes lose power, either several at once or one at a time after the others have its
+    /// acknowledged records.
     void lose_power(int turns, bool at_once) {
         cluster_.faults = {.lost_percent = 10, .delay_ms_max = 10, .disk_ms_max = 100};
         for (int i = 0; i < turns; ++i) {
             for (const NodeId leader : cluster_.leaders()) {
-                // No faster than the disks are, or votes wait for them for seconds.
+                // Propose no faster than the disks write, or votes queue for seconds.
                 if (cluster_.nodes.at(leader).writing.size() < 3) cluster_.propose(leader);
             }
             cluster_.run_for(milliseconds(cluster_.random.between(0, 20)));
@@ -113,7 +113,7 @@ class Life {
         }
     }
 
-    /// Each record lies with as many as it was promised to, and no more than it takes.
+    /// Checks that each record has the required number of copies and no more than necessary.
     void check_copies(NodeId leader) {
         const Group& group = cluster_.group(leader);
         const std::size_t quorum = group.history().configuration().voters.write_quorum;
@@ -198,13 +198,13 @@ class Life {
         if (wanted.empty() || wanted.size() > 5) return;
         std::size_t quorum = any_quorum(static_cast<int>(wanted.size()));
         if (cluster_.spreads_records) {
-            // Committed records have as many copies as wanted, among as many nodes.
+            // Committed records have the required number of copies on distinct nodes.
             const Voters& now = cluster_.group(*leader).history().configuration().voters;
             if (wanted.size() != now.members.size()) return;
             quorum = now.write_quorum;
         }
-        // Where one replica is enough an election needs every vote, and a new disk has none before
-        // it has followed.
+        // With a write quorum of 1, an election needs every vote, and a rebuilt replica cannot vote
+        // until it has caught up.
         if (loses_disks_ && (quorum == 1 || wanted.size() == 1)) return;
         cluster_.step(*leader, SetLearners{.nodes = wanted});
         cluster_.run_for(milliseconds(cluster_.random.between(0, 300)));
@@ -234,7 +234,7 @@ std::uint64_t with_seeds(std::uint64_t count, const std::function<void(std::uint
     return seeds;
 }
 
-/// The promises that `trouble` broke, or that did not heal after it; empty if there are none.
+/// Returns the invariants violated during `trouble` or after healing, or an empty string.
 std::string broken_by(Life& life, const std::function<void()>& trouble) {
     try {
         trouble();
@@ -245,7 +245,7 @@ std::string broken_by(Life& life, const std::function<void()>& trouble) {
     }
 }
 
-/// The promises that were broken in one life; empty if there are none.
+/// Returns the invariants violated in one simulation, or an empty string.
 std::string live(Life& life, int turns, int splits = 0) {
     return broken_by(life, [&] {
         life.run(turns);
@@ -283,7 +283,7 @@ TEST_CASE("records that are spread have their copies through all of that") {
     CHECK(committed > seeds);
 }
 
-/// The promises that were broken while nodes that answer from memory lost their power.
+/// Returns the invariants violated when nodes that acknowledge before fsync lose power.
 std::string lose_power(std::uint64_t seed, bool at_once, bool is_memory_trusted = false) {
     Life life(seed);
     if (life.is_one_enough() && !at_once) return {};

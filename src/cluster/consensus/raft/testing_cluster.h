@@ -1,6 +1,6 @@
-/// Whole groups for tests: replicas with clocks that drift, disks that take time and lose what they
-/// had not finished, and a network that loses, repeats, delays and reorders; and the checks of what
-/// Raft promises, made after every event.
+/// Simulated Raft groups for tests: drifting clocks, slow disks that lose unfinished writes, and a
+/// network that drops, duplicates, delays and reorders. Raft's invariants are checked after every
+/// event.
 #pragma once
 
 #include <algorithm>
@@ -30,10 +30,10 @@ inline const Configuration kThreeVoters =
 }
 
 using Value = std::uint64_t;
-/// Marks a value that only other nodes hold, where records are spread: here is its outline.
+/// Marks a placeholder under record-level replication: only other nodes hold the value.
 inline constexpr Value kOutlined = Value{1} << 63;
 
-/// A promise of Raft, or of this harness, was broken.
+/// An invariant of Raft or of this harness was violated.
 struct Broken : std::runtime_error {
     using std::runtime_error::runtime_error;
 };
@@ -91,8 +91,8 @@ class TestCluster {
         NodeId id;
         std::uint64_t incarnation = 0;
         bool is_up = false;
-        /// Counts its disks, and lives that answered from memory; what was under way from or to a
-        /// node is lost with one.
+        /// Incremented for each new disk and each run that acknowledged before fsync. That drops
+        /// the node's messages in flight.
         std::uint64_t disk = 0;
         Configuration refills_among;
         bool is_newcomer = false;
@@ -116,16 +116,14 @@ class TestCluster {
 
     void restart(NodeId id);
 
-    /// The dead node starts with an empty disk, under its number. Nothing happens while one more
-    /// loss than was promised to be survived would be too many.
+    /// Restarts a crashed node with an empty disk and the same id. Does nothing if that would
+    /// exceed the tolerated number of lost disks.
     void replace_disk(NodeId id);
 
-    /// A node that does not vote any more, and is not to again, forgets the group, as it does some
-    /// time after it has left.
+    /// Deletes the group on a node that has permanently left it, as a real node eventually does.
     void forget_group(NodeId id);
 
-    /// The process dies; what it was writing is done in part: some writes, and of the next its
-    /// first records.
+    /// Crashes the process. Some pending writes complete, and the next one partly.
     void crash(NodeId id);
 
     /// The log's writes fail. Votes are written elsewhere.
@@ -135,10 +133,10 @@ class TestCluster {
 
     void step(NodeId id, const Input& input, std::vector<Value> values = {});
 
-    /// Appends one record at a leader; false when it is none.
+    /// Appends one record. Returns false if the node is not a leader.
     bool propose(NodeId id);
 
-    /// Forgets records that are committed, as retention does.
+    /// Deletes committed records, as retention does.
     void trim(NodeId id);
 
     void run_for(Duration span);
@@ -148,7 +146,7 @@ class TestCluster {
     [[nodiscard]] std::optional<NodeId> leader() const;
     [[nodiscard]] const Group& group(NodeId id) const { return *nodes.at(id).group; }
 
-    /// A line a node, for a test that failed.
+    /// Returns one line per node, for failure output.
     [[nodiscard]] std::string describe() const;
 
     Instant now{1'000'000'000};
@@ -157,32 +155,33 @@ class TestCluster {
     GroupOptions group_options;
     Faults faults;
     std::map<NodeId, Node> nodes;
-    /// Directed links that carry nothing.
+    /// Directed links that drop all messages.
     std::set<std::pair<NodeId, NodeId>> cut;
     /// The committed entries by offset, with their terms.
     std::vector<std::pair<Value, LeaderEpoch>> committed;
     std::map<LeaderEpoch, NodeId> leader_of;
     Value last_value = 0;
     std::uint64_t messages = 0;
-    /// Read for followers.
+    /// The number of records read for followers.
     std::uint64_t loaded_records = 0;
     std::uint64_t forgetful = 0;
-    /// Planted bugs: what a disk says is done before it is.
+    /// Injected bugs: the disk reports a write as done too early.
     bool is_vote_forgotten = false;
     bool is_flush_skipped = false;
-    /// A node with an empty disk takes part as if nothing had happened.
+    /// A node with an empty disk votes without a rebuild.
     bool is_refill_skipped = false;
-    /// Outlines go to followers before what they stand for is committed.
+    /// Followers get placeholders before the records are committed.
     bool is_outlined_early = false;
 
-    /// Replicas answer for what is in their memory, which goes with the power.
+    /// Replicas acknowledge before fsync, so a power failure loses records.
     bool answers_from_memory = false;
-    /// Whether so many nodes lose power together that committed records may go.
+    /// Whether enough nodes lose power together that committed records can be lost.
     bool may_lose_committed = false;
 
-    /// Each record lies with a write quorum and no more.
+    /// Each record is stored on a write quorum only.
     bool spreads_records = false;
-    /// On how many disks of those who vote at `node` the committed record at `offset` lies.
+    /// Counts the voters, in the configuration of `node`, that store the committed record at
+    /// `offset`.
     [[nodiscard]] std::size_t copies_of(Offset offset, NodeId node) const;
 
   private:
@@ -199,12 +198,12 @@ class TestCluster {
 
     void perform(Node& node, const Effects& effects, const std::vector<Value>& values);
 
-    static void begin_anew(std::optional<TestLog>& log, const Install& install);
+    static void restart_empty(std::optional<TestLog>& log, const Install& install);
 
     void load(NodeId id, const Load& load);
     void follow_start(NodeId id, NodeId waiting);
     void trim_to(NodeId id, Offset to);
-    /// The value without its mark: of this node, or of any other that has it.
+    /// Returns the full value from this node or from any other that has it.
     [[nodiscard]] std::optional<Value> find_whole(const Node& reader, Offset offset) const;
     void send(Node& node, const Outgoing& outgoing, const std::vector<Value>& values);
 
@@ -217,7 +216,7 @@ class TestCluster {
 
     void report(Node& node, const DiskWrite& done);
 
-    /// Sees to it that the node steps when its next deadline comes, by its own clock.
+    /// Schedules a step for the node's next deadline, by its own clock.
     void wake(Node& node);
 
     void tick(Node& node);
@@ -225,7 +224,7 @@ class TestCluster {
     void heartbeat(Node& node, const FailureDetector::Effects& effects);
 
     [[nodiscard]] bool may_lose_disk(NodeId id) const;
-    /// As a cluster's metadata knows them: every node that may vote, or is to.
+    /// Returns every current or future voter, as the cluster metadata would list them.
     [[nodiscard]] Configuration all_voters() const;
 
     void check(Node& node, Role before, LogPosition committed_before);

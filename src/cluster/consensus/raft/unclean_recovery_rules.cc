@@ -9,13 +9,14 @@ namespace dlog::consensus::raft {
 
 namespace {
 
-/// A replica that has missed more elections than this copies the log anew.
-constexpr std::size_t kEpochsToldMost = 16;
-/// Leaves room for the elections after the last rescue.
-constexpr std::int32_t kRescueTermMost = INT32_MAX - 100 * kRescueTermGap;
+/// The number of most recent epochs that a replica reports. A replica that has missed more
+/// elections than this copies the whole log again.
+constexpr std::size_t kEpochsToldMax = 16;
+/// Leaves terms for ordinary elections after the last possible unclean recovery.
+constexpr std::int32_t kRecoveryTermMax = INT32_MAX - 100 * kRecoveryTermGap;
 
-/// Whether `holds(voters, count)` for each set of voters, where `count` of them have a report that
-/// `counts`.
+/// True if `holds(voters, count)` for each voter set, where `count` is the number of its voters
+/// whose report satisfies `counts`.
 template <class Counts, class Holds>
 bool in_each_set(const Configuration& configuration, std::span<const ReplicaReport> reports,
                  Counts counts, Holds holds) {
@@ -29,9 +30,9 @@ bool in_each_set(const Configuration& configuration, std::span<const ReplicaRepo
            (!configuration.is_joint() || in_set(configuration.outgoing));
 }
 
-/// The greatest position that this log and the survivor's both go through. Returns nothing if they
-/// have none of the told epochs in common.
-std::optional<LogPosition> shared_position(const Rescue& rescue, const History& history) {
+/// Returns the greatest position that this log shares with the survivor's, or nullopt if it has
+/// none of the survivor's reported epochs.
+std::optional<LogPosition> shared_position(const UncleanRecovery& rescue, const History& history) {
     Offset end = rescue.end;
     for (auto epoch = rescue.epochs.rbegin(); epoch != rescue.epochs.rend(); ++epoch) {
         const LogPosition own = history.nearest({epoch->term, end});
@@ -41,10 +42,10 @@ std::optional<LogPosition> shared_position(const Rescue& rescue, const History& 
     return std::nullopt;
 }
 
-GroupState survive(const Rescue& rescue, const GroupState& state, History history) {
+GroupState survive(const UncleanRecovery& rescue, const GroupState& state, History history) {
     const LeaderEpoch own = std::max(state.ballot.term, history.end().term);
     const LeaderEpoch term =
-        std::max(rescue.term, own + (own.value < kRescueTermMost ? kRescueTermGap : 1));
+        std::max(rescue.term, own + (own.value < kRecoveryTermMax ? kRecoveryTermGap : 1));
     history.begin_epoch({.term = term,
                          .start = history.end().end,
                          .configuration = make_configuration({&rescue.survivor, 1})});
@@ -63,13 +64,13 @@ ReplicaReport report_of(NodeId node, const GroupState& state, const History& his
                          .end = history.end().end,
                          .configuration = history.configuration()};
     const auto epochs = history.epochs();
-    for (const Epoch& epoch : epochs.last(std::min(epochs.size(), kEpochsToldMost))) {
+    for (const Epoch& epoch : epochs.last(std::min(epochs.size(), kEpochsToldMax))) {
         report.epochs.push_back({epoch.term, epoch.start});
     }
     return report;
 }
 
-Diagnosis diagnose(std::span<const ReplicaReport> reports, RescueId current) {
+Diagnosis diagnose(std::span<const ReplicaReport> reports, RecoveryId current) {
     DLOG_ASSERT(!reports.empty());
     const auto is_current = [&](const ReplicaReport& report) { return report.rescue == current; };
     const auto may_vote = [&](const ReplicaReport& report) {
@@ -82,7 +83,8 @@ Diagnosis diagnose(std::span<const ReplicaReport> reports, RescueId current) {
         if (!is_current(report) || !report.leader) continue;
         const bool is_leader_heard =
             std::ranges::find(reports, *report.leader, &ReplicaReport::node) != reports.end();
-        // A leader that only its followers hear may be at work.
+        // A leader that sent no report but is in contact with its followers may still be
+        // committing.
         if (report.may_commit || !is_leader_heard) return {.survivor = &best};
         has_leader = has_leader || report.leader == report.node;
     }
@@ -92,32 +94,34 @@ Diagnosis diagnose(std::span<const ReplicaReport> reports, RescueId current) {
     const bool may_commit =
         in_each_set(best.configuration, reports, is_current,
                     [](const Voters& voters, auto count) { return count >= voters.write_quorum; });
-    return {.needs_rescue = !(may_elect || has_leader) || !may_commit,
+    return {.needs_recovery = !(may_elect || has_leader) || !may_commit,
             .may_lose = !may_elect,
             .survivor = &best};
 }
 
-std::optional<Rescue> plan_rescue(RescueId id, const ReplicaReport& survivor,
-                                  std::span<const ReplicaReport> reports, LeaderEpoch known) {
-    DLOG_ASSERT(id != RescueId{} && !survivor.epochs.empty(), id);
+std::optional<UncleanRecovery> plan_recovery(RecoveryId id, const ReplicaReport& survivor,
+                                             std::span<const ReplicaReport> reports,
+                                             LeaderEpoch known) {
+    DLOG_ASSERT(id != RecoveryId{} && !survivor.epochs.empty(), id);
     for (const ReplicaReport& report : reports) known = std::max(known, report.term);
-    if (known.value >= kRescueTermMost) return std::nullopt;
-    // A round number shows people which epochs began with a rescue.
-    const std::int32_t term = (std::max(known.value, 0) / kRescueTermGap + 2) * kRescueTermGap;
-    return Rescue{.id = id,
-                  .previous = survivor.rescue,
-                  .survivor = survivor.node,
-                  .term = LeaderEpoch(term),
-                  .epochs = survivor.epochs,
-                  .end = survivor.end};
+    if (known.value >= kRecoveryTermMax) return std::nullopt;
+    // A round number lets operators recognize the epochs that an unclean recovery started.
+    const std::int32_t term = (std::max(known.value, 0) / kRecoveryTermGap + 2) * kRecoveryTermGap;
+    DLOG_ASSERT(term - kRecoveryTermGap >= known.value, term, known);
+    return UncleanRecovery{.id = id,
+                           .previous = survivor.rescue,
+                           .survivor = survivor.node,
+                           .term = LeaderEpoch(term),
+                           .epochs = survivor.epochs,
+                           .end = survivor.end};
 }
 
-Adoption adopt(const Rescue& rescue, const GroupState& state, History history,
+Adoption adopt(const UncleanRecovery& rescue, const GroupState& state, History history,
                const Adopter& adopter) {
     DLOG_ASSERT(state.rescue != rescue.id, rescue.id);
     const Offset start = history.start().end;
     const Offset end = history.end().end;
-    if (rescue.id != RescueId{} && adopter.self == rescue.survivor) {
+    if (rescue.id != RecoveryId{} && adopter.self == rescue.survivor) {
         return {.state = survive(rescue, state, std::move(history)),
                 .keeps_log = true,
                 .lost_from = end};
@@ -129,7 +133,7 @@ Adoption adopt(const Rescue& rescue, const GroupState& state, History history,
                                 .is_newcomer = true,
                                 .rescue = rescue.id},
                       .lost_from = std::clamp(shared ? shared->end : first_told, start, end)};
-    // Equal positions prove equal logs only within one group (§3.5).
+    // Equal positions imply equal logs only under the same recovery id (§3.5).
     adoption.keeps_log =
         adopter.may_keep_log && state.rescue == rescue.previous && shared && shared->end == end;
     if (adoption.keeps_log) {

@@ -29,16 +29,16 @@ ReplicaReport voter(int node, const History& log) {
 TEST_CASE("a group needs a rescue only if it can neither commit nor elect") {
     const History log = log_of({{1, 0}}, 5);
     std::vector reports{voter(1, log), voter(2, log)};
-    CHECK(!diagnose(reports, {}).needs_rescue);
+    CHECK(!diagnose(reports, {}).needs_recovery);
     reports[1].may_vote = false;
-    CHECK(diagnose(reports, {}).needs_rescue);
+    CHECK(diagnose(reports, {}).needs_recovery);
     CHECK(diagnose(reports, {}).may_lose);
     // The leader may be cut off from the controller only.
     reports[0].leader = NodeId(3);
-    CHECK(!diagnose(reports, {}).needs_rescue);
+    CHECK(!diagnose(reports, {}).needs_recovery);
 
     const std::vector alone{voter(1, log_of({{1, 0}}, 5, 3))};
-    CHECK(diagnose(alone, {}).needs_rescue);
+    CHECK(diagnose(alone, {}).needs_recovery);
     CHECK(!diagnose(alone, {}).may_lose);
 }
 
@@ -49,9 +49,10 @@ TEST_CASE("the replica with the latest log survives, not the one with the longes
 
 TEST_CASE("after a rescue a replica keeps its log only if the survivor has all of it") {
     const std::vector reports{voter(1, log_of({{1, 0}, {2, 4}}, 6))};
-    const Rescue rescue = plan_rescue(RescueId(7), reports[0], reports, kNoEpoch).value();
-    CHECK(rescue.term.value >= kRescueTermGap);
-    const auto adopt_on = [&](int node, History log, RescueId own = {}) {
+    const UncleanRecovery rescue =
+        plan_recovery(RecoveryId(7), reports[0], reports, kNoEpoch).value();
+    CHECK(rescue.term.value >= kRecoveryTermGap);
+    const auto adopt_on = [&](int node, History log, RecoveryId own = {}) {
         return adopt(rescue, {.ballot = {}, .epochs = {}, .rescue = own}, std::move(log),
                      {.self = NodeId(node), .voters = make_configuration(kNodes)});
     };
@@ -62,7 +63,7 @@ TEST_CASE("after a rescue a replica keeps its log only if the survivor has all o
     const Adoption behind = adopt_on(2, log_of({{1, 0}}, 3));
     CHECK(behind.keeps_log);
     CHECK(behind.state.is_newcomer);
-    CHECK(!adopt_on(2, log_of({{1, 0}}, 3), RescueId(5)).keeps_log);
+    CHECK(!adopt_on(2, log_of({{1, 0}}, 3), RecoveryId(5)).keeps_log);
 
     const Adoption ahead = adopt_on(2, log_of({{1, 0}, {2, 4}, {3, 8}}, 10));
     CHECK(!ahead.keeps_log);

@@ -62,8 +62,8 @@ WireMessage to_wire(const AppendReply& reply) {
     wire.term = reply.term.value;
     wire.is_accepted = reply.is_accepted;
     wire.question = static_cast<std::int64_t>(reply.question);
-    wire.refused_term = reply.refused.term.value;
-    wire.refused_offset = reply.refused.end.value;
+    wire.rejected_term = reply.refused.term.value;
+    wire.rejected_offset = reply.refused.end.value;
     wire.received_term = reply.received.term.value;
     wire.received_offset = reply.received.end.value;
     wire.persisted_term = reply.persisted.term.value;
@@ -131,7 +131,7 @@ std::optional<Message> from_wire(const AppendRecord& wire) {
 
 std::optional<Message> from_wire(const AppendReplyRecord& wire) {
     const bool is_in_bounds = is_term(wire.term) &&
-                              is_position(wire.refused_term, wire.refused_offset) &&
+                              is_position(wire.rejected_term, wire.rejected_offset) &&
                               is_position(wire.received_term, wire.received_offset) &&
                               is_position(wire.persisted_term, wire.persisted_offset) &&
                               wire.log_start >= 0 && wire.synced >= 0;
@@ -139,7 +139,7 @@ std::optional<Message> from_wire(const AppendReplyRecord& wire) {
     return AppendReply{.term = LeaderEpoch(wire.term),
                        .is_accepted = wire.is_accepted,
                        .question = static_cast<std::uint64_t>(wire.question),
-                       .refused = position(wire.refused_term, wire.refused_offset),
+                       .refused = position(wire.rejected_term, wire.rejected_offset),
                        .received = position(wire.received_term, wire.received_offset),
                        .persisted = position(wire.persisted_term, wire.persisted_offset),
                        .log_start = Offset(wire.log_start),
@@ -181,7 +181,7 @@ Result<Message> decode_message(ByteView bytes) {
     std::optional<Message> message =
         std::visit([](const auto& one) { return from_wire(one); }, wire);
     if (!message) return std::unexpected(Error::kMalformed);
-    const RescueId rescue(std::visit([](const auto& one) { return one.rescue; }, wire));
+    const RecoveryId rescue(std::visit([](const auto& one) { return one.rescue; }, wire));
     std::visit([rescue](auto& one) { one.rescue = rescue; }, *message);
     return std::move(*message);
 }
@@ -202,7 +202,7 @@ void encode_heartbeat(protocol::Writer& writer, const Heartbeat& heartbeat) {
 Result<Heartbeat> decode_heartbeat(ByteView bytes) {
     DLOG_TRY_ASSIGN(const auto record, read_wire<std::variant<HeartbeatRecord>>(bytes));
     const HeartbeatRecord& wire = std::get<HeartbeatRecord>(record);
-    // An hour is more than anyone waits, and cannot overflow what it is added to.
+    // One hour exceeds any real timeout, and adding it to `echo` cannot overflow.
     const bool is_in_bounds = wire.incarnation > 0 && wire.support_for >= 0 &&
                               wire.support_for <= seconds(3'600).ns && wire.sent_at >= 0 &&
                               wire.echo >= 0 && wire.echo < INT64_MAX / 2 && wire.phase >= 0 &&

@@ -1,4 +1,4 @@
-/// Messages and heartbeats as bytes. The structs on the wire are generated from
+/// Serialization of Raft messages and heartbeats. The wire structs are generated from
 /// schema/raft_messages.kafka.
 #pragma once
 
@@ -11,8 +11,8 @@
 namespace dlog::consensus::raft {
 
 void encode_message(protocol::Writer& writer, const Message& message);
-/// All of `bytes`. A decoded message is within the bounds that a Group relies on: terms and offsets
-/// are not negative but for the start of a log, configurations are valid.
+/// Decodes all of `bytes` and checks the bounds that Group relies on: offsets are not negative,
+/// terms are at least -1 (an empty log), and configurations are valid.
 [[nodiscard]] Result<Message> decode_message(ByteView bytes);
 
 void encode_heartbeat(protocol::Writer& writer, const Heartbeat& heartbeat);

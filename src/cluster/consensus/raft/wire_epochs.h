@@ -1,5 +1,5 @@
-/// Epochs and configurations in generated structs. Several records have them, each as structs of
-/// its own with the same fields.
+/// Converts epochs and configurations to and from generated structs. These are templates because
+/// each record type has its own structs with the same fields.
 #pragma once
 
 #include <algorithm>
@@ -9,12 +9,12 @@
 
 #include "base/bytes.h"
 #include "consensus/error.h"
-#include "consensus/raft/history.h"
+#include "consensus/raft/epoch_history.h"
 #include "protocol/record_variant.h"
 
 namespace dlog::consensus::raft {
 
-/// All of `bytes` as one of the records that Variant names.
+/// Decodes all of `bytes` as one of the record types in Variant.
 template <class Variant>
 [[nodiscard]] Result<Variant> read_wire(ByteView bytes) {
     auto record = protocol::read_record<Variant>(bytes);
@@ -23,7 +23,7 @@ template <class Variant>
     return std::unexpected(is_newer ? Error::kUnsupportedVersion : Error::kMalformed);
 }
 
-/// Terms above this are refused: whoever is to stand next needs room for the next slot.
+/// Larger terms are rejected, so that a candidate can skip up to kSlots terms without overflow.
 inline constexpr std::int32_t kTermMax = INT32_MAX - 2 * kSlots;
 
 [[nodiscard]] constexpr bool is_term(std::int32_t term) {
@@ -57,7 +57,7 @@ template <class Voter>
     return voters;
 }
 
-/// Maybe not valid: the caller checks.
+/// The result is not validated. The caller must check it.
 template <class Wire>
 [[nodiscard]] Configuration take_configuration(const Wire& wire) {
     return {.voters = take_voters(wire.voters, wire.write_quorum),
@@ -74,7 +74,7 @@ void put_epochs(const std::vector<Epoch>& epochs, std::vector<Wire>& wires) {
     }
 }
 
-/// Ascending in term and start, configurations valid; empty and false otherwise.
+/// Returns false unless the epochs ascend in term and start offset and have valid configurations.
 template <class Wire>
 [[nodiscard]] bool take_epochs(const std::vector<Wire>& wires, std::vector<Epoch>& epochs) {
     for (const Wire& wire : wires) {

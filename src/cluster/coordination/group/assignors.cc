@@ -13,7 +13,8 @@ namespace {
 
 using MemberIndex = std::uint32_t;
 constexpr MemberIndex kNobody = UINT32_MAX;
-/// As in Kafka: each round about halves what is still uneven.
+/// The maximum number of balancing passes, as in Kafka. Each pass roughly halves the remaining
+/// imbalance.
 constexpr int kRoundsMax = 16;
 
 struct Partition {
@@ -21,14 +22,14 @@ struct Partition {
     std::int32_t number = 0;
 };
 
-/// The topics that have the same subscribers: whom a partition of any of them goes to is the same.
+/// Topics that have the same subscribers, so their partitions are interchangeable.
 struct Pool {
     std::vector<MemberIndex> subscribers;
     std::vector<std::uint32_t> topics;
     std::size_t partition_count = 0;
 };
 
-/// Members in order of their shares: (how many, who).
+/// Members ordered by load, as (partition count, member) pairs.
 using Shares = std::set<std::pair<std::size_t, MemberIndex>>;
 
 std::vector<MemberIndex> all_members(std::span<const AssignorMember> members) {
@@ -86,7 +87,8 @@ class UniformAssignment {
             pools_.push_back(std::move(pool));
             pools_.back().subscribers = who;
         }
-        // Where there is most for each subscriber there is least choice.
+        // Assign the topic pools with the most partitions per subscriber first, because they are
+        // the most constrained.
         std::ranges::sort(pools_, [](const Pool& left, const Pool& right) {
             const std::size_t a = left.partition_count * right.subscribers.size();
             const std::size_t b = right.partition_count * left.subscribers.size();
@@ -96,8 +98,7 @@ class UniformAssignment {
         unowned_.resize(pools_.size());
     }
 
-    /// The present owner of each partition of each topic: every partition stays where it is, if it
-    /// may.
+    /// Returns the current owner of each partition. A partition keeps its owner if that is valid.
     [[nodiscard]] std::vector<std::vector<MemberIndex>> find_owners() const {
         std::vector<std::vector<MemberIndex>> owners(topics_.size());
         std::map<TopicId, std::uint32_t> index_of;
@@ -158,7 +159,7 @@ class UniformAssignment {
         }
     }
 
-    /// Moves partitions of this pool, one at a time, from who has most to who has least.
+    /// Moves this pool's partitions one by one from the most to the least loaded member.
     bool even_out(std::size_t pool) {
         Shares takers = shares_of(pools_[pool].subscribers);
         Shares givers = takers;
@@ -200,9 +201,9 @@ class UniformAssignment {
     std::span<const AssignorTopic> topics_;
     std::span<const AssignorMember> members_;
     std::vector<Pool> pools_;
-    std::vector<std::vector<Partition>> unowned_;  ///< Of each pool.
+    std::vector<std::vector<Partition>> unowned_;  ///< Indexed by pool.
     std::vector<std::size_t> share_;               ///< How many partitions each member holds.
-    std::vector<std::vector<std::vector<Partition>>> held_;  ///< Of each member, of each pool.
+    std::vector<std::vector<std::vector<Partition>>> held_;  ///< Indexed by member, then by pool.
 };
 
 }  // namespace

@@ -1,4 +1,4 @@
-/// Chooses which member reads which partition: the server's assignors (KIP-848).
+/// Server-side assignors (KIP-848), which assign partitions to group members.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,7 @@
 
 namespace dlog::coordination {
 
-/// Partitions by topic. The numbers of a topic ascend, without doubles; no topic is without any.
+/// Partitions by topic. Each list is sorted, free of duplicates and not empty.
 using PartitionSet = std::map<TopicId, std::vector<std::int32_t>>;
 
 struct AssignorTopic {
@@ -22,28 +22,28 @@ struct AssignorTopic {
 struct AssignorMember {
     std::string_view id;
     std::optional<std::string_view> instance_id;
-    /// The subscribed topics: indexes into the topics, ascending, without doubles.
+    /// The subscribed topics, as sorted, unique indexes into the assignor's `topics` argument.
     std::vector<std::uint32_t> topics;
-    /// The partitions that it has so far. The set may hold anything. Never null.
+    /// The member's previous assignment, which may contain invalid partitions. Never null.
     const PartitionSet* current = nullptr;
 };
 
-/// One entry a member, in the order of `members`. Each partition of each topic that has subscribers
-/// is given to one of them. The same arguments give the same result.
+/// Returns one entry per member, in the order of `members`. Each partition of a subscribed topic is
+/// assigned to one of its subscribers. The result is deterministic.
 using Assignor = std::vector<PartitionSet>(std::span<const AssignorTopic> topics,
                                            std::span<const AssignorMember> members);
 
-/// Shares out evenly, and moves no more than that takes. When all members are subscribed to the
-/// same topics their shares differ by one at most, and the fewest possible partitions move.
-/// Otherwise no partition could be moved alone to a member with at least two fewer, unless the
-/// search for such moves is given up after a number of rounds, as Kafka does.
+/// Balances partitions across members with minimal movement. With identical subscriptions,
+/// partition counts differ by at most one and the fewest possible partitions move. Otherwise, no
+/// single partition could move to a member with at least two fewer, unless the search stops at its
+/// round limit, as in Kafka.
 Assignor assign_uniformly;
-/// Gives each subscriber of a topic a range of its partitions. The order of the members is the same
-/// for all topics: static members by instance id, then the others by member id. So topics with as
-/// many partitions and the same subscribers are shared out alike.
+/// Assigns each subscriber of a topic a range of its partitions. Members have the same order for
+/// all topics: static members by instance id, then the others by member id. Topics with the same
+/// partition count and the same subscribers are therefore assigned identically.
 Assignor assign_ranges;
 
-/// Null when there is none of this name.
+/// Returns null if no assignor has this name.
 [[nodiscard]] Assignor* find_assignor(std::string_view name);
 
 }  // namespace dlog::coordination

@@ -3,7 +3,6 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
-#include <deque>
 #include <numeric>
 #include <string>
 #include <utility>
@@ -18,7 +17,7 @@ TopicId topic_id(std::uint32_t topic) {
     return {1, topic + 1};
 }
 
-/// A group that is assigned again and again.
+/// A group that is reassigned repeatedly.
 struct Cast {
     struct Member {
         std::string id;
@@ -26,7 +25,7 @@ struct Cast {
         std::vector<std::uint32_t> topics;
         PartitionSet target;
     };
-    std::vector<std::int32_t> partition_counts;  // Of each topic.
+    std::vector<std::int32_t> partition_counts;  // Indexed by topic.
     std::vector<Member> members;
 
     void assign(Assignor& assignor) {
@@ -50,7 +49,7 @@ struct Cast {
         for (const auto& [id, numbers] : members[member].target) result += numbers.size();
         return result;
     }
-    /// No partition twice, each member's in order.
+    /// Also checks that no partition is assigned twice and that each member's are sorted.
     [[nodiscard]] std::map<std::pair<TopicId, std::int32_t>, std::string> owners() const {
         std::map<std::pair<TopicId, std::int32_t>, std::string> result;
         bool is_sound = true;
@@ -68,7 +67,7 @@ struct Cast {
     [[nodiscard]] bool wants(std::size_t member, std::uint32_t topic) const {
         return std::ranges::find(members[member].topics, topic) != members[member].topics.end();
     }
-    /// Exactly the partitions of the topics that somebody is subscribed to, each at a subscriber.
+    /// Checks that exactly the subscribed topics' partitions are assigned, each to a subscriber.
     void check_complete() const {
         std::size_t expected = 0;
         for (std::uint32_t topic = 0; topic < partition_counts.size(); ++topic) {
@@ -89,7 +88,7 @@ struct Cast {
         }
         REQUIRE(is_sound);
     }
-    /// Whether one partition could go from a member to one with at least two fewer.
+    /// Returns true if a partition could move to a member that has at least two fewer.
     [[nodiscard]] bool could_be_more_even() const {
         for (std::size_t giver = 0; giver < members.size(); ++giver) {
             for (const auto& [id, numbers] : members[giver].target) {
@@ -103,7 +102,7 @@ struct Cast {
     }
 };
 
-/// How many partitions have another owner than before, of those whose owner is still there.
+/// Counts the partitions that moved, among those whose previous owner is still a member.
 template <class Owners>
 std::size_t moved(const Owners& before, const Owners& after, const Cast& cast) {
     std::size_t result = 0;
@@ -248,7 +247,8 @@ TEST_CASE("uniform: with like subscriptions the shares differ by one and the few
             const auto total = static_cast<std::size_t>(
                 std::accumulate(cast.partition_counts.begin(), cast.partition_counts.end(), 0));
             const std::size_t least = total / cast.members.size();
-            // A member with more than its share gives away the rest. As many as possible keep one.
+            // A member gives up the partitions above its share. As many members as possible keep
+            // one extra.
             std::size_t must_move = 0;
             std::size_t larger_shares = total % cast.members.size();
             for (std::size_t i = 0; i < cast.members.size(); ++i) {

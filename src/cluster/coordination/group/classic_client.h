@@ -1,4 +1,4 @@
-/// For tests: a consumer of the classic protocol, which answers to nothing but what it is told.
+/// A test consumer for the classic protocol, driven only by the coordinator's responses.
 #pragma once
 
 #include <map>
@@ -15,7 +15,7 @@ namespace dlog::coordination::test {
 struct ClassicClient {
     std::string id = {};
     std::optional<std::string> instance = {};
-    /// Keeps what it has while it joins; otherwise it gives all up first.
+    /// A cooperative consumer keeps its partitions while it rejoins. An eager one revokes them all.
     bool is_cooperative = false;
     std::vector<std::string> topics = {"orders"};
 
@@ -23,7 +23,8 @@ struct ClassicClient {
     Holding holding = {};
     std::optional<Ticket> joining = {};
     std::optional<Ticket> syncing = {};
-    bool is_member = false;  ///< Has synced in its generation, and need not join again.
+    /// The client has completed SyncGroup in its generation, and need not rejoin.
+    bool is_member = false;
 
     void abandon() {
         generation = -1;
@@ -32,7 +33,7 @@ struct ClassicClient {
         syncing.reset();
         is_member = false;
     }
-    /// Acts on the answers and the time.
+    /// Handles pending responses, then sends the next heartbeat or JoinGroup.
     void act(World& world) {
         if (joining) {
             hear_join(world);
@@ -68,18 +69,18 @@ struct ClassicClient {
                               .protocols = {{name, subscribe(world.topics)}},
                               .version = 9});
     }
-    /// False: it has to join again.
+    /// Returns false if the client must rejoin.
     bool hear(ErrorCode error) {
         if (error == ErrorCode::kNone) return true;
         if (error == ErrorCode::kRebalanceInProgress) return false;
-        // The coordinator may have given its partitions to others.
+        // The coordinator may have reassigned this client's partitions.
         abandon();
         if (error != ErrorCode::kIllegalGeneration) id.clear();
         return false;
     }
     void hear_join(World& world) {
         if (!world.replies.contains(*joining)) {
-            if (!world.waits(*joining)) joining.reset();  // The coordinator began anew.
+            if (!world.waits(*joining)) joining.reset();  // The coordinator restarted.
             return;
         }
         const auto response = world.joined(*joining);
@@ -93,8 +94,8 @@ struct ClassicClient {
         if (response.leader == id) assignments = assign(world, response);
         syncing = world.sync(id, generation, assignments);
     }
-    /// Each partition to one of those who want its topic in turn; what one owns and another is to
-    /// have is with nobody until the next time, when members are cooperative.
+    /// Assigns partitions round-robin to each topic's subscribers. With cooperative members, a
+    /// partition that changes owner stays unassigned until the next rebalance.
     static std::map<std::string, std::string> assign(World& world,
                                                      const protocol::JoinGroupResponse& response) {
         std::map<std::string, std::map<std::string, std::vector<std::int32_t>>> shares;
@@ -150,7 +151,7 @@ struct ClassicClient {
             if (!world.topics.find(each.topic, topic)) continue;
             for (const std::int32_t number : each.partitions) told.emplace(topic.id, number);
         }
-        // A member that has given up partitions says so by joining again.
+        // A member acknowledges revoked partitions by rejoining.
         is_member = std::ranges::includes(told, holding);
         holding = std::move(told);
     }

@@ -15,8 +15,8 @@ namespace {
 using RequestProtocols = std::vector<protocol::JoinGroupRequest::JoinGroupRequestProtocol>;
 using protocol::ErrorCode;
 
-/// Calls `visit` with each topic of a subscription of the consumer's protocol. Only the fields of
-/// version 0 are read, with which all versions begin. False when they make no sense.
+/// Calls `visit` for each topic in a consumer protocol subscription. Reads only the version 0
+/// fields, which all versions start with. Returns false if they are malformed.
 template <class Visit>
 bool visit_topics(ByteView subscription, Visit visit) {
     protocol::Reader reader(subscription);
@@ -202,7 +202,7 @@ std::string ClassicGroup::elect_protocol() const {
         const auto choice = std::ranges::find_if(member.protocols, [this](const auto& each) {
             return supporters_.find(each.name)->second == members_.size();
         });
-        // No member is let in without a protocol that all have.
+        // A member is admitted only if it shares a protocol with all other members.
         DLOG_ASSERT(choice != member.protocols.end(), member_id);
         ++votes[choice->name];
     }
@@ -250,7 +250,7 @@ std::vector<bool> ClassicGroup::subscribed(const std::vector<std::string_view>& 
         });
         if (!understood) return std::vector<bool>(topics.size(), true);
     }
-    // A topic that is asked for twice is answered the same twice.
+    // A topic that is listed twice gets the same result both times.
     for (std::size_t i = 0; i < topics.size(); ++i) result[i] = result[wanted.at(topics[i])];
     return result;
 }
@@ -266,7 +266,7 @@ GroupRecord ClassicGroup::record() const {
     value.current_state_timestamp = state_since.ms;
     std::vector<Buffer> backing;
     for (const auto& [member_id, member] : members_) {
-        // Before the first generation nobody is a member for good.
+        // Members are not persisted before the first generation.
         if (!protocol_name) break;
         backing.push_back(member.metadata(*protocol_name));
         auto& out = value.members.emplace_back();

@@ -1,4 +1,4 @@
-/// All classic groups, and what requests and time do to them.
+/// All classic groups, with their request and timeout handling.
 #pragma once
 
 #include <cstdint>
@@ -9,15 +9,15 @@
 #include <vector>
 
 #include "coordination/group/classic_group.h"
+#include "coordination/group/deadlines.h"
 #include "coordination/group/input.h"
 #include "coordination/group/step.h"
-#include "coordination/group/timetable.h"
 
 namespace dlog::coordination {
 
-/// Kafka's classic protocol, KIP-62, KIP-345 and KIP-394 included. A group is in Kafka's state Dead
-/// when it is not here. Each JoinGroup and SyncGroup that waits is answered once: when the group is
-/// ready, when its member sends another one, or when its member is removed.
+/// Implements Kafka's classic group protocol, including KIP-62, KIP-345 and KIP-394. A missing
+/// group is in Kafka's Dead state. Each pending JoinGroup or SyncGroup gets exactly one response:
+/// when the group is ready, when its member sends another request, or when its member is removed.
 class ClassicGroups {
   public:
     using Groups =
@@ -27,30 +27,31 @@ class ClassicGroups {
 
     [[nodiscard]] ClassicGroup* find(std::string_view group_id);
     [[nodiscard]] const Groups& groups() const { return groups_; }
-    /// An empty group, made without a record: it is known by its offsets.
+    /// Creates an empty group without writing a record. Its committed offsets imply that it exists.
     ClassicGroup& create(std::string_view group_id);
-    /// Takes the place of the one of the same id.
+    /// Inserts the group, replacing any group with the same id.
     void put(std::unique_ptr<ClassicGroup> group);
-    /// No member waits in it.
+    /// The group must have no pending requests.
     void erase(ClassicGroup& group);
-    /// The sessions of all members begin now.
+    /// Starts the session timeouts of all members.
     void begin_sessions(Step& step);
 
-    /// The fault of a JoinGroup itself, whatever group it is about.
+    /// Validates the fields of a JoinGroup request, independent of group state.
     [[nodiscard]] static protocol::ErrorCode check(const GroupSettings& settings,
                                                    const protocol::JoinGroupRequest& request);
     void join(Step& step, const Join& join);
     void sync(Step& step, const Sync& sync);
     void beat(Step& step, const Heartbeat& beat);
     void leave(Step& step, const Leave& leave);
-    /// Whether the sender may commit. If so, its session begins anew.
+    /// Checks whether the sender may commit offsets, and if so renews its session.
     [[nodiscard]] protocol::ErrorCode admit_commit(Step& step, ClassicGroup& group,
                                                    const protocol::OffsetCommitRequest& request,
                                                    bool is_in_transaction);
-    /// Its members come from a group of the other protocol and are to rejoin.
+    /// Adds a group downgraded from the consumer protocol, and makes its members rejoin.
     void take_over(Step& step, std::unique_ptr<ClassicGroup> group);
-    /// Waiting members are to join again. A member that has had no reply yet is removed.
-    void break_off(Step& step, ClassicGroup& group);
+    /// Aborts a rebalance: waiting members must rejoin, and those never sent a response are
+    /// removed.
+    void abort_rebalance(Step& step, ClassicGroup& group);
     /// Handles the deadlines of this group that have passed.
     void expire_sessions(Step& step, ClassicGroup& group);
 
@@ -75,16 +76,16 @@ class ClassicGroups {
 
     // classic_rebalance.cc
     void rebalance(Step& step, ClassicGroup& group);
-    /// After members have come or gone.
+    /// Starts or advances a rebalance after a membership change.
     void rebalance_or_complete(Step& step, ClassicGroup& group);
     void complete_join_if_ready(Step& step, ClassicGroup& group);
     void complete_join(Step& step, ClassicGroup& group);
     void on_join_time(Step& step, ClassicGroup& group);
     void on_sync_time(Step& step, ClassicGroup& group);
-    /// Answers what it waits for with the error and removes it.
+    /// Fails the member's pending requests with `error` and removes the member.
     void remove_member(Step& step, ClassicGroup& group, const std::string& member_id,
                        protocol::ErrorCode error);
-    void refuse_waiting(Step& step, ClassicGroup& group, ClassicMember& member,
+    void reject_waiting(Step& step, ClassicGroup& group, ClassicMember& member,
                         protocol::ErrorCode error);
     void begin_session(Step& step, ClassicGroup& group, ClassicMember& member);
     void wake_by(ClassicGroup& group, Instant at) { timetable_.wake_by(at, group.id, group.slot); }
@@ -94,15 +95,15 @@ class ClassicGroups {
     std::uint64_t completed_rebalances_ = 0;
 };
 
-/// From this version of JoinGroup on dynamic members first ask for an id (KIP-394).
+/// From this JoinGroup version on, dynamic members first request a member id (KIP-394).
 inline constexpr std::int16_t kFirstVersionWithMemberIdRequired = 4;
-/// How long a member may take to join again. Version 0 has no time for that.
+/// Returns how long a member may take to rejoin. Version 0 uses the session timeout instead.
 [[nodiscard]] Duration rebalance_timeout(const protocol::JoinGroupRequest& request);
-/// A reply that tells of the group's present generation.
+/// Builds a JoinGroup response for the group's current generation.
 [[nodiscard]] protocol::JoinGroupResponse join_reply(const ClassicGroup& group,
                                                      std::string_view member_id);
-/// The leader learns of all members.
-void tell_members(const ClassicGroup& group, protocol::JoinGroupResponse& response,
-                  std::vector<Buffer>& backing);
+/// Adds the member list to the leader's JoinGroup response.
+void add_member_list(const ClassicGroup& group, protocol::JoinGroupResponse& response,
+                     std::vector<Buffer>& backing);
 
 }  // namespace dlog::coordination

@@ -1,4 +1,4 @@
-/// JoinGroup.
+/// JoinGroup handling for classic groups.
 #include <algorithm>
 #include <cstdint>
 #include <string>
@@ -15,10 +15,10 @@ using protocol::ErrorCode;
 using protocol::JoinGroupRequest;
 using protocol::JoinGroupResponse;
 
-/// A leader can be told to take the assignment as it is (KIP-814).
+/// From this version on, the coordinator can make the leader skip the assignment (KIP-814).
 constexpr std::int16_t kFirstVersionWithSkipAssignment = 9;
-/// Until its JoinGroup is answered a new member has no id to send heartbeats with; but it does not
-/// wait for ever, for its connection may be gone.
+/// A new member cannot send heartbeats until the JoinGroup response gives it an id. It still needs
+/// a timeout, because its connection may be lost.
 constexpr Duration kNewMemberTimeout = seconds(300);
 
 void reject_join(Step& step, const Join& join, ErrorCode error, std::string_view member_id) {
@@ -46,8 +46,8 @@ JoinGroupResponse join_reply(const ClassicGroup& group, std::string_view member_
     return response;
 }
 
-void tell_members(const ClassicGroup& group, JoinGroupResponse& response,
-                  std::vector<Buffer>& backing) {
+void add_member_list(const ClassicGroup& group, JoinGroupResponse& response,
+                     std::vector<Buffer>& backing) {
     DLOG_ASSERT(group.protocol_name.has_value(), group.id);
     response.members.reserve(group.members().size());
     for (const auto& [member_id, member] : group.members()) {
@@ -106,7 +106,7 @@ void ClassicGroups::join(Step& step, const Join& join) {
     } else {
         join_known_member(step, *group, join);
     }
-    // Every group has a record from its beginning on; members get into it with their assignment.
+    // A new group gets a record immediately. Members are added to it once they have an assignment.
     if (is_new_group && step.effects.records.size() == records_before) {
         step.effects.records.push_back(ClassicGroup(group->id).record());
     }
@@ -119,8 +119,8 @@ bool ClassicGroups::accepts(const Step& step, ClassicGroup& group, std::string_v
         case GroupState::kEmpty:
             return true;
         case GroupState::kPreparingRebalance:
-            // Waiting members count, and not all members: if a lower limit leaves too many, the
-            // last to rejoin are turned away.
+            // Only members that have rejoined count. If the size limit was lowered, the last
+            // members to rejoin are rejected.
             return (member != nullptr && member->joining) || group.joining_count() < size_max;
         case GroupState::kCompletingRebalance:
         case GroupState::kStable:
@@ -152,7 +152,7 @@ void ClassicGroups::join_new_member(Step& step, ClassicGroup& group, const Join&
 void ClassicGroups::join_known_member(Step& step, ClassicGroup& group, const Join& join) {
     const JoinGroupRequest& request = join.request;
     if (group.pending.contains(request.member_id)) {
-        // Ids are handed out to dynamic members only.
+        // Pending member ids are issued only to dynamic members.
         if (request.group_instance_id) {
             return reject_join(step, join, ErrorCode::kUnknownMemberId, request.member_id);
         }
@@ -163,13 +163,14 @@ void ClassicGroups::join_known_member(Step& step, ClassicGroup& group, const Joi
     ClassicMember& member = *group.find(request.member_id);
     const bool is_unchanged = member.has_same(request.protocols);
     const bool leads = group.leads(member.id);
-    // A member whose reply was lost asks again. A leader in a stable group is different: it knows
-    // of a reason to rebalance that the protocols do not show, such as new partitions.
+    // A member whose response was lost is retrying. The leader of a stable group is the exception:
+    // it rejoins to force a rebalance for a reason that the protocols do not show, such as new
+    // partitions.
     if (is_unchanged && (group.state == GroupState::kCompletingRebalance ||
                          (group.state == GroupState::kStable && !leads))) {
         JoinGroupResponse response = join_reply(group, member.id);
         std::vector<Buffer> backing;
-        if (leads) tell_members(group, response, backing);
+        if (leads) add_member_list(group, response, backing);
         begin_session(step, group, member);
         return step.reply(join.ticket, std::move(response), std::move(backing));
     }
@@ -198,7 +199,7 @@ void ClassicGroups::add_member(Step& step, ClassicGroup& group, const Join& join
 
 void ClassicGroups::update_member(Step& step, ClassicGroup& group, const Join& join,
                                   ClassicMember& member) {
-    refuse_waiting(step, group, member, ErrorCode::kRebalanceInProgress);
+    reject_waiting(step, group, member, ErrorCode::kRebalanceInProgress);
     group.set_protocols(member, copy_protocols(join.request.protocols));
     member.rebalance_timeout = rebalance_timeout(join.request);
     member.session_timeout = milliseconds(join.request.session_timeout_ms);
@@ -208,8 +209,8 @@ void ClassicGroups::update_member(Step& step, ClassicGroup& group, const Join& j
 void ClassicGroups::replace_static_member(Step& step, ClassicGroup& group, const Join& join,
                                           const std::string& old_id) {
     const std::optional<std::string> old_leader = group.leader;
-    // A request that still waits under the old id is fenced.
-    refuse_waiting(step, group, *group.find(old_id), ErrorCode::kFencedInstanceId);
+    // Fence any request that is still pending under the old member id.
+    reject_waiting(step, group, *group.find(old_id), ErrorCode::kFencedInstanceId);
     ClassicMember& member =
         group.rename(old_id, make_member_id(*join.request.group_instance_id, step.random));
     member.client_id = std::string(join.caller.client_id);
@@ -221,15 +222,15 @@ void ClassicGroups::replace_static_member(Step& step, ClassicGroup& group, const
         group.elect_protocol() != group.protocol_name) {
         return rebalance(step, group);
     }
-    // A restart of a static member disturbs nobody: it goes on with what it had.
+    // A restarted static member keeps its assignment and does not trigger a rebalance.
     DLOG_ASSERT(group.state == GroupState::kStable, group.id);
     JoinGroupResponse response = join_reply(group, member.id);
     std::vector<Buffer> backing;
     if (join.version < kFirstVersionWithSkipAssignment) {
-        // A leader would assign anew; by this it does not learn that it leads.
+        // Report the old leader id, so that this member does not compute a new assignment.
         response.leader = old_leader.value_or("");
     } else if (group.leads(member.id)) {
-        tell_members(group, response, backing);
+        add_member_list(group, response, backing);
         response.skip_assignment = true;
     }
     group.set_joining(member, std::nullopt);

@@ -1,8 +1,6 @@
 #include <doctest/doctest.h>
 
-#include <algorithm>
 #include <string>
-#include <vector>
 
 #include "coordination/group/harness.h"
 
@@ -20,7 +18,7 @@ TEST_CASE("a new group waits for more members, elects a leader and hands on its 
     const Ticket second = world.join({.protocols = {{"range", "b"}}});
     CHECK(world.waits(first));
     world.advance(seconds(2));
-    CHECK(world.waits(first));  // Put off once more, for a member has come.
+    CHECK(world.waits(first));  // Delayed again, because a member joined.
     world.advance(seconds(3));
     REQUIRE(!world.waits(first));
     REQUIRE(!world.waits(second));
@@ -114,7 +112,7 @@ TEST_CASE("what JoinGroup is refused for") {
     CHECK(error({.member = "nobody"}) == ErrorCode::kUnknownMemberId);
     CHECK(error({.protocols = {}}) == ErrorCode::kInconsistentGroupProtocol);
     CHECK(error({.type = ""}) == ErrorCode::kInconsistentGroupProtocol);
-    CHECK(world.state() == "Dead");  // none of these made a group
+    CHECK(world.state() == "Dead");  // none of these requests created a group
 
     start_group(world, 1);
     CHECK(error({}) == ErrorCode::kGroupMaxSizeReached);
@@ -141,7 +139,7 @@ TEST_CASE("a member that says more than a record may hold is refused, and the gr
     CHECK(error(25'001) == ErrorCode::kRecordListTooLarge);
     CHECK(error(25'900 - 24'000) == ErrorCode::kNone);
     CHECK(world.state() == "PreparingRebalance");
-    // All together would be more than half of a record, which assignments share.
+    // The total would exceed half of a record, which must also hold the assignments.
     CHECK(error(24'900) == ErrorCode::kGroupMaxSizeReached);
     CHECK(world.log.size() == records);
     world.advance(seconds(100));
@@ -162,7 +160,7 @@ TEST_CASE("an assignment that is more than a record may hold is refused, and the
     CHECK(world.synced(refused).error_code == ErrorCode::kRecordListTooLarge);
     CHECK(world.waits(waits));
     CHECK(world.log.size() == records);
-    // The leader thinks better of it.
+    // The leader retries with a smaller assignment.
     CHECK(world.synced(world.sync(ids[0], 2, {{ids[1], "b"}})).error_code == ErrorCode::kNone);
     CHECK(as_text(world.synced(waits).assignment) == "b");
 }
@@ -261,7 +259,7 @@ TEST_CASE("a static member that comes back while its old self waits fences it") 
     world.join({.member = ids[0]});
     world.join({.member = ids[1]});
     CHECK(world.joined(now).generation_id == 2);
-    // The group now waits for its leader; the next restart begins again.
+    // The group now waits for its leader. The next restart starts another rebalance.
     world.join({.instance = "s"});
     CHECK(world.state() == "PreparingRebalance");
 }

@@ -1,4 +1,4 @@
-/// SyncGroup, Heartbeat, LeaveGroup, and what else members and onlookers ask of a classic group.
+/// Heartbeat, session expiry, LeaveGroup, commit validation and DescribeGroups for classic groups.
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -13,96 +13,11 @@ namespace {
 
 using protocol::DescribeGroupsResponse;
 using protocol::ErrorCode;
-using protocol::HeartbeatResponse;
-using protocol::LeaveGroupResponse;
-using protocol::SyncGroupRequest;
-using protocol::SyncGroupResponse;
-
-void reject_sync(Step& step, const Sync& sync, ErrorCode error) {
-    SyncGroupResponse response;
-    response.error_code = error;
-    step.reply(sync.ticket, std::move(response));
-}
-
-SyncGroupResponse sync_reply(const ClassicGroup& group, const ClassicMember& member) {
-    SyncGroupResponse response;
-    response.protocol_type = group.protocol_type;
-    response.protocol_name = group.protocol_name;
-    response.assignment = member.assignment.view();
-    return response;
-}
-
-bool contradicts(const std::optional<std::string>& theirs, const std::optional<std::string>& ours) {
-    return theirs && ours && *theirs != *ours;
-}
-
-ErrorCode check_sync(const ClassicGroup& group, const SyncGroupRequest& request) {
-    const ErrorCode error = group.check_member(request.member_id, request.group_instance_id);
-    if (error != ErrorCode::kNone) return error;
-    if (request.generation_id != group.generation) return ErrorCode::kIllegalGeneration;
-    if (contradicts(request.protocol_type, group.protocol_type) ||
-        contradicts(request.protocol_name, group.protocol_name)) {
-        return ErrorCode::kInconsistentGroupProtocol;
-    }
-    if (group.state == GroupState::kPreparingRebalance) return ErrorCode::kRebalanceInProgress;
-    return ErrorCode::kNone;
-}
-
-bool is_assignment_too_large(const ClassicGroup& group, const SyncGroupRequest& request,
-                             const GroupSettings& settings) {
-    std::size_t bytes = group.content_bytes();
-    for (const auto& each : request.assignments)
-        bytes += each.assignment.size() + kClassicFieldBytes;
-    return !settings.fits_record(bytes);
-}
-
-void assign(ClassicGroup& group, const SyncGroupRequest& request) {
-    for (auto& [member_id, member] : group.members()) member.assignment = Buffer();
-    for (const auto& each : request.assignments) {
-        ClassicMember* const member = group.find(each.member_id);
-        if (member != nullptr) member->assignment = Buffer::copy_of(each.assignment);
-    }
-}
 
 }  // namespace
 
-void ClassicGroups::sync(Step& step, const Sync& sync) {
-    const SyncGroupRequest& request = sync.request;
-    if (request.group_id.empty()) return reject_sync(step, sync, ErrorCode::kInvalidGroupId);
-    ClassicGroup* const group = find(request.group_id);
-    if (group == nullptr) return reject_sync(step, sync, ErrorCode::kUnknownMemberId);
-    const ErrorCode error = check_sync(*group, request);
-    if (error != ErrorCode::kNone) return reject_sync(step, sync, error);
-
-    ClassicMember& member = *group->find(request.member_id);
-    if (group->state == GroupState::kCompletingRebalance && group->leads(member.id) &&
-        is_assignment_too_large(*group, request, step.settings)) {
-        return reject_sync(step, sync, ErrorCode::kRecordListTooLarge);
-    }
-    member.has_synced = true;
-    if (group->state == GroupState::kStable) {
-        begin_session(step, *group, member);
-        return step.reply(sync.ticket, sync_reply(*group, member), {member.assignment});
-    }
-    DLOG_ASSERT(group->state == GroupState::kCompletingRebalance, group->id);
-    refuse_waiting(step, *group, member, ErrorCode::kRebalanceInProgress);
-    member.syncing = sync.ticket;
-    if (!group->leads(member.id)) return;
-
-    assign(*group, request);
-    group->enter(GroupState::kStable, step.now.wall);
-    ++completed_rebalances_;
-    step.effects.records.push_back(group->record());
-    for (auto& [member_id, each] : group->members()) {
-        if (!each.syncing) continue;
-        step.reply(*each.syncing, sync_reply(*group, each), {each.assignment});
-        each.syncing.reset();
-        begin_session(step, *group, each);
-    }
-}
-
 void ClassicGroups::beat(Step& step, const Heartbeat& beat) {
-    HeartbeatResponse response;
+    protocol::HeartbeatResponse response;
     response.error_code = admit_heartbeat(step, beat.request);
     step.reply(beat.ticket, std::move(response));
 }
@@ -119,8 +34,54 @@ ErrorCode ClassicGroups::admit_heartbeat(Step& step, const protocol::HeartbeatRe
                                                            : ErrorCode::kNone;
 }
 
+void ClassicGroups::begin_session(Step& step, ClassicGroup& group, ClassicMember& member) {
+    member.deadline = step.after(member.session_timeout);
+    wake_by(group, member.deadline);
+}
+
+void ClassicGroups::expire_sessions(Step& step, ClassicGroup& group) {
+    const Instant now = step.now.instant;
+    timetable_.forget(group.id, group.slot);
+    const auto expired =
+        std::erase_if(group.pending, [&](const auto& id) { return id.second <= now; });
+    std::vector<std::string> gone;
+    for (auto& [member_id, member] : group.members()) {
+        if (member.deadline > now) continue;
+        // A member with a pending request counts as alive.
+        if ((member.joining && !member.is_new) || member.syncing) {
+            begin_session(step, group, member);
+        } else {
+            gone.push_back(member_id);
+        }
+    }
+    for (const std::string& member_id : gone) {
+        remove_member(step, group, member_id, ErrorCode::kUnknownMemberId);
+    }
+    if (!gone.empty()) {
+        rebalance_or_complete(step, group);
+    } else if (expired > 0) {
+        complete_join_if_ready(step, group);
+    }
+    if (group.join_at <= now) on_join_time(step, group);
+    if (group.sync_at <= now) on_sync_time(step, group);
+
+    Instant next = std::min(group.join_at, group.sync_at);
+    for (const auto& [member_id, until] : group.pending) next = std::min(next, until);
+    for (const auto& [member_id, member] : group.members()) next = std::min(next, member.deadline);
+    DLOG_ASSERT(next > now, group.id);
+    wake_by(group, next);
+}
+
+void ClassicGroups::remove_member(Step& step, ClassicGroup& group, const std::string& member_id,
+                                  ErrorCode error) {
+    ClassicMember* const member = group.find(member_id);
+    DLOG_ASSERT(member != nullptr, member_id);
+    reject_waiting(step, group, *member, error);
+    group.remove(member_id);
+}
+
 void ClassicGroups::leave(Step& step, const Leave& leave) {
-    LeaveGroupResponse response;
+    protocol::LeaveGroupResponse response;
     if (leave.request.group_id.empty()) {
         response.error_code = ErrorCode::kInvalidGroupId;
         return step.reply(leave.ticket, std::move(response));
@@ -135,7 +96,7 @@ void ClassicGroups::leave(Step& step, const Leave& leave) {
         if (group == nullptr) continue;
         std::string member_id = each.member_id;
         if (member_id.empty() && each.group_instance_id) {
-            // An operator removes a static member, whose id he need not know.
+            // An operator can remove a static member by its instance id alone.
             const std::string* const holder = group->static_member(*each.group_instance_id);
             if (holder != nullptr) member_id = *holder;
         }
@@ -163,7 +124,7 @@ ErrorCode ClassicGroups::admit_commit(Step& step, ClassicGroup& group,
     const bool is_simple = request.generation_id_or_member_epoch < 0;
     if (is_simple && group.state == GroupState::kEmpty) return ErrorCode::kNone;
     if (is_simple && request.member_id.empty() && !request.group_instance_id) {
-        // Transactional clients before KIP-447 do not say which member they are.
+        // Transactional clients older than KIP-447 do not send a member id.
         return is_in_transaction ? ErrorCode::kNone : ErrorCode::kUnknownMemberId;
     }
     const ErrorCode error = group.check_member(request.member_id, request.group_instance_id);

@@ -1,4 +1,4 @@
-/// The way of a classic group from one generation to the next, and what time brings to it.
+/// Rebalances of classic groups: the join phase, SyncGroup, and their timeouts.
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -13,16 +13,58 @@ namespace {
 
 using protocol::ErrorCode;
 using protocol::JoinGroupResponse;
+using protocol::SyncGroupRequest;
 using protocol::SyncGroupResponse;
+
+void reject_sync(Step& step, const Sync& sync, ErrorCode error) {
+    SyncGroupResponse response;
+    response.error_code = error;
+    step.reply(sync.ticket, std::move(response));
+}
+
+SyncGroupResponse sync_reply(const ClassicGroup& group, const ClassicMember& member) {
+    SyncGroupResponse response;
+    response.protocol_type = group.protocol_type;
+    response.protocol_name = group.protocol_name;
+    response.assignment = member.assignment.view();
+    return response;
+}
+
+bool contradicts(const std::optional<std::string>& theirs, const std::optional<std::string>& ours) {
+    return theirs && ours && *theirs != *ours;
+}
+
+ErrorCode check_sync(const ClassicGroup& group, const SyncGroupRequest& request) {
+    const ErrorCode error = group.check_member(request.member_id, request.group_instance_id);
+    if (error != ErrorCode::kNone) return error;
+    if (request.generation_id != group.generation) return ErrorCode::kIllegalGeneration;
+    if (contradicts(request.protocol_type, group.protocol_type) ||
+        contradicts(request.protocol_name, group.protocol_name)) {
+        return ErrorCode::kInconsistentGroupProtocol;
+    }
+    if (group.state == GroupState::kPreparingRebalance) return ErrorCode::kRebalanceInProgress;
+    return ErrorCode::kNone;
+}
+
+bool is_assignment_too_large(const ClassicGroup& group, const SyncGroupRequest& request,
+                             const GroupSettings& settings) {
+    std::size_t bytes = group.content_bytes();
+    for (const auto& each : request.assignments)
+        bytes += each.assignment.size() + kClassicFieldBytes;
+    return !settings.fits_record(bytes);
+}
+
+void assign(ClassicGroup& group, const SyncGroupRequest& request) {
+    for (auto& [member_id, member] : group.members()) member.assignment = Buffer();
+    for (const auto& each : request.assignments) {
+        ClassicMember* const member = group.find(each.member_id);
+        if (member != nullptr) member->assignment = Buffer::copy_of(each.assignment);
+    }
+}
 
 }  // namespace
 
-void ClassicGroups::begin_session(Step& step, ClassicGroup& group, ClassicMember& member) {
-    member.deadline = step.after(member.session_timeout);
-    wake_by(group, member.deadline);
-}
-
-void ClassicGroups::refuse_waiting(Step& step, ClassicGroup& group, ClassicMember& member,
+void ClassicGroups::reject_waiting(Step& step, ClassicGroup& group, ClassicMember& member,
                                    ErrorCode error) {
     if (member.joining) {
         JoinGroupResponse response;
@@ -39,21 +81,13 @@ void ClassicGroups::refuse_waiting(Step& step, ClassicGroup& group, ClassicMembe
     }
 }
 
-void ClassicGroups::remove_member(Step& step, ClassicGroup& group, const std::string& member_id,
-                                  ErrorCode error) {
-    ClassicMember* const member = group.find(member_id);
-    DLOG_ASSERT(member != nullptr, member_id);
-    refuse_waiting(step, group, *member, error);
-    group.remove(member_id);
-}
-
 void ClassicGroups::rebalance_or_complete(Step& step, ClassicGroup& group) {
     if (group.state != GroupState::kPreparingRebalance) return rebalance(step, group);
     complete_join_if_ready(step, group);
 }
 
 void ClassicGroups::complete_join_if_ready(Step& step, ClassicGroup& group) {
-    // A group that begins waits for its time even when all that it knows of have joined.
+    // The initial rebalance waits out its delay even if all known members have joined.
     if (group.state != GroupState::kPreparingRebalance || group.is_first) return;
     if (group.have_all_joined()) complete_join(step, group);
 }
@@ -78,7 +112,7 @@ void ClassicGroups::rebalance(Step& step, ClassicGroup& group) {
 
     const Duration delay = step.settings.initial_rebalance_delay;
     if (group.is_first && delay.ns > 0) {
-        group.put_off_left = std::max(group.rebalance_timeout() - delay, Duration{});
+        group.delay_remaining = std::max(group.rebalance_timeout() - delay, Duration{});
         group.join_at = step.after(delay);
     } else if (group.is_first || group.have_all_joined()) {
         return complete_join(step, group);
@@ -90,12 +124,12 @@ void ClassicGroups::rebalance(Step& step, ClassicGroup& group) {
 
 void ClassicGroups::on_join_time(Step& step, ClassicGroup& group) {
     DLOG_ASSERT(group.state == GroupState::kPreparingRebalance, group.id);
-    if (!group.is_first || !group.has_newcomer || group.put_off_left.ns <= 0) {
+    if (!group.is_first || !group.has_newcomer || group.delay_remaining.ns <= 0) {
         return complete_join(step, group);
     }
-    const Duration delay = std::min(step.settings.initial_rebalance_delay, group.put_off_left);
+    const Duration delay = std::min(step.settings.initial_rebalance_delay, group.delay_remaining);
     group.has_newcomer = false;
-    group.put_off_left = std::max(group.put_off_left - delay, Duration{});
+    group.delay_remaining = std::max(group.delay_remaining - delay, Duration{});
     group.join_at = step.after(delay);
     wake_by(group, group.join_at);
 }
@@ -103,7 +137,7 @@ void ClassicGroups::on_join_time(Step& step, ClassicGroup& group) {
 void ClassicGroups::complete_join(Step& step, ClassicGroup& group) {
     DLOG_ASSERT(group.state == GroupState::kPreparingRebalance, group.id);
     group.join_at = kNever;
-    // Static members may come back until their session ends.
+    // Static members that have not rejoined stay until their session expires.
     std::vector<std::string> absent;
     for (const auto& [member_id, member] : group.members()) {
         if (!member.joining && !member.is_static()) absent.push_back(member_id);
@@ -132,12 +166,47 @@ void ClassicGroups::complete_join(Step& step, ClassicGroup& group) {
         if (!member.joining) continue;
         JoinGroupResponse response = join_reply(group, member_id);
         std::vector<Buffer> backing;
-        if (group.leads(member_id)) tell_members(group, response, backing);
+        if (group.leads(member_id)) add_member_list(group, response, backing);
         step.reply(*member.joining, std::move(response), std::move(backing));
         group.set_joining(member, std::nullopt);
     }
     group.sync_at = step.after(group.rebalance_timeout());
     wake_by(group, group.sync_at);
+}
+
+void ClassicGroups::sync(Step& step, const Sync& sync) {
+    const SyncGroupRequest& request = sync.request;
+    if (request.group_id.empty()) return reject_sync(step, sync, ErrorCode::kInvalidGroupId);
+    ClassicGroup* const group = find(request.group_id);
+    if (group == nullptr) return reject_sync(step, sync, ErrorCode::kUnknownMemberId);
+    const ErrorCode error = check_sync(*group, request);
+    if (error != ErrorCode::kNone) return reject_sync(step, sync, error);
+
+    ClassicMember& member = *group->find(request.member_id);
+    if (group->state == GroupState::kCompletingRebalance && group->leads(member.id) &&
+        is_assignment_too_large(*group, request, step.settings)) {
+        return reject_sync(step, sync, ErrorCode::kRecordListTooLarge);
+    }
+    member.has_synced = true;
+    if (group->state == GroupState::kStable) {
+        begin_session(step, *group, member);
+        return step.reply(sync.ticket, sync_reply(*group, member), {member.assignment});
+    }
+    DLOG_ASSERT(group->state == GroupState::kCompletingRebalance, group->id);
+    reject_waiting(step, *group, member, ErrorCode::kRebalanceInProgress);
+    member.syncing = sync.ticket;
+    if (!group->leads(member.id)) return;
+
+    assign(*group, request);
+    group->enter(GroupState::kStable, step.now.wall);
+    ++completed_rebalances_;
+    step.effects.records.push_back(group->record());
+    for (auto& [member_id, each] : group->members()) {
+        if (!each.syncing) continue;
+        step.reply(*each.syncing, sync_reply(*group, each), {each.assignment});
+        each.syncing.reset();
+        begin_session(step, *group, each);
+    }
 }
 
 void ClassicGroups::take_over(Step& step, std::unique_ptr<ClassicGroup> members) {
@@ -148,10 +217,10 @@ void ClassicGroups::take_over(Step& step, std::unique_ptr<ClassicGroup> members)
     rebalance(step, group);
 }
 
-void ClassicGroups::break_off(Step& step, ClassicGroup& group) {
+void ClassicGroups::abort_rebalance(Step& step, ClassicGroup& group) {
     std::vector<std::string> unanswered;
     for (auto& [member_id, member] : group.members()) {
-        refuse_waiting(step, group, member, ErrorCode::kRebalanceInProgress);
+        reject_waiting(step, group, member, ErrorCode::kRebalanceInProgress);
         if (member.is_new) unanswered.push_back(member_id);
     }
     for (const std::string& member_id : unanswered) group.remove(member_id);
@@ -168,39 +237,6 @@ void ClassicGroups::on_sync_time(Step& step, ClassicGroup& group) {
         remove_member(step, group, member_id, ErrorCode::kUnknownMemberId);
     }
     rebalance(step, group);
-}
-
-void ClassicGroups::expire_sessions(Step& step, ClassicGroup& group) {
-    const Instant now = step.now.instant;
-    timetable_.forget(group.id, group.slot);
-    const auto expired =
-        std::erase_if(group.pending, [&](const auto& id) { return id.second <= now; });
-    std::vector<std::string> gone;
-    for (auto& [member_id, member] : group.members()) {
-        if (member.deadline > now) continue;
-        // Its request waits here: it is alive.
-        if ((member.joining && !member.is_new) || member.syncing) {
-            begin_session(step, group, member);
-        } else {
-            gone.push_back(member_id);
-        }
-    }
-    for (const std::string& member_id : gone) {
-        remove_member(step, group, member_id, ErrorCode::kUnknownMemberId);
-    }
-    if (!gone.empty()) {
-        rebalance_or_complete(step, group);
-    } else if (expired > 0) {
-        complete_join_if_ready(step, group);
-    }
-    if (group.join_at <= now) on_join_time(step, group);
-    if (group.sync_at <= now) on_sync_time(step, group);
-
-    Instant next = std::min(group.join_at, group.sync_at);
-    for (const auto& [member_id, until] : group.pending) next = std::min(next, until);
-    for (const auto& [member_id, member] : group.members()) next = std::min(next, member.deadline);
-    DLOG_ASSERT(next > now, group.id);
-    wake_by(group, next);
 }
 
 }  // namespace dlog::coordination

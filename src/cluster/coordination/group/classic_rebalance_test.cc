@@ -224,7 +224,7 @@ TEST_CASE("the last member that leaves makes the group empty, which a restart re
 TEST_CASE("after a restart the members of a stable group go on, and silent ones are removed") {
     World world;
     const auto ids = start_group(world, 2);
-    world.join({.member = ids[0]});  // A rebalance under way is forgotten.
+    world.join({.member = ids[0]});  // A rebalance in progress is not persisted.
     world.restart();
     CHECK(world.state() == "Stable");
     world.advance(seconds(6));

@@ -16,7 +16,7 @@ using namespace dlog::coordination;
 constexpr std::size_t kMembers = 1'000;
 constexpr std::int32_t kPartitions = 10'000;
 
-/// The median and the maximum of what one heartbeat of each member takes.
+/// Measures the median and maximum time of one heartbeat per member.
 void measure(const char* name, test::World& world, std::vector<test::Consumer>& members) {
     std::vector<double> times;
     for (test::Consumer& member : members) {

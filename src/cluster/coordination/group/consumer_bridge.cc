@@ -4,7 +4,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/assert.h"
 #include "coordination/group/classic_groups.h"
 #include "coordination/group/consumer_groups.h"
 #include "coordination/group/embedded_protocol.h"
@@ -30,7 +29,7 @@ OwnedPartitions to_owned(const protocol::ConsumerProtocolSubscription& subscript
     return result;
 }
 
-/// The classic member that the sender says it is.
+/// Looks up the classic member that the request identifies.
 std::expected<ConsumerMember*, ErrorCode> find_classic(
     ConsumerGroup& group, std::string_view member_id,
     const std::optional<std::string>& instance_id) {
@@ -42,13 +41,14 @@ std::expected<ConsumerMember*, ErrorCode> find_classic(
     return member;
 }
 
-/// The place that the sender goes on with, or null for a new one.
+/// Returns the existing member that this JoinGroup request belongs to or replaces, or null for a
+/// new member.
 std::expected<ConsumerMember*, ErrorCode> find_place_for_join(ConsumerGroup& group,
                                                               const JoinGroupRequest& request,
                                                               bool owns_something) {
     const bool is_known = !request.member_id.empty();
     if (request.group_instance_id) {
-        // An instance without its id has begun anew, with this protocol or with the other.
+        // A static member without a member id has restarted. It may have used either protocol.
         if (!is_known) return group.static_member(*request.group_instance_id);
         return find_classic(group, request.member_id, request.group_instance_id);
     }
@@ -56,13 +56,13 @@ std::expected<ConsumerMember*, ErrorCode> find_place_for_join(ConsumerGroup& gro
     if (group.find(request.member_id) != nullptr) {
         return find_classic(group, request.member_id, std::nullopt);
     }
-    // It was given its id just now. A client that has partitions was a member and is none any more:
-    // it must give them up first.
+    // An unknown member id is valid only if it was just issued. A client that owns partitions must
+    // have been removed from the group, so it has to revoke them first.
     if (owns_something) return std::unexpected(ErrorCode::kUnknownMemberId);
     return nullptr;
 }
 
-/// Something waits for the member that only joining again brings to it.
+/// Returns true if the member must rejoin to make progress toward its target assignment.
 bool must_rejoin(const ConsumerGroup& group, const ConsumerMember& member) {
     const ConsumerMember::Progress& progress = member.progress;
     switch (progress.state) {
@@ -121,7 +121,7 @@ auto ConsumerGroups::admit_join(Step& step, ConsumerGroup& group, const Join& jo
     if (request.protocol_type != kEmbeddedProtocolType || request.protocols.empty()) {
         return std::unexpected(ErrorCode::kInconsistentGroupProtocol);
     }
-    // All protocols of a consumer say the same.
+    // All protocols of a consumer carry the same subscription.
     const auto subscription = decode_subscription(request.protocols.front().metadata);
     if (!subscription) return std::unexpected(ErrorCode::kInconsistentGroupProtocol);
     const OwnedPartitions owned = to_owned(*subscription, step.now.topics);
@@ -196,7 +196,7 @@ ErrorCode ConsumerGroups::admit_sync(Step& step, ConsumerGroup& group,
         request.protocol_name.value_or(protocol_name) != protocol_name) {
         return ErrorCode::kInconsistentGroupProtocol;
     }
-    // A member that has to revoke partitions learns of it here, and joins again when it has.
+    // A member that must revoke partitions finds out from this response, and rejoins afterwards.
     if (member.progress.epoch != group.epoch &&
         member.progress.state != MemberState::kUnrevokedPartitions) {
         await_join(step, group, member);

@@ -30,7 +30,7 @@ HeldPartitions from_record(const std::vector<CurrentAssignment::TopicPartitions>
                            std::int32_t member_epoch) {
     HeldPartitions result;
     for (const auto& topic : topics) {
-        // Kafka before 4.3 wrote none.
+        // Kafka before 4.3 did not write assignment epochs.
         const bool has_epochs =
             topic.assignment_epochs && topic.assignment_epochs->size() == topic.partitions.size();
         for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
@@ -225,7 +225,8 @@ GroupRecord ConsumerGroup::pattern_record(const std::string& pattern, const Now&
     ConsumerGroupRegularExpressionValue value;
     std::size_t bytes = 0;
     for (const std::string& topic : found->second) bytes += topic.size();
-    // If more topics match than fit, none is kept: after a restart they are matched anew.
+    // If the matching topic names exceed the record size limit, none are stored; the regex is
+    // evaluated again after a restart.
     if (bytes <= settings.group_bytes_max()) value.topics = found->second;
     value.version = static_cast<std::int64_t>(now.topics.version());
     value.timestamp = now.wall.ms;
@@ -288,7 +289,7 @@ ConsumerMember::Progress progress_from_record(const CurrentAssignment& value) {
             break;
         case MemberState::kUnrevokedPartitions:
         default:
-            // In a state that we do not know it may hold anything: it has to tell us first.
+            // In an unknown state the member may own any partition, so it must report them first.
             result.state = MemberState::kUnrevokedPartitions;
     }
     result.assigned = from_record(value.assigned_partitions, value.member_epoch);
@@ -302,13 +303,13 @@ PartitionSet target_from_record(const ConsumerGroupTargetAssignmentMemberValue& 
         if (topic.partitions.empty()) continue;
         auto& numbers = result[topic.topic_id];
         numbers.insert(numbers.end(), topic.partitions.begin(), topic.partitions.end());
-        sort_without_repeats(numbers);
+        sort_unique(numbers);
     }
     return result;
 }
 
 std::vector<std::string> topic_list(std::vector<std::string> names) {
-    sort_without_repeats(names);
+    sort_unique(names);
     return names;
 }
 

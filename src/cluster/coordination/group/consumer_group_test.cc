@@ -9,7 +9,7 @@ namespace dlog::coordination::test {
 
 namespace {
 
-/// The state of a group and its members as others see it, to be compared.
+/// Renders the externally visible state of a group and its members, for comparison.
 std::string picture(World& world, const std::string& group = "g") {
     const auto described = describe_consumers(world, group);
     protocol::ConsumerGroupDescribeResponse response;
@@ -26,7 +26,7 @@ bool have_settled(const std::vector<Consumer*>& consumers, World& world) {
     return describe_consumers(world).group_state == "Stable";
 }
 
-ErrorCode refusal(World& world, ConsumerGroupHeartbeatRequest request) {
+ErrorCode rejection(World& world, ConsumerGroupHeartbeatRequest request) {
     return send(world, request).error_code;
 }
 
@@ -53,7 +53,7 @@ TEST_CASE("a first member gets everything in the same step (KIP-848)") {
     CHECK(described.members[0].assignment.topic_partitions.at(0).topic_name == "orders");
     CHECK(described.members[0].assignment == described.members[0].target_assignment);
 
-    // Without a change nothing is written, and no member is told anything.
+    // Without a change, no record is written and no assignment is sent.
     const std::size_t records = world.log.size();
     CHECK_FALSE(send(world, a.brief()).assignment.has_value());
     CHECK(world.log.size() == records);
@@ -69,20 +69,20 @@ TEST_CASE("a partition is handed over only when its owner has said that it gave 
     CHECK(b.epoch == 2);
     CHECK(describe_consumers(world).group_state == "Reconciling");
 
-    // The response that tells to revoke is lost; as long as it says nothing, it holds everything.
+    // The revocation response is lost. The member owns all partitions until it reports otherwise.
     const auto told = send(world, a.brief());
     REQUIRE(told.assignment.has_value());
     CHECK(told.member_epoch == 1);
     CHECK_FALSE(send(world, a.brief()).assignment.has_value());
     b.beat(world);
     CHECK(b.holding.empty());
-    CHECK(a.beat(world) == ErrorCode::kNone);  // Holds all four still, and says so.
+    CHECK(a.beat(world) == ErrorCode::kNone);  // Still reports all four partitions.
     b.beat(world);
     CHECK(b.holding.empty());
 
     CHECK(a.holding.size() == 2);
     CHECK(a.epoch == 1);
-    a.beat(world);  // Says that it holds two.
+    a.beat(world);  // Reports two partitions.
     CHECK(a.epoch == 2);
     b.beat(world);
     CHECK(b.holding.size() == 2);
@@ -136,23 +136,23 @@ TEST_CASE("the epochs of a member are checked as Kafka checks them") {
 
     auto request = a.full();
     request.member_epoch = 3;
-    CHECK(refusal(world, request) == ErrorCode::kFencedMemberEpoch);
+    CHECK(rejection(world, request) == ErrorCode::kFencedMemberEpoch);
     request.member_epoch = 2;
     request.member_id = "nobody";
-    CHECK(refusal(world, request) == ErrorCode::kUnknownMemberId);
+    CHECK(rejection(world, request) == ErrorCode::kUnknownMemberId);
     request.group_id = "nowhere";
-    CHECK(refusal(world, request) == ErrorCode::kGroupIdNotFound);
+    CHECK(rejection(world, request) == ErrorCode::kGroupIdNotFound);
 
-    // The response that told the new epoch was lost: the old one is taken from who holds no more
-    // than it may, and from nobody else.
+    // The response with the new epoch was lost. The old epoch is accepted only from a member that
+    // owns nothing outside its assignment.
     request = a.full();
     request.member_epoch = 1;
-    CHECK(refusal(world, request) == ErrorCode::kNone);
-    CHECK(refusal(world, before.full()) == ErrorCode::kFencedMemberEpoch);
+    CHECK(rejection(world, request) == ErrorCode::kNone);
+    CHECK(rejection(world, before.full()) == ErrorCode::kFencedMemberEpoch);
     request.topic_partitions.reset();
-    CHECK(refusal(world, request) == ErrorCode::kFencedMemberEpoch);
+    CHECK(rejection(world, request) == ErrorCode::kFencedMemberEpoch);
 
-    // It may begin anew at any time, and is told what it has.
+    // The member may rejoin at any time, and receives its current assignment.
     a.epoch = 0;
     a.holding.clear();
     CHECK(a.beat(world) == ErrorCode::kNone);
@@ -231,18 +231,18 @@ TEST_CASE("a static member comes back under a new id and goes on with what it ha
     CHECK(describe_consumers(world).group_epoch == epoch);
     auto late = twin.brief();
     late.member_id = "a";
-    CHECK(refusal(world, late) == ErrorCode::kFencedInstanceId);
+    CHECK(rejection(world, late) == ErrorCode::kFencedInstanceId);
     late.instance_id = "two";
-    CHECK(refusal(world, late) == ErrorCode::kUnknownMemberId);
+    CHECK(rejection(world, late) == ErrorCode::kUnknownMemberId);
 
-    // Without an id of its own, it is given a new one.
+    // A member without an id gets a new one.
     CHECK(twin.leave(world, -2) == ErrorCode::kNone);
     Consumer nameless{.id = "", .instance = "one"};
     CHECK(nameless.beat(world) == ErrorCode::kNone);
     CHECK(nameless.id != "a2");
     CHECK(nameless.holding == held);
 
-    // Only its session waits for it.
+    // Only the session timeout applies to the absent member.
     CHECK(nameless.leave(world, -2) == ErrorCode::kNone);
     world.advance(seconds(30));
     b.beat(world);
@@ -284,13 +284,13 @@ TEST_CASE("new partitions, new topics and deleted ones change what members have"
     a.beat(world);
     CHECK(a.holding.size() == 5);
     CHECK(describe_consumers(world).group_state == "Stable");
-    // A change that is not about its topics means nothing to it.
+    // A change to other topics does not affect the member.
     const std::int32_t epoch = a.epoch;
     world.topics.topics.push_back({.id = {4, 4}, .name = "other", .partition_count = 1});
     ++world.topics.changes;
     a.beat(world);
     CHECK(a.epoch == epoch);
-    // Nor does a restart, though the topics are looked at anew.
+    // A restart does not affect it either, although the topics are checked again.
     world.restart();
     a.beat(world);
     CHECK(a.epoch == epoch);
@@ -331,7 +331,7 @@ TEST_CASE("members of the consumer protocol commit and fetch in their epoch") {
     CHECK(commit("a", 1, 0, 8) == ErrorCode::kUnsupportedVersion);
     REQUIRE(have_settled({&a, &b}, world));
     REQUIRE(a.epoch == 2);
-    // In an earlier epoch it may commit for partitions that it has kept since, and for no others.
+    // With an earlier epoch, it may commit only partitions that it has owned since then.
     for (std::int32_t partition = 0; partition < 4; ++partition) {
         const bool has = a.holding.contains({TopicId{1, 1}, partition});
         CHECK(commit("a", 1, partition) == (has ? ErrorCode::kNone : ErrorCode::kStaleMemberEpoch));
@@ -432,7 +432,7 @@ TEST_CASE("what a restart folds from the records is what there was") {
     Consumer c{.id = "c"};
     a.beat(world);
     b.beat(world);
-    send(world, a.brief());  // Has to give up what it has not yet.
+    send(world, a.brief());  // Leaves a revocation pending.
     c.beat(world);
     const std::string before = picture(world);
     world.restart();
@@ -453,11 +453,11 @@ TEST_CASE("a member that names more topics than a record may hold is refused, ot
     const std::size_t records = world.log.size();
     const auto refused = send(world, b.full());
     CHECK(refused.error_code == ErrorCode::kRecordListTooLarge);
-    CHECK(refused.error_message->contains("28000 bytes and may take 25000"));
+    CHECK(refused.error_message->contains("28000 bytes, but the limit is 25000"));
     CHECK(world.log.size() == records);
     CHECK(a.beat(world) == ErrorCode::kNone);
     CHECK(a.holding.size() == 4);
-    // A client that is a member already does the same.
+    // The same happens for a client that is already a member.
     a.topics = b.topics;
     CHECK(send(world, a.full()).error_code == ErrorCode::kRecordListTooLarge);
     CHECK(describe_consumers(world).members.at(0).subscribed_topic_names.at(0) == "orders");

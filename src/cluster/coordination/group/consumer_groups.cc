@@ -1,9 +1,6 @@
 #include "coordination/group/consumer_groups.h"
 
 #include <algorithm>
-#include <utility>
-
-#include "base/assert.h"
 
 namespace dlog::coordination {
 
@@ -12,7 +9,7 @@ namespace {
 using protocol::ConsumerGroupDescribeResponse;
 using protocol::ErrorCode;
 
-/// OffsetCommit and OffsetFetch know of member epochs from this version on.
+/// OffsetCommit and OffsetFetch support member epochs from this version on.
 constexpr std::int16_t kFirstVersionWithMemberEpoch = 9;
 
 ConsumerGroupDescribeResponse::Assignment described_assignment(const PartitionSet& partitions,
@@ -91,7 +88,7 @@ ErrorCode ConsumerGroups::check_commit(ConsumerGroup& group,
                                        const protocol::OffsetCommitRequest& request,
                                        std::int16_t version) {
     const std::int32_t epoch = request.generation_id_or_member_epoch;
-    // An operator, or a consumer that assigns partitions itself.
+    // The sender is an operator or a consumer with manual partition assignment.
     if (epoch < 0 && group.members().empty()) return ErrorCode::kNone;
     const ConsumerMember* const member = group.find(request.member_id);
     if (member == nullptr) return ErrorCode::kUnknownMemberId;
@@ -128,7 +125,7 @@ ErrorCode ConsumerGroups::check_fetch(
 
 ConsumerGroupDescribeResponse::DescribedGroup ConsumerGroups::describe(const Step& step,
                                                                        const ConsumerGroup& group) {
-    // As Kafka numbers the kinds of members.
+    // Kafka's member type codes.
     constexpr std::int8_t kClassicMember = 0;
     constexpr std::int8_t kConsumerMember = 1;
     ConsumerGroupDescribeResponse::DescribedGroup result;

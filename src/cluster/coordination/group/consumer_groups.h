@@ -1,4 +1,4 @@
-/// All groups of the consumer protocol, and what requests and time do to them.
+/// All consumer groups (KIP-848), with their request and timeout handling.
 #pragma once
 
 #include <cstdint>
@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "coordination/group/consumer_group.h"
+#include "coordination/group/deadlines.h"
 #include "coordination/group/decoded_record.h"
 #include "coordination/group/input.h"
 #include "coordination/group/step.h"
-#include "coordination/group/timetable.h"
 #include "protocol/messages/consumer_protocol.h"
 
 namespace dlog::coordination {
@@ -27,9 +27,9 @@ struct GroupError {
     std::string message;
 };
 
-/// KIP-848. Each heartbeat may change what its member wants, brings the targets of all up to date
-/// and leads its own member one step towards its target: first it gives up what others are to have,
-/// then it gets what they have given up. A group is in Kafka's state Dead when it is not here.
+/// Implements KIP-848. Each heartbeat may change its member's subscription, updates the target
+/// assignment and reconciles that member by one step (see consumer_reconcile.cc). A missing group
+/// is in Kafka's Dead state.
 class ConsumerGroups {
   public:
     using Groups =
@@ -39,10 +39,10 @@ class ConsumerGroups {
 
     [[nodiscard]] ConsumerGroup* find(std::string_view group_id);
     [[nodiscard]] const Groups& groups() const { return groups_; }
-    /// The group has no members.
+    /// The group must have no members.
     void erase(ConsumerGroup& group);
 
-    /// Folds in a record of the log.
+    /// Replays one log record.
     template <class Key, class Value>
     void fold(Decoded<Key, Value>& record) {
         if (record.value) {
@@ -51,31 +51,31 @@ class ConsumerGroups {
             fold(record.key, static_cast<Value*>(nullptr));
         }
     }
-    /// The sessions of all members begin now.
+    /// Starts the session timeouts of all members.
     void begin_sessions(Step& step);
     void begin_sessions(Step& step, ConsumerGroup& group);
 
-    /// The fault of the request itself, whatever group it is about.
+    /// Validates the fields of a heartbeat request, independent of group state.
     [[nodiscard]] static std::optional<GroupError> check(
         const GroupSettings& settings, const protocol::ConsumerGroupHeartbeatRequest& request);
-    /// The request has been checked, and no classic group of its id has members.
+    /// The request must have passed check(), and no classic group with its id may have members.
     void beat(Step& step, const ConsumerHeartbeat& beat);
-    // Classic members of such a group (KIP-848), in consumer_bridge.cc. Each is led as the others
-    // are: its JoinGroup is a heartbeat that says everything, its epoch is the generation that it
-    // is told, and SyncGroup tells what it has. None of them leads.
+    // Requests from classic members of a consumer group (KIP-848); see consumer_bridge.cc. They are
+    // reconciled like other members: JoinGroup acts as a full heartbeat, the member epoch serves as
+    // the generation, and SyncGroup returns the assignment. No member is the leader.
     void join(Step& step, ConsumerGroup& group, const Join& join);
     void sync(Step& step, ConsumerGroup& group, const Sync& sync);
     void beat(Step& step, ConsumerGroup& group, const Heartbeat& beat);
-    /// Classic members, and static members that an operator removes by their instance ids.
+    /// Removes classic members, and static members that an operator names by instance id.
     void leave(Step& step, ConsumerGroup& group, const Leave& leave);
     /// Handles the deadlines of this group that have passed.
     void expire_sessions(Step& step, ConsumerGroup& group);
 
-    /// Whether the sender may commit anything at all.
+    /// Checks whether the sender may commit any offsets.
     [[nodiscard]] static protocol::ErrorCode check_commit(
         ConsumerGroup& group, const protocol::OffsetCommitRequest& request, std::int16_t version);
-    /// Whether it may commit for this partition: not when the partition has come to it, perhaps
-    /// from another member, later than in the epoch in which the sender believes itself.
+    /// Checks whether the sender may commit this partition. It may not if the partition was
+    /// assigned to it, possibly from another member, after the epoch in the request.
     [[nodiscard]] static protocol::ErrorCode check_commit(
         ConsumerGroup& group, const protocol::OffsetCommitRequest& request, TopicId topic,
         std::int32_t partition);
@@ -84,8 +84,8 @@ class ConsumerGroups {
 
     [[nodiscard]] static protocol::ConsumerGroupDescribeResponse::DescribedGroup describe(
         const Step& step, const ConsumerGroup& group);
-    /// A group as its classic one was, with records of everything; none when what its members said
-    /// makes no sense. The classic one stays as it is.
+    /// Converts a classic group to a consumer group and writes all its records. Returns null if a
+    /// member's subscription or assignment is malformed. Does not modify `classic`.
     ConsumerGroup* adopt(Step& step, const ClassicGroup& classic);
 
     [[nodiscard]] std::uint64_t rebalances() const { return rebalances_; }
@@ -96,7 +96,7 @@ class ConsumerGroups {
 
     ConsumerGroup& get(const std::string& group_id);
 
-    // consumer_replay.cc. Null: a tombstone.
+    // Defined in consumer_replay.cc. A null value is a tombstone.
     void fold(const ConsumerGroupMetadataKey& key, ConsumerGroupMetadataValue* value);
     void fold(const ConsumerGroupTargetAssignmentMetadataKey& key,
               ConsumerGroupTargetAssignmentMetadataValue* value);
@@ -107,7 +107,7 @@ class ConsumerGroups {
               ConsumerGroupCurrentMemberAssignmentValue* value);
     void fold(const ConsumerGroupRegularExpressionKey& key,
               ConsumerGroupRegularExpressionValue* value);
-    /// Only Kafka before 4.1 needs these.
+    /// Ignores partition metadata records, which only Kafka before 4.1 needs.
     void fold(const ConsumerGroupPartitionMetadataKey&, ConsumerGroupPartitionMetadataValue*) {}
 
     // consumer_bridge.cc
@@ -117,31 +117,31 @@ class ConsumerGroups {
                                                  const protocol::SyncGroupRequest& request);
     [[nodiscard]] protocol::ErrorCode admit_heartbeat(Step& step, ConsumerGroup& group,
                                                       const protocol::HeartbeatRequest& request);
-    /// It has been told to join again.
+    /// Starts the timeout within which a classic member must rejoin.
     void await_join(Step& step, ConsumerGroup& group, ConsumerMember& member);
 
     // consumer_heartbeat.cc
     [[nodiscard]] std::expected<Response, GroupError> stay(Step& step,
                                                            const ConsumerHeartbeat& beat);
     [[nodiscard]] std::expected<Response, GroupError> leave(Step& step, const Request& request);
-    /// The member's place, new or not, with what it says of itself now. True when the group has to
-    /// be assigned anew because of that.
+    /// Creates or updates the member from its heartbeat. Returns true if the group needs a new
+    /// target assignment.
     [[nodiscard]] bool update_member(Step& step, ConsumerGroup& group,
                                      const ConsumerHeartbeat& beat, ConsumerMember*& member);
-    /// Like the function above, with a profile of either protocol, and the member's next id.
+    /// Like update_member(), but takes a profile of either protocol and the member's new id.
     [[nodiscard]] bool put_member(Step& step, ConsumerGroup& group, const std::string& id,
                                   ConsumerMember::Profile profile, ConsumerMember*& member);
-    /// The member has given a sign of life.
+    /// Restarts the member's session timeout.
     void begin_session(Step& step, const ConsumerGroup& group, ConsumerMember& member);
-    /// One step towards its target.
+    /// Reconciles the member by one step toward its target assignment.
     void advance(Step& step, ConsumerGroup& group, ConsumerMember& member,
                  const OwnedPartitions* owned);
     void remove(Step& step, ConsumerGroup& group, const std::vector<std::string>& member_ids);
 
     // consumer_reconcile.cc
-    /// Begins a new epoch if it must, or if the topics have become others.
+    /// Bumps the group epoch if `must_change` is set or the subscribed topics have changed.
     void update_epoch(Step& step, ConsumerGroup& group, bool must_change);
-    /// Matches the patterns anew as far as that is due. True when one matches something else.
+    /// Re-evaluates the patterns that are due. Returns true if any result changed.
     [[nodiscard]] bool match_patterns(Step& step, ConsumerGroup& group);
     void assign(Step& step, ConsumerGroup& group);
     void wake_by(ConsumerGroup& group, Instant at) { timetable_.wake_by(at, group.id, group.slot); }
@@ -151,15 +151,16 @@ class ConsumerGroups {
     std::uint64_t rebalances_ = 0;
 };
 
-/// For classic members; without topics that there are no more.
+/// Converts an assignment to the classic protocol's format, omitting deleted topics.
 [[nodiscard]] protocol::ConsumerProtocolAssignment embedded_assignment(
     const HeldPartitions& partitions, const Topics& topics);
 
-/// The one that most members ask for; the earliest in the settings of those with as many.
+/// Returns the assignor that most members request. Ties go to the first one in the settings.
 [[nodiscard]] std::string_view assignor_name(const ConsumerGroup& group,
                                              const GroupSettings& settings);
 
-/// The member's next step towards its target. `owned` is null when it has not said what it holds.
+/// Computes the member's next reconciliation step. `owned` is null if the member did not report its
+/// partitions.
 [[nodiscard]] ConsumerMember::Progress next_progress(const ConsumerGroup& group,
                                                      const ConsumerMember& member,
                                                      const OwnedPartitions* owned);

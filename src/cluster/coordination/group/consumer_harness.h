@@ -1,5 +1,5 @@
-/// For tests: members of the consumer protocol, as clients are. They hold the partitions of the
-/// coordinator's last answer, and give up all others.
+/// Test clients for the consumer protocol. They own the partitions in the coordinator's last
+/// response and revoke all others.
 #pragma once
 
 #include <map>
@@ -46,7 +46,7 @@ struct Consumer {
     std::int32_t epoch = 0;
     Holding holding = {};
 
-    /// With all that a member can say.
+    /// Builds a heartbeat with all fields set.
     [[nodiscard]] ConsumerGroupHeartbeatRequest full() const {
         ConsumerGroupHeartbeatRequest request = brief();
         request.rebalance_timeout_ms = rebalance_ms;
@@ -86,7 +86,7 @@ struct Consumer {
             }
         }
     }
-    /// One heartbeat that says everything, or joins. Fenced, it holds nothing and joins next time.
+    /// Sends a full heartbeat or joins. A fenced member drops its partitions and rejoins next time.
     ErrorCode beat(World& world) {
         const auto response = send(world, full());
         if (response.error_code == ErrorCode::kNone) {

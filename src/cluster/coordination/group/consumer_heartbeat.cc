@@ -1,9 +1,8 @@
-/// ConsumerGroupHeartbeat: who comes, stays and goes.
+/// ConsumerGroupHeartbeat handling: joining, staying in and leaving a group.
 #include <algorithm>
 #include <string>
 #include <utility>
 
-#include "base/assert.h"
 #include "base/joined.h"
 #include "coordination/group/consumer_groups.h"
 #include "pattern/topic_pattern.h"
@@ -26,7 +25,7 @@ std::optional<GroupError> invalid(std::string message) {
     return GroupError{ErrorCode::kInvalidRequest, std::move(message)};
 }
 
-/// Whether the sender holds nothing but what it may.
+/// Returns true if every partition that the sender owns is assigned to it.
 bool holds_only(const OwnedPartitions& owned, const HeldPartitions& assigned) {
     return std::ranges::all_of(owned, [&](const auto& topic) {
         const auto found = assigned.find(topic.topic_id);
@@ -41,7 +40,7 @@ std::expected<void, GroupError> check_epoch(const ConsumerMember& member,
                                             const ConsumerGroupHeartbeatRequest& request) {
     const ConsumerMember::Progress& progress = member.progress;
     if (request.member_epoch == progress.epoch) return {};
-    // The response that told the new epoch may have been lost.
+    // The response that carried the new epoch may have been lost.
     if (request.member_epoch == progress.previous_epoch && request.topic_partitions &&
         request.member_epoch < progress.epoch &&
         holds_only(*request.topic_partitions, progress.assigned)) {
@@ -49,34 +48,33 @@ std::expected<void, GroupError> check_epoch(const ConsumerMember& member,
     }
     return reject_heartbeat(ErrorCode::kFencedMemberEpoch,
                             "The member epoch " + std::to_string(request.member_epoch) +
-                                " is not the one that the coordinator knows, " +
+                                " does not match the coordinator's epoch " +
                                 std::to_string(progress.epoch) +
                                 ". The member must abandon all its partitions and rejoin.");
 }
 
-/// The member that joins again, the static one whose place the sender takes, or null for a new one.
+/// Returns the rejoining member, the static member that the sender replaces, or null for a new one.
 std::expected<ConsumerMember*, GroupError> find_place_for_heartbeat(
     ConsumerGroup& group, const ConsumerGroupHeartbeatRequest& request) {
     ConsumerMember* const member = group.find(request.member_id);
     if (!request.instance_id) return member;
     ConsumerMember* const holder = group.static_member(*request.instance_id);
     if (holder == nullptr) return member;
-    // An instance that changes its protocol comes without saying that it goes.
+    // A static member that switches protocols rejoins without leaving first.
     if (holder->progress.epoch != kStaticLeavingEpoch && !holder->is_classic()) {
         return reject_heartbeat(ErrorCode::kUnreleasedInstanceId,
                                 "The instance id " + *request.instance_id +
                                     " is in use by the member " + holder->id + ".");
     }
     if (member != nullptr && member != holder) {
-        return reject_heartbeat(ErrorCode::kFencedInstanceId,
-                                "The member " + member->id +
-                                    " is not the one that had the instance id " +
-                                    *request.instance_id + ".");
+        return reject_heartbeat(ErrorCode::kFencedInstanceId, "The member " + member->id +
+                                                                  " does not own the instance id " +
+                                                                  *request.instance_id + ".");
     }
     return holder;
 }
 
-/// The member that the sender says it is.
+/// Looks up the member that the request identifies.
 std::expected<ConsumerMember*, GroupError> find_member(
     ConsumerGroup& group, const ConsumerGroupHeartbeatRequest& request) {
     if (!request.instance_id) {
@@ -134,7 +132,7 @@ ConsumerGroupHeartbeatResponse::Assignment heartbeat_assignment(const HeldPartit
     return result;
 }
 
-/// The greatest size of the request's topics in a record.
+/// Returns an upper bound on the size of the request's topic names in a record.
 std::size_t bytes_of_topics(const ConsumerGroupHeartbeatRequest& request) {
     constexpr std::size_t kLengthBytes = 3;
     std::size_t bytes = 0;
@@ -145,7 +143,7 @@ std::size_t bytes_of_topics(const ConsumerGroupHeartbeatRequest& request) {
     return bytes;
 }
 
-/// A member that says everything wants to be told everything.
+/// Returns true for a full heartbeat, whose response must include the assignment.
 bool is_full(const ConsumerGroupHeartbeatRequest& request) {
     return request.member_epoch == kJoiningEpoch ||
            (request.rebalance_timeout_ms != -1 &&
@@ -186,14 +184,15 @@ std::optional<GroupError> ConsumerGroups::check(const GroupSettings& settings,
     if (topic_bytes > settings.member_bytes_max()) {
         return GroupError{ErrorCode::kRecordListTooLarge,
                           "SubscribedTopicNames take " + std::to_string(topic_bytes) +
-                              " bytes and may take " + std::to_string(settings.member_bytes_max()) +
+                              " bytes, but the limit is " +
+                              std::to_string(settings.member_bytes_max()) +
                               ". Subscribe by a regular expression, or with several groups."};
     }
     if (request.subscribed_topic_regex) {
         const auto checked = pattern::check_pattern(*request.subscribed_topic_regex);
         if (!checked) {
             return GroupError{ErrorCode::kInvalidRegularExpression,
-                              "SubscribedTopicRegex cannot be used: " + checked.error() + "."};
+                              "SubscribedTopicRegex is invalid: " + checked.error() + "."};
         }
     }
     const auto& assignors = settings.consumer_assignors;
@@ -209,11 +208,11 @@ std::optional<GroupError> ConsumerGroups::check(const GroupSettings& settings,
 void ConsumerGroups::beat(Step& step, const ConsumerHeartbeat& beat) {
     auto response = beat.request.member_epoch < 0 ? leave(step, beat.request) : stay(step, beat);
     if (!response) {
-        Response refusal;
-        refusal.error_code = response.error().code;
-        // Ids in it may be as long as any string of a message.
-        refusal.error_message = response.error().message.substr(0, kErrorBytesMax);
-        return step.reply(beat.ticket, std::move(refusal));
+        Response rejection;
+        rejection.error_code = response.error().code;
+        // The message may contain ids of the maximum protocol string length.
+        rejection.error_message = response.error().message.substr(0, kErrorBytesMax);
+        return step.reply(beat.ticket, std::move(rejection));
     }
     step.reply(beat.ticket, *std::move(response));
 }
@@ -227,7 +226,7 @@ auto ConsumerGroups::stay(Step& step, const ConsumerHeartbeat& beat)
     if (has_pattern && !pattern::matching_names(*pattern, step.now.topics.names())) {
         return reject_heartbeat(
             ErrorCode::kInvalidRegularExpression,
-            "SubscribedTopicRegex takes too long to match the topics that there are.");
+            "SubscribedTopicRegex takes too long to match the existing topics.");
     }
     step.beating = &beat.caller;
     ConsumerGroup& group = get(request.group_id);
@@ -273,7 +272,7 @@ void ConsumerGroups::advance(Step& step, ConsumerGroup& group, ConsumerMember& m
 bool ConsumerGroups::update_member(Step& step, ConsumerGroup& group, const ConsumerHeartbeat& beat,
                                    ConsumerMember*& member) {
     const Request& request = beat.request;
-    // From version 1 on members make their ids themselves.
+    // From version 1 on, members generate their own ids.
     const std::string id =
         request.member_id.empty() ? make_member_id({}, step.random).substr(1) : request.member_id;
     ConsumerMember::Profile profile;
@@ -305,7 +304,7 @@ bool ConsumerGroups::put_member(Step& step, ConsumerGroup& group, const std::str
                              profile.assignor != member->profile.assignor;
     const bool is_changed = is_new || profile != member->profile;
 
-    // An instance comes back with a new id and goes on with what was its own.
+    // A returning static member keeps its assignment, possibly under a new member id.
     const bool is_back = id != member->id || member->progress.epoch == kStaticLeavingEpoch;
     if (is_back) {
         group.add_tombstones(member->id, step.effects);
@@ -315,7 +314,7 @@ bool ConsumerGroups::put_member(Step& step, ConsumerGroup& group, const std::str
         progress.previous_epoch = kJoiningEpoch;
         group.set_progress(*member, std::move(progress));
     }
-    // Deadlines of the one protocol mean nothing in the other.
+    // The deadline has a different meaning in each protocol, so a protocol switch clears it.
     if (profile.classic.has_value() != member->is_classic()) member->revocation_ends = kNever;
     if (is_changed) group.set_profile(*member, std::move(profile));
     if (is_changed || is_back) step.effects.records.push_back(group.profile_record(*member));
@@ -341,7 +340,7 @@ auto ConsumerGroups::leave(Step& step, const Request& request)
         remove(step, *group, {member->id});
         return response;
     }
-    // It keeps its place, but reads nothing any more.
+    // A static member keeps its membership and assignment, but stops consuming.
     ConsumerMember::Progress progress = member->progress;
     progress.epoch = kStaticLeavingEpoch;
     progress.revoking.clear();

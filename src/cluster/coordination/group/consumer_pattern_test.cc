@@ -13,7 +13,7 @@ namespace dlog::coordination::test {
 
 namespace {
 
-/// The topics of which it holds something.
+/// Returns the topics of which the consumer owns partitions.
 std::vector<std::uint64_t> held(const Consumer& consumer) {
     std::vector<std::uint64_t> result;
     for (const auto& [topic, partition] : consumer.holding) {
@@ -54,7 +54,7 @@ TEST_CASE("a pattern that meets something new at every letter is given up, and r
     CHECK(refused.error_message->contains("too long to match"));
     CHECK(describe_consumers(world).error_code == ErrorCode::kGroupIdNotFound);
 
-    // With few topics it is one like any other, and with more it keeps what it had.
+    // With few topics the pattern works normally. With more, it keeps its previous matches.
     const std::vector<Topics::Topic> many = std::exchange(world.topics.topics, {});
     add_topic(world, 50, "0123456789012345678901234a");
     a.pattern = ".*4a|" + *a.pattern;
@@ -79,7 +79,7 @@ TEST_CASE("a member gets the topics that its pattern matches, besides those that
     CHECK(described.subscribed_topic_names == std::vector<std::string>{"payments"});
     CHECK(described.subscribed_topic_regex == "ord.*");
 
-    // Offsets of a topic that it reads by pattern are in use.
+    // Offsets of a topic that is subscribed to by pattern cannot be deleted.
     protocol::OffsetDeleteRequest request;
     request.group_id = "g";
     auto& topic = request.topics.emplace_back();
@@ -106,7 +106,7 @@ TEST_CASE("a member that joins with a pattern need not name topics") {
     request.subscribed_topic_regex = "(";
     const auto refused = send(world, request);
     CHECK(refused.error_code == ErrorCode::kInvalidRegularExpression);
-    CHECK(refused.error_message == "SubscribedTopicRegex cannot be used: missing ): (.");
+    CHECK(refused.error_message == "SubscribedTopicRegex is invalid: missing ): (.");
 }
 
 TEST_CASE("topics that come and go are matched anew, but not at every change") {
@@ -116,7 +116,7 @@ TEST_CASE("topics that come and go are matched anew, but not at every change") {
     CHECK(a.holding.size() == 4);
     add_topic(world, 3, "orders-eu");
     a.beat(world);
-    CHECK(a.holding.size() == 4);  // It has been matched within the last ten seconds.
+    CHECK(a.holding.size() == 4);  // The pattern was evaluated within the last ten seconds.
     world.advance(seconds(10));
     a.beat(world);
     CHECK(held(a) == std::vector<std::uint64_t>{1, 3});
@@ -127,7 +127,7 @@ TEST_CASE("topics that come and go are matched anew, but not at every change") {
     a.beat(world);
     a.beat(world);
     CHECK(held(a) == std::vector<std::uint64_t>{3});
-    // Nothing has changed for it.
+    // The pattern's matches do not change.
     add_topic(world, 4, "returns");
     world.advance(seconds(10));
     const std::size_t records = world.log.size();
@@ -137,18 +137,18 @@ TEST_CASE("topics that come and go are matched anew, but not at every change") {
 
 namespace {
 
-struct OnlyPrefix final : TopicRights {
+struct OnlyPrefix final : TopicPrivileges {
     std::string prefix;
     [[nodiscard]] bool may_describe(std::string_view topic) const override {
         return topic.starts_with(prefix);
     }
 };
 
-/// One heartbeat of a member that may hear of some topics only.
-void beat_with(World& world, Consumer& member, const TopicRights& rights) {
+/// Sends one heartbeat for a member that may describe only some topics.
+void beat_with(World& world, Consumer& member, const TopicPrivileges& privileges) {
     const auto request = member.full();
     const Ticket ticket = ++world.last_ticket;
-    world.apply(ConsumerHeartbeat{ticket, {"client", "/127.0.0.1", &rights}, request}, ticket);
+    world.apply(ConsumerHeartbeat{ticket, {"client", "/127.0.0.1", &privileges}, request}, ticket);
     member.take(world.get<ConsumerGroupHeartbeatResponse>(ticket));
 }
 
@@ -157,10 +157,10 @@ void beat_with(World& world, Consumer& member, const TopicRights& rights) {
 TEST_CASE("a pattern matches only what the member that sends it may describe") {
     World world;
     add_topic(world, 3, "orders-secret");
-    OnlyPrefix rights;
-    rights.prefix = "pay";
+    OnlyPrefix privileges;
+    privileges.prefix = "pay";
     Consumer a{.id = "a", .topics = {}, .pattern = ".*"};
-    for (int round = 0; round < 3; ++round) beat_with(world, a, rights);
+    for (int round = 0; round < 3; ++round) beat_with(world, a, privileges);
     CHECK(held(a) == std::vector<std::uint64_t>{2});
 
     // A pattern of a member that leaves matches no topics for the others.
@@ -169,14 +169,14 @@ TEST_CASE("a pattern matches only what the member that sends it may describe") {
     add_topic(world, 4, "orders-eu");
     world.advance(seconds(10));
     b.leave(world);
-    for (int round = 0; round < 3; ++round) beat_with(world, a, rights);
+    for (int round = 0; round < 3; ++round) beat_with(world, a, privileges);
     CHECK(held(a) == std::vector<std::uint64_t>{2});
 
-    // Rights that it gets show when its pattern is matched anew.
-    rights.prefix = "";
+    // New privileges take effect when the pattern is next evaluated.
+    privileges.prefix = "";
     ++world.topics.changes;
     world.advance(seconds(10));
-    for (int round = 0; round < 3; ++round) beat_with(world, a, rights);
+    for (int round = 0; round < 3; ++round) beat_with(world, a, privileges);
     CHECK(held(a) == std::vector<std::uint64_t>{1, 2, 3, 4});
 }
 
@@ -217,7 +217,7 @@ TEST_CASE("a pattern is forgotten when the last member that had it has another, 
     a.beat(world);
     CHECK(held(a) == std::vector<std::uint64_t>{2});
 
-    // It reads by name only from now on.
+    // The member now subscribes by name only.
     a.pattern = "";
     a.topics = {"orders"};
     a.beat(world);

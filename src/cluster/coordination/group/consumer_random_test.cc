@@ -1,6 +1,5 @@
-/// Many members of the consumer protocol at random: responses are lost, partitions are given up
-/// late, members fall silent, come back and go, topics change, and the coordinator starts anew from
-/// its log.
+/// Randomized test of the consumer protocol: responses are lost, revocations are late, members time
+/// out, rejoin and leave, topics change, and the coordinator restarts from its log.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -18,13 +17,13 @@ namespace dlog::coordination::test {
 namespace {
 
 struct RandomConsumer : Consumer {
-    Holding told = {};  ///< the target; it gets there in its own time
-    /// A response was lost. It may have told that what the client has not begun with, and so does
-    /// not say to hold, goes to others: until the next one the client begins with nothing. (What
-    /// one that does read in this time cannot be committed.)
+    Holding told = {};  ///< the target, which the client applies with a delay
+    /// A response was lost. It may have revoked partitions that the client has not started and so
+    /// does not report. The client therefore starts no partition until the next response. (Offsets
+    /// read from such a partition meanwhile could not be committed.)
     bool has_doubts = false;
 
-    /// It gives up what it shall no longer have, and then begins with what is new.
+    /// Revokes partitions first, then starts the newly assigned ones.
     void reconcile() {
         std::erase_if(holding, [&](const auto& each) { return !told.contains(each); });
         if (!has_doubts) holding = told;
@@ -82,7 +81,7 @@ class ConsumerChaos {
         client.pattern.reset();
         if (!is_alike_ && random_.chance(1, 2)) client.topics.erase(client.topics.begin());
         if (random_.chance(2, 3)) return;
-        // The pattern matches the topic that is taken out: the subscription is the same.
+        // The pattern matches the removed topic, so the subscription is unchanged.
         client.topics.pop_back();
         client.pattern = kPaymentsPattern;
     }
@@ -108,7 +107,8 @@ class ConsumerChaos {
         if (is_lost) return;
         if (response.error_code != ErrorCode::kNone) {
             ++fenced;
-            // Its instance id is taken by what it was before: it waits for that to end.
+            // The client's previous member still holds the instance id, so it waits for that to
+            // expire.
             if (response.error_code != ErrorCode::kUnreleasedInstanceId) rename(client);
         }
         client.hear(response);
@@ -126,7 +126,8 @@ class ConsumerChaos {
     }
     void commit(RandomConsumer& client) {
         if (client.holding.empty() || !is_member(client)) return;
-        // As long as it is a member, nobody else can have what it has not given up.
+        // While the client is a member, no other member can own a partition that it has not
+        // revoked.
         auto held = client.holding.begin();
         std::advance(held, static_cast<std::ptrdiff_t>(random_.below(client.holding.size())));
         Topics::Topic topic;
@@ -144,7 +145,7 @@ class ConsumerChaos {
     void change_topics() {
         Topics::Topic& topic = world_.topics.topics[random_.below(2)];
         if (random_.chance(1, 4)) {
-            topic.id = {topic.id.high, topic.id.low + 10};  // Deleted, and made anew.
+            topic.id = {topic.id.high, topic.id.low + 10};  // Deleted and recreated.
         } else if (topic.partition_count < 20) {
             ++topic.partition_count;
         }
@@ -170,7 +171,7 @@ class ConsumerChaos {
             }
         }
         CHECK(is_sound);
-        // The partitions that members read, whatever the coordinator believes.
+        // The partitions that members actually consume, regardless of the coordinator's state.
         Holding read;
         for (RandomConsumer& client : clients_) {
             if (client.holding.empty() || !is_member(client)) continue;
@@ -234,7 +235,7 @@ TEST_CASE("no partition is read by two members, and the group gets where it is l
         fenced += chaos.fenced;
         committed += chaos.committed;
     }
-    // The test is about something.
+    // Check that the test exercised partition moves.
     CHECK(handed_over > seeds * 5);
     CHECK(fenced > seeds);
     CHECK(committed > seeds * 5);

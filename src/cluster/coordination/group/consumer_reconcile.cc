@@ -1,4 +1,25 @@
-/// Which member is to have which partitions, and the steps by which they go from one to another.
+/// Target assignment and reconciliation for consumer groups (KIP-848). Partitions move between
+/// members incrementally, without a group-wide barrier. Each heartbeat runs these steps:
+///
+/// 1. update_epoch() bumps the group epoch if the members, their subscriptions or the metadata of
+///    the subscribed topics have changed.
+/// 2. If the target epoch differs from the group epoch, assign() computes a target assignment for
+///    every member and sets the target epoch to the group epoch.
+/// 3. next_progress() reconciles the sender only. Partitions outside its target move from
+///    `assigned` to `revoking`. While the member may still own any of them, it keeps its epoch and
+///    stays in kUnrevokedPartitions. It is fenced if it exceeds its rebalance timeout.
+/// 4. Once the member reports that it owns none of them, they are released and the member advances
+///    to the target epoch.
+/// 5. The member acquires the free partitions of its target. If another member still holds one, it
+///    waits in kUnreleasedPartitions and retries on each heartbeat. Otherwise it is kStable.
+///
+/// Invariants:
+/// - Members are reconciled only against the target assignment of the current group epoch.
+/// - A partition is assigned to a member only after every other member has revoked it or left.
+///   Corrupt records or an upgraded classic assignment can still give a partition two holders.
+/// - A member that advances to the target epoch has nothing left to revoke, and is assigned only
+///   partitions of its target.
+/// - Every epoch or assignment change is logged before the response that reports it is sent.
 #include <algorithm>
 #include <map>
 #include <set>
@@ -14,10 +35,10 @@ namespace dlog::coordination {
 
 namespace {
 
-/// Between matching the patterns of a group with all topics, as in Kafka.
+/// The minimum interval between evaluations of a group's patterns, as in Kafka.
 constexpr Duration kPatternInterval = seconds(10);
 
-/// Members usually subscribe alike, and comparing is much faster than looking each topic up.
+/// Members usually have the same subscription, and comparing is much faster than topic lookups.
 bool has_same_subscription(const ConsumerMember* other, const ConsumerMember& member) {
     return other != nullptr && other->profile.pattern == member.profile.pattern &&
            other->profile.topics == member.profile.topics;
@@ -35,8 +56,8 @@ std::set<std::string_view> subscribed_topics(const ConsumerGroup& group) {
     return result;
 }
 
-/// The hash of all that an assignment depends on besides the members. It is compared with that in a
-/// record, so it has to be the same in all versions of this program.
+/// Hashes the topic metadata that an assignment depends on. The hash is stored in records, so it
+/// must not change between DLog versions.
 std::uint64_t hash_of(const std::set<std::string_view>& names, const Topics& topics) {
     std::uint64_t hash = 0;
     const auto mix = [&hash](std::uint64_t value) { hash = mix_bits(hash ^ mix_bits(value + 1)); };
@@ -106,8 +127,9 @@ void ConsumerGroups::update_epoch(Step& step, ConsumerGroup& group, bool must_ch
 }
 
 bool ConsumerGroups::match_patterns(Step& step, ConsumerGroup& group) {
-    // Whether a pattern may be matched. A new member gets the topics that it names first, and those
-    // of its pattern with its next heartbeat: Kafka does so, and clients' tests count on it.
+    // Maps each subscription regex to whether it may be evaluated now. A new member first gets the
+    // topics that it subscribes to by name, and those that match its regex on the next heartbeat.
+    // Kafka does this, and client tests rely on it.
     std::map<std::string_view, bool> wanted;
     for (const auto& [member_id, member] : group.members()) {
         if (!member.profile.pattern) continue;
@@ -121,8 +143,8 @@ bool ConsumerGroups::match_patterns(Step& step, ConsumerGroup& group) {
             .group_id = group.id, .regular_expression = entry.first}));
         return true;
     });
-    // A pattern matches what the member may describe whose heartbeat has it matched, as in Kafka.
-    // Other events of the group are no member's request, and change no match.
+    // As in Kafka, a pattern matches only topics that the sender of the heartbeat may describe.
+    // Other events have no sender to authorize, so they do not evaluate patterns.
     if (step.beating == nullptr) return false;
     const bool is_due = group.are_patterns_due(step.now);
     bool is_changed = false;
@@ -132,7 +154,7 @@ bool ConsumerGroups::match_patterns(Step& step, ConsumerGroup& group) {
         const bool is_known = known != group.patterns.end();
         if (is_known ? !is_due : !may_match) continue;
         auto matched = pattern::matching_names(pattern, step.now.topics.names());
-        // A pattern that takes too long for the present topics keeps its earlier match.
+        // A pattern that is too expensive for the current topics keeps its previous result.
         if (!matched && is_known) continue;
         auto topics = std::move(matched).value_or(std::vector<std::string>());
         std::erase_if(topics,
@@ -192,6 +214,7 @@ void ConsumerGroups::assign(Step& step, ConsumerGroup& group) {
 
 ConsumerMember::Progress next_progress(const ConsumerGroup& group, const ConsumerMember& member,
                                        const OwnedPartitions* owned) {
+    DLOG_ASSERT(group.target_epoch == group.epoch, group.target_epoch, group.epoch);
     const ConsumerMember::Progress& before = member.progress;
     if (group.is_reconciled(member)) return before;
     const bool must_revoke = before.state == MemberState::kUnrevokedPartitions;
@@ -206,12 +229,12 @@ ConsumerMember::Progress next_progress(const ConsumerGroup& group, const Consume
         }
     }
     if (owns_any(owned, after.revoking)) {
-        // First it has to give these up: until then it stays in its epoch.
+        // The member keeps its epoch until it has revoked these partitions.
         after.epoch = before.epoch;
         after.state = MemberState::kUnrevokedPartitions;
         return after;
     }
-    // It has just given up the partitions of `after.revoking` and `before.revoking`.
+    // The member has released the partitions in `after.revoking` and `before.revoking`.
     after.revoking.clear();
     after.epoch = group.target_epoch;
     for (const auto& [topic, partitions] : member.target) {

@@ -1,6 +1,6 @@
-/// The records of consumer groups, folded in. Compaction may leave those of a member in any order:
-/// each of them makes its group and its member, and a member that no profile came for is forgotten
-/// in the end.
+/// Replay of consumer group records. After compaction, a member's records may be in any order, so
+/// each one creates its group and member. Members without a metadata record are dropped after
+/// replay.
 #include <algorithm>
 #include <utility>
 

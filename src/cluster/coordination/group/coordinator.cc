@@ -16,10 +16,10 @@ namespace {
 
 using protocol::ErrorCode;
 
-/// Without its id, beside which it stands: both together could be too long for a string.
-constexpr std::string_view kUnknownGroup = "No group of this id is known.";
+/// Omits the group id, which the response already has and which could make the string too long.
+constexpr std::string_view kUnknownGroup = "The group does not exist.";
 
-/// An empty filter lets all through. Letters count without their case.
+/// An empty filter matches everything. The comparison is case-insensitive.
 bool passes(const std::vector<std::string>& filter, std::string_view value) {
     return filter.empty() || std::ranges::any_of(filter, [&](const std::string& each) {
                return equal_ignoring_case(each, value);
@@ -29,7 +29,7 @@ bool passes(const std::vector<std::string>& filter, std::string_view value) {
 }  // namespace
 
 std::string make_member_id(std::string_view prefix, Random& random) {
-    // A member id must still fit into the two-byte length that it has in a record.
+    // A member id must fit the two-byte length prefix of a record string.
     constexpr std::size_t kPrefixBytesMax = 32'000;
     const std::uint64_t high = (random.next() & ~0xf000ULL) | 0x4000;
     const std::uint64_t low = (random.next() & ~(0xc000ULL << 48)) | (0x8000ULL << 48);
@@ -50,7 +50,7 @@ std::expected<void, std::string> Coordinator::replay(ByteView key, bool is_tombs
     using OffsetCommit = Decoded<OffsetCommitKey, OffsetCommitValue>;
     if (auto* const offset = std::get_if<OffsetCommit>(&*record);
         producer && offset != nullptr && offset->value) {
-        state_->fold_pending(*offset, *producer);
+        state_->replay_pending(*offset, *producer);
         return {};
     }
     std::visit([this](auto& each) { state_->fold(each); }, *record);
@@ -72,8 +72,8 @@ void Coordinator::State::fold(Decoded<OffsetCommitKey, OffsetCommitValue>& recor
     }
 }
 
-void Coordinator::State::fold_pending(Decoded<OffsetCommitKey, OffsetCommitValue>& record,
-                                      ProducerId producer) {
+void Coordinator::State::replay_pending(Decoded<OffsetCommitKey, OffsetCommitValue>& record,
+                                        ProducerId producer) {
     const OffsetCommitKey& key = record.key;
     pending.put(producer, key.group, key.topic, key.partition, offset_from_record(*record.value));
 }
@@ -90,8 +90,8 @@ Effects Coordinator::begin(const Now& now) {
     DLOG_ASSERT(state_->next_expiry == kNever);
     Effects effects;
     Step step{now, state_->settings, state_->random, effects};
-    state_->resolve_twins();
-    // Groups that are known by their offsets alone have no record.
+    state_->resolve_type_conflicts();
+    // A group that only has committed offsets has no metadata record.
     const auto create_unless_known = [&](const std::string& group_id) {
         const bool is_known =
             state_->classic.find(group_id) != nullptr || state_->consumer.find(group_id) != nullptr;
@@ -132,8 +132,8 @@ GroupCounts Coordinator::counts() const {
     return counts;
 }
 
-std::vector<GroupOutline> Coordinator::outlines() const {
-    std::vector<GroupOutline> all;
+std::vector<GroupOverview> Coordinator::outlines() const {
+    std::vector<GroupOverview> all;
     const Offsets& offsets = state_->offsets;
     for (const auto& [id, group] : state_->classic.groups()) {
         all.push_back(
@@ -145,8 +145,8 @@ std::vector<GroupOutline> Coordinator::outlines() const {
     return all;
 }
 
-/// Only damaged records tell of a group of both kinds: the one with members is kept.
-void Coordinator::State::resolve_twins() {
+/// Only corrupt records make a group both classic and consumer. The one with members is kept.
+void Coordinator::State::resolve_type_conflicts() {
     std::vector<std::string> twins;
     for (const auto& [group_id, group] : consumer.groups()) {
         if (classic.find(group_id) != nullptr) twins.push_back(group_id);
@@ -180,10 +180,10 @@ void Coordinator::State::handle(Step& step, const Join& join) {
     ConsumerGroup* const group = consumer.find(join.request.group_id);
     if (group != nullptr && !group->members().empty()) {
         consumer.join(step, *group, join);
-        // A static member of the new protocol may have come back as a classic one.
+        // A static member may have switched from the consumer protocol to the classic one.
         return downgrade_if_due(step, join.request.group_id);
     }
-    // A group without members changes its kind.
+    // An empty consumer group is converted to a classic group.
     if (group != nullptr) timetable.forget(group->id, group->slot);
     classic.join(step, join);
     if (group == nullptr || classic.find(group->id) == nullptr) return;
@@ -212,18 +212,18 @@ void Coordinator::State::handle(Step& step, const Heartbeat& beat) {
 
 void Coordinator::State::handle(Step& step, const ConsumerHeartbeat& beat) {
     const auto& request = beat.request;
-    protocol::ConsumerGroupHeartbeatResponse refusal;
+    protocol::ConsumerGroupHeartbeatResponse rejection;
     if (auto found = ConsumerGroups::check(step.settings, request)) {
-        refusal.error_code = found->code;
-        refusal.error_message = std::move(found->message);
-        return step.reply(beat.ticket, std::move(refusal));
+        rejection.error_code = found->code;
+        rejection.error_message = std::move(found->message);
+        return step.reply(beat.ticket, std::move(rejection));
     }
     ClassicGroup* const group = classic.find(request.group_id);
     const bool joins = request.member_epoch == kJoiningEpoch;
     if (group != nullptr && !(joins && upgrade(step, *group, request))) {
-        refusal.error_code = ErrorCode::kGroupIdNotFound;
-        refusal.error_message = "The group is not a consumer group.";
-        return step.reply(beat.ticket, std::move(refusal));
+        rejection.error_code = ErrorCode::kGroupIdNotFound;
+        rejection.error_message = "The group is not a consumer group.";
+        return step.reply(beat.ticket, std::move(rejection));
     }
     consumer.beat(step, beat);
     downgrade_if_due(step, request.group_id);

@@ -19,7 +19,7 @@ constexpr std::size_t kGroups = 5'000;
 constexpr std::size_t kMembers = 4;
 constexpr int kRounds = 15;
 
-/// The median over the rounds of the time for one of `inputs`, a second of virtual time a round.
+/// Measures the median time per input over all rounds. Each round takes one virtual second.
 template <class Request, class Wrap>
 void measure(const char* name, test::World& world, const std::vector<Request>& requests,
              Wrap wrap) {
@@ -62,7 +62,7 @@ int main() {
             commits.push_back(test::World::request_of(joined.member_id, 1, 7, "orders", 0, group));
         }
         if (i % 50 == 0) {
-            // The first groups stay alive while the others begin.
+            // Keep the first groups alive while the others start.
             const Now now{world.instant, world.wall(), world.topics};
             for (const auto& beat : beats) {
                 static_cast<void>(world.coordinator->step(now, Heartbeat{1, beat}));

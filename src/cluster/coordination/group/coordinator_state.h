@@ -1,21 +1,20 @@
-/// The state of a Coordinator. Groups of all kinds share one timetable, and their offsets lie apart
-/// from them.
+/// The state of a Coordinator. Classic and consumer groups share one schedule of deadlines. Offsets
+/// are stored separately from the groups.
 #pragma once
 
 #include <cstdint>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "base/random.h"
 #include "coordination/group/classic_groups.h"
 #include "coordination/group/consumer_groups.h"
 #include "coordination/group/coordinator.h"
+#include "coordination/group/deadlines.h"
 #include "coordination/group/decoded_record.h"
 #include "coordination/group/offsets.h"
 #include "coordination/group/pending_offsets.h"
 #include "coordination/group/step.h"
-#include "coordination/group/timetable.h"
 
 namespace dlog::coordination {
 
@@ -28,7 +27,7 @@ struct Coordinator::State {
 
     // coordinator.cc
     void fold(Decoded<OffsetCommitKey, OffsetCommitValue>& record);
-    void fold_pending(Decoded<OffsetCommitKey, OffsetCommitValue>& record, ProducerId producer);
+    void replay_pending(Decoded<OffsetCommitKey, OffsetCommitValue>& record, ProducerId producer);
     void fold(Decoded<GroupMetadataKey, GroupMetadataValue>& record);
     void fold(TombstoneOfUnknown&) {}
     template <class Key, class Value>
@@ -45,15 +44,16 @@ struct Coordinator::State {
     void handle(Step& step, const ConsumerHeartbeat& beat);
     void handle(Step& step, const ConsumerDescribe& describe);
     void handle(Step& step, const Tick& tick);
-    void resolve_twins();
+    void resolve_type_conflicts();
 
     // migration.cc
     [[nodiscard]] bool may_upgrade(const ClassicGroup& group,
                                    const protocol::ConsumerGroupHeartbeatRequest& request) const;
-    /// For the sender, who joins. False, and nothing has changed, when that may not be.
+    /// Converts the group for a joining member. Returns false and changes nothing if not allowed.
     [[nodiscard]] bool upgrade(Step& step, ClassicGroup& group,
                                const protocol::ConsumerGroupHeartbeatRequest& request);
-    /// When all members are classic ones. There need not be such a group.
+    /// Converts the group to a classic one if only classic members remain. The group need not
+    /// exist.
     void downgrade_if_due(Step& step, const std::string& group_id);
 
     // offset_requests.cc
@@ -65,19 +65,19 @@ struct Coordinator::State {
     [[nodiscard]] protocol::ErrorCode admit_commit(Step& step, const Commit& commit);
     void end_transaction(ProducerId producer, bool is_commit);
     void expire_offsets(Step& step);
-    /// The number of offsets that were looked at.
+    /// Returns the number of offsets examined.
     std::size_t expire_offsets_of(Step& step, const std::string& group_id);
 
     GroupSettings settings;
     Random random;
     Timetable timetable;
     ClassicGroups classic;
-    ConsumerGroups consumer;  ///< No group is in both.
+    ConsumerGroups consumer;  ///< A group is never in both `classic` and `consumer`.
     Offsets offsets;
     PendingOffsets pending;
 
     Instant next_expiry = kNever;
-    /// The groups that this round of expiry has still to look at.
+    /// The groups that the current expiry pass has not yet examined.
     std::vector<std::string> to_expire;
 };
 

@@ -11,7 +11,7 @@ namespace dlog::coordination {
 
 namespace {
 
-/// An offset's key in records of old; the fields are those of type 1.
+/// The legacy record type of offset commit keys. It has the same fields as type 1.
 constexpr std::int16_t kOldOffsetCommitType = 0;
 
 template <class Kind>
@@ -21,18 +21,18 @@ struct KindOf<Decoded<Key, Value>> {
     static std::expected<DecodedRecord, std::string> decode(ByteView fields,
                                                             std::optional<ByteView> bytes) {
         auto key = decode_key<Key>(fields);
-        if (!key) return std::unexpected("the key: " + key.error());
+        if (!key) return std::unexpected("invalid key: " + key.error());
         Decoded<Key, Value> record{.key = *std::move(key), .value = std::nullopt};
         if (!bytes) return record;
         auto value = decode_value<Value>(*bytes);
-        if (!value) return std::unexpected("the value: " + value.error());
+        if (!value) return std::unexpected("invalid value: " + value.error());
         record.value = *std::move(value);
         return record;
     }
     static constexpr std::int16_t kType = Key::kId;
 };
 
-/// Tries the kinds from `kIndex` on.
+/// Tries the alternatives of DecodedRecord, starting at `kIndex`.
 template <std::size_t kIndex = 1>
 std::expected<DecodedRecord, std::string> decode_type(std::int16_t type, ByteView fields,
                                                       std::optional<ByteView> value) {

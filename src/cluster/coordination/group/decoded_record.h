@@ -1,5 +1,5 @@
-/// A record of __consumer_offsets taken apart, before anything is made of it: what a client may
-/// write there and what a coordinator folds are the same.
+/// Decoded records of __consumer_offsets. Client writes to that topic and coordinator replay accept
+/// the same records.
 #pragma once
 
 #include <expected>
@@ -12,15 +12,14 @@
 
 namespace dlog::coordination {
 
-/// A key and its value; without one it is a tombstone.
+/// A record's key and value. A tombstone has no value.
 template <class Key, class Value>
 struct Decoded {
     Key key;
     std::optional<Value> value;
 };
 
-/// A tombstone whose key cannot be read. It does no harm and has its use: it deletes a record that
-/// cannot be read either.
+/// A tombstone with an unreadable key. It is accepted so that it can delete an unreadable record.
 struct TombstoneOfUnknown {};
 
 using DecodedRecord = std::variant<
@@ -34,8 +33,8 @@ using DecodedRecord = std::variant<
     Decoded<ConsumerGroupCurrentMemberAssignmentKey, ConsumerGroupCurrentMemberAssignmentValue>,
     Decoded<ConsumerGroupRegularExpressionKey, ConsumerGroupRegularExpressionValue>>;
 
-/// The reason in words when the record cannot be read. Views in the result point into `value`,
-/// which is null for a tombstone.
+/// Returns an error message if the record is unreadable. Views in the result point into `value`,
+/// which is unset for a tombstone.
 [[nodiscard]] std::expected<DecodedRecord, std::string> decode_record(
     ByteView key, std::optional<ByteView> value);
 

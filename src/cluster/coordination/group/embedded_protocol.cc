@@ -43,7 +43,7 @@ Buffer encode_assignment(const protocol::ConsumerProtocolAssignment& assignment,
     protocol::Writer writer;
     writer.write(version);
     const auto encoded = assignment.encode(writer, version);
-    // Names of topics are short, and the versions have the same fields.
+    // Encoding cannot fail: topic names are short, and all versions have the same fields.
     DLOG_ASSERT(encoded.has_value(), version);
     return writer.take();
 }

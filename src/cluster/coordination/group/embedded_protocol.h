@@ -1,4 +1,4 @@
-/// The opaque bytes in JoinGroup and SyncGroup of classic members whose type is "consumer".
+/// The consumer protocol that classic members embed in JoinGroup and SyncGroup as opaque bytes.
 #pragma once
 
 #include <optional>
@@ -12,13 +12,13 @@ namespace dlog::coordination {
 
 inline constexpr std::string_view kEmbeddedProtocolType = "consumer";
 
-// Later versions only add to the end and are read as the newest known. None when the bytes make no
-// sense.
+// Newer versions only append fields, so they are read as the latest known version. Returns nullopt
+// for malformed input.
 [[nodiscard]] std::optional<protocol::ConsumerProtocolSubscription> decode_subscription(
     ByteView bytes);
-/// No bytes are an assignment of nothing.
+/// Empty input decodes to an empty assignment.
 [[nodiscard]] std::optional<protocol::ConsumerProtocolAssignment> decode_assignment(ByteView bytes);
-/// In the version of the subscription that it answers.
+/// Encodes the assignment in the same version as `subscription`.
 [[nodiscard]] Buffer encode_assignment(const protocol::ConsumerProtocolAssignment& assignment,
                                        ByteView subscription);
 

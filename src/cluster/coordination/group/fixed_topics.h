@@ -1,4 +1,4 @@
-/// For tests: the topics that groups read.
+/// Static topic metadata for tests.
 #pragma once
 
 #include <algorithm>
@@ -24,8 +24,8 @@ class FixedTopics final : public Topics {
         return group_id == "g" ? own : OwnSettings{};
     }
 
-    OwnSettings own = {};       ///< Of the group "g".
-    std::uint64_t changes = 1;  ///< To be counted by who changes `topics`.
+    OwnSettings own = {};       ///< The settings of group "g".
+    std::uint64_t changes = 1;  ///< Increment this after changing `topics`.
     std::vector<Topic> topics = {{.id = {1, 1}, .name = "orders", .partition_count = 4},
                                  {.id = {2, 2}, .name = "payments", .partition_count = 4}};
 

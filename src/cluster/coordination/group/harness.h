@@ -1,5 +1,5 @@
-/// For tests: one coordinator in virtual time, with the log that its records make and the clients'
-/// side of its replies.
+/// A test harness: one coordinator in virtual time, with its log and the replies that clients
+/// receive.
 #pragma once
 
 #include <algorithm>
@@ -22,7 +22,7 @@ namespace dlog::coordination::test {
 
 using protocol::ErrorCode;
 
-/// The consumer protocol's subscription to these topics, version 0.
+/// Encodes a version 0 consumer protocol subscription to these topics.
 inline std::string subscription(const std::vector<std::string>& topics) {
     protocol::Writer writer;
     writer.write(std::int16_t{0});
@@ -43,7 +43,7 @@ struct JoinSpec {
         {"range", subscription({"orders"})}};
     std::int32_t session_ms = 10'000;
     std::int32_t rebalance_ms = 60'000;
-    /// Below 4 a dynamic member needs no id to join.
+    /// Below version 4, a dynamic member needs no id to join.
     std::int16_t version = 3;
     std::string type = "consumer";
 };
@@ -54,8 +54,7 @@ class World {
         start();
     }
 
-    /// The log that there is so far is all that the next coordinator knows. Tickets that wait are
-    /// dropped with the old one.
+    /// Restarts the coordinator from its log. Pending tickets are dropped.
     void restart() {
         waiting.clear();
         start();
@@ -139,7 +138,7 @@ class World {
         out.partitions.push_back({.partition_index = partition, .committed_offset = offset});
         return request;
     }
-    /// The answer for the first partition.
+    /// Returns the error code of the first partition.
     ErrorCode commit(const protocol::OffsetCommitRequest& request, std::int16_t version = 8,
                      std::optional<Producer> producer = {}) {
         const Ticket ticket = ++last_ticket;
@@ -151,7 +150,7 @@ class World {
         apply(EndTransaction{ticket, {.producer = producer, .is_commit = is_commit}}, ticket);
         (void)get<TransactionEnded>(ticket);
     }
-    /// -1 when there is none.
+    /// Returns -1 if no offset is committed.
     std::int64_t committed(const std::string& topic = "orders", std::int32_t partition = 0,
                            const std::string& group = "g") {
         protocol::OffsetFetchRequest::OffsetFetchRequestGroup request;
@@ -191,7 +190,7 @@ class World {
         return result;
     }
 
-    /// Lets time go by, with every tick that is asked for.
+    /// Advances time and delivers every requested tick.
     void advance(Duration span) {
         const Instant end = instant + span;
         while (wake_at <= end) {
@@ -223,7 +222,7 @@ class World {
     Instant wake_at = kNever;
     std::unique_ptr<Coordinator> coordinator;
     std::vector<GroupRecord> log;
-    /// By where in `log` they are, and before which record.
+    /// Keyed by the index in `log` of the record that an entry applies to or precedes.
     std::map<std::size_t, ProducerId> producers;
     std::multimap<std::size_t, TransactionEnd> ends;
     std::map<Ticket, Reply> replies;
@@ -232,7 +231,7 @@ class World {
 
   private:
     void start() {
-        // No id is made twice, also when nothing was written between two starts.
+        // A new seed avoids duplicate member ids, even if nothing was written between two starts.
         coordinator = std::make_unique<Coordinator>(settings, ++starts_);
         for (std::size_t at = 0; at <= log.size(); ++at) {
             const auto [first, last] = ends.equal_range(at);
@@ -266,8 +265,8 @@ class World {
     std::uint64_t starts_ = 6;
 };
 
-/// A stable group "g" of so many dynamic members, in generation 1. Each is assigned its own id.
-/// The ids; the leader's first.
+/// Creates a stable group "g" of `count` dynamic members in generation 1. Each member's assignment
+/// is its own id. Returns the ids, with the leader's first.
 inline std::vector<std::string> start_group(World& world, std::size_t count,
                                             const JoinSpec& spec = {}) {
     std::vector<Ticket> joins;

@@ -1,5 +1,5 @@
-/// The inputs for the groups of one partition of __consumer_offsets, and their effects. The
-/// requests are Kafka's messages as they came; views in them last for the call only.
+/// Inputs and effects of the group coordinator for one partition of __consumer_offsets. Requests
+/// are unmodified Kafka messages. Views in them are valid only during the call.
 #pragma once
 
 #include <cstdint>
@@ -30,35 +30,35 @@
 
 namespace dlog::coordination {
 
-/// Which topics somebody may hear of.
-class TopicRights {
+/// Decides which topics a client may describe.
+class TopicPrivileges {
   public:
-    virtual ~TopicRights() = default;
+    virtual ~TopicPrivileges() = default;
     [[nodiscard]] virtual bool may_describe(std::string_view topic) const = 0;
 };
 
 /// The client of a request.
 struct Caller {
     std::string_view client_id;
-    /// As Kafka shows it: "/127.0.0.1".
+    /// In Kafka's format: "/127.0.0.1".
     std::string_view host;
-    /// Null: the caller may hear of all topics.
-    const TopicRights* rights = nullptr;
+    /// If null, the caller may describe all topics.
+    const TopicPrivileges* privileges = nullptr;
 
     [[nodiscard]] bool may_describe(std::string_view topic) const {
-        return rights == nullptr || rights->may_describe(topic);
+        return privileges == nullptr || privileges->may_describe(topic);
     }
 };
 
-/// How a producer's transaction ends, as the transaction coordinator has decided.
+/// The transaction coordinator's commit or abort decision for a producer.
 struct TransactionEnd {
     Producer producer;
     std::int32_t coordinator_epoch = 0;
     bool is_commit = false;
 };
 
-// One struct for each thing that may happen. Requests about several groups come as one of these for
-// each group.
+// Each input event has its own struct. A request for several groups is split into one input per
+// group.
 
 struct Join {
     Ticket ticket = 0;
@@ -76,29 +76,29 @@ struct Heartbeat {
 };
 struct Leave {
     Ticket ticket = 0;
-    /// Versions below 3 are brought into the form of version 3 by the driver: `members` has one.
+    /// The driver converts versions below 3 to version 3, with a single entry in `members`.
     const protocol::LeaveGroupRequest& request;
 };
-/// Topics that do not exist have been refused by the driver and are not among these; names are
-/// filled in also when the request came with ids.
+/// The driver has already rejected and removed unknown topics. Topic names are filled in even if
+/// the request used topic ids.
 struct Commit {
     Ticket ticket = 0;
     const protocol::OffsetCommitRequest& request;
-    /// The request's version: how an unknown group is reported depends on it.
+    /// The request version, which determines the error for an unknown group.
     std::int16_t version = 0;
-    /// TxnOffsetCommit (KIP-447): the offsets count once this producer's transaction is committed.
+    /// Set for TxnOffsetCommit (KIP-447). The offsets take effect when the transaction commits.
     std::optional<Producer> producer = {};
 };
-/// Offsets that were committed in the transaction become valid, or are forgotten.
+/// Applies or discards the offsets that were committed in the transaction.
 struct EndTransaction {
     Ticket ticket = 0;
     TransactionEnd end;
 };
-/// One group. Names are filled in also when the request came with ids.
+/// Fetches the offsets of one group. Topic names are filled in even if the request used topic ids.
 struct FetchOffsets {
     Ticket ticket = 0;
     const protocol::OffsetFetchRequest::OffsetFetchRequestGroup& request;
-    /// Partitions with an offset in an open transaction are refused (KIP-447).
+    /// If set, partitions with an offset in an open transaction return an error (KIP-447).
     bool requires_stable = false;
 };
 struct DeleteOffsets {
@@ -126,21 +126,21 @@ struct ConsumerDescribe {
     Ticket ticket = 0;
     std::string_view group_id;
 };
-/// These topics are gone, and what groups committed for them goes too.
+/// Deletes all committed offsets of these deleted topics.
 struct TopicsDeleted {
     const std::vector<DeletedTopic>& topics;
 };
-/// The time that was asked for by `Effects::wake_at` has come.
+/// Sent when `Effects::wake_at` is reached.
 struct Tick {};
 
 using Input =
     std::variant<Join, Sync, Heartbeat, Leave, Commit, EndTransaction, FetchOffsets, DeleteOffsets,
                  Describe, List, Delete, ConsumerHeartbeat, ConsumerDescribe, TopicsDeleted, Tick>;
 
-/// The reply to EndTransaction: the end is written.
+/// The reply to EndTransaction, sent once the marker is written.
 struct TransactionEnded {};
 
-/// A reply to one ticket. Which message it holds follows from the input.
+/// The response to one request. Its type depends on the request.
 using Message = std::variant<
     protocol::JoinGroupResponse, protocol::SyncGroupResponse, protocol::HeartbeatResponse,
     protocol::LeaveGroupResponse, protocol::OffsetCommitResponse,
@@ -159,28 +159,29 @@ struct Reply {
 /// One record of __consumer_offsets.
 using GroupRecord = LogRecord;
 
-/// The effects of a step. The state has already changed.
+/// The records to write and the replies to send after the coordinator has handled one input. Its
+/// in-memory state has already changed.
 struct Effects {
-    /// To be written as one batch: all or none, unless they are more than fit into one.
+    /// Written atomically as one batch, unless they exceed the size of a batch.
     std::vector<GroupRecord> records;
     /// If set, `records` are a part of this producer's transaction: their batch is transactional.
     std::optional<Producer> producer = {};
-    /// If set, it is written behind `records`.
+    /// If set, this marker is written after `records`.
     std::optional<TransactionEnd> transaction_end = {};
-    /// To be sent once `records` and all earlier ones are on stable storage, for they tell of a
-    /// state that only then exists.
+    /// Sent only after `records` and all earlier records are durable, because the replies reveal
+    /// the state that those records store.
     std::vector<Reply> replies;
-    /// When to step with a Tick at the latest.
+    /// The latest time at which the driver must send a Tick.
     Instant wake_at = kNever;
 };
 
-/// The settings for one group alone (KIP-848); other groups have the node's settings.
+/// Per-group settings (KIP-848), which override the node's settings.
 struct OwnSettings {
     std::optional<Duration> consumer_session_timeout;     ///< consumer.session.timeout.ms
     std::optional<Duration> consumer_heartbeat_interval;  ///< consumer.heartbeat.interval.ms
 };
 
-/// The topics as they are now, and the groups' own settings.
+/// The current topic metadata and per-group settings.
 class Topics {
   public:
     struct Topic {
@@ -189,22 +190,22 @@ class Topics {
         std::int32_t partition_count = 0;
     };
     virtual ~Topics() = default;
-    /// False when there is none of this name or id.
+    /// Returns false if no topic has this name or id.
     [[nodiscard]] virtual bool find(std::string_view name, Topic& found) const = 0;
     [[nodiscard]] virtual bool find(TopicId id, Topic& found) const = 0;
-    /// All topics, in order of name.
+    /// Returns all topics, sorted by name.
     [[nodiscard]] virtual std::vector<Topic> all() const = 0;
     [[nodiscard]] std::vector<std::string_view> names() const {
         std::vector<std::string_view> names;
         for (const Topic& topic : all()) names.push_back(topic.name);
         return names;
     }
-    /// Differs after every change of the topics.
+    /// Changes whenever the topics change.
     [[nodiscard]] virtual std::uint64_t version() const = 0;
     [[nodiscard]] virtual OwnSettings own_settings(std::string_view group_id) const = 0;
 };
 
-/// The time and the topics that a step goes by.
+/// The time and topic metadata that a step uses.
 struct Now {
     Instant instant;
     Timestamp wall;

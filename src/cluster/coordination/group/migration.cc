@@ -1,5 +1,5 @@
-/// A group changes its protocol while it has members (KIP-848). All of a change is one step, and so
-/// one batch of records.
+/// Online migration of a group between the classic and consumer protocols (KIP-848). A migration is
+/// a single step, and therefore a single record batch.
 #include <algorithm>
 #include <memory>
 #include <set>
@@ -15,7 +15,7 @@ namespace dlog::coordination {
 
 namespace {
 
-/// The partitions that the leader gave it, as far as they exist.
+/// Converts the group leader's assignment, dropping partitions that do not exist.
 HeldPartitions to_held(const protocol::ConsumerProtocolAssignment& assignment, std::int32_t epoch,
                        const Topics& topics) {
     HeldPartitions result;
@@ -52,7 +52,7 @@ std::optional<ConsumerMember> to_consumer(const ClassicMember& classic, std::int
     return member;
 }
 
-/// In the generation of those of its members that had come furthest.
+/// Converts a consumer group to a classic one, whose generation is the highest member epoch.
 std::unique_ptr<ClassicGroup> to_classic(const Step& step, const ConsumerGroup& group) {
     auto classic = std::make_unique<ClassicGroup>(group.id);
     for (const auto& [member_id, member] : group.members()) {
@@ -85,7 +85,7 @@ ConsumerGroup* ConsumerGroups::adopt(Step& step, const ClassicGroup& classic) {
     const std::int32_t epoch = std::max(classic.generation, 1);
     std::vector<ConsumerMember> members;
     for (const auto& [member_id, member] : classic.members()) {
-        // A member that has had no reply joins anew.
+        // A member that never got a JoinGroup response must rejoin.
         if (member.is_new) continue;
         auto converted = to_consumer(member, epoch, step.now.topics);
         if (!converted) return nullptr;
@@ -96,7 +96,7 @@ ConsumerGroup* ConsumerGroups::adopt(Step& step, const ClassicGroup& classic) {
     ConsumerGroup& group = get(classic.id);
     group.epoch = epoch;
     group.target_epoch = epoch;
-    // A leader may have given a partition to several; the target has it once.
+    // The leader may have assigned a partition to several members. The target assigns it once.
     std::set<std::pair<TopicId, std::int32_t>> taken;
     for (ConsumerMember& each : members) {
         ConsumerMember& member = group.get(each.id);
@@ -125,20 +125,22 @@ bool Coordinator::State::may_upgrade(const ClassicGroup& group,
         group.members().size() >= size_max) {
         return false;
     }
-    // The first member must be let in, since the new protocol has no other.
+    // Upgrade the group only if the sender will be admitted, since it would be the only member that
+    // uses the consumer protocol.
     const std::string* const holder =
         request.instance_id ? group.static_member(*request.instance_id) : nullptr;
     return holder == nullptr || !group.members().contains(request.member_id) ||
            *holder == request.member_id;
 }
 
-/// The epochs go on from the generation: members that come back keep their ids.
+/// Member epochs continue from the classic group's generation, because rejoining members keep their
+/// ids.
 bool Coordinator::State::upgrade(Step& step, ClassicGroup& group,
                                  const protocol::ConsumerGroupHeartbeatRequest& request) {
     if (!may_upgrade(group, request)) return false;
     ConsumerGroup* const adopted = consumer.adopt(step, group);
     if (adopted == nullptr) return false;
-    classic.break_off(step, group);
+    classic.abort_rebalance(step, group);
     classic.erase(group);
     consumer.begin_sessions(step, *adopted);
     return true;
@@ -151,12 +153,12 @@ void Coordinator::State::downgrade_if_due(Step& step, const std::string& group_i
     const auto size_max = static_cast<std::size_t>(std::max(settings.size_max, 1));
     if (size == 0 || size > size_max || group->classic_count() != size) return;
     const auto& protocols = group->members().begin()->second.profile.classic->protocols;
-    // Always so, unless records were damaged.
+    // A common protocol always exists unless records are corrupt.
     if (!group->has_common_protocol(protocols, nullptr)) return;
 
     auto members = to_classic(step, *group);
-    // The rebalance that begins now is in no record. After a restart nobody is of the generation
-    // that is written here: all join again, for what the others had is with nobody.
+    // The rebalance that starts now is not logged. The record gets a generation that no member has,
+    // so after a restart all members rejoin and the departed members' partitions are reassigned.
     const std::int32_t generation = members->generation;
     members->generation = generation == INT32_MAX ? 1 : generation + 1;
     GroupRecord record = members->record();

@@ -1,6 +1,5 @@
-/// Members of both protocols at random, in a group that goes from one to the other and back:
-/// members fall silent, come and go, partitions are added, and the coordinator starts anew from its
-/// log.
+/// Randomized test of migration between the two protocols: members time out, join and leave,
+/// partitions are added, and the coordinator restarts from its log.
 #include <doctest/doctest.h>
 
 #include <algorithm>
@@ -48,7 +47,7 @@ class MigrationChaos {
         const auto dice = random_.below(100);
         if (dice < 50) return classic_[random_.below(classic_.size())].act(world_);
         Consumer& consumer = consumers_[random_.below(consumers_.size())];
-        // They come and go together, so that the group goes over and back.
+        // These members join and leave together, so that the group upgrades and downgrades.
         if (dice < 72) return beat(consumer);
         if (dice < 93) return world_.advance(milliseconds(random_.between(1, 1'500)));
         if (dice < 95) return leave_all();
@@ -164,7 +163,7 @@ TEST_CASE("a group that changes its protocol at any time gives every partition t
         downgrades += chaos.downgrades;
         shared += chaos.shared;
     }
-    // The test is about something.
+    // Check that the test exercised migrations.
     CHECK(upgrades > seeds * 2);
     CHECK(downgrades > seeds * 2);
     CHECK(shared > seeds * 10);

@@ -1,6 +1,5 @@
 #include <doctest/doctest.h>
 
-#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -17,7 +16,7 @@ void check_nobody_else_reads(Holding& read, const std::vector<Member*>& members)
     }
 }
 
-/// Beats and reconciles until nothing moves; no partition is read by two on the way.
+/// Sends heartbeats until the group is stable. Checks that no partition ever has two consumers.
 void settle(World& world, const std::vector<ClassicClient*>& classic,
             const std::vector<Consumer*>& consumers) {
     for (int round = 0; round < 20; ++round) {
@@ -30,7 +29,7 @@ void settle(World& world, const std::vector<ClassicClient*>& classic,
     }
 }
 
-/// The visible state of the group stays the same if only its records are known.
+/// Checks that the group's visible state survives a restart from its records.
 void check_restart(World& world) {
     const auto before = describe_consumers(world);
     world.restart();
@@ -136,7 +135,7 @@ TEST_CASE("who waits in a classic group that goes over is told to join again") {
     CHECK(next.beat(world) == ErrorCode::kNone);
     CHECK(world.joined(newcomer).error_code == ErrorCode::kRebalanceInProgress);
     CHECK(world.joined(again).error_code == ErrorCode::kRebalanceInProgress);
-    // Clients without an id are no members; the first one is.
+    // Clients without an id are not members, but the first client is.
     CHECK(describe_consumers(world).members.size() == 2);
     CHECK(world.beat(id, 1) == ErrorCode::kRebalanceInProgress);
     const auto& joined = world.joined(world.join({.member = id}));

@@ -1,10 +1,9 @@
-/// OffsetCommit, OffsetFetch, OffsetDelete, and the end of offsets by time and with their topics.
+/// OffsetCommit, OffsetFetch, OffsetDelete and cleanup after topic deletion.
 #include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "base/assert.h"
 #include "coordination/group/coordinator_state.h"
 
 namespace dlog::coordination {
@@ -14,10 +13,8 @@ namespace {
 using protocol::ErrorCode;
 using protocol::OffsetFetchResponse;
 
-/// From this version of OffsetCommit on an unknown group is called that (KIP-848).
+/// From this OffsetCommit version on, an unknown group returns GROUP_ID_NOT_FOUND (KIP-848).
 constexpr std::int16_t kFirstVersionWithGroupIdNotFound = 9;
-/// A round of expiry is done in steps that look at about so many offsets and groups.
-constexpr std::size_t kExpiredInOneStep = 2'000;
 
 Timestamp expiry_of(Timestamp now, std::int64_t retention_ms) {
     if (retention_ms < 0) return kNoTimestamp;
@@ -25,7 +22,7 @@ Timestamp expiry_of(Timestamp now, std::int64_t retention_ms) {
     return Timestamp{now.ms + std::min(retention_ms, room)};
 }
 
-/// Zero when there is no topic of this name.
+/// Returns the zero id if the topic does not exist.
 TopicId id_of(const Topics& topics, std::string_view name) {
     Topics::Topic found;
     return topics.find(name, found) ? found.id : TopicId{};
@@ -47,7 +44,7 @@ OffsetFetchResponse::OffsetFetchResponsePartitions unstable(std::int32_t partiti
     return result;
 }
 
-/// Whether what it writes would not even fit into a record: nobody has so many partitions.
+/// Returns true if the commit exceeds the record size limit. No real client has so many partitions.
 bool is_commit_too_large(const protocol::OffsetCommitRequest& request,
                          const GroupSettings& settings) {
     constexpr std::size_t kFieldBytes = 64;
@@ -68,7 +65,8 @@ ErrorCode Coordinator::State::admit_commit(Step& step, const Commit& commit) {
         return classic.admit_commit(step, *group, request, is_in_transaction);
     }
     if (ConsumerGroup* const group = consumer.find(request.group_id)) {
-        // The versions of TxnOffsetCommit are others, and all have the member's epoch that need it.
+        // TxnOffsetCommit has its own version numbers, and carries the member epoch wherever
+        // needed.
         const std::int16_t version =
             is_in_transaction ? kFirstVersionWithGroupIdNotFound : commit.version;
         return ConsumerGroups::check_commit(*group, request, version);
@@ -77,7 +75,7 @@ ErrorCode Coordinator::State::admit_commit(Step& step, const Commit& commit) {
         return commit.version >= kFirstVersionWithGroupIdNotFound ? ErrorCode::kGroupIdNotFound
                                                                   : ErrorCode::kIllegalGeneration;
     }
-    // A consumer that assigns partitions itself, or an operator.
+    // The sender is an operator or a consumer with manual partition assignment.
     classic.create(request.group_id);
     return ErrorCode::kNone;
 }
@@ -203,7 +201,8 @@ void Coordinator::State::handle(Step& step, const DeleteOffsets& remove) {
         response.error_code = ErrorCode::kGroupIdNotFound;
     } else if (group != nullptr && group->state != GroupState::kEmpty &&
                group->protocol_type != "consumer") {
-        // It is not known which topics such members read.
+        // The coordinator cannot tell which topics a non-consumer group uses, so it rejects the
+        // deletion.
         response.error_code = ErrorCode::kNonEmptyGroup;
     }
     if (response.error_code != ErrorCode::kNone) {
@@ -238,81 +237,6 @@ void Coordinator::State::handle(Step& step, const TopicsDeleted& deleted) {
         offsets.remove_topic(topic, step.effects);
         pending.remove_topic(topic, step.effects);
     }
-}
-
-void Coordinator::State::expire_offsets(Step& step) {
-    if (to_expire.empty()) {
-        for (const auto& [group_id, group] : classic.groups()) to_expire.push_back(group_id);
-        for (const auto& [group_id, group] : consumer.groups()) to_expire.push_back(group_id);
-    }
-    for (std::size_t seen = 0; seen < kExpiredInOneStep && !to_expire.empty(); ++seen) {
-        seen += expire_offsets_of(step, to_expire.back());
-        to_expire.pop_back();
-    }
-    // Other requests come between the steps of a round.
-    next_expiry =
-        step.after(to_expire.empty() ? step.settings.offsets_check_interval : milliseconds(1));
-}
-
-std::size_t Coordinator::State::expire_offsets_of(Step& step, const std::string& group_id) {
-    ClassicGroup* const group = classic.find(group_id);
-    ConsumerGroup* const consumer_group = consumer.find(group_id);
-    if (group == nullptr && consumer_group == nullptr) return 0;
-    const std::size_t records_before = step.effects.records.size();
-    std::size_t seen = 0;
-    std::vector<std::pair<std::string, std::int32_t>> expired;
-    const bool is_empty =
-        group != nullptr ? group->state == GroupState::kEmpty : consumer_group->members().empty();
-    // A classic group that rebalances, or whose subscriptions cannot be read, keeps everything.
-    const bool may_expire =
-        is_empty || group == nullptr ||
-        (group->state == GroupState::kStable && group->protocol_type == "consumer");
-    const Offsets::Topics* const topics = offsets.find(group_id);
-    if (topics != nullptr && may_expire) {
-        std::vector<std::string_view> names;
-        for (const auto& [name, partitions] : *topics) names.push_back(name);
-        const std::vector<bool> is_subscribed =
-            group != nullptr ? group->subscribed(names) : consumer_group->subscribed(names);
-        std::size_t index = 0;
-        for (const auto& [name, partitions] : *topics) {
-            seen += partitions.size();
-            const bool is_read = is_subscribed[index++];
-            for (const auto& [partition, offset] : partitions) {
-                if (pending.has(group_id, name, partition)) continue;
-                // Its topic went while nobody coordinated the group. Not before a round of expiry:
-                // who has just begun may not have heard yet of topics that are new.
-                Topics::Topic topic;
-                const bool is_gone =
-                    !offset.topic_id.is_zero() && !step.now.topics.find(offset.topic_id, topic);
-                if (is_gone) expired.emplace_back(name, partition);
-                if (is_gone || is_read) continue;
-                // Members make their offsets last, even those who have left: until then the
-                // group's emptiness counts, if it is known when it began.
-                const bool by_group = is_empty && group != nullptr && group->protocol_type &&
-                                      group->state_since.ms >= 0;
-                const Timestamp since = by_group ? group->state_since : offset.committed_at;
-                const std::int64_t age_ms = step.now.wall.ms - std::max<std::int64_t>(since.ms, 0);
-                const bool is_over = offset.expires_at != kNoTimestamp
-                                         ? step.now.wall >= offset.expires_at
-                                         : age_ms >= step.settings.offsets_retention.ms();
-                if (is_over) expired.emplace_back(name, partition);
-            }
-        }
-    }
-    for (const auto& [name, partition] : expired) {
-        offsets.remove(group_id, name, partition);
-        step.effects.records.push_back(offset_tombstone(group_id, name, partition));
-    }
-    if (!is_empty || offsets.find(group_id) != nullptr || pending.has(group_id)) return seen;
-    if (group == nullptr) {
-        consumer_group->add_tombstones(step.effects);
-        consumer.erase(*consumer_group);
-    } else if (group->pending.empty()) {
-        step.effects.records.push_back(tombstone(GroupMetadataKey{.group = group_id}));
-        classic.erase(*group);
-    }
-    DLOG_ASSERT(step.effects.records.size() >= records_before);
-    return seen;
 }
 
 }  // namespace dlog::coordination

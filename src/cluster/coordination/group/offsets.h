@@ -1,4 +1,4 @@
-/// The offsets that groups of all kinds have committed.
+/// The committed offsets of both classic and consumer groups.
 #pragma once
 
 #include <cstdint>
@@ -20,12 +20,12 @@ struct CommittedOffset {
     std::int32_t leader_epoch = -1;
     std::string metadata;
     Timestamp committed_at;
-    /// As old clients ask for it; otherwise the group's retention counts.
+    /// Set only by old clients. Otherwise the group's retention applies.
     Timestamp expires_at = kNoTimestamp;
-    /// Zero in records that were written without it.
+    /// Zero if the record has no topic id.
     TopicId topic_id;
     bool operator==(const CommittedOffset&) const = default;
-    /// False when it was committed for another topic of the same name.
+    /// Returns false if the offset was committed for another topic with the same name.
     [[nodiscard]] bool may_be_of(TopicId topic) const {
         return topic_id.is_zero() || topic.is_zero() || topic_id == topic;
     }
@@ -38,7 +38,7 @@ class Offsets {
     using Groups = std::unordered_map<std::string, Topics, TextHash, std::equal_to<>>;
 
     [[nodiscard]] const Groups& groups() const { return groups_; }
-    /// Null when the group has none.
+    /// Returns null if the group has no offsets.
     [[nodiscard]] const Topics* find(std::string_view group_id) const;
     [[nodiscard]] const CommittedOffset* find(std::string_view group_id, std::string_view topic,
                                               std::int32_t partition) const;
@@ -46,11 +46,12 @@ class Offsets {
 
     void put(std::string_view group_id, std::string_view topic, std::int32_t partition,
              CommittedOffset offset);
-    /// False when there was none.
+    /// Returns false if the offset did not exist.
     bool remove(std::string_view group_id, std::string_view topic, std::int32_t partition);
-    /// All of the group's, with a tombstone for each.
+    /// Removes all offsets of the group and adds a tombstone for each.
     void remove_group(std::string_view group_id, Effects& effects);
-    /// All groups' for this topic, with a tombstone for each. Others of its name keep theirs.
+    /// Removes this topic's offsets from all groups and adds a tombstone for each. Offsets of other
+    /// topics with the same name are kept.
     void remove_topic(const DeletedTopic& topic, Effects& effects);
 
   private:

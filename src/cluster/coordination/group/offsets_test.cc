@@ -106,7 +106,7 @@ TEST_CASE("a consumer that assigns partitions itself commits to a group of its o
     CHECK(world.committed() == 3);
     CHECK(world.commit("", -1, 2) == ErrorCode::kNone);
     CHECK(world.committed() == 2);
-    const Ticket join = world.join({});  // It may become a group with members.
+    const Ticket join = world.join({});  // Members can join the group later.
     world.advance(seconds(7));
     CHECK(world.joined(join).error_code == ErrorCode::kNone);
     CHECK(world.commit("", -1, 5) == ErrorCode::kUnknownMemberId);
@@ -184,7 +184,7 @@ TEST_CASE("a topic that is made again has none of the old one's offsets, whoever
     const TopicId next{3, 3};
     commit(old, 7, 0);
     commit(old, 8, 1);
-    commit(TopicId{}, 9, 2);  // as it was written before offsets had ids
+    commit(TopicId{}, 9, 2);  // as written before offsets had topic ids
     world.topics.topics[0].id = next;
     world.restart();
     CHECK(world.committed("orders", 0) == -1);
@@ -209,7 +209,7 @@ TEST_CASE("offsets of a topic that was deleted while nobody coordinated go in ti
         CHECK(world.commit(request) == ErrorCode::kNone);
     }
     world.restart();
-    // The coordinator may have heard less than the one before it.
+    // The new coordinator may have older topic metadata than its predecessor.
     CHECK(world.coordinator->counts().offsets == 2);
     world.advance(seconds(700));
     CHECK(world.coordinator->counts().offsets == 1);
@@ -224,7 +224,7 @@ TEST_CASE("offsets expire from when the group became empty, and the empty group 
         world.advance(seconds(1'500));
         CHECK(world.beat(ids[0], 1) == ErrorCode::kNone);
     }
-    CHECK(world.committed() == 1);  // A topic that is read expires never.
+    CHECK(world.committed() == 1);  // Offsets of a subscribed topic never expire.
     world.leave({{ids[0], std::nullopt}});
     world.advance(seconds(7'000));
     CHECK(world.committed() == 1);

@@ -21,7 +21,7 @@ std::vector<std::pair<std::string, PendingOffsets::Partitions>> PendingOffsets::
         if (!node.empty()) taken.emplace_back(group->first, std::move(node.mapped()));
         group = group->second.empty() ? groups_.erase(group) : std::next(group);
     }
-    // The order of a hash table is not the same everywhere, the order of records must be.
+    // Hash table order varies between platforms, but record order must be deterministic.
     std::ranges::sort(taken, {}, &std::pair<std::string, Partitions>::first);
     return taken;
 }
@@ -96,7 +96,7 @@ std::vector<std::string> PendingOffsets::group_ids() const {
     return ids;
 }
 
-/// Producers without offsets go, and the group with the last of them.
+/// Removes producers that have no offsets, and the group if no producer remains.
 void PendingOffsets::drop_empty(Groups::iterator group) {
     std::erase_if(group->second, [](const auto& each) { return each.second.empty(); });
     if (group->second.empty()) groups_.erase(group);

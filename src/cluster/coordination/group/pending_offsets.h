@@ -1,4 +1,4 @@
-/// Offsets that were committed inside transactions which have not ended yet (KIP-98, KIP-447).
+/// Offsets committed in transactions that are still open (KIP-98, KIP-447).
 #pragma once
 
 #include <cstddef>
@@ -16,8 +16,8 @@
 
 namespace dlog::coordination {
 
-/// Costs nothing while there are none. A commit outside a transaction that comes later for the same
-/// partition wins, whichever of the two becomes valid last, as in Kafka.
+/// Has no overhead while empty. As in Kafka, a later non-transactional commit for the same
+/// partition wins, even if the transaction commits after it.
 class PendingOffsets {
   public:
     struct Pending {
@@ -25,20 +25,20 @@ class PendingOffsets {
         /// A later commit outside the transaction has replaced it.
         bool is_outdated = false;
     };
-    /// By topic and partition.
+    /// Keyed by topic and partition.
     using Partitions = std::map<std::pair<std::string, std::int32_t>, Pending>;
     using Producers = std::map<ProducerId, Partitions>;
 
     void put(ProducerId producer, std::string_view group_id, std::string_view topic,
              std::int32_t partition, CommittedOffset offset);
-    /// Takes out what the producer has pending in all groups, by group.
+    /// Removes and returns the producer's pending offsets, by group.
     [[nodiscard]] std::vector<std::pair<std::string, Partitions>> take(ProducerId producer);
 
-    /// The partition was committed outside any transaction.
+    /// Marks the partition's pending offsets as superseded by a non-transactional commit.
     void outdate(std::string_view group_id, std::string_view topic, std::int32_t partition);
-    /// Returns false if there was none.
+    /// Returns false if the partition had no pending offset.
     bool remove(std::string_view group_id, std::string_view topic, std::int32_t partition);
-    /// Removes everything of the group. Adds a tombstone for each partition.
+    /// Removes the group's pending offsets. Adds a tombstone for each partition.
     void remove_group(std::string_view group_id, Effects& effects);
     /// Removes the topic's offsets of all groups. Adds a tombstone for each partition.
     void remove_topic(const DeletedTopic& topic, Effects& effects);

@@ -117,7 +117,7 @@ TEST_CASE("a member of a group may commit in a transaction while the group rebal
           ErrorCode::kIllegalGeneration);
     CHECK(world.commit(World::request_of("other", 1, 5), 3, kFirst) == ErrorCode::kUnknownMemberId);
     CHECK(world.commit(World::request_of(ids[0], 1, 5), 3, kFirst) == ErrorCode::kNone);
-    // Clients from before KIP-447 do not name the member.
+    // Clients older than KIP-447 do not send a member id.
     CHECK(world.commit(World::request_of("", -1, 6), 3, kFirst) == ErrorCode::kNone);
     CHECK(world.commit(World::request_of("", -1, 6), 3) == ErrorCode::kUnknownMemberId);
 }

@@ -1,5 +1,5 @@
-/// Many members that join, sync, beat, commit, leave and fall silent at random, and a coordinator
-/// that starts anew from its log now and then.
+/// Randomized test: members join, sync, send heartbeats, commit, leave and time out, and the
+/// coordinator occasionally restarts from its log.
 #include <doctest/doctest.h>
 
 #include <cstdlib>
@@ -23,7 +23,7 @@ struct Client {
     std::optional<Ticket> join = {};
     std::optional<Ticket> sync = {};
     bool is_stable = false;
-    std::string partitions = {};  ///< A digit for each.
+    std::string partitions = {};  ///< One digit per partition.
 
     /// The owner of assigned partitions: a static member keeps its own under a new id.
     [[nodiscard]] std::string owner() const { return instance.value_or(id); }
@@ -63,7 +63,7 @@ class Chaos {
             }
         }
         check_offsets();
-        // Each waiting request is answered in the end, and no member is left.
+        // Eventually every pending request gets a response, and no member remains.
         world_.advance(seconds(1'000));
         CHECK(world_.waiting.empty());
         CHECK(world_.state() == "Empty");
@@ -82,7 +82,7 @@ class Chaos {
             case 0:
                 return leave(client);
             case 1:
-                return client.forget();  // Falls silent, and comes back as another.
+                return client.forget();  // Times out and rejoins as a new member.
             case 2:
                 return send_join(client);
             case 3:
@@ -107,7 +107,7 @@ class Chaos {
 
     void take_join(Client& client) {
         if (world_.waits(*client.join)) {
-            // The connection broke: the client asks again.
+            // The connection broke, so the client retries.
             if (random_.chance(1, 20)) send_join(client);
             return;
         }
@@ -169,7 +169,7 @@ class Chaos {
             offsets_[partition] = offset;
             ++committed;
         }
-        // A rebalance is learnt of by a heartbeat.
+        // The client learns of a rebalance from its next heartbeat.
         if (error != ErrorCode::kRebalanceInProgress) react(client, error);
     }
 
@@ -219,7 +219,7 @@ TEST_CASE("whatever members do, no partition has two owners and no commit is los
         assigned += chaos.assigned;
         committed += chaos.committed;
     }
-    // The test has tested something.
+    // Check that the test exercised assignments.
     CHECK(assigned > seeds * 20);
     CHECK(committed > seeds * 20);
 }

@@ -1,5 +1,5 @@
-/// The records of __consumer_offsets and their bytes, which are Kafka's. The structs are generated
-/// from schema/group_records.kafka.
+/// Encoding of __consumer_offsets records in Kafka's format. The structs are generated from
+/// schema/group_records.kafka.
 #pragma once
 
 #include <cstdint>
@@ -16,8 +16,7 @@
 
 namespace dlog::coordination {
 
-/// In the versions that Kafka 4.3 writes: a commit that expires at a time of its own needs an old
-/// one.
+/// The record versions that Kafka 4.3 writes. A commit with its own expiry time needs an old one.
 inline constexpr std::int16_t kOffsetCommitVersion = 4;
 inline constexpr std::int16_t kExpiringOffsetCommitVersion = 1;
 inline constexpr std::int16_t kGroupMetadataVersion = 3;
@@ -27,7 +26,7 @@ template <class Key>
     protocol::Writer writer;
     writer.write(Key::kId);
     const auto encoded = key.encode(writer, Key::kHighestVersion);
-    // Strings that came in a message are short enough for a record.
+    // Strings from a request are always short enough for a record.
     DLOG_ASSERT(encoded.has_value(), Key::kId);
     return writer.take();
 }
@@ -47,7 +46,7 @@ template <class Key, class Value>
     return {.key = encode_key(key), .value = writer.take(), .is_tombstone = false};
 }
 
-/// The fields behind the record type in a key.
+/// Decodes the fields that follow the record type in a key.
 template <class Key>
 [[nodiscard]] std::expected<Key, std::string> decode_key(ByteView fields) {
     protocol::Reader reader(fields);

@@ -1,6 +1,6 @@
-/// Any bytes as records of __consumer_offsets: what is refused is refused in words, and what is
-/// accepted, however senseless, makes a coordinator that serves requests, lets time go by, and
-/// writes records from which another one learns the same.
+/// Fuzzes __consumer_offsets records. A rejected record must produce an error message. After any
+/// accepted records, the coordinator must serve requests, handle timeouts, and write records that
+/// replay to the same state.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -15,7 +15,7 @@ using namespace dlog::coordination;
 
 namespace {
 
-/// Takes a piece that begins with its length, two bytes.
+/// Consumes a field with a two-byte length prefix.
 ByteView take(ByteView& rest) {
     if (rest.size() < 2) return {};
     const std::size_t wanted = load_big_endian<std::uint16_t>(rest.data());
@@ -26,7 +26,7 @@ ByteView take(ByteView& rest) {
     return result;
 }
 
-/// Does what clients do to a group whatever it is.
+/// Sends typical client requests to a group in any state.
 void use(test::World& world, const std::string& group_id) {
     const auto described = world.describe(group_id);
     for (const auto& member : described.members) {
@@ -87,7 +87,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     world.advance(seconds(400));
     for (const std::string& group_id : groups) world.remove(group_id);
     world.restart();
-    // The effects of a damaged record end when members and offsets expire.
+    // The effects of a corrupt record end when members and offsets expire.
     world.advance(seconds(3'000'000));
     return 0;
 }

@@ -93,17 +93,17 @@ TEST_CASE("members of consumer groups have Kafka's bytes") {
 
 TEST_CASE("records that cannot be read are refused in words, but their tombstones are taken") {
     Coordinator coordinator({}, 1);
-    const std::string damaged = std::string("\0\x04", 2) + std::string(8, 'x');
+    const std::string corrupt = std::string("\0\x04", 2) + std::string(8, 'x');
     for (const std::string& key : {
              std::string(), std::string(1, '\0'), std::string("\xff\xff", 2),
-             std::string("\0\2\0\x09g", 5),              // a group's id that ends early
-             std::string("\0\2\0\1g more", 10),          // and one with more behind it
-             std::string("\0\2\0\1g", 5),                // a group with a damaged value
-             std::string("\0\1\0\1g\0\1t\0\0\0\0", 12),  // an offset with one
-             std::string("\0\x11\0\1g", 5),              // a type of later versions
+             std::string("\0\2\0\x09g", 5),              // a truncated group id
+             std::string("\0\2\0\1g more", 10),          // a group id with trailing bytes
+             std::string("\0\2\0\1g", 5),                // a group with a corrupt value
+             std::string("\0\1\0\1g\0\1t\0\0\0\0", 12),  // an offset with a corrupt value
+             std::string("\0\x11\0\1g", 5),              // a record type from a later version
          }) {
         CAPTURE(hex(as_bytes(key)));
-        const auto folded = coordinator.replay(as_bytes(key), false, as_bytes(damaged));
+        const auto folded = coordinator.replay(as_bytes(key), false, as_bytes(corrupt));
         REQUIRE(!folded.has_value());
         CHECK(!folded.error().empty());
         CHECK(coordinator.replay(as_bytes(key), true, {}).has_value());

@@ -11,7 +11,7 @@
 
 namespace dlog::coordination {
 
-/// Between the protocols while there are members (KIP-848).
+/// The protocol migrations allowed for a group that has members (KIP-848).
 enum class MigrationPolicy : std::uint8_t { kDisabled, kUpgrade, kDowngrade, kBidirectional };
 
 struct GroupSettings {
@@ -31,19 +31,19 @@ struct GroupSettings {
     /// group.consumer.migration.policy
     MigrationPolicy migration_policy = MigrationPolicy::kBidirectional;
 
-    /// The largest record that may be written, in bytes. Kafka has the offsets topic's
-    /// max.message.bytes instead, which all that a step writes must fit in.
+    /// The maximum record size in bytes. Kafka instead limits all records of a step to the offsets
+    /// topic's max.message.bytes.
     std::int64_t record_bytes_max = 16 << 20;
     [[nodiscard]] bool fits_record(std::size_t bytes) const {
         return bytes <= static_cast<std::size_t>(std::max<std::int64_t>(record_bytes_max, 0));
     }
-    /// The most that one member may say of itself.
+    /// The maximum size of one member's metadata.
     [[nodiscard]] std::size_t member_bytes_max() const {
         constexpr std::int64_t kMemberBytesMax = 1 << 20;
         return static_cast<std::size_t>(
             std::clamp<std::int64_t>(record_bytes_max / 4, 0, kMemberBytesMax));
     }
-    /// The most that all members of a classic group may say, whose record holds it all.
+    /// The maximum total size of a classic group's member metadata, which is stored in one record.
     [[nodiscard]] std::size_t group_bytes_max() const {
         return static_cast<std::size_t>(std::max<std::int64_t>(record_bytes_max / 2, 0));
     }

@@ -1,4 +1,4 @@
-/// The objects that the code of one step needs at hand.
+/// The context in which the coordinator handles one input (a step).
 #pragma once
 
 #include <algorithm>
@@ -21,8 +21,8 @@ struct Step {
     const GroupSettings& settings;
     Random& random;
     Effects& effects;
-    /// The member of the consumer protocol whose heartbeat this step is about; null in others, also
-    /// when it goes.
+    /// The sender, if the current input is a ConsumerGroupHeartbeat other than one that leaves the
+    /// group. Otherwise null.
     const Caller* beating = nullptr;
 
     template <class M>
@@ -30,14 +30,14 @@ struct Step {
         effects.replies.push_back(
             {.ticket = ticket, .message = std::forward<M>(message), .backing = std::move(backing)});
     }
-    /// A time that lies after this step whatever a client or an operator asked for: a deadline that
-    /// has come when it is set would be set again and again within the same instant.
+    /// Returns a time strictly after this step, whatever delay a client or operator configured. A
+    /// deadline that is already due would be rescheduled endlessly at the same instant.
     [[nodiscard]] Instant after(Duration delay) const {
         return now.instant + std::max(delay, milliseconds(1));
     }
 };
 
-/// For maps that are searched by views.
+/// A transparent hash, which allows lookups by string_view.
 struct TextHash {
     using is_transparent = void;
     std::size_t operator()(std::string_view text) const {
@@ -45,7 +45,7 @@ struct TextHash {
     }
 };
 
-/// An id of a new member as Kafka makes it: what it comes from, and a random UUID (version 4).
+/// Generates a member id as Kafka does: the prefix followed by a random version 4 UUID.
 [[nodiscard]] std::string make_member_id(std::string_view prefix, Random& random);
 
 }  // namespace dlog::coordination

@@ -14,8 +14,8 @@ using protocol::ErrorCode;
 
 namespace {
 
-/// Ids that one step forgets; the others have to wait for the next.
-constexpr std::size_t kForgottenMost = 10'000;
+/// The maximum number of ids that expire in one step. The rest expire in later steps.
+constexpr std::size_t kForgottenMax = 10'000;
 constexpr Duration kForgetOn = milliseconds(100);
 
 bool has_all(const Partitions& whole, const Partitions& part) {
@@ -25,17 +25,17 @@ bool has_all(const Partitions& whole, const Partitions& part) {
     });
 }
 
-/// Kafka's order of checks, for requests about the open transaction.
+/// Validates a request about the open transaction, in the same order as Kafka.
 ErrorCode check_producer(const Transaction& state, const Producer& producer) {
     if (state.producer.id != producer.id) return ErrorCode::kInvalidProducerIdMapping;
     if (state.producer.epoch != producer.epoch) return ErrorCode::kProducerFenced;
-    // Clients ask again: the markers are being written.
+    // The markers are still being written. Clients retry on this error.
     if (state.is_ending()) return ErrorCode::kConcurrentTransactions;
     return ErrorCode::kNone;
 }
 
-/// To a request that has waited for markers for too long.
-Reply refusal_of(const Input& input) {
+/// Builds the reply for a request that timed out waiting for markers.
+Reply rejection_of(const Input& input) {
     constexpr ErrorCode kError = ErrorCode::kConcurrentTransactions;
     Reply reply{.message = Outcome{.error = kError}};
     std::visit(
@@ -78,7 +78,7 @@ Effects Coordinator::step(const Now& now, const Input& input) {
     Effects effects;
     Step step{.now = now, .effects = effects};
     std::visit([&](const auto& each) { handle(step, each); }, input);
-    effects.wake_at = std::min(next_expiry_, next_refusal_);
+    effects.wake_at = std::min(next_expiry_, next_rejection_);
     if (!open_.empty()) effects.wake_at = std::min(effects.wake_at, next_timeout_check_);
     return effects;
 }
@@ -119,7 +119,8 @@ void Coordinator::handle(Step& step, const Add& add) {
     Ids::value_type* const entry = find(add.transactional_id);
     if (entry == nullptr) return reply(ErrorCode::kInvalidProducerIdMapping);
     Transaction& state = entry->second;
-    // First of all: the client may go on already with an id that counts when the markers are there.
+    // Check this before the producer id: the client may already use a new producer id that becomes
+    // valid only once the markers are written.
     if (state.is_ending()) return await_markers(step, entry->first, add);
     if (const ErrorCode error = check_producer(state, add.producer); error != ErrorCode::kNone) {
         return reply(error);
@@ -127,7 +128,7 @@ void Coordinator::handle(Step& step, const Add& add) {
     if (state.state == State::kOngoing && has_all(state.partitions, add.partitions)) {
         return reply(ErrorCode::kNone);
     }
-    // A record that no batch can hold would cost all others the coordinator.
+    // A record too large for a batch would fail the coordinator for all other clients.
     if (record_bytes(entry->first, state.partitions) + record_bytes({}, add.partitions) >
         record_bytes_max_) {
         return reply(ErrorCode::kUnknownServerError);
@@ -170,12 +171,12 @@ void Coordinator::handle(Step& step, const Marked& marked) {
     Ids::value_type* const entry = find(marked.transactional_id);
     if (entry == nullptr) return;
     Transaction& state = entry->second;
-    // Markers are written more than once when their answers are lost.
+    // Markers are written more than once if their responses are lost.
     if (!state.is_ending() || state.producer != marked.producer) return;
     ++(state.state == State::kPrepareCommit ? totals_.committed : totals_.aborted);
     state.complete(step.now.wall);
     write(step, *entry);
-    // The first of them may begin something for which the others have to wait again.
+    // The first deferred request may end a transaction, which defers the others again.
     const auto [begin, end] = waiting_.equal_range(entry->first);
     std::vector<Waiting> ready;
     for (auto each = begin; each != end; ++each) ready.push_back(std::move(each->second));
@@ -186,42 +187,44 @@ void Coordinator::handle(Step& step, const Marked& marked) {
 }
 
 void Coordinator::await_markers(Step& step, std::string_view transactional_id, const Input& input) {
-    const Instant until = step.now.instant + kMarkerPatience;
+    const Instant until = step.now.instant + kMarkerWaitTimeout;
     waiting_.emplace(transactional_id, Waiting{.input = input, .until = until});
-    next_refusal_ = std::min(next_refusal_, until);
+    next_rejection_ = std::min(next_rejection_, until);
 }
 
-void Coordinator::refuse_waiting(Step& step) {
-    next_refusal_ = kNever;
+void Coordinator::reject_waiting(Step& step) {
+    next_rejection_ = kNever;
     for (auto each = waiting_.begin(); each != waiting_.end();) {
         const Waiting& waiting = each->second;
         if (waiting.until > step.now.instant) {
-            next_refusal_ = std::min(next_refusal_, waiting.until);
+            next_rejection_ = std::min(next_rejection_, waiting.until);
             ++each;
             continue;
         }
-        step.effects.replies.push_back(refusal_of(waiting.input));
+        step.effects.replies.push_back(rejection_of(waiting.input));
         each = waiting_.erase(each);
     }
 }
 
 void Coordinator::handle(Step& step, const Tick& /*tick*/) {
-    if (step.now.instant >= next_refusal_) refuse_waiting(step);
+    if (step.now.instant >= next_rejection_) reject_waiting(step);
     if (step.now.instant >= next_timeout_check_) abort_timed_out(step);
-    if (step.now.instant >= next_expiry_) forget_idle(step);
+    if (step.now.instant >= next_expiry_) expire_idle_ids(step);
 }
 
 void Coordinator::abort_timed_out(Step& step) {
     next_timeout_check_ = step.now.instant + settings_.timeout_check_interval;
     std::vector<std::string_view> due;
     for (const std::string_view id : open_) {
-        if (find(id)->second.is_timed_out(step.now.wall)) due.push_back(id);
+        const Transaction& state = find(id)->second;
+        DLOG_ASSERT(state.state == State::kOngoing, static_cast<int>(state.state));
+        if (state.is_timed_out(step.now.wall)) due.push_back(id);
     }
     for (const std::string_view id : due) fence(step, *find(id));
     totals_.timed_out += due.size();
 }
 
-void Coordinator::forget_idle(Step& step) {
+void Coordinator::expire_idle_ids(Step& step) {
     const Timestamp limit{step.now.wall.ms - settings_.id_expiration.ms()};
     next_expiry_ = step.now.instant + settings_.expiration_check_interval;
     std::size_t forgotten = 0;
@@ -232,7 +235,7 @@ void Coordinator::forget_idle(Step& step) {
             ++entry;
             continue;
         }
-        if (++forgotten > kForgottenMost) {
+        if (++forgotten > kForgottenMax) {
             next_expiry_ = step.now.instant + kForgetOn;
             return;
         }

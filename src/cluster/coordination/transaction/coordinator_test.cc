@@ -3,7 +3,6 @@
 #include <doctest/doctest.h>
 
 #include <string>
-#include <vector>
 
 #include "coordination/transaction/harness.h"
 
@@ -64,7 +63,7 @@ TEST_CASE("a request that comes too early is answered as soon as the markers are
     wait(14, End{.transactional_id = id,
                  .producer = next,
                  .is_commit = true,
-                 .client_version = kRaisingVersion});
+                 .client_version = kEpochBumpVersion});
     world.replies.clear();
     const std::size_t written = world.log.size();
     world.mark_all();
@@ -73,7 +72,8 @@ TEST_CASE("a request that comes too early is answered as soon as the markers are
     CHECK(std::get<Outcome>(world.replies[1].message).error == ErrorCode::kNone);
     CHECK(world.replies[2].ticket == 12);
     CHECK(std::get<Verified>(world.replies[2].message).missing.empty());
-    // One write: the end of the transaction, the next one, and that a new producer aborts it.
+    // One write holds three records: completion, the next transaction, and its abort by a new
+    // producer.
     CHECK(world.log.size() == written + 3);
     CHECK(world.state("t") == "PrepareAbort");
     world.replies.clear();
@@ -180,7 +180,7 @@ TEST_CASE("a producer goes on after an error, and may ask twice (KIP-360)") {
     CHECK(second.producer == raised(first));
     CHECK(world.start("t", first).producer == second.producer);
     CHECK(world.start("t", kNobody).error == ErrorCode::kProducerFenced);
-    // Another producer begins: the last epoch counts no longer.
+    // Another producer starts, so the last epoch is no longer accepted.
     CHECK(world.start("t").producer == raised(second.producer));
     CHECK(world.start("t", second.producer).error == ErrorCode::kProducerFenced);
 }

@@ -22,7 +22,7 @@ class World {
   public:
     explicit World(const Settings& given = {}) : settings(given) { restart(); }
 
-    /// The log that there is so far is all that the next coordinator knows.
+    /// Restarts the coordinator from its log.
     void restart() {
         coordinator = std::make_unique<Coordinator>(settings, record_bytes_max);
         ended.clear();
@@ -35,8 +35,7 @@ class World {
         take(coordinator->begin({.instant = instant, .wall = wall}));
     }
 
-    /// A producer id is given when one is wanted. A request that has to wait for markers waits
-    /// until it is refused.
+    /// Supplies a producer id on demand. A request that waits for markers runs into its timeout.
     template <class Message, class Asked>
     Message ask(Asked asked) {
         asked.ticket = 1;
@@ -47,7 +46,7 @@ class World {
                 step(asked);
             }
         }
-        if (!reply) advance(kMarkerPatience);
+        if (!reply) advance(kMarkerWaitTimeout);
         return std::get<Message>(reply.value().message);
     }
     Outcome start(std::string_view id, std::optional<Producer> expected = {},
@@ -56,7 +55,7 @@ class World {
             Start{.transactional_id = id, .timeout_ms = timeout_ms, .expected = expected});
     }
     ErrorCode add(std::string_view id, const Producer& producer, const Partitions& partitions,
-                  std::int16_t version = kRaisingVersion) {
+                  std::int16_t version = kEpochBumpVersion) {
         return ask<Outcome>(Add{.transactional_id = id,
                                 .producer = producer,
                                 .partitions = partitions,
@@ -64,7 +63,7 @@ class World {
             .error;
     }
     Outcome end(std::string_view id, const Producer& producer, bool is_commit,
-                std::int16_t version = kRaisingVersion) {
+                std::int16_t version = kEpochBumpVersion) {
         return ask<Outcome>(End{.transactional_id = id,
                                 .producer = producer,
                                 .is_commit = is_commit,
@@ -75,13 +74,13 @@ class World {
                    Describe{.transactional_id = id})
             .transaction_state;
     }
-    /// All partitions of all ended transactions get their markers.
+    /// Reports the markers of all prepared transactions as written.
     void mark_all() {
         for (const Ended& one : std::exchange(ended, {})) {
             step(Marked{.transactional_id = one.transactional_id, .producer = one.producer});
         }
     }
-    /// Lets time go by, with every tick that is asked for.
+    /// Advances time and delivers every requested tick.
     void advance(Duration span) {
         const Instant until = instant + span;
         while (wake_at <= until) {
@@ -104,8 +103,8 @@ class World {
     std::unique_ptr<Coordinator> coordinator;
     std::vector<LogRecord> log;
     std::vector<Ended> ended;
-    std::optional<Reply> reply;  ///< the last one to the last step
-    std::vector<Reply> replies;  ///< all
+    std::optional<Reply> reply;  ///< the last reply of the last step
+    std::vector<Reply> replies;  ///< all replies
     std::int64_t next_id = 1000;
 
   private:

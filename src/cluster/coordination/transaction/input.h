@@ -1,5 +1,5 @@
-/// The inputs for the transactional ids of one partition of __transaction_state, and their effects.
-/// Objects that an input refers to live until its reply is sent.
+/// Inputs and effects of the transaction coordinator for one partition of __transaction_state.
+/// Objects that an input refers to must live until its reply is sent.
 #pragma once
 
 #include <cstdint>
@@ -23,22 +23,22 @@ namespace dlog::coordination::transaction {
 using coordination::kNoProducerEpoch;
 using coordination::Producer;
 
-/// By topic.
+/// Partition numbers by topic name.
 using Partitions = std::map<std::string, std::set<std::int32_t>, std::less<>>;
 
-/// Kafka's feature transaction.version. From 2 on, each end of a transaction raises the producer's
+/// Kafka's transaction.version feature. From version 2 on, every commit or abort bumps the producer
 /// epoch (KIP-890).
-inline constexpr std::int16_t kRaisingVersion = 2;
+inline constexpr std::int16_t kEpochBumpVersion = 2;
 
-// One struct for each thing that may happen. A producer id may be needed to go on: the reply is
-// then WantsProducerId, nothing has changed, and the same input comes again with one in `fresh`.
+// Each input event has its own struct. If an input needs a new producer id, the reply is
+// WantsProducerId and nothing changes. The driver then resends the input with an id in `fresh`.
 
 /// InitProducerId.
 struct Start {
     Ticket ticket = 0;
     std::string_view transactional_id;
     std::int32_t timeout_ms = 0;
-    /// The producer's identity so far (KIP-360), if it has had an id before.
+    /// The producer's current id and epoch (KIP-360), if it has any.
     std::optional<Producer> expected;
     std::optional<ProducerId> fresh = {};
 };
@@ -50,7 +50,7 @@ struct Add {
     const Partitions& partitions;
     std::int16_t client_version = 0;
 };
-/// Whether partitions are in the open transaction.
+/// Checks whether partitions belong to the open transaction.
 struct Verify {
     Ticket ticket = 0;
     std::string_view transactional_id;
@@ -74,25 +74,25 @@ struct List {
     Ticket ticket = 0;
     const protocol::ListTransactionsRequest& request;
 };
-/// All partitions of an `Ended` transaction have its marker.
+/// Reports that all markers of an `Ended` transaction are written.
 struct Marked {
     Ticket ticket = 0;
     std::string_view transactional_id;
     Producer producer;
 };
-/// The time that was asked for by `Effects::wake_at` has come.
+/// Sent when `Effects::wake_at` is reached.
 struct Tick {};
 
 using Input = std::variant<Start, Add, Verify, End, Describe, List, Marked, Tick>;
 
-/// The answer to Start, Add, End and Marked.
+/// The reply to Start, Add, End and Marked.
 struct Outcome {
     protocol::ErrorCode error = protocol::ErrorCode::kNone;
-    /// The producer's identity from now on.
+    /// The id and epoch that the producer must use from now on.
     Producer producer = {};
 };
 struct WantsProducerId {};
-/// The answer to Verify: an error for all, or those partitions that are not in the transaction.
+/// The reply to Verify: either an error, or the partitions that are not in the transaction.
 struct Verified {
     protocol::ErrorCode error = protocol::ErrorCode::kNone;
     Partitions missing = {};
@@ -106,29 +106,30 @@ struct Reply {
         message;
 };
 
-/// A transaction whose end is decided: each of its partitions is to get a marker.
+/// A prepared transaction. Each of its partitions needs a marker.
 struct Ended {
     std::string transactional_id;
-    /// As the marker has it.
+    /// The producer id and epoch to write in the markers.
     Producer producer;
     bool is_commit = false;
     std::int16_t client_version = 0;
     Partitions partitions;
 };
 
-/// The effects of a step. The state has already changed.
+/// The records to write and the replies to send after the coordinator has handled one input. Its
+/// in-memory state has already changed.
 struct Effects {
-    /// To be written as one batch.
+    /// Written as one batch.
     std::vector<LogRecord> records;
-    /// To be sent once `records` and all earlier ones are on stable storage.
+    /// Sent only after `records` and all earlier records are durable.
     std::vector<Reply> replies;
-    /// To be marked after that: a marker cannot be taken back.
+    /// Markers are written only after `records` are durable, because a marker cannot be undone.
     std::vector<Ended> ended;
-    /// When to step with a Tick at the latest.
+    /// The latest time at which the driver must send a Tick.
     Instant wake_at = kNever;
 };
 
-/// The time that a step goes by.
+/// The current time, as passed to the coordinator with each input.
 struct Now {
     Instant instant;
     Timestamp wall;

@@ -1,4 +1,4 @@
-// How producers begin and end: InitProducerId and EndTxn.
+// InitProducerId and EndTxn handling.
 #include <optional>
 #include <utility>
 
@@ -11,21 +11,22 @@ using protocol::ErrorCode;
 
 namespace {
 
-/// KIP-360: a producer goes on from the id that it has, or from the one before if its epochs were
-/// used up and it never heard of the next. A new transactional id takes anybody.
+/// KIP-360: a producer may continue with its current producer id. It may also present its previous
+/// id, if that id's epochs ran out and it missed the response with the new one. A new transactional
+/// id accepts any producer.
 bool may_go_on(const Transaction& state, const Producer& expected) {
     return state.producer.epoch == kNoProducerEpoch || expected.id == state.producer.id ||
            (expected.id == state.previous_id && is_exhausted(expected.epoch));
 }
 
-/// The consequence of EndTxn.
+/// The result of validating an EndTxn request.
 struct Verdict {
     ErrorCode error = ErrorCode::kNone;
-    /// The end has still to be decided; otherwise it was, and the client repeats itself.
+    /// True if the transaction must now be ended. False if the request is a retry.
     bool is_to_end = false;
 };
 
-/// The rules before KIP-890's second part: a repeated call has the same epoch.
+/// Validates EndTxn by the rules before KIP-890 part 2, where a retry has the same epoch.
 Verdict judge(const Transaction& state, const End& end) {
     if (state.producer.id != end.producer.id) return {ErrorCode::kInvalidProducerIdMapping};
     if (state.producer.epoch != end.producer.epoch) return {ErrorCode::kProducerFenced};
@@ -35,10 +36,11 @@ Verdict judge(const Transaction& state, const End& end) {
     return {state.state == ended ? ErrorCode::kNone : ErrorCode::kInvalidTxnState};
 }
 
-/// The rules of KIP-890: each end raises the epoch, so a repeated call is one behind. A call with
-/// this epoch is about the next transaction, which may be aborted though it has no partition yet.
+/// Validates EndTxn by the rules of KIP-890. Each EndTxn bumps the epoch, so a retry is one epoch
+/// older. The current epoch refers to the next transaction, which may be aborted while still empty.
 Verdict judge_raising(const Transaction& state, const End& end) {
-    // First of all: the client may go on already with an id that counts when the markers are there.
+    // Check this before the producer id: the client may already use a new producer id that becomes
+    // valid only once the markers are written.
     if (state.is_ending()) return {ErrorCode::kConcurrentTransactions};
     const bool is_after_overflow = state.previous_id == end.producer.id &&
                                    end.producer.epoch.value == INT16_MAX - 1 &&
@@ -87,21 +89,22 @@ void Coordinator::handle(Step& step, const Start& start) {
     if (start.expected && !may_go_on(state, *start.expected)) {
         return reply(Outcome{ErrorCode::kProducerFenced});
     }
-    // The producer gets an epoch of its own when the markers are written.
+    // The new producer gets its epoch once the abort markers are written.
     if (state.state == State::kOngoing) fence(step, *entry);
     if (state.is_ending()) return await_markers(step, entry->first, start);
-    const std::optional<Outcome> outcome = start_anew(step, start, *entry);
+    const std::optional<Outcome> outcome = start_next_epoch(step, start, *entry);
     if (!outcome) return reply(WantsProducerId{});
     reply(*outcome);
 }
 
-std::optional<Outcome> Coordinator::start_anew(Step& step, const Start& start,
-                                               Ids::value_type& entry) {
+std::optional<Outcome> Coordinator::start_next_epoch(Step& step, const Start& start,
+                                                     Ids::value_type& entry) {
     Transaction& state = entry.second;
     const Producer now = state.producer;
     const bool is_new = now.epoch == kNoProducerEpoch;
     const bool is_current = !start.expected || is_new || start.expected->epoch == now.epoch;
-    // No other producer has begun since: that would have cleared the last epoch.
+    // A request with `last_epoch` is a retry by the same producer: a new producer instance would
+    // have cleared that field.
     const bool is_repeated = !is_current && start.expected->epoch == state.last_epoch;
     if (is_repeated) return Outcome{.producer = now};
     if (!is_current) return Outcome{ErrorCode::kProducerFenced};
@@ -124,7 +127,7 @@ void Coordinator::handle(Step& step, const End& end) {
     Ids::value_type* const entry = find(end.transactional_id);
     if (entry == nullptr) return reply(Outcome{ErrorCode::kInvalidProducerIdMapping});
     Transaction& state = entry->second;
-    const bool is_raising = end.client_version >= kRaisingVersion;
+    const bool is_raising = end.client_version >= kEpochBumpVersion;
     const Verdict verdict = is_raising ? judge_raising(state, end) : judge(state, end);
     if (verdict.error == ErrorCode::kConcurrentTransactions) {
         return await_markers(step, entry->first, end);
@@ -145,6 +148,7 @@ void Coordinator::handle(Step& step, const End& end) {
 }
 
 void Coordinator::fence(Step& step, Ids::value_type& entry) {
+    DLOG_ASSERT(open_.contains(entry.first), entry.first);
     entry.second.fence(step.now.wall);
     write(step, entry);
     end(step, entry);

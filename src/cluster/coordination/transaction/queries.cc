@@ -1,4 +1,4 @@
-// Answers to tools that ask about transactions (KIP-664, KIP-994, KIP-1152).
+// DescribeTransactions and ListTransactions (KIP-664, KIP-994, KIP-1152).
 #include <algorithm>
 #include <set>
 #include <utility>
@@ -9,13 +9,11 @@
 
 namespace dlog::coordination::transaction {
 
-using protocol::DescribeTransactionsResponse;
 using protocol::ErrorCode;
 using protocol::ListTransactionsRequest;
-using protocol::ListTransactionsResponse;
 
 void Coordinator::handle(Step& step, const Describe& describe) {
-    DescribeTransactionsResponse::TransactionState told;
+    protocol::DescribeTransactionsResponse::TransactionState told;
     told.transactional_id = std::string(describe.transactional_id);
     const Ids::value_type* const entry = find(describe.transactional_id);
     if (describe.transactional_id.empty()) {
@@ -64,7 +62,7 @@ struct Filter {
 }  // namespace
 
 void Coordinator::handle(Step& step, const List& list) {
-    ListTransactionsResponse response;
+    protocol::ListTransactionsResponse response;
     const Filter filter(list.request, response.unknown_state_filters);
     std::vector<std::string_view> names;
     for (const auto& [id, state] : ids_) {

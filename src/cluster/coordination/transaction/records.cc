@@ -19,8 +19,11 @@ TransactionLogKey key_of(std::string_view transactional_id) {
 
 std::expected<Transaction, std::string> state_in(const TransactionLogValue& value) {
     if (value.transaction_status < 0 || value.transaction_status >= kStateCount) {
-        return std::unexpected("there is no state " + std::to_string(value.transaction_status));
+        return std::unexpected("unknown transaction state " +
+                               std::to_string(value.transaction_status));
     }
+    if (value.producer_id < 0 || value.producer_epoch < -1)
+        return std::unexpected("negative producer id or epoch");
     Transaction state{.producer = {.id = ProducerId(value.producer_id),
                                    .epoch = ProducerEpoch(value.producer_epoch)},
                       .previous_id = ProducerId(value.previous_producer_id),
@@ -84,13 +87,13 @@ std::expected<Decoded, std::string> decode_record(ByteView key, std::optional<By
         return std::unexpected("record type " + std::to_string(type) + " is unknown");
     }
     auto id = decode_key<TransactionLogKey>(reader.rest());
-    if (!id) return std::unexpected("the key: " + id.error());
+    if (!id) return std::unexpected("invalid key: " + id.error());
     Decoded decoded{.transactional_id = std::move(id->transactional_id), .state = std::nullopt};
     if (!value) return decoded;
     const auto fields = decode_value<TransactionLogValue>(*value);
-    if (!fields) return std::unexpected("the value: " + fields.error());
+    if (!fields) return std::unexpected("invalid value: " + fields.error());
     auto state = state_in(*fields);
-    if (!state) return std::unexpected("the value: " + state.error());
+    if (!state) return std::unexpected("invalid value: " + state.error());
     decoded.state = *std::move(state);
     return decoded;
 }

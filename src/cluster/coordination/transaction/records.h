@@ -1,5 +1,5 @@
-/// The records of __transaction_state and their bytes, which are Kafka's. The structs are generated
-/// from schema/transaction_records.kafka.
+/// Encoding of __transaction_state records in Kafka's format. The structs are generated from
+/// schema/transaction_records.kafka.
 #pragma once
 
 #include <expected>
@@ -15,7 +15,7 @@ namespace dlog::coordination::transaction {
 
 [[nodiscard]] LogRecord record_of(std::string_view transactional_id, const Transaction& state);
 [[nodiscard]] LogRecord tombstone_of(std::string_view transactional_id);
-/// The greatest size of a record with these partitions.
+/// Returns an upper bound on the size of a record with these partitions.
 [[nodiscard]] std::size_t record_bytes(std::string_view transactional_id,
                                        const Partitions& partitions);
 
@@ -24,7 +24,7 @@ struct Decoded {
     /// Empty for a tombstone.
     std::optional<Transaction> state;
 };
-/// The reason in words when it cannot be read. Nothing for a key of a type that Kafka may add.
+/// Returns an error message if the record is unreadable, which includes unknown key types.
 [[nodiscard]] std::expected<Decoded, std::string> decode_record(ByteView key,
                                                                 std::optional<ByteView> value);
 

@@ -42,9 +42,12 @@ TEST_CASE("the state of a transactional id has Kafka's bytes") {
 }
 
 TEST_CASE("records that cannot be read are refused in words") {
-    const LogRecord good = record_of("t", {});
+    const LogRecord good =
+        record_of("t", {.producer = {.id = ProducerId(7), .epoch = ProducerEpoch(0)}});
     const ByteView key = good.key.view();
     const ByteView value = good.value.view();
+    CHECK(decode_record(key, value));
+    CHECK(!decode_record(key, record_of("t", {.producer = {.id = ProducerId(-2)}}).value.view()));
     CHECK(!decode_record({}, value));
     CHECK(!decode_record(key.first(3), value));
     CHECK(!decode_record(key, value.first(value.size() - 1)));

@@ -58,10 +58,10 @@ void Transaction::add(const Partitions& added, std::int16_t version, Timestamp n
 
 void Transaction::prepare(bool is_commit, std::int16_t version, ProducerId next, Timestamp now) {
     DLOG_ASSERT(!is_ending(), static_cast<int>(state));
-    // A transaction without partitions may be aborted all the same (KIP-890), and begins now.
+    // An empty transaction can also be aborted (KIP-890). Its start time is now.
     if (state != State::kOngoing) started = now;
     state = is_commit ? State::kPrepareCommit : State::kPrepareAbort;
-    if (version >= kRaisingVersion) {
+    if (version >= kEpochBumpVersion) {
         last_epoch = producer.epoch;
         producer.epoch = raised(producer.epoch);
     }
@@ -74,7 +74,7 @@ void Transaction::prepare(bool is_commit, std::int16_t version, ProducerId next,
 void Transaction::fence(Timestamp now) {
     DLOG_ASSERT(state == State::kOngoing, static_cast<int>(state));
     producer.epoch = raised(producer.epoch);
-    prepare(false, kRaisingVersion, kNoProducer, now);
+    prepare(false, kEpochBumpVersion, kNoProducer, now);
 }
 
 void Transaction::complete(Timestamp now) {

@@ -1,4 +1,4 @@
-/// Where one transactional id stands, and how it goes on from there.
+/// The state of one transactional id, and its transitions.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,7 @@
 
 namespace dlog::coordination::transaction {
 
-/// In records: values stay as they are.
+/// These values are stored in records and must not change.
 enum class State : std::int8_t {
     kEmpty = 0,
     kOngoing = 1,
@@ -19,7 +19,7 @@ enum class State : std::int8_t {
     kPrepareAbort = 3,
     kCompleteCommit = 4,
     kCompleteAbort = 5,
-    // Kafka holds ids in these two while it writes. No record has them, but filters may name them.
+    // Transient states in Kafka. They never appear in records, but filters may name them.
     kDead = 6,
     kPrepareEpochFence = 7,
 };
@@ -35,11 +35,11 @@ inline constexpr std::int8_t kStateCount = 8;
 
 struct Transaction {
     Producer producer;
-    /// The id before, when the epochs of one were used up.
+    /// The previous producer id, if its epochs were exhausted.
     ProducerId previous_id = kNoProducer;
-    /// The id that the producer goes on with once the markers are written.
+    /// The producer id to use once the markers are written.
     ProducerId next_id = kNoProducer;
-    /// The epoch of the call before, which a client may repeat. Not in the log.
+    /// The previous epoch, used to recognize retries. It is not stored in the log.
     ProducerEpoch last_epoch = kNoProducerEpoch;
     std::int32_t timeout_ms = 0;
     State state = State::kEmpty;
@@ -55,16 +55,16 @@ struct Transaction {
         return state == State::kOngoing && started.ms + timeout_ms < now.ms;
     }
 
-    // The transitions. Each is allowed in the states that its assertion names.
+    // State transitions. Each one asserts the states in which it is allowed.
 
-    /// A producer begins: with `next`, and without a transaction.
+    /// Starts a producer with the id and epoch `next`, and no open transaction.
     void begin_producer(Producer next, ProducerEpoch last, std::int32_t timeout, Timestamp now);
     void add(const Partitions& added, std::int16_t version, Timestamp now);
-    /// The end is decided. `next` is the id to go on with when the epochs are used up.
+    /// Decides to commit or abort. `next` is the new producer id if the epochs are exhausted.
     void prepare(bool is_commit, std::int16_t version, ProducerId next, Timestamp now);
-    /// The transaction is aborted, and its producer may not go on.
+    /// Prepares to abort the transaction, and bumps the epoch to fence its producer.
     void fence(Timestamp now);
-    /// All partitions have the marker.
+    /// Completes the transaction once all markers are written.
     void complete(Timestamp now);
 };
 

@@ -12,16 +12,16 @@ namespace dlog::cypher {
 namespace {
 
 std::unexpected<Error> already_bound(std::uint32_t at, const std::string& name) {
-    return fail(Reason::kVariableAlreadyBound, at, "the variable " + name + " is there already");
+    return fail(Reason::kVariableAlreadyBound, at, "variable " + name + " is already bound");
 }
 
-/// Declares a variable of a pattern, or checks that it can be what the pattern takes it for.
+/// Declares a pattern variable or, if it is already bound, checks that its type is compatible.
 Result<void> declare(Binder::Variables& variables, const std::string& name, Type type,
                      std::uint32_t at) {
     const auto [known, is_new] = variables.try_emplace(name, type);
     if (is_new || known->second == type || known->second == Type::kAny) return {};
     return fail(Reason::kVariableTypeConflict, at,
-                "the variable " + name + " is already something else");
+                "variable " + name + " is already bound to another type");
 }
 
 }  // namespace
@@ -38,7 +38,7 @@ Result<std::int64_t> row_count(const Expression& expression, const Environment& 
                     "SKIP and LIMIT take integers, not " + std::string(describe(value.kind())));
     if (value.integer() < 0)
         return fail(Reason::kNegativeIntegerArgument, expression.at,
-                    "SKIP and LIMIT take no negative numbers");
+                    "SKIP and LIMIT must not be negative");
     return value.integer();
 }
 
@@ -49,9 +49,9 @@ Result<void> Binder::bind_query(Query& query, const Variables& outer, bool is_su
     const Variables none;
     const Variables& kept = call != nullptr && call->has_imports ? outer : none;
     for (Part& part : query.parts) {
-        // The parser refuses a part without clauses.
+        // The parser rejects a query part without clauses.
         DLOG_ASSERT(!part.empty());
-        const bool sees_outer = call == nullptr || sees_outside(*call, part);
+        const bool sees_outer = call == nullptr || imports_outer(*call, part);
         DLOG_TRY(bind_part(part, sees_outer ? outer : none, is_subquery, kept));
         const auto* const last = std::get_if<Projection>(&part.back().what);
         std::vector<Column> columns;
@@ -63,7 +63,7 @@ Result<void> Binder::bind_query(Query& query, const Variables& outer, bool is_su
         }
         if (!std::ranges::equal(columns, query.columns, {}, &Column::name, &Column::name))
             return fail(Reason::kDifferentColumnsInUnion, part.back().at,
-                        "all parts of a UNION return columns of the same names");
+                        "all parts of a UNION must return the same column names");
         for (std::size_t i = 0; i < columns.size(); ++i)
             if (columns[i].type != query.columns[i].type) query.columns[i].type = Type::kAny;
     }
@@ -77,13 +77,13 @@ Result<void> Binder::check_order(const Part& part, bool is_subquery) const {
         const bool is_return = projection != nullptr && projection->is_return;
         if (is_return && !is_last)
             return fail(Reason::kInvalidClauseComposition, part[i + 1].at,
-                        "nothing follows RETURN but UNION; WITH passes rows on");
+                        "only UNION can follow RETURN; use WITH to pass rows on");
         if (is_last && !is_return && !part[i].is_writing() && !is_subquery)
             return fail(Reason::kInvalidClauseComposition, part[i].at,
-                        "a query ends with RETURN, or with a clause that changes the graph");
+                        "a query must end with RETURN or an updating clause");
         if (is_subquery && part[i].is_writing())
             return fail(Reason::kInvalidClauseComposition, part[i].at,
-                        "a subquery changes nothing");
+                        "a subquery cannot modify the graph");
     }
     return {};
 }
@@ -92,9 +92,10 @@ Result<void> Binder::bind_part(Part& part, Variables variables, bool is_subquery
                                const Variables& kept) {
     const auto projections = std::ranges::count_if(
         part, [](const Clause& clause) { return std::holds_alternative<Projection>(clause.what); });
-    if (projections > kProjectionsMost)
-        return fail(Reason::kLimitExceeded, part.back().at,
-                    "a query has at most " + std::to_string(kProjectionsMost) + " times WITH");
+    if (projections > kProjectionsMax)
+        return fail(
+            Reason::kLimitExceeded, part.back().at,
+            "a query can have at most " + std::to_string(kProjectionsMax) + " WITH clauses");
     DLOG_TRY(check_order(part, is_subquery));
     for (Clause& clause : part) {
         DLOG_TRY(bind_clause(clause, variables));
@@ -132,9 +133,9 @@ Result<void> Binder::bind_match(Match& match, Variables& variables) {
     std::size_t node_count = 0;
     for (PathPattern& path : match.paths) {
         node_count += path.nodes.size();
-        if (node_count > kPatternNodesMost)
+        if (node_count > kPatternNodesMax)
             return fail(Reason::kLimitExceeded, path.at,
-                        "a MATCH has at most " + std::to_string(kPatternNodesMost) + " nodes");
+                        "a MATCH can have at most " + std::to_string(kPatternNodesMax) + " nodes");
         DLOG_TRY(bind_path(path, variables, named));
     }
     return bind_condition(match.where, variables);
@@ -151,7 +152,7 @@ Result<void> Binder::bind_delete(Delete& removal, const Variables& variables) {
     for (ExpressionPtr& value : removal.values) {
         if (value->form == Form::kHasLabels)
             return fail(Reason::kInvalidDelete, value->at,
-                        "DELETE removes elements; REMOVE takes labels from them");
+                        "DELETE cannot remove labels; use REMOVE");
         DLOG_TRY_ASSIGN(const Type type, bind(value, {.variables = variables}));
         const bool is_element = type == Type::kAny || type == Type::kNode ||
                                 type == Type::kRelationship || type == Type::kPath;
@@ -177,7 +178,7 @@ Result<void> Binder::bind_call(Call& call, std::uint32_t at, Variables& variable
         const auto known = variables.find(name);
         if (known == variables.end())
             return fail(Reason::kUndefinedVariable, at,
-                        "there is no variable " + name + " that CALL could take");
+                        "variable " + name + " imported by CALL is not defined");
         imports.insert(*known);
     }
     Query query = *call.query;
@@ -187,14 +188,15 @@ Result<void> Binder::bind_call(Call& call, std::uint32_t at, Variables& variable
         if (last == nullptr) continue;
         for (const Item& item : last->items)
             if (!item.has_alias)
-                return fail(Reason::kNoExpressionAlias, item.at,
-                            "what CALL returns has a name: " + item.name + " AS name");
+                return fail(
+                    Reason::kNoExpressionAlias, item.at,
+                    "an expression returned by CALL needs an alias: " + item.name + " AS name");
     }
     for (const Column& column : query.columns)
         if (!variables.try_emplace(column.name, column.type).second)
-            return fail(Reason::kVariableAlreadyBound, at,
-                        "CALL returns " + column.name +
-                            ", which is there already; AS gives it another name");
+            return fail(
+                Reason::kVariableAlreadyBound, at,
+                "CALL returns " + column.name + ", which is already bound; rename it with AS");
     call.query = std::make_shared<const Query>(std::move(query));
     return {};
 }
@@ -204,7 +206,7 @@ Result<void> Binder::bind_assignments(std::vector<Assignment>& all, const Variab
         DLOG_TRY_ASSIGN(const Type type, bind(one.target, {.variables = variables}));
         if (type != Type::kAny && type != Type::kNode && type != Type::kRelationship &&
             type != Type::kMap)
-            return wrong_type(one.at, "only nodes and relationships can be changed");
+            return wrong_type(one.at, "only nodes and relationships can be updated");
         if (one.value) DLOG_TRY(bind(one.value, {.variables = variables}));
     }
     return {};
@@ -217,7 +219,7 @@ Result<void> Binder::bind_properties(ExpressionPtr& properties, const Variables&
     if (!properties) return {};
     if (properties->form == Form::kParameter && !takes_parameter)
         return fail(Reason::kInvalidParameterUse, properties->at,
-                    "a pattern that is searched names its properties: {name: $name}");
+                    "a search pattern cannot take a parameter map; write {name: $name}");
     DLOG_TRY(bind(properties, {.variables = variables}));
     return {};
 }
@@ -241,16 +243,17 @@ Result<void> Binder::bind_relationship(RelationshipPattern& pattern, Variables& 
     const Type type = pattern.hops ? Type::kList : Type::kRelationship;
     DLOG_TRY(declare(variables, pattern.variable, type, pattern.at));
     if (!named.insert(pattern.variable).second)
-        return fail(Reason::kRelationshipUniquenessViolation, pattern.at,
-                    "the relationships of a pattern are different ones, and " + pattern.variable +
-                        " stands in it twice");
+        return fail(
+            Reason::kRelationshipUniquenessViolation, pattern.at,
+            "relationship variable " + pattern.variable + " cannot be used twice in a pattern");
     return bind_properties(pattern.properties, variables, false);
 }
 
 Result<void> Binder::create_path(PathPattern& path, Variables& variables, bool is_merge) {
     if (path.shortest != PathPattern::Shortest::kNo)
-        return fail(Reason::kUnexpectedSyntax, path.at, "a shortest path is found, not made");
-    // A new node's properties see the variables of earlier clauses and paths, not of this path.
+        return fail(Reason::kUnexpectedSyntax, path.at, "a shortest path cannot be created");
+    // A new node's properties can refer to variables of earlier clauses and paths, but not of this
+    // path.
     const Variables before = variables;
     for (std::size_t i = 0; i < path.nodes.size(); ++i) {
         NodePattern& node = path.nodes[i];
@@ -274,13 +277,13 @@ Result<void> Binder::create_relationship(RelationshipPattern& pattern, Variables
     if (variables.contains(pattern.variable)) return already_bound(pattern.at, pattern.variable);
     if (pattern.hops)
         return fail(Reason::kCreatingVarLength, pattern.at,
-                    "relationships are made one by one, without *");
+                    "a variable-length relationship cannot be created");
     if (pattern.types.size() != 1)
         return fail(Reason::kNoSingleRelationshipType, pattern.at,
-                    "a relationship is made with one type: -[:TYPE]->");
+                    "a new relationship needs exactly one type: -[:TYPE]->");
     if (pattern.direction == Direction::kEither && !is_merge)
         return fail(Reason::kRequiresDirectedRelationship, pattern.at,
-                    "a relationship is made with a direction: -[:TYPE]->");
+                    "a new relationship needs a direction: -[:TYPE]->");
     DLOG_TRY(bind_properties(pattern.properties, variables, !is_merge));
     variables.emplace(pattern.variable, Type::kRelationship);
     return {};

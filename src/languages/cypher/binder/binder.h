@@ -1,4 +1,5 @@
-/// Finds what is wrong with a query before it runs, and completes its tree for those who run it.
+/// The binder checks a query's semantics before execution and annotates its AST for the interpreter
+/// and the translator.
 #pragma once
 
 #include <cstddef>
@@ -10,20 +11,21 @@
 
 namespace dlog::cypher {
 
-/// Nodes in the patterns of one MATCH.
-inline constexpr std::size_t kPatternNodesMost = 200;
+/// Maximum number of nodes in the patterns of one MATCH.
+inline constexpr std::size_t kPatternNodesMax = 200;
 
-/// WITH and RETURN in one part of a query.
-inline constexpr std::ptrdiff_t kProjectionsMost = 200;
+/// Maximum number of WITH and RETURN clauses in one query part.
+inline constexpr std::ptrdiff_t kProjectionsMax = 200;
 
-/// Columns of one WITH or RETURN, and different aggregates in them. The keys of ORDER BY are
-/// compared with each.
-inline constexpr std::size_t kColumnsMost = 1600;
+/// Maximum number of columns, and of distinct aggregates, in one WITH or RETURN. Each ORDER BY key
+/// is compared with each of them.
+inline constexpr std::size_t kColumnsMax = 1600;
 
-/// Without parameters in the environment, the query may use any: it is only described then.
+/// If the environment has no parameter map, any parameter name is accepted. This is for queries
+/// that are only described, not run.
 [[nodiscard]] Result<Query> bind(Query query, const Environment& environment);
 
-/// Computes the number behind SKIP or LIMIT.
+/// Evaluates the argument of SKIP or LIMIT.
 [[nodiscard]] Result<std::int64_t> row_count(const Expression& expression,
                                              const Environment& environment);
 

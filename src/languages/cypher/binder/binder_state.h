@@ -1,4 +1,5 @@
-/// The binder's class. Its functions are in the files named binder.
+/// Declares the Binder class, which is implemented in binder.cc, expression_binder.cc and
+/// projection_binder.cc.
 #pragma once
 
 #include <map>
@@ -17,25 +18,25 @@ class Binder {
   public:
     explicit Binder(const Environment& environment) : environment_(environment) {}
 
-    /// The variables that are seen, in the order of RETURN *.
+    /// The variables in scope, sorted by name as RETURN * requires.
     using Variables = std::map<std::string, Type, std::less<>>;
 
-    /// `call` is the clause that the query stands in, if it does.
+    /// `call` is the enclosing CALL clause, if any.
     Result<void> bind_query(Query& query, const Variables& outer, bool is_subquery,
                             const Call* call = nullptr);
 
   private:
-    /// The place of an expression, which decides what may stand in it.
+    /// The context of an expression, which determines what the expression may contain.
     struct Place {
         const Variables& variables;
         bool takes_aggregates = false;
-        /// Patterns may stand for conditions.
+        /// A bare pattern is allowed here as a predicate.
         bool is_condition = false;
         bool is_in_aggregate = false;
     };
 
     // ---- Clauses
-    /// WITH does not hide the variables in `kept`.
+    /// The variables in `kept` stay in scope after WITH.
     Result<void> bind_part(Part& part, Variables variables, bool is_subquery,
                            const Variables& kept);
     Result<void> check_order(const Part& part, bool is_subquery) const;
@@ -48,7 +49,7 @@ class Binder {
     Result<void> bind_assignments(std::vector<Assignment>& all, const Variables& variables);
 
     // ---- Patterns
-    /// The relationships that the clause has named so far.
+    /// The relationship variables that the clause has used so far.
     using Named = std::set<std::string>;
     Result<void> bind_path(PathPattern& path, Variables& variables, Named& named);
     Result<void> bind_relationship(RelationshipPattern& pattern, Variables& variables,
@@ -72,8 +73,8 @@ class Binder {
     Result<void> check_count(const ExpressionPtr& expression) const;
 
     // ---- Expressions
-    /// Checks an expression, and computes it if it is constant, since that finds more errors.
-    /// Returns its type.
+    /// Type-checks an expression and returns its type. A constant expression is also evaluated,
+    /// which finds more errors.
     Result<Type> bind(ExpressionPtr& expression, const Place& place);
     Result<void> bind_condition(ExpressionPtr& expression, const Variables& variables);
     Result<Type> check(ExpressionPtr& expression, const Place& place);
@@ -89,11 +90,11 @@ class Binder {
     const Environment& environment_;
     /// Whether the expression being checked has the same value for all rows.
     bool is_constant_ = true;
-    /// The variables of the comprehensions around the expression being checked.
+    /// The variables of the comprehensions that enclose the current expression.
     std::set<std::string> local_;
 };
 
-/// Whether both expressions are the same but for their places.
+/// Whether two expressions are equal, ignoring source positions.
 [[nodiscard]] bool is_same(const Expression& left, const Expression& right);
 [[nodiscard]] bool has_aggregate(const Expression& expression);
 [[nodiscard]] std::unexpected<Error> wrong_type(std::uint32_t at, std::string_view what);

@@ -9,7 +9,7 @@ namespace dlog::cypher {
 
 namespace {
 
-/// Whether a value of the type may be one of these.
+/// Whether a value of `type` can have one of the `accepted` types.
 bool may_be(Type type, Types accepted) {
     return type == Type::kAny || (accepted & types({type})) != 0;
 }
@@ -44,7 +44,7 @@ Result<Type> type_of_sum(const Expression& sum, Type left, Type right) {
     const bool has_list = joins && (left == Type::kList || right == Type::kList);
     if (has_list) return Type::kList;
     if (!may_be(left, accepted) || !may_be(right, accepted))
-        return wrong_type(sum.at, "one side of this operator has no such operation");
+        return wrong_type(sum.at, "invalid operand type for this operator");
     if (left == Type::kAny || right == Type::kAny) return Type::kAny;
     if (joins && (left == Type::kString || right == Type::kString)) return Type::kString;
     if (op == Operator::kPower) return Type::kFloat;
@@ -84,7 +84,7 @@ Result<Type> Binder::bind(ExpressionPtr& expression, const Place& place) {
     is_constant_ = true;
     DLOG_TRY_ASSIGN(const Type type, check(expression, place));
     if (!is_constant_) return type;
-    // Only wrong types are reported now. Other errors may be in a branch that never runs.
+    // Report only type errors here. Other errors may be in a branch that never runs.
     const auto value = Evaluator(environment_).evaluate(*expression, Scope());
     if (!value && value.error().reason == Reason::kInvalidArgumentType)
         return std::unexpected(value.error());
@@ -96,11 +96,12 @@ Result<void> Binder::bind_condition(ExpressionPtr& expression, const Variables& 
     DLOG_TRY_ASSIGN(const Type type,
                     bind(expression, {.variables = variables, .is_condition = true}));
     if (!may_be(type, types({Type::kBoolean})))
-        return wrong_type(expression->at, "a condition is true or false");
+        return wrong_type(expression->at, "a condition must be a boolean");
     return {};
 }
 
-/// Checks one part. If that completes a subquery, `whole` becomes a new expression.
+/// Checks one subexpression. AST nodes are immutable, so `whole` is replaced if binding a subquery
+/// changes the subexpression.
 Result<Type> Binder::check_part(ExpressionPtr& whole, std::size_t index, const Place& place) {
     ExpressionPtr part = whole->parts[index];
     DLOG_TRY_ASSIGN(const Type type, check(part, place));
@@ -157,7 +158,8 @@ Result<Type> Binder::check(ExpressionPtr& expression, const Place& place) {
     switch (expression->form) {
         case Form::kProperty:
             if (!may_be(parts[0], static_cast<Types>(kElements | kTimes)))
-                return wrong_type(at, "only nodes, relationships, maps and times have properties");
+                return wrong_type(
+                    at, "only nodes, relationships, maps and temporal values have properties");
             return Type::kAny;
         case Form::kHasLabels:
             if (!may_be(parts[0], types({Type::kNode, Type::kRelationship})))
@@ -165,14 +167,14 @@ Result<Type> Binder::check(ExpressionPtr& expression, const Place& place) {
             return Type::kBoolean;
         case Form::kIndex:
             if (!may_be(parts[0], static_cast<Types>(kElements | types({Type::kList}))))
-                return wrong_type(at, "only lists and maps have elements");
+                return wrong_type(at, "only lists and maps can be indexed");
             return Type::kAny;
         case Form::kSlice:
         case Form::kList:
             return Type::kList;
         case Form::kMap:
             return Type::kMap;
-        default: {  // CASE has a type if all its values have the same
+        default: {  // CASE has a known type only if all branches agree
             const Type type = parts.back();
             for (std::size_t i = 1; i < parts.size(); i += 2)
                 if (parts[i] != type) return Type::kAny;
@@ -185,7 +187,7 @@ Result<Type> Binder::check_variable(const Expression& expression, const Place& p
     const auto found = place.variables.find(expression.name);
     if (found == place.variables.end())
         return fail(Reason::kUndefinedVariable, expression.at,
-                    "there is no variable " + expression.name + " here");
+                    "variable " + expression.name + " is not defined");
     if (!local_.contains(expression.name)) is_constant_ = false;
     return found->second;
 }
@@ -213,16 +215,16 @@ Result<Type> Binder::check_operator(ExpressionPtr& expression, const Place& plac
 Result<Type> Binder::check_aggregate(ExpressionPtr& expression, const Place& place) {
     const std::uint32_t at = expression->at;
     if (place.is_in_aggregate)
-        return fail(Reason::kNestedAggregation, at, "an aggregate has no other in it");
+        return fail(Reason::kNestedAggregation, at, "aggregates cannot be nested");
     if (!place.takes_aggregates)
         return fail(Reason::kInvalidAggregation, at,
-                    "aggregates stand in WITH and RETURN only, and there not in comprehensions");
+                    "aggregates are allowed only in WITH and RETURN, outside comprehensions");
     is_constant_ = false;
     if (expression->form == Form::kCountAll) return Type::kInteger;
     const bool has_second = expression->name.starts_with("percentile");
     if (expression->parts.size() != (has_second ? 2 : 1))
         return fail(Reason::kInvalidNumberOfArguments, at,
-                    expression->name + "() has " + (has_second ? "2 arguments" : "1 argument"));
+                    expression->name + "() takes " + (has_second ? "2 arguments" : "1 argument"));
     Place inner = place;
     inner.is_in_aggregate = true;
     DLOG_TRY(check_parts(expression, inner));
@@ -235,27 +237,31 @@ Result<Type> Binder::check_call(ExpressionPtr& expression, const Place& place) {
     const std::uint32_t at = expression->at;
     const Function* const function = find_function(expression->name);
     if (function == nullptr)
-        return fail(Reason::kUnknownFunction, at,
-                    "there is no function " + expression->name + "()");
+        return fail(Reason::kUnknownFunction, at, "unknown function " + expression->name + "()");
     const std::size_t count = expression->parts.size();
     if (count < function->least || count > function->most)
-        return fail(Reason::kInvalidNumberOfArguments, at,
-                    expression->name + "() has " + std::to_string(function->least) +
-                        (function->most > function->least ? " arguments or more" : " arguments"));
+        return fail(
+            Reason::kInvalidNumberOfArguments, at,
+            expression->name +
+                (count < function->least ? "() takes at least " + std::to_string(function->least)
+                                         : "() takes at most " + std::to_string(function->most)) +
+                " arguments");
     if (expression->name == "rand") {
         is_constant_ = false;
         if (place.is_in_aggregate)
-            return fail(Reason::kNonConstantExpression, at, "an aggregate has no rand() in it");
+            return fail(Reason::kNonConstantExpression, at,
+                        "rand() is not allowed in an aggregate");
     }
     DLOG_TRY_ASSIGN(const std::vector<Type> parts, check_parts(expression, place));
     if (function->accepts != 0 && !may_be(parts[0], function->accepts))
-        return wrong_type(at, expression->name + "() does not take such a value");
+        return wrong_type(at, expression->name + "() does not accept this argument type");
     return function->result;
 }
 
-/// Checks a comprehension, a quantifier or reduce(). Only some of its parts see its own variables.
+/// Checks a comprehension, a quantifier or reduce(). Its local variables are in scope in only some
+/// of its subexpressions.
 Result<Type> Binder::check_loop(ExpressionPtr& expression, const Place& place) {
-    const std::size_t first = own_part_of(*expression);
+    const std::size_t first = first_scoped_part(*expression);
     for (std::size_t i = 0; i < first; ++i) {
         DLOG_TRY_ASSIGN(const Type type, check_part(expression, i, place));
         if (i + 1 == first && !may_be(type, types({Type::kList})))
@@ -281,13 +287,15 @@ Result<Type> Binder::check_loop(ExpressionPtr& expression, const Place& place) {
 Result<Type> Binder::check_subquery(ExpressionPtr& expression, const Place& place) {
     if (expression->is_bare_pattern) {
         if (!place.is_condition)
-            return fail(Reason::kUnexpectedSyntax, expression->at,
-                        "a pattern is a condition, or stands in exists() or [pattern | value]");
+            return fail(
+                Reason::kUnexpectedSyntax, expression->at,
+                "a pattern is allowed only as a condition, in exists() or in [pattern | value]");
         const auto& match = std::get<Match>(expression->subquery->parts[0][0].what);
         const auto check_name = [&](const std::string& name, std::uint32_t at) -> Result<void> {
             if (!is_named(name) || place.variables.contains(name)) return {};
             return fail(Reason::kUndefinedVariable, at,
-                        "there is no variable " + name + " here, and a condition makes none");
+                        "variable " + name +
+                            " is not defined, and a pattern predicate cannot introduce it");
         };
         for (const NodePattern& node : match.paths[0].nodes)
             DLOG_TRY(check_name(node.variable, node.at));
@@ -298,7 +306,7 @@ Result<Type> Binder::check_subquery(ExpressionPtr& expression, const Place& plac
     Query query = *expression->subquery;
     DLOG_TRY(bind_query(query, place.variables, true));
     if (expression->form == Form::kPatternComprehension) {
-        // The value sees what the pattern finds.
+        // The pattern's variables are in scope in the projected value.
         Variables variables = place.variables;
         const PathPattern& path = std::get<Match>(query.parts[0][0].what).paths[0];
         for (const NodePattern& node : path.nodes) variables.emplace(node.variable, Type::kNode);

@@ -12,7 +12,8 @@ ExpressionPtr variable(std::string name, std::uint32_t at) {
     return make_expression({.form = Form::kVariable, .at = at, .name = std::move(name)});
 }
 
-/// A variable, or a property of one: a key of a group that other items may use.
+/// Whether the expression is a variable or a property of one. Other items may refer to such a
+/// grouping key.
 bool is_simple(const Expression& expression) {
     if (expression.form == Form::kProperty) return is_simple(*expression.parts[0]);
     return expression.form == Form::kVariable;
@@ -25,7 +26,7 @@ bool contains(const Expression& expression, const Expression& wanted) {
            });
 }
 
-/// The expression with `change` applied to each part that there is.
+/// Returns the expression with `change` applied to each non-null subexpression.
 template <class Change>
 Result<ExpressionPtr> with_parts(const ExpressionPtr& expression, const Change& change) {
     Expression changed = *expression;
@@ -54,14 +55,13 @@ Result<void> Binder::name_items(Projection& projection, std::uint32_t at,
     projection.items = std::move(items);
     if (projection.items.empty() && projection.is_return)
         return fail(Reason::kNoVariablesInScope, at, "RETURN * has no variables to return");
-    if (projection.items.size() > kColumnsMost)
+    if (projection.items.size() > kColumnsMax)
         return fail(Reason::kLimitExceeded, at,
-                    "WITH and RETURN have at most " + std::to_string(kColumnsMost) + " columns");
+                    "WITH and RETURN allow at most " + std::to_string(kColumnsMax) + " columns");
     Named names;
     for (const Item& item : projection.items) {
         if (!names.insert(item.name).second)
-            return fail(Reason::kColumnNameConflict, item.at,
-                        "there are two columns named " + item.name);
+            return fail(Reason::kColumnNameConflict, item.at, "duplicate column name " + item.name);
     }
     return {};
 }
@@ -91,12 +91,13 @@ Result<void> Binder::bind_projection(Projection& projection, std::uint32_t at,
     for (const Item& item : projection.items)
         if (!item.has_alias && !projection.is_return)
             return fail(Reason::kNoExpressionAlias, item.at,
-                        "what WITH passes on has a name: " + item.name + " AS name");
+                        "an expression in WITH needs an alias: " + item.name + " AS name");
     variables = std::move(after);
     return {};
 }
 
-/// Items without aggregates are the keys of the groups, and the others are over them.
+/// Items without aggregates become the grouping keys. The other items are rewritten in terms of
+/// those keys and the aggregates.
 Result<void> Binder::group(Projection& projection) {
     for (Item& item : projection.items) {
         if (has_aggregate(*item.value)) continue;
@@ -124,23 +125,24 @@ Result<ExpressionPtr> Binder::over_groups(const ExpressionPtr& expression, Proje
     if (is_call) {
         for (const Item& known : projection.aggregates)
             if (is_same(*known.value, old)) return variable(known.name, old.at);
-        if (projection.aggregates.size() == kColumnsMost)
+        if (projection.aggregates.size() == kColumnsMax)
             return fail(Reason::kLimitExceeded, old.at,
-                        "WITH and RETURN have at most " + std::to_string(kColumnsMost) +
-                            " different aggregates");
+                        "WITH and RETURN allow at most " + std::to_string(kColumnsMax) +
+                            " distinct aggregates");
         std::string name = " a" + std::to_string(projection.aggregates.size());
         projection.aggregates.push_back({.at = old.at, .value = expression, .name = name});
         return variable(std::move(name), old.at);
     }
     if (old.form == Form::kVariable && !local.contains(old.name))
-        return fail(Reason::kAmbiguousAggregationExpression, old.at,
-                    "beside an aggregate, " + old.name +
-                        " has many values; return it by itself as well, or compute it in WITH");
+        return fail(
+            Reason::kAmbiguousAggregationExpression, old.at,
+            "variable " + old.name +
+                " is not a grouping key; return it as a separate column, or compute it in WITH");
     if (old.subquery)
         return fail(Reason::kAmbiguousAggregationExpression, old.at,
-                    "beside an aggregate, a pattern is found many times; compute it in WITH");
+                    "a pattern cannot be combined with an aggregate; compute it in WITH");
     std::vector<std::string> own;
-    if (own_part_of(old) < old.parts.size())
+    if (first_scoped_part(old) < old.parts.size())
         for (const std::string& name : old.names)
             if (local.insert(name).second) own.push_back(name);
     auto changed = with_parts(expression, [&](const ExpressionPtr& part) {
@@ -150,7 +152,7 @@ Result<ExpressionPtr> Binder::over_groups(const ExpressionPtr& expression, Proje
     return changed;
 }
 
-/// Replaces expressions that are items as well by the names of these items.
+/// Replaces each subexpression that equals a projection item with that item's name.
 Result<ExpressionPtr> Binder::over_items(const ExpressionPtr& expression,
                                          const std::vector<Item>& written, bool only_simple) const {
     for (const Item& item : written) {
@@ -171,19 +173,19 @@ Result<void> Binder::bind_order(Projection& projection, const std::vector<Item>&
         const bool has_aggregates = has_aggregate(*key.value);
         if (has_aggregates && !projection.is_grouped)
             return fail(Reason::kInvalidAggregation, key.value->at,
-                        "ORDER BY has an aggregate only if the projection has one");
+                        "ORDER BY can use an aggregate only if the projection does");
         DLOG_TRY_ASSIGN(key.value, over_items(key.value, written, has_aggregates));
         const auto type = bind(key.value, {.variables = seen, .takes_aggregates = has_aggregates});
         if (!type && has_aggregates && type.error().reason == Reason::kUndefinedVariable)
-            // The key repeats the expression of a column, where only the column's name may stand.
+            // The sort key repeats a column's expression where only the column's name is allowed.
             for (const Item& item : written)
                 if (!has_aggregate(*item.value) && contains(*key.value, *item.value))
                     return fail(Reason::kAmbiguousAggregationExpression, key.value->at,
-                                "beside an aggregate, ORDER BY takes columns by their names");
+                                "ORDER BY with an aggregate must refer to columns by name");
         if (!type) return std::unexpected(type.error());
         if (has_aggregate(*key.value))
             return fail(Reason::kInvalidAggregation, key.value->at,
-                        "ORDER BY has only aggregates that are columns as well");
+                        "an aggregate in ORDER BY must also appear in WITH or RETURN");
     }
     return {};
 }
@@ -196,7 +198,7 @@ Result<void> Binder::check_count(const ExpressionPtr& expression) const {
     const auto type = alone.bind(copy, {.variables = none});
     if (!type && type.error().reason == Reason::kUndefinedVariable)
         return fail(Reason::kNonConstantExpression, expression->at,
-                    "SKIP and LIMIT are the same for all rows: they take no variables");
+                    "SKIP and LIMIT cannot refer to variables");
     if (!type) return std::unexpected(type.error());
     if (alone.is_constant_) DLOG_TRY(row_count(*expression, environment_));
     return {};

@@ -28,7 +28,7 @@ void keep_distinct(Table& table) {
     std::erase_if(table.rows, [&](const auto& row) { return !seen.insert(keys_of(row)).second; });
 }
 
-/// The variables that a clause adds to those that there are.
+/// Returns the variables that the MATCH binds in addition to `known`.
 std::vector<std::string> new_names(const Match& match, const std::vector<std::string>& known) {
     std::vector<std::string> names;
     const auto add = [&](const std::string& name) {
@@ -47,13 +47,13 @@ std::vector<std::string> new_names(const Match& match, const std::vector<std::st
 }  // namespace
 
 Result<void> Interpreter::check_rows(const Table& table, std::uint32_t at) {
-    if (table.rows.size() <= kRowsMost) return {};
+    if (table.rows.size() <= kRowsMax) return {};
     return fail(Reason::kLimitExceeded, at,
-                "a clause makes at most " + std::to_string(kRowsMost) + " rows");
+                "a clause can produce at most " + std::to_string(kRowsMax) + " rows");
 }
 
 Result<Table> Interpreter::run(const Query& query) {
-    graph_.set_needs(Needs(query));
+    graph_.set_needs(UsedProperties(query));
     return unite(query, [&](const Part& part) { return run(part, 0, Table{.rows = {{}}}); });
 }
 
@@ -102,8 +102,8 @@ Result<void> Interpreter::spend(const Table& table, std::uint32_t at) {
     steps_left_ -= 1 + static_cast<std::int64_t>(table.rows.size());
     if (steps_left_ >= 0) return {};
     return fail(Reason::kLimitExceeded, at,
-                "the query takes more than " + std::to_string(Matcher::kStepsMost) +
-                    " steps, since this runs for each row around it");
+                "the query takes more than " + std::to_string(Matcher::kStepsMax) +
+                    " steps, since this clause runs once per outer row");
 }
 
 Result<void> Interpreter::run(const Clause& clause, Table& table) {
@@ -139,7 +139,7 @@ Result<void> Interpreter::match(const Match& written, Table& table) {
             auto& made = rows.emplace_back(row);
             for (const std::string& name : names) made.push_back(*found.find(name));
             DLOG_TRY(evaluator_.count_text(made, bytes));
-            return rows.size() <= kRowsMost;
+            return rows.size() <= kRowsMax;
         }));
         if (is_found || !match.is_optional) continue;
         row.resize(row.size() + names.size());
@@ -161,9 +161,8 @@ Result<void> Interpreter::unwind(const Unwind& unwind, Table& table) {
             rows.emplace_back(row).push_back(each);
             DLOG_TRY(evaluator_.count_text(rows.back(), bytes));
         }
-        if (rows.size() > kRowsMost)
-            return fail(Reason::kLimitExceeded, unwind.list->at,
-                        "the list has too many elements for all rows together");
+        if (rows.size() > kRowsMax)
+            return fail(Reason::kLimitExceeded, unwind.list->at, "UNWIND produces too many rows");
     }
     table.names.push_back(unwind.variable);
     table.rows = std::move(rows);
@@ -178,7 +177,7 @@ Result<void> Interpreter::call(const Call& call, Table& table) {
         for (const std::string& name : call.imports)
             imports.rows[0].push_back(*Scope{table.names, row}.find(name));
         const auto run_part = [&](const Part& part) {
-            const bool sees_all = !call.has_imports && sees_outside(call, part);
+            const bool sees_all = !call.has_imports && imports_outer(call, part);
             return run_within(part, sees_all ? Table{.names = table.names, .rows = {row}} : imports,
                               imports);
         };
@@ -187,19 +186,20 @@ Result<void> Interpreter::call(const Call& call, Table& table) {
         if (query.columns.empty()) found.rows.resize(1);
         for (std::vector<Value>& each : found.rows)
             std::ranges::move(each, std::back_inserter(rows.emplace_back(row)));
-        if (rows.size() > kRowsMost)
-            return fail(Reason::kLimitExceeded, query.parts[0][0].at, "CALL makes too many rows");
+        if (rows.size() > kRowsMax)
+            return fail(Reason::kLimitExceeded, query.parts[0][0].at,
+                        "CALL produces too many rows");
     }
     for (const Column& column : query.columns) table.names.push_back(column.name);
     table.rows = std::move(rows);
     return {};
 }
 
-/// Makes a row for each group, with its keys and aggregates.
+/// Returns one row per group, with its keys and aggregates.
 Result<Table> Interpreter::group(const Projection& projection, const Table& table) {
     struct Group {
         std::vector<Value> keys;
-        std::vector<List> lists;  ///< of each aggregate
+        std::vector<List> lists;  ///< input values of each aggregate
         std::vector<Value> arguments;
     };
     const std::size_t count = projection.aggregates.size();
@@ -299,10 +299,11 @@ Result<void> Interpreter::project(const Projection& projection, Table& table) {
         DLOG_TRY(evaluator_.count_text(made, bytes));
     }
     if (projection.is_distinct) keep_distinct(after);
-    // Where ORDER BY and WHERE see both tables, row i of one is made of row i of the other.
+    // If ORDER BY and WHERE can refer to both tables, row i of the output must derive from row i of
+    // the input.
     DLOG_ASSERT(!projection.sorts_by_input || before.rows.size() == after.rows.size(),
                 before.rows.size(), after.rows.size());
-    // Only the numbers of rows are sorted, since they also find the rows before the projection.
+    // Sort row indexes instead of rows, since an index also identifies the input row.
     std::vector<std::size_t> sources(after.rows.size());
     std::iota(sources.begin(), sources.end(), std::size_t{0});
     if (!projection.order.empty()) DLOG_TRY(sort(projection, before, after, sources));
@@ -349,7 +350,7 @@ Result<bool> Interpreter::has_rows(const Query& query, const Scope& scope) {
     Table outer{.rows = {{}}};
     for (const Scope* each = &scope; each != nullptr; each = each->outer) {
         for (std::size_t i = 0; i < each->names.size(); ++i) {
-            // Inner variables hide those around them.
+            // Inner variables shadow outer ones.
             if (std::ranges::find(outer.names, each->names[i]) != outer.names.end()) continue;
             outer.names.push_back(each->names[i]);
             outer.rows[0].push_back(each->values[i]);

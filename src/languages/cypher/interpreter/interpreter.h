@@ -1,5 +1,5 @@
-/// Runs queries clause by clause. Queries that only read are usually translated to SQL instead, and
-/// tests compare the results of both.
+/// Runs queries clause by clause. Read-only queries are usually translated to SQL instead, and
+/// tests compare the two results.
 #pragma once
 
 #include <cstddef>
@@ -24,35 +24,37 @@ struct Table {
     std::vector<std::vector<Value>> rows = {};
 };
 
-/// Where the ids of new elements come from. They have 52 bits, so that any JSON reader keeps them.
+/// Generates ids for new elements. Ids have 52 bits, so that any JSON parser represents them
+/// exactly.
 struct Ids {
     static constexpr std::uint64_t kMask = (std::uint64_t{1} << 52) - 1;
 
     std::function<std::uint64_t()> random;
-    /// Ids that stored elements have, which the graph in memory need not know.
+    /// Ids in use by stored elements, which may not be loaded in the in-memory graph.
     std::unordered_set<std::int64_t> taken = {};
 };
 
-/// A hash whose bits are all mixed. Ids that follow from a text are made of it.
+/// A well-mixed 64-bit hash, used to derive deterministic ids from strings.
 [[nodiscard]] std::uint64_t hash_of(std::string_view text);
 
 class Interpreter : public Subqueries {
   public:
-    /// Rows between two clauses.
-    static constexpr std::size_t kRowsMost = 5'000'000;
+    /// Maximum number of rows passed between two clauses.
+    static constexpr std::size_t kRowsMax = 5'000'000;
 
-    /// `steps` is how many elements and rows the query may look at.
+    /// `steps` limits the number of elements and rows that the query may examine.
     Interpreter(Graph& graph, const Environment& environment, Ids& ids,
-                std::int64_t steps = Matcher::kStepsMost)
+                std::int64_t steps = Matcher::kStepsMax)
         : graph_(graph),
           environment_(environment),
           ids_(ids),
           evaluator_(environment, this),
           steps_left_(steps) {}
 
-    /// A query that `bind` has completed. Without RETURN, there are no rows.
+    /// Runs a query that `bind` has processed. Without RETURN, the result has no rows.
     [[nodiscard]] Result<Table> run(const Query& query);
-    /// The clauses of a part from `first` on, over rows that those before it have made.
+    /// Runs the clauses of `part` from index `first`. `table` holds the output of the earlier
+    /// clauses.
     [[nodiscard]] Result<Table> run(const Part& part, std::size_t first, Table table);
 
     Result<bool> has_rows(const Query& query, const Scope& scope) override;
@@ -61,13 +63,14 @@ class Interpreter : public Subqueries {
 
   private:
     Result<void> run(const Clause& clause, Table& table);
-    /// Joins the rows of the parts as UNION says.
+    /// Combines the rows of the query parts with UNION or UNION ALL.
     Result<Table> unite(const Query& query,
                         const std::function<Result<Table>(const Part&)>& run_part);
-    /// Runs clauses that belong to one row of others. WITH does not hide the variables of `kept`,
-    /// which has one row.
+    /// Runs nested clauses for one outer row. `kept` has one row, whose variables stay in scope
+    /// after WITH.
     Result<Table> run_within(const Part& part, Table table, const Table& kept = {});
-    /// Counts the rows of clauses within others as steps, since such clauses run many times.
+    /// Charges the rows of nested clauses to the step budget, since such clauses run once per outer
+    /// row.
     Result<void> spend(const Table& table, std::uint32_t at);
     Result<void> match(const Match& match, Table& table);
     Result<void> unwind(const Unwind& unwind, Table& table);
@@ -79,8 +82,8 @@ class Interpreter : public Subqueries {
 
     Result<void> create(const Create& create, Table& table);
     Result<void> merge(const Merge& merge, Table& table);
-    /// Has the graph load, in one step, what all rows are going to look for. `known` are the
-    /// variables that are bound when the search comes to the path.
+    /// Prefetches the path's start nodes for all rows in one call. `known` lists the variables that
+    /// are bound when the search reaches the path.
     Result<void> expect_nodes(const PathPattern& path, const std::vector<std::string>& known,
                               const Table& table);
     Result<void> set(const Set& set, Table& table);
@@ -89,14 +92,15 @@ class Interpreter : public Subqueries {
     Result<void> remove_nodes(const std::vector<NodePtr>& nodes, const Delete& removal);
     Result<void> assign(const std::vector<Assignment>& all, const Scope& scope);
     Result<void> assign(const Assignment& one, const Scope& scope);
-    /// Creates the elements of the path that the row does not have yet. With `is_merged`, their ids
-    /// follow from the pattern, so that others who merge the same elements get the same ids.
+    /// Creates the path's elements that are not yet bound in the row. With `is_merged`, ids are
+    /// derived from the pattern, so that concurrent queries that merge the same elements get the
+    /// same ids.
     Result<void> create_path(const PathPattern& path, const std::vector<std::string>& names,
                              std::vector<Value>& row, bool is_merged);
     Result<NodePtr> create_node(const NodePattern& pattern, const Scope& scope,
                                 const std::string& description);
     Result<Map> new_properties(const ExpressionPtr& properties, const Scope& scope);
-    /// `description` is empty if any id will do.
+    /// Derives an id from `description`, or returns a random id if it is empty.
     std::int64_t new_id(const std::string& description);
     [[nodiscard]] static Result<void> check_rows(const Table& table, std::uint32_t at);
 
@@ -105,7 +109,7 @@ class Interpreter : public Subqueries {
     Ids& ids_;
     Evaluator evaluator_;
     std::int64_t steps_left_;
-    std::size_t written_bytes_ = 0;  ///< texts that properties were set to
+    std::size_t written_bytes_ = 0;  ///< string bytes assigned to properties
 };
 
 }  // namespace dlog::cypher

@@ -1,4 +1,4 @@
-/// The interpreter against openCypher's conformance suite, in the folder that DLOG_SUITES names.
+/// Runs the interpreter against the openCypher TCK, in the directory given by DLOG_SUITES.
 #include "cypher/interpreter/interpreter.h"
 
 #include <doctest/doctest.h>
@@ -20,7 +20,7 @@ namespace {
 
 class MemorySubject : public TckSubject {
   public:
-    // Expressions match their own text only, and "(" is none.
+    // In this stub, a regular expression matches only its own text, and "(" is invalid.
     Environment environment{
         .now_seconds = 1766400000,
         .matches = [](std::string_view text, std::string_view pattern) -> std::optional<bool> {
@@ -30,7 +30,7 @@ class MemorySubject : public TckSubject {
 
     void clear() override { graph_ = std::make_unique<Graph>(); }
 
-    TckAnswer run(const std::string& text, const Map& parameters) override {
+    TckResult run(const std::string& text, const Map& parameters) override {
         environment.parameters = &parameters;
         Ids ids{.random = [this] { return random_.next(); }};
         auto query = parse(text);
@@ -62,7 +62,7 @@ class MemorySubject : public TckSubject {
     }
 
   private:
-    static TckAnswer refused(const Error& error) {
+    static TckResult refused(const Error& error) {
         return {.error = std::string(name_of(error.reason)), .message = error.message};
     }
 
@@ -70,7 +70,7 @@ class MemorySubject : public TckSubject {
     std::unique_ptr<Graph> graph_ = std::make_unique<Graph>();
 };
 
-/// Gives another graph the elements of this one, as a database does.
+/// A `Source` that serves the elements of an in-memory graph, in place of a database.
 class MemorySource : public Source {
   public:
     explicit MemorySource(Graph& all) : all_(all) {}
@@ -98,11 +98,11 @@ class MemorySource : public Source {
         }
         return {};
     }
-    Result<void> load_ways(std::span<const std::int64_t> relationships, Graph& graph) override {
+    Result<void> load_paths(std::span<const std::int64_t> relationships, Graph& graph) override {
         for (const std::int64_t id : relationships) add(all_.relationship(id), {}, graph);
         return {};
     }
-    /// Deleted relationships are among them, as those are whose nodes are gone in a database.
+    /// Includes deleted relationships, as a database includes those whose nodes were deleted.
     std::vector<Link> read_links(std::span<const std::int64_t> nodes, const Hop& hop) override {
         std::vector<Link> links;
         for (const std::int64_t id : nodes) {
@@ -113,15 +113,15 @@ class MemorySource : public Source {
         return links;
     }
 
-    /// How often all relationships of nodes were asked for.
+    /// Number of calls that loaded the relationships of nodes.
     int expansions = 0;
-    /// Whether nodes were asked for without a property.
+    /// Whether nodes were loaded without a property filter.
     bool has_read_all = false;
-    /// The properties by which nodes were asked for.
+    /// The properties by which nodes were looked up.
     std::vector<std::string> wanted = {};
 
   private:
-    /// Gives no more than the hop wants.
+    /// Adds only the parts that the hop requests.
     static void add(const RelationshipPtr& each, const Hop& hop, Graph& graph) {
         if (each->is_deleted) return;
         for (Node end : {*each->from, *each->to}) {
@@ -150,7 +150,7 @@ std::string ask(Graph& graph, const std::string& text) {
     return rows;
 }
 
-/// Eight nodes, whose property `i` says which, and relationships of the types A and B.
+/// Creates eight nodes, numbered by property `i`, and random relationships of types A and B.
 void fill_by_chance(Graph& graph, Random& random) {
     std::vector<NodePtr> nodes;
     for (std::int64_t i = 0; i < 8; ++i)
@@ -188,7 +188,7 @@ TEST_CASE("a graph that is loaded as a query needs it gives the answers of one i
         check(
             "MATCH p = (a)-[*1..2]->(:N {i: 1}) RETURN [n IN nodes(p) | n.i] AS way ORDER BY way");
         check("UNWIND [0, 1] AS i MATCH (a:N {i: i})-->(b) RETURN b.i ORDER BY b.i");
-        // Elements that were loaded in part are met again.
+        // These queries revisit partially loaded elements.
         const std::string near = "MATCH (a:N {i: 0})--()--() WITH DISTINCT a ";
         check(near + "MATCH (a)-[r]-(b:N)--(c) RETURN r.i AS x, c.i AS y ORDER BY x, y");
         check(near + "MATCH (b:N {i: 1}) RETURN b");
@@ -257,7 +257,7 @@ TEST_CASE("a short query that would compute without end is refused") {
 
 TEST_CASE("the texts that a query keeps take no more memory than they may") {
     MemorySubject subject;
-    subject.environment.text_bytes_most = 1'000'000;
+    subject.environment.text_bytes_max = 1'000'000;
     const auto error_of = [&](const std::string& text) { return subject.run(text, {}).error; };
     const std::string text = "reduce(s = 'x', j IN range(1, 12) | s + s)";  // 4 KiB
     CHECK(error_of("RETURN size([i IN range(1, 100) | " + text + "]) AS n") == "");
@@ -288,7 +288,7 @@ TEST_CASE("the elements that a query creates take no more memory than they may")
 TEST_CASE("a projection has a bounded number of columns") {
     MemorySubject subject;
     std::string text = "RETURN 1 AS c";
-    for (std::size_t i = 1; i < kColumnsMost; ++i) text += ", 1 AS c" + std::to_string(i);
+    for (std::size_t i = 1; i < kColumnsMax; ++i) text += ", 1 AS c" + std::to_string(i);
     CHECK(subject.run(text, {}).error == "");
     CHECK(subject.run(text + ", 1 AS d", {}).error == "LimitExceeded");
 }
@@ -309,7 +309,7 @@ TEST_CASE("a shortest path may be very long") {
                    "CREATE (a)-[:NEXT]->(b)",
                    {})
               .error == "");
-    const TckAnswer answer = subject.run(
+    const TckResult answer = subject.run(
         "MATCH (a:N {i: 0}), (b:N {i: 30000}), p = shortestPath((a)-[*]->(b)) RETURN length(p)",
         {});
     REQUIRE(answer.rows.size() == 1);
@@ -318,15 +318,15 @@ TEST_CASE("a shortest path may be very long") {
 
 TEST_CASE("a duration has all the milliseconds that it is given") {
     MemorySubject subject;
-    const TckAnswer answer =
+    const TckResult answer =
         subject.run("RETURN duration({milliseconds: 1500000000}) AS length", {});
     REQUIRE(answer.rows.size() == 1);
     CHECK(tck_text(answer.rows[0][0]) == "'PT416H40M'");
 }
 
-/// Runs a query. Values are divided by blanks, rows by commas.
+/// Runs a query and returns its result, with spaces between values and commas between rows.
 std::string ask(MemorySubject& subject, const std::string& text) {
-    const TckAnswer answer = subject.run(text, {});
+    const TckResult answer = subject.run(text, {});
     std::string all = answer.error;
     for (const auto& row : answer.rows) {
         if (!all.empty()) all += ", ";
@@ -399,12 +399,12 @@ TEST_CASE("what Neo4j has beside openCypher is refused with its place and with a
     CHECK(refuses("CREATE INDEX names IF NOT EXISTS FOR (u:User) ON (u.name)", 0, "by itself"));
     CHECK(refuses("SHOW INDEXES", 0, "FROM pg_indexes"));
     CHECK(refuses("CREATE INDEX ON :User(name)", 0, "Neo4j 3"));
-    CHECK(refuses("CREATE INDEX FOR ()-[r:KNOWS]-() ON (r.since)", 0, "leave this"));
-    CHECK(refuses("CREATE TEXT INDEX FOR (u:User) ON (u.name)", 0, "leave this"));
+    CHECK(refuses("CREATE INDEX FOR ()-[r:KNOWS]-() ON (r.since)", 0, "remove this"));
+    CHECK(refuses("CREATE TEXT INDEX FOR (u:User) ON (u.name)", 0, "remove this"));
     CHECK(refuses("CREATE CONSTRAINT FOR (u:User) REQUIRE u.id IS UNIQUE", 0, "MERGE"));
     CHECK(refuses("LOAD CSV FROM 'a.csv' AS row RETURN row", 0, "graph import"));
     CHECK(refuses("MATCH (n) CALL db.labels() YIELD label RETURN label", 10, "labels(n)"));
-    CHECK(refuses("CALL apoc.help('a')", 0, "no apoc.help()"));
+    CHECK(refuses("CALL apoc.help('a')", 0, "apoc.help()"));
     CHECK(refuses("CALL { CREATE (n) } IN TRANSACTIONS", 20, "one transaction"));
     CHECK(refuses("RETURN 1; RETURN 2", 10, "dlog cypher"));
     CHECK(refuses("MATCH (n) RETURN n {.name}", 19, "{name: n.name}"));
@@ -429,14 +429,14 @@ TEST_CASE("the properties in a pattern may refer to what stands before them") {
     MemorySubject subject;
     CHECK(subject.run("CREATE (:A {x: 1})-[:R]->(b:B {x: 1}), (:A {x: 2})-[:R]->(b)", {}).error ==
           "");
-    const TckAnswer answer = subject.run("MATCH (b:B) MATCH (a)-->(b {x: a.x}) RETURN a.x", {});
+    const TckResult answer = subject.run("MATCH (b:B) MATCH (a)-->(b {x: a.x}) RETURN a.x", {});
     CHECK(answer.message == "");
     CHECK(answer.rows.size() == 1);
 }
 
 TEST_CASE("an integer equals a float only if it is the same number") {
     MemorySubject subject;
-    const TckAnswer answer = subject.run(
+    const TckResult answer = subject.run(
         "UNWIND [9007199254740993, 9007199254740992] AS x "
         "RETURN x = 9007199254740992.0, x > 9007199254740992.0",
         {});
@@ -453,17 +453,17 @@ TEST_CASE("beside an aggregate, a pattern is refused") {
 
 TEST_CASE("the conformance suite of openCypher holds, but for what docs/graphs.md lists" *
           doctest::skip(!has_public_suite("opencypher"))) {
-    const auto folder = public_suite_path("opencypher") / "tck";
-    const auto scenarios = read_tck((folder / "features").string());
+    const auto dir = public_suite_path("opencypher") / "tck";
+    const auto scenarios = read_tck((dir / "features").string());
     const char* const filter = std::getenv("DLOG_TCK");
     MemorySubject subject;
     TckFailures failures("docs/graphs.md");
     std::size_t checked = 0;
     for (const TckScenario& scenario : scenarios) {
         if (filter != nullptr && !scenario.name.contains(filter)) continue;
-        const auto problem = run_tck(scenario, subject, (folder / "graphs").string());
-        // The engine knows time zones, and runs these too.
-        if (problem && problem->contains("there is no time zone")) continue;
+        const auto problem = run_tck(scenario, subject, (dir / "graphs").string());
+        // Skip scenarios that need time zones. The engine's tests run them.
+        if (problem && problem->contains("unknown time zone")) continue;
         const auto wrong = failures.check(scenario.name, problem);
         CHECK_MESSAGE(!wrong, scenario.name << ": " << wrong.value_or(""));
         ++checked;

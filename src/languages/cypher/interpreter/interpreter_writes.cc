@@ -6,8 +6,8 @@
 #include "base/result.h"
 #include "base/sorted.h"
 #include "cypher/interpreter/interpreter.h"
-#include "cypher/json.h"
 #include "cypher/interpreter/lookup.h"
+#include "cypher/json.h"
 #include "cypher/operators.h"
 
 namespace dlog::cypher {
@@ -21,8 +21,8 @@ Result<void> check_storable(const Value& value, std::uint32_t at, bool is_in_lis
                           value.kind() != Kind::kRelationship && value.kind() != Kind::kPath;
     if (!is_plain || (is_list && is_in_list) || (is_in_list && value.is_null()))
         return fail(Reason::kInvalidPropertyType, at,
-                    "a property holds a number, a string, a boolean, a time, or a list of them, "
-                    "not " +
+                    "a property must be a number, string, boolean, temporal value or a list of "
+                    "these, not " +
                         std::string(describe(value.kind())) + (is_in_list ? " in a list" : ""));
     if (is_list)
         for (const Value& each : value.list()) DLOG_TRY(check_storable(each, at, true));
@@ -33,7 +33,8 @@ std::size_t place_of_name(const std::vector<std::string>& names, const std::stri
     return static_cast<std::size_t>(std::ranges::find(names, name) - names.begin());
 }
 
-/// Adds the columns of a path's elements, those without a name as well: paths are made of them.
+/// Adds a column for each element of the path. Anonymous elements are included, since path values
+/// contain them.
 void add_columns(const PathPattern& path, Table& table) {
     const auto add = [&](const std::string& name) {
         if (!name.empty() && std::ranges::find(table.names, name) == table.names.end())
@@ -45,7 +46,7 @@ void add_columns(const PathPattern& path, Table& table) {
     for (auto& row : table.rows) row.resize(table.names.size());
 }
 
-/// Fails if a node's variable is null. `create_path` would take it for a node to be created.
+/// Fails if a node variable is null, since `create_path` would treat it as a node to create.
 Result<void> check_ends(const PathPattern& path, const Table& table) {
     for (const NodePattern& node : path.nodes) {
         const std::size_t place = place_of_name(table.names, node.variable);
@@ -53,7 +54,7 @@ Result<void> check_ends(const PathPattern& path, const Table& table) {
         for (const auto& row : table.rows)
             if (row[place].is_null())
                 return fail(Reason::kInvalidArgumentValue, node.at,
-                            node.variable + " is null, so that no relationship can end there");
+                            node.variable + " is null and cannot be a relationship's end node");
     }
     return {};
 }
@@ -82,7 +83,7 @@ Result<Map> Interpreter::new_properties(const ExpressionPtr& properties, const S
     if (!properties) return Map();
     DLOG_TRY_ASSIGN(const Value value, evaluator_.evaluate(*properties, scope));
     if (value.kind() != Kind::kMap)
-        return fail(Reason::kInvalidArgumentType, properties->at, "properties are a map");
+        return fail(Reason::kInvalidArgumentType, properties->at, "properties must be a map");
     Map all = value.map();
     std::erase_if(all, [](const auto& each) { return each.second.is_null(); });
     for (const auto& [name, each] : all) {
@@ -111,12 +112,12 @@ Result<void> Interpreter::create_path(const PathPattern& path,
                                       std::vector<Value>& row, bool is_merged) {
     const auto cell = [&](const std::string& name) -> Value& {
         const std::size_t place = place_of_name(names, name);
-        // `add_columns` has made a column for each element.
+        // `add_columns` has added a column for each element.
         DLOG_ASSERT(place < row.size(), name);
         return row[place];
     };
-    // If two queries merge the same pattern at the same nodes, they make the same ids, and the log
-    // refuses one of them.
+    // Two queries that merge the same pattern at the same nodes generate the same ids, so the log
+    // rejects one of them.
     std::string description = is_merged ? "merge" : "";
     for (const NodePattern& node : path.nodes)
         if (is_merged && !cell(node.variable).is_null())
@@ -130,7 +131,8 @@ Result<void> Interpreter::create_path(const PathPattern& path,
             DLOG_TRY_ASSIGN(NodePtr created, create_node(pattern, {names, row}, own));
             node = Value(std::move(created));
         } else if (node.kind() != Kind::kNode) {
-            return fail(Reason::kInvalidArgumentType, pattern.at, pattern.variable + " is no node");
+            return fail(Reason::kInvalidArgumentType, pattern.at,
+                        pattern.variable + " is not a node");
         } else if (node.node()->is_deleted) {
             return fail(Reason::kDeletedEntityAccess, pattern.at,
                         pattern.variable + " has been deleted by this query");
@@ -139,7 +141,7 @@ Result<void> Interpreter::create_path(const PathPattern& path,
     }
     for (std::size_t i = 0; i < path.relationships.size(); ++i) {
         const RelationshipPattern& pattern = path.relationships[i];
-        // `bind` refuses to create a relationship of no type, or of several.
+        // `bind` ensures that a new relationship has exactly one type.
         DLOG_ASSERT(pattern.types.size() == 1, pattern.types.size());
         DLOG_TRY_ASSIGN(Map properties, new_properties(pattern.properties, {names, row}));
         const bool is_left = pattern.direction == Direction::kLeft;
@@ -180,7 +182,8 @@ Result<void> Interpreter::expect_nodes(const PathPattern& path,
     std::vector<Value> values;
     for (const auto& row : table.rows) {
         const auto wanted = evaluator_.evaluate(*first.properties, {table.names, row});
-        // A property may name a node of the same pattern, or be an error: the search finds out.
+        // A property may refer to a node of the same pattern, or fail to evaluate. Leave both cases
+        // to the matcher.
         if (!wanted || wanted->kind() != Kind::kMap) return {};
         if (values.empty()) key = lookup_key(wanted->map());
         const Value& value = wanted->map().at(key);
@@ -204,7 +207,7 @@ Result<void> Interpreter::merge(const Merge& merge, Table& table) {
         for (const auto& [name, each] : value.map())
             if (each.is_null())
                 return fail(Reason::kMergeReadOwnWrites, properties->at,
-                            "MERGE cannot find what is null, as " + name + " is here");
+                            "cannot MERGE on property " + name + " because it is null");
         return {};
     };
     for (auto& row : table.rows) {
@@ -248,7 +251,7 @@ Result<void> Interpreter::assign(const Assignment& one, const Scope& scope) {
     const bool is_node = target.kind() == cypher::Kind::kNode;
     if (!is_node && target.kind() != cypher::Kind::kRelationship)
         return fail(Reason::kInvalidArgumentType, one.at,
-                    "only nodes and relationships can be changed, not " +
+                    "only nodes and relationships can be updated, not " +
                         std::string(describe(target.kind())));
     if (one.kind == Kind::kAddLabels || one.kind == Kind::kRemoveLabels) {
         if (!is_node) return fail(Reason::kInvalidArgumentType, one.at, "only nodes have labels");
@@ -256,7 +259,7 @@ Result<void> Interpreter::assign(const Assignment& one, const Scope& scope) {
         for (const std::string& label : one.labels) std::erase(labels, label);
         if (one.kind == Kind::kAddLabels)
             labels.insert(labels.end(), one.labels.begin(), one.labels.end());
-        sort_without_repeats(labels);
+        sort_unique(labels);
         graph_.note_change(target.node());
         return {};
     }
@@ -265,7 +268,7 @@ Result<void> Interpreter::assign(const Assignment& one, const Scope& scope) {
     DLOG_TRY_ASSIGN(const Value value, evaluator_.evaluate(*one.value, scope));
     DLOG_TRY(evaluator_.count_text({&value, 1}, written_bytes_));
     Map changed = one.kind == Kind::kReplace ? Map() : **known;
-    // Only new values are checked: other programs may have written properties of any kind.
+    // Check only new values: other clients may have written properties of any type.
     const auto put = [&](const std::string& name, const Value& each) -> Result<void> {
         if (!each.is_null()) DLOG_TRY(check_storable(each, one.at));
         changed.insert_or_assign(name, each);
@@ -322,8 +325,9 @@ Result<void> Interpreter::remove_nodes(const std::vector<NodePtr>& nodes, const 
         for (const RelationshipPtr& each : relationships) {
             if (each->is_deleted) continue;
             if (!removal.is_detaching)
-                return fail(Reason::kDeleteConnectedNode, removal.values[0]->at,
-                            "the node still has relationships; DETACH DELETE removes them with it");
+                return fail(
+                    Reason::kDeleteConnectedNode, removal.values[0]->at,
+                    "the node still has relationships; use DETACH DELETE to delete them too");
             graph_.remove(each);
         }
         graph_.remove(node);
@@ -335,7 +339,8 @@ Result<void> Interpreter::repeat(const Foreach& loop, Table table) {
     DLOG_TRY(unwind(loop.each, table));
     DLOG_TRY(spend(table, loop.each.list->at));
     const Part& body = loop.body->parts[0];
-    // One clause takes all elements at once, so that MERGE need not ask the source for each.
+    // A single clause runs on all elements at once, so that MERGE does not query the source for
+    // each.
     if (body.size() == 1) return run(body[0], table);
     for (std::vector<Value>& row : table.rows)
         DLOG_TRY(run_within(body, Table{.names = table.names, .rows = {std::move(row)}}));

@@ -13,17 +13,17 @@ bool is_constant(const ExpressionPtr& value) {
     return value->form == Form::kLiteral || value->form == Form::kParameter;
 }
 
-/// Many nodes have the same boolean.
+/// A boolean property is not selective, since many nodes share each value.
 bool is_boolean(const ExpressionPtr& value) {
     return value->form == Form::kLiteral && value->literal.kind() == Kind::kBoolean;
 }
 
-/// Whether the properties in a pattern can be computed before anything of it is found.
+/// Whether a pattern's properties can be evaluated before any of its variables is bound.
 bool has_constants(const ExpressionPtr& properties) {
     return !properties || std::ranges::all_of(properties->parts, is_constant);
 }
 
-/// Whether few nodes may have the properties in the pattern.
+/// Whether the node pattern has a selective (non-boolean) property.
 bool finds_few(const NodePattern& node) {
     return node.properties && !std::ranges::all_of(node.properties->parts, is_boolean);
 }
@@ -65,14 +65,14 @@ Match with_conditions(Match match) {
 
 bool begins_at_end(const PathPattern& path, bool is_first_bound, bool is_last_bound) {
     if (is_first_bound || is_last_bound) return !is_first_bound;
-    // Properties may name what stands before them in the path.
+    // Properties may refer to earlier elements of the path, so reverse it only if all are constant.
     const auto is_free = [](const auto& pattern) { return has_constants(pattern.properties); };
     return !finds_few(path.nodes.front()) && finds_few(path.nodes.back()) &&
            std::ranges::all_of(path.nodes, is_free) &&
            std::ranges::all_of(path.relationships, is_free);
 }
 
-bool begins_at_few(const Query& query) {
+bool has_selective_start(const Query& query) {
     for (const Clause& clause : query.parts.front()) {
         const auto* const match = std::get_if<Match>(&clause.what);
         if (match == nullptr) continue;

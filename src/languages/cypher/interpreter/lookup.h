@@ -1,4 +1,4 @@
-/// Chooses the nodes at which the interpreter begins to search for a pattern.
+/// Chooses the start nodes for the interpreter's pattern search.
 #pragma once
 
 #include <string>
@@ -7,18 +7,18 @@
 
 namespace dlog::cypher {
 
-/// Chooses the property by which nodes are looked up. `wanted` has at least one.
+/// Chooses the property by which nodes are looked up. `wanted` must not be empty.
 [[nodiscard]] std::string lookup_key(const Map& wanted);
 
-/// MATCH (a) WHERE a.name = 'Ada' as MATCH (a {name: 'Ada'}) WHERE a.name = 'Ada', since nodes are
-/// looked up by the properties in their patterns. Patterns that have properties stay as they are.
+/// Rewrites MATCH (a) WHERE a.name = 'Ada' to MATCH (a {name: 'Ada'}) WHERE a.name = 'Ada', since
+/// node lookups use the pattern's properties. Node patterns that already have properties are
+/// unchanged.
 [[nodiscard]] Match with_conditions(Match match);
 
-/// Whether a path is walked from its last node to its first.
+/// Whether the path is traversed from its last node to its first.
 [[nodiscard]] bool begins_at_end(const PathPattern& path, bool is_first_bound, bool is_last_bound);
 
-/// Whether the first path that a query searches has a property at one of its ends by which few
-/// nodes may be found.
-[[nodiscard]] bool begins_at_few(const Query& query);
+/// Whether the query's first path pattern has a selective property at one of its ends.
+[[nodiscard]] bool has_selective_start(const Query& query);
 
 }  // namespace dlog::cypher

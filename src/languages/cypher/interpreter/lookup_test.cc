@@ -17,7 +17,9 @@ Query query_of(const std::string& text) {
 }
 
 TEST_CASE("a query begins at few nodes if an end of its first path has a property") {
-    const auto is_narrow = [](const std::string& text) { return begins_at_few(query_of(text)); };
+    const auto is_narrow = [](const std::string& text) {
+        return has_selective_start(query_of(text));
+    };
     CHECK(is_narrow("MATCH (a {name: 'Ada'}) RETURN a"));
     CHECK(is_narrow("MATCH (a)-->(b {name: $name}) RETURN a"));
     CHECK(is_narrow("UNWIND [1, 2] AS i MATCH (a {i: i}) RETURN a"));
@@ -29,9 +31,9 @@ TEST_CASE("a query begins at few nodes if an end of its first path has a propert
 }
 
 TEST_CASE("nodes are looked up by a boolean only if there is nothing else") {
-    CHECK(!begins_at_few(query_of("MATCH (a {is_old: true}) RETURN a")));
-    CHECK(!begins_at_few(query_of("MATCH (a) WHERE a.is_old = true RETURN a")));
-    CHECK(begins_at_few(query_of("MATCH (a {is_old: true, name: 'Ada'}) RETURN a")));
+    CHECK(!has_selective_start(query_of("MATCH (a {is_old: true}) RETURN a")));
+    CHECK(!has_selective_start(query_of("MATCH (a) WHERE a.is_old = true RETURN a")));
+    CHECK(has_selective_start(query_of("MATCH (a {is_old: true, name: 'Ada'}) RETURN a")));
     Map wanted = {{"is_new", Value(false)}, {"is_old", Value(true)}};
     CHECK(lookup_key(wanted) == "is_new");
     wanted.emplace("name", Value(std::string("Ada")));
@@ -49,7 +51,7 @@ TEST_CASE("a path is walked from the end that is known, or else from the one wit
     CHECK(!is_reversed("(a)-->(b {name: 'Ada'})", true, true));
     CHECK(is_reversed("(a {is_old: true})-->(b {name: 'Ada'})", false, false));
     CHECK(!is_reversed("(a {name: 'Ada'})-->(b {name: 'Bob'})", false, false));
-    // The name of `b` is known only once `a` is.
+    // The name of `b` depends on `a`.
     CHECK(!is_reversed("(a)-->(b {name: a.name})", false, false));
 }
 

@@ -23,8 +23,8 @@ List as_list(const std::vector<RelationshipPtr>& relationships, bool is_reversed
     return list;
 }
 
-/// A way on which a breadth-first search came to a node.
-struct Way {
+/// The last step of a path by which the breadth-first search reached a node.
+struct PathStep {
     RelationshipPtr last;
     NodePtr from;
 };
@@ -32,23 +32,24 @@ struct Way {
 struct Reached {
     NodePtr node;
     std::size_t distance = 0;
-    std::vector<Way> ways = {};
+    std::vector<PathStep> ways = {};
 };
 using AllReached = std::unordered_map<std::int64_t, Reached>;
 
-/// The source is asked for the ways to each end of a shortest path if there are no more than these.
-constexpr std::size_t kEndsMost = 100;
+/// With at most this many candidate end nodes, the shortest paths to each are searched in the
+/// source.
+constexpr std::size_t kEndsMax = 100;
 
-/// Calls `use` with each shortest way to `end`, until it returns false. A way may be as long as the
-/// graph is large, so this does not recurse.
-Result<bool> each_way(const AllReached& all, const Reached& end,
-                      const std::function<Result<bool>(std::vector<RelationshipPtr>)>& use) {
+/// Calls `use` with each shortest path to `end`, until it returns false. It is iterative, since a
+/// path can be as long as the graph is large.
+Result<bool> each_path(const AllReached& all, const Reached& end,
+                       const std::function<Result<bool>(std::vector<RelationshipPtr>)>& use) {
     struct Place {
         const Reached* at = nullptr;
-        std::size_t next = 0;  ///< of its ways
+        std::size_t next = 0;  ///< index into `at->ways`
     };
     std::vector<Place> places = {{.at = &end}};
-    // The relationships from the end back to the last place.
+    // The relationships from the end node back to the node on top of the stack.
     std::vector<RelationshipPtr> back;
     while (!places.empty()) {
         Place& place = places.back();
@@ -61,7 +62,7 @@ Result<bool> each_way(const AllReached& all, const Reached& end,
             if (!back.empty()) back.pop_back();
             continue;
         }
-        const Way& way = place.at->ways[place.next++];
+        const PathStep& way = place.at->ways[place.next++];
         back.push_back(way.last);
         places.push_back({.at = &all.at(way.from->id)});
     }
@@ -89,8 +90,8 @@ Result<void> Matcher::spend(std::size_t steps) {
     steps_left_ -= static_cast<std::int64_t>(steps);
     if (steps_left_ >= 0) return {};
     return fail(Reason::kLimitExceeded, match_->paths.front().at,
-                "the query looks at more than " + std::to_string(kStepsMost) +
-                    " elements; a bound as in *1..5, or a label, makes it smaller");
+                "the query examines more than " + std::to_string(kStepsMax) +
+                    " elements; add a length bound such as *1..5, or a label");
 }
 
 Result<void> Matcher::find(const Match& match, const Scope& scope, const Found& found) {
@@ -98,7 +99,7 @@ Result<void> Matcher::find(const Match& match, const Scope& scope, const Found& 
     found_ = &found;
     outer_ = &scope;
     DLOG_TRY(find_path(0));
-    // Each step of the search has taken back what it added.
+    // Backtracking must have undone every binding.
     DLOG_ASSERT(names_.empty() && used_.empty(), names_.size(), used_.size());
     return {};
 }
@@ -119,7 +120,7 @@ Result<bool> Matcher::find_path(std::size_t index) {
     walk.found.resize(walk.path->relationships.size());
     const auto& nodes = walk.path->nodes;
     DLOG_ASSERT(nodes.size() == walk.path->relationships.size() + 1, nodes.size());
-    // Properties may refer to what stands before them in the path: (a)-->(b {x: a.x}).
+    // Properties may refer to earlier elements of the path, as in (a)-->(b {x: a.x}).
     walk.is_reversed =
         begins_at_end(*walk.path, bound(nodes.front().variable) != nullptr,
                       bound(nodes.back().variable) != nullptr) &&
@@ -136,12 +137,13 @@ bool Matcher::knows_variables_of(const Expression& expression) const {
            });
 }
 
-/// The properties that an element must have; nothing if one is null, which none has.
+/// Evaluates the properties that an element must have. Returns nullopt if one is null, since null
+/// never matches.
 Result<std::optional<Map>> Matcher::wanted_properties(const ExpressionPtr& properties) {
     if (!properties) return Map();
     DLOG_TRY_ASSIGN(const Value value, evaluator_.evaluate(*properties, scope()));
     if (value.kind() != Kind::kMap)
-        return fail(Reason::kInvalidArgumentType, properties->at, "properties are a map");
+        return fail(Reason::kInvalidArgumentType, properties->at, "properties must be a map");
     for (const auto& [name, each] : value.map())
         if (each.is_null()) return std::nullopt;
     return value.map();
@@ -179,7 +181,7 @@ Result<void> Matcher::find_nodes(const NodePattern& pattern, const Map& wanted,
     return graph_.find_nodes(label, key, wanted.at(key), use);
 }
 
-/// The walk has come to a node. If it fits there, it goes on.
+/// Checks a node that the traversal has reached against its pattern, and continues if it matches.
 Result<bool> Matcher::visit(Walk& walk, std::size_t step, const NodePtr& node) {
     DLOG_TRY(spend());
     const NodePattern& pattern = walk.path->nodes[walk.node_index(step)];
@@ -246,7 +248,7 @@ Result<bool> Matcher::follow_one(Walk& walk, std::size_t step, const NodePtr& no
     return true;
 }
 
-/// Binds the relationships, and goes on with the node to which they lead.
+/// Binds the relationship variable and continues at the node that the relationships lead to.
 Result<bool> Matcher::arrive(Walk& walk, std::size_t step, std::vector<RelationshipPtr> way,
                              const NodePtr& node) {
     const std::size_t index = walk.relationship_index(step);
@@ -262,7 +264,8 @@ Result<bool> Matcher::arrive(Walk& walk, std::size_t step, std::vector<Relations
     return goes_on;
 }
 
-/// All ways of different relationships, depth first. The stack is its own, since ways are long.
+/// Enumerates all paths without repeated relationships, depth first. Uses an explicit stack, since
+/// paths can be long.
 Result<bool> Matcher::follow_many(Walk& walk, std::size_t step, const NodePtr& node,
                                   const Wanted& wanted) {
     struct Place {
@@ -280,7 +283,7 @@ Result<bool> Matcher::follow_many(Walk& walk, std::size_t step, const NodePtr& n
     const std::size_t used_before = used_.size();
     const auto enter = [&](const NodePtr& next) -> Result<void> {
         Place place{.node = next};
-        // If the way can go no further, nothing behind the node needs to be loaded.
+        // At the maximum length, the node's relationships need not be loaded.
         if (!hops.most || static_cast<std::int64_t>(way.size()) < *hops.most) {
             DLOG_TRY_ASSIGN(place.relationships, graph_.relationships_of(*next, wanted.hop));
         }
@@ -303,7 +306,7 @@ Result<bool> Matcher::follow_many(Walk& walk, std::size_t step, const NodePtr& n
         way.push_back(each);
         used_.push_back(each.get());
         if (static_cast<std::int64_t>(way.size()) >= hops.least) {
-            DLOG_TRY(spend(way.size()));  // since all of it is copied
+            DLOG_TRY(spend(way.size()));  // the whole path is copied
             DLOG_TRY_ASSIGN(const bool goes_on, arrive(walk, step, way, to));
             if (!goes_on) {
                 used_.resize(used_before);
@@ -328,26 +331,26 @@ Result<bool> Matcher::follow_shortest(Walk& walk, std::size_t step, const NodePt
     return true;
 }
 
-/// If few nodes can be at the end, the graph finds the ways to them by ids, and little else is
-/// loaded. The nearest ends come first.
+/// If there are few candidate end nodes, finds the shortest paths to them by id, which loads little
+/// else. The result is sorted nearest first.
 Result<std::optional<std::vector<Matcher::Area>>> Matcher::find_areas(const NodePattern& end,
                                                                       const NodePtr& node,
                                                                       const Wanted& wanted,
                                                                       bool finds_all) {
-    if (!graph_.knows_ways() || !wanted.properties.empty()) return std::nullopt;
+    if (!graph_.can_find_paths() || !wanted.properties.empty()) return std::nullopt;
     DLOG_TRY_ASSIGN(const auto ends, find_ends(end));
     if (!ends) return std::nullopt;
-    WayQuery query{.from = node->id,
-                   .direction = wanted.hop.direction,
-                   .types = wanted.pattern.types,
-                   .most = wanted.hops().most.value_or(INT64_MAX),
-                   .finds_all = finds_all};
+    PathQuery query{.from = node->id,
+                    .direction = wanted.hop.direction,
+                    .types = wanted.pattern.types,
+                    .most = wanted.hops().most.value_or(INT64_MAX),
+                    .finds_all = finds_all};
     for (const Relationship* const each : used_) query.without.push_back(each->id);
     std::vector<Area> areas;
     for (const std::int64_t id : *ends) {
         query.to = id;
-        query.steps_most = static_cast<std::size_t>(std::max<std::int64_t>(steps_left_, 0));
-        DLOG_TRY_ASSIGN(const auto ways, graph_.find_ways(query));
+        query.steps_max = static_cast<std::size_t>(std::max<std::int64_t>(steps_left_, 0));
+        DLOG_TRY_ASSIGN(const auto ways, graph_.find_shortest(query));
         if (!ways) return std::nullopt;
         DLOG_TRY(spend(ways->steps));
         if (ways->length == 0) continue;
@@ -362,31 +365,32 @@ Result<std::optional<std::vector<Matcher::Area>>> Matcher::find_areas(const Node
     return areas;
 }
 
-/// The nodes that may be at the end of a path, if they are few, and known before the path is.
+/// Returns the candidate end nodes of a path, or nullopt if there are too many or they depend on
+/// the path.
 Result<std::optional<std::vector<std::int64_t>>> Matcher::find_ends(const NodePattern& end) {
     std::vector<std::int64_t> ends;
     if (const Value* const known = bound(end.variable)) {
         if (known->kind() == Kind::kNode) ends.push_back(known->node()->id);
         return ends;
     }
-    // This fails if the properties use a variable of the path that has no value yet.
+    // This fails if the properties use a variable of the path that is not bound yet.
     const auto wanted = wanted_properties(end.properties);
     if (!wanted || (*wanted && (*wanted)->empty())) return std::nullopt;
     if (!*wanted) return ends;
     DLOG_TRY(find_nodes(end, **wanted, [&](const NodePtr& node) -> Result<bool> {
         ends.push_back(node->id);
-        return ends.size() <= kEndsMost;
+        return ends.size() <= kEndsMax;
     }));
-    if (ends.size() > kEndsMost) return std::nullopt;
+    if (ends.size() > kEndsMax) return std::nullopt;
     return ends;
 }
 
-/// Breadth first, within the area if there is one.
+/// Breadth-first search, restricted to `area` if it is not null.
 Result<bool> Matcher::search(Walk& walk, std::size_t step, const NodePtr& node,
                              const Wanted& wanted, const Area* area) {
     const Hops hops = wanted.hops();
     const bool finds_all = walk.path->shortest == PathPattern::Shortest::kAll;
-    // If the other end is known, ways to other nodes are of no use.
+    // If the end node is known, ignore paths to other nodes.
     std::optional<std::int64_t> only;
     if (area != nullptr) {
         only = area->end;
@@ -423,7 +427,7 @@ Result<bool> Matcher::search(Walk& walk, std::size_t step, const NodePtr& node,
                     reached.ways.push_back({each, from});
             }
         }
-        // The nearest ends come first.
+        // Emit the paths of this level now, so that the nearest end nodes come first.
         for (const std::int64_t id : next) {
             if (static_cast<std::int64_t>(distance) < hops.least) break;
             if (only && *only != id) continue;
@@ -432,7 +436,7 @@ Result<bool> Matcher::search(Walk& walk, std::size_t step, const NodePtr& node,
                 DLOG_TRY(spend(way.size()));
                 return arrive(walk, step, std::move(way), end.node);
             };
-            DLOG_TRY_ASSIGN(const bool goes_on, each_way(all, end, use));
+            DLOG_TRY_ASSIGN(const bool goes_on, each_path(all, end, use));
             if (!goes_on) return false;
             if (only) return true;
         }

@@ -1,4 +1,4 @@
-/// Finds patterns in a graph, element by element.
+/// Matches patterns against a graph, one element at a time.
 #pragma once
 
 #include <cstddef>
@@ -18,27 +18,27 @@ namespace dlog::cypher {
 
 class Matcher {
   public:
-    /// Elements that one query may look at, so that none runs for ever.
-    static constexpr std::int64_t kStepsMost = 100'000'000;
+    /// Maximum number of elements that one query may examine, which bounds its run time.
+    static constexpr std::int64_t kStepsMax = 100'000'000;
 
-    /// Called for each match, with a scope that has its variables before those of the outer scope.
-    /// Returns whether to go on.
+    /// Called for each match, with the match's variables nested inside the outer scope. Returns
+    /// whether to continue.
     using Found = std::function<Result<bool>(const Scope&)>;
 
     /// `steps_left` is shared by all matchers of a query.
     Matcher(Graph& graph, Evaluator& evaluator, std::int64_t& steps_left)
         : graph_(graph), evaluator_(evaluator), steps_left_(steps_left) {}
 
-    /// Variables that `scope` has are bound: their elements stand in the pattern. The graph does
-    /// not change meanwhile, but for what it loads.
+    /// Variables in `scope` are already bound and constrain the pattern. During the call, the graph
+    /// must not change except by loading elements.
     [[nodiscard]] Result<void> find(const Match& match, const Scope& scope, const Found& found);
 
   private:
-    /// A path of the pattern that is being matched, from its last node if only that is known.
+    /// The traversal of one path pattern. It starts at the last node if only that node is known.
     struct Walk {
         const PathPattern* path = nullptr;
         bool is_reversed = false;
-        /// The relationships that each pattern stands for, as they were walked.
+        /// The relationships matched by each relationship pattern, in traversal order.
         std::vector<std::vector<RelationshipPtr>> found = {};
 
         [[nodiscard]] std::size_t node_index(std::size_t step) const {
@@ -48,25 +48,25 @@ class Matcher {
             return is_reversed ? path->relationships.size() - 1 - step : step;
         }
     };
-    /// A relationship pattern, its hop as it is walked, and the properties that must match.
+    /// A relationship pattern, its hop in traversal direction, and the properties that must match.
     struct Wanted {
         const RelationshipPattern& pattern;
         Hop hop;
         Map properties;
 
-        /// The number of relationships of a shortest path.
+        /// The allowed length of a shortest path, in relationships.
         [[nodiscard]] Hops hops() const {
             return pattern.hops.value_or(Hops{.least = 1, .most = 1});
         }
     };
-    /// The part of a graph that has all shortest paths to one node.
+    /// The subgraph that contains all shortest paths to one node.
     struct Area {
         std::int64_t end = 0;
-        std::int64_t length = 0;  ///< of these paths
-        /// By the ids of the nodes at their ends.
+        std::int64_t length = 0;  ///< length of the shortest paths
+        /// Keyed by the ids of their end nodes.
         std::unordered_map<std::int64_t, std::vector<RelationshipPtr>> relationships = {};
     };
-    /// Called with each node that may fit a pattern. Returns whether to go on.
+    /// Called for each node that may match a pattern. Returns whether to continue.
     using Candidate = std::function<Result<bool>(const NodePtr&)>;
 
     [[nodiscard]] Scope scope() const { return {names_, values_, outer_}; }
@@ -109,7 +109,7 @@ class Matcher {
     const Scope* outer_ = nullptr;
     std::vector<std::string> names_;
     std::vector<Value> values_;
-    /// The relationships in the match so far. Each may stand in it once.
+    /// The relationships in the current match. Each may be used only once.
     std::vector<const Relationship*> used_;
 };
 

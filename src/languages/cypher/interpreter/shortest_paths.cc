@@ -12,13 +12,13 @@ namespace dlog::cypher {
 
 namespace {
 
-/// The relationships of so many nodes are read at a time. One way is mostly found long before the
-/// last node of a border.
+/// Number of nodes whose relationships are read per call. A single path is usually found long
+/// before the frontier is exhausted.
 constexpr std::size_t kBatchNodes = 16;
 
-/// The nodes around one of the ends.
+/// The nodes visited from one end of the search.
 struct Area {
-    /// A relationship that leads back to a node which is nearer to the center.
+    /// A relationship that leads back to a node closer to this search's start node.
     struct Back {
         std::int64_t relationship = 0;
         std::int64_t node = 0;
@@ -33,20 +33,20 @@ struct Area {
 
     Direction direction;
     std::unordered_map<std::int64_t, Reached> nodes;
-    /// The nodes whose distance is `radius`.
+    /// The frontier: the nodes at distance `radius`.
     std::vector<std::int64_t> border;
     std::int64_t radius = 0;
 };
 
-/// Two areas grow, one around each end, always the one with the smaller border. When they touch,
-/// the ways lead through the nodes that are on both borders.
+/// Bidirectional search. Each round expands the area with the smaller frontier. When the areas
+/// meet, the shortest paths pass through the nodes on both frontiers.
 class Search {
   public:
-    Search(const WayQuery& query, const ReadLinks& read)
+    Search(const PathQuery& query, const ReadLinks& read)
         : query_(query), read_(read), without_(query.without.begin(), query.without.end()) {}
 
-    Ways run() {
-        // The areas meet where one grows into the other, not where both begin.
+    ShortestPaths run() {
+        // A meeting is detected only during expansion, so the two ends must differ.
         DLOG_ASSERT(query_.from != query_.to, query_.from);
         Area ahead(query_.from, query_.direction);
         Area behind(query_.to, flipped(query_.direction));
@@ -62,12 +62,12 @@ class Search {
         ways_.length = ahead.radius + behind.radius;
         trace(ahead);
         trace(behind);
-        sort_without_repeats(ways_.relationships);
+        sort_unique(ways_.relationships);
         return std::move(ways_);
     }
 
   private:
-    bool has_given_up() const { return ways_.steps > query_.steps_most; }
+    bool has_given_up() const { return ways_.steps > query_.steps_max; }
 
     void grow(Area& area, const Area& other) {
         const std::vector<std::int64_t> border = std::exchange(area.border, {});
@@ -100,7 +100,8 @@ class Search {
         return is_new;
     }
 
-    /// Notes the relationships on the ways from where the areas have met to this one's center.
+    /// Collects the relationships on the paths from the meeting nodes back to the area's start
+    /// node.
     void trace(const Area& area) {
         std::vector<std::int64_t> nodes = met_;
         for (std::int64_t distance = area.radius; distance > 0; --distance) {
@@ -113,22 +114,22 @@ class Search {
                     nearer.push_back(back.node);
                 }
             }
-            sort_without_repeats(nearer);
+            sort_unique(nearer);
             nodes = std::move(nearer);
         }
     }
 
-    const WayQuery& query_;
+    const PathQuery& query_;
     const ReadLinks& read_;
     const std::unordered_set<std::int64_t> without_;
     std::vector<std::int64_t> met_;
-    Ways ways_;
+    ShortestPaths ways_;
 };
 
 }  // namespace
 
-Ways shortest_ways(const WayQuery& query, const ReadLinks& read) {
-    return query.from == query.to ? Ways() : Search(query, read).run();
+ShortestPaths search_paths(const PathQuery& query, const ReadLinks& read) {
+    return query.from == query.to ? ShortestPaths() : Search(query, read).run();
 }
 
 }  // namespace dlog::cypher

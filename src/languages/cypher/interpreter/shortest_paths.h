@@ -1,5 +1,5 @@
-/// The search for the shortest ways between two nodes. It knows elements by their ids alone, so
-/// that only those on the ways have to be loaded.
+/// Shortest path search between two nodes. It works on element ids only, so that only the elements
+/// on the resulting paths must be loaded.
 #pragma once
 
 #include <cstddef>
@@ -14,48 +14,48 @@
 
 namespace dlog::cypher {
 
-/// Asks for the shortest ways from one node to another.
-struct WayQuery {
+/// A request for the shortest paths from one node to another.
+struct PathQuery {
     std::int64_t from = 0;
     std::int64_t to = 0;
-    /// The direction in which the relationships lead on the way from `from` to `to`.
+    /// The direction of the relationships along the path from `from` to `to`.
     Direction direction = Direction::kRight;
     /// An empty list stands for any type.
     std::vector<std::string> types = {};
-    /// How many relationships a way may have.
+    /// Maximum path length, in relationships.
     std::int64_t most = std::numeric_limits<std::int64_t>::max();
-    /// Whether to find all shortest ways, and not only one.
+    /// Whether to find all shortest paths instead of one.
     bool finds_all = false;
-    /// Relationships that no way may use.
+    /// Ids of relationships that the paths must not use.
     std::vector<std::int64_t> without = {};
-    /// How many relationships the search may look at before it gives up.
-    std::size_t steps_most = std::numeric_limits<std::size_t>::max();
+    /// Maximum number of relationships to examine before the search is aborted.
+    std::size_t steps_max = std::numeric_limits<std::size_t>::max();
 };
 
-struct Ways {
-    /// How many relationships each way has. It is 0 if there is no way, and none leads from a node
-    /// to itself.
+struct ShortestPaths {
+    /// The length of each path, in relationships. It is 0 if there is no path, or if both ends are
+    /// the same node.
     std::int64_t length = 0;
-    /// The relationships of all ways, each once, in any order.
+    /// The ids of the relationships on all paths, without duplicates and in no particular order.
     std::vector<std::int64_t> relationships = {};
-    /// How many relationships the search has looked at. If they are more than `steps_most`, it has
-    /// given up, and there may be ways that it has not found.
+    /// The number of relationships examined. If it exceeds `steps_max`, the search was aborted and
+    /// may have missed paths.
     std::size_t steps = 0;
 };
 
-/// A relationship and its ends.
+/// The ids of a relationship and of its end nodes.
 struct Link {
     std::int64_t id = 0;
     std::int64_t from = 0;
     std::int64_t to = 0;
 };
 
-/// Returns the relationships of the query's types that lead from these nodes in this direction. One
-/// between two of the nodes may be there twice.
+/// Returns the relationships of the query's types that lead from these nodes in this direction. A
+/// relationship between two of the nodes may be returned twice.
 using ReadLinks =
     std::function<std::vector<Link>(std::span<const std::int64_t> nodes, Direction direction)>;
 
-/// Searches from both ends at once, breadth first, so that it reads few relationships.
-[[nodiscard]] Ways shortest_ways(const WayQuery& query, const ReadLinks& read);
+/// Runs a bidirectional breadth-first search, which reads few relationships.
+[[nodiscard]] ShortestPaths search_paths(const PathQuery& query, const ReadLinks& read);
 
 }  // namespace dlog::cypher

@@ -23,10 +23,10 @@ ReadLinks reader_of(const std::vector<Link>& all) {
 TEST_CASE("a search for ways gives up once it has looked at too many relationships") {
     std::vector<Link> links;
     for (std::int64_t i = 0; i < 100; ++i) links.push_back({1000 + i, i, i + 1});
-    WayQuery query{.from = 0, .to = 100};
-    CHECK(shortest_ways(query, reader_of(links)).length == 100);
-    query.steps_most = 10;
-    const Ways ways = shortest_ways(query, reader_of(links));
+    PathQuery query{.from = 0, .to = 100};
+    CHECK(search_paths(query, reader_of(links)).length == 100);
+    query.steps_max = 10;
+    const ShortestPaths ways = search_paths(query, reader_of(links));
     CHECK(ways.steps > 10);
     CHECK(ways.relationships.empty());
 }
@@ -39,13 +39,13 @@ TEST_CASE("a search for one way stops within a wide border, and one for all ways
         links.push_back({3000 + i, 100 + i, 1});
     }
     for (const Direction direction : {Direction::kRight, Direction::kEither}) {
-        WayQuery query{.from = 0, .to = 1, .direction = direction};
-        const Ways one = shortest_ways(query, reader_of(links));
+        PathQuery query{.from = 0, .to = 1, .direction = direction};
+        const ShortestPaths one = search_paths(query, reader_of(links));
         CHECK(one.length == 3);
         CHECK(one.relationships.size() == 3);
         CHECK(one.steps < links.size());
         query.finds_all = true;
-        CHECK(shortest_ways(query, reader_of(links)).relationships.size() == links.size());
+        CHECK(search_paths(query, reader_of(links)).relationships.size() == links.size());
     }
 }
 

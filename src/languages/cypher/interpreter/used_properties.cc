@@ -10,8 +10,8 @@ namespace dlog::cypher {
 
 namespace {
 
-/// The parts that an expression looks at if its operands are elements. Nothing if it may pass the
-/// elements on.
+/// Returns the parts that an expression reads from element operands, or nullopt if the elements may
+/// escape through it.
 std::optional<Parts> parts_read_by(const Expression& expression) {
     const std::string& name = expression.name;
     switch (expression.form) {
@@ -36,7 +36,7 @@ std::optional<Parts> parts_read_by(const Expression& expression) {
     }
 }
 
-/// Visits a query that only reads.
+/// AST visitor for read-only queries.
 class NeedsGatherer {
   public:
     void add(const Query& query) {
@@ -44,10 +44,11 @@ class NeedsGatherer {
             for (const Clause& clause : part) add(clause);
     }
 
-    /// Returns the parts that the query reads, by variable. Returns nothing if the query can also
-    /// reach an element in another way, such as through a path.
+    /// Returns the parts that the query reads, by variable. Returns nullopt if the query can also
+    /// reach an element indirectly, such as through a path.
     std::optional<std::map<std::string, Parts>> take() && {
-        // A path that is passed on has its elements in it, and a relationship its ends.
+        // If a path is passed on as a value, its elements can be read. So can a relationship's end
+        // nodes.
         const auto is_passed_on = [&](const std::string& name) { return passed_.contains(name); };
         if (has_empty_hop_ || std::ranges::any_of(with_nodes_, is_passed_on)) return std::nullopt;
         for (const std::string& name : passed_) need(name, kAllParts);
@@ -112,25 +113,26 @@ class NeedsGatherer {
     }
 
     std::map<std::string, Parts> parts_;
-    /// The variables whose values go elsewhere.
+    /// The variables whose values are passed on to a list, another variable or the result.
     std::set<std::string> passed_;
     /// The variables of paths and relationships.
     std::set<std::string> with_nodes_;
-    /// `*0..` gives a node a second variable, and no hop reads it for that one.
+    /// A `*0..` pattern can bind a node to a second variable without a hop that loads that
+    /// variable's parts.
     bool has_empty_hop_ = false;
 };
 
 }  // namespace
 
-Needs::Needs(const Query& query) {
-    // An element that changes is written whole, and so are the ends of a new relationship.
+UsedProperties::UsedProperties(const Query& query) {
+    // A write stores modified elements in full, and also the end nodes of new relationships.
     if (query.is_writing()) return;
     NeedsGatherer gatherer;
     gatherer.add(query);
     by_variable_ = std::move(gatherer).take();
 }
 
-Parts Needs::of(const std::string& variable) const {
+Parts UsedProperties::of(const std::string& variable) const {
     if (!by_variable_) return kAllParts;
     const auto found = by_variable_->find(variable);
     return found == by_variable_->end() ? kAllParts : found->second;

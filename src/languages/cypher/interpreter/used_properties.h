@@ -1,4 +1,4 @@
-/// Finds out which labels and properties a query looks at, so that a hop need not read the others.
+/// Determines which labels and properties a query reads, so that a hop can skip loading the others.
 #pragma once
 
 #include <map>
@@ -23,16 +23,17 @@ struct Parts {
 };
 inline constexpr Parts kAllParts{.labels = true, .properties = true};
 
-/// It may name too much, never too little: variables of one name count as one, and an element
-/// that goes into a list, another variable or the result is needed whole.
-class Needs {
+/// A conservative analysis that may report too much but never too little. Variables with the same
+/// name are merged, and an element that escapes into a list, another variable or the result is
+/// loaded in full.
+class UsedProperties {
   public:
-    /// All parts of all elements.
-    Needs() = default;
+    /// Requires all parts of all elements.
+    UsedProperties() = default;
     /// Finds the parts that the query reads. `query` is a result of `bind`.
-    explicit Needs(const Query& query);
+    explicit UsedProperties(const Query& query);
 
-    /// The parts of the elements that a pattern binds to the variable.
+    /// Returns the parts needed for the elements that a pattern binds to `variable`.
     [[nodiscard]] Parts of(const std::string& variable) const;
 
   private:

@@ -12,7 +12,7 @@ namespace {
 /// P for properties.
 std::string needs_of(const std::string& rest) {
     const Query query = bind(parse("MATCH p = (a)-[r]->(b) " + rest).value(), {}).value();
-    const Needs needs(query);
+    const UsedProperties needs(query);
     const Parts node = needs.of("b");
     return std::string(node.labels ? "L" : "") + (node.properties ? "P" : "") + '/' +
            (needs.of("r").properties ? "P" : "");

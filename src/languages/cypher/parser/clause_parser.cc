@@ -9,7 +9,7 @@ namespace dlog::cypher {
 
 // ---- Tokens
 
-bool Parser::sees_word(std::string_view word, std::size_t ahead) const {
+bool Parser::at_keyword(std::string_view word, std::size_t ahead) const {
     const Token& token = peek(ahead);
     return token.kind == Token::Kind::kName && equal_ignoring_case(token.text, word);
 }
@@ -20,10 +20,10 @@ bool Parser::take(std::string_view sign) {
     return true;
 }
 
-bool Parser::take_words(std::initializer_list<std::string_view> words) {
+bool Parser::take_keywords(std::initializer_list<std::string_view> words) {
     std::size_t count = 0;
     for (const std::string_view word : words)
-        if (!sees_word(word, count++)) return false;
+        if (!at_keyword(word, count++)) return false;
     next_ += count;
     return true;
 }
@@ -33,8 +33,8 @@ Result<void> Parser::need(std::string_view sign) {
     return fail_here(sign);
 }
 
-Result<void> Parser::need_word(std::string_view word) {
-    if (take_words({word})) return {};
+Result<void> Parser::expect_keyword(std::string_view word) {
+    if (take_keywords({word})) return {};
     return fail_here(word);
 }
 
@@ -60,7 +60,7 @@ Result<std::string> Parser::read_variable() {
     DLOG_TRY_ASSIGN(std::string name, read_name("a variable"));
     if (is_named(name)) return name;
     return fail(Reason::kUnexpectedSyntax, at,
-                "the name of a variable is not empty, and begins with no blank");
+                "a variable name cannot be empty or begin with a space");
 }
 
 Result<std::string> Parser::read_element_variable() {
@@ -94,8 +94,8 @@ Result<PathPattern> Parser::read_path() {
         DLOG_TRY_ASSIGN(path.variable, read_variable());
         DLOG_TRY(need("="));
     }
-    const bool is_one = sees_word("SHORTESTPATH");
-    if (!is_one && !sees_word("ALLSHORTESTPATHS")) {
+    const bool is_one = at_keyword("SHORTESTPATH");
+    if (!is_one && !at_keyword("ALLSHORTESTPATHS")) {
         DLOG_TRY(read_elements(path));
         return path;
     }
@@ -106,7 +106,7 @@ Result<PathPattern> Parser::read_path() {
     DLOG_TRY(need(")"));
     if (path.relationships.size() != 1)
         return fail(Reason::kInvalidRelationshipPattern, path.at,
-                    "a shortest path is searched along one relationship pattern, as in "
+                    "a shortest path needs exactly one relationship pattern, as in "
                     "shortestPath((a)-[*]->(b))");
     return path;
 }
@@ -135,10 +135,10 @@ Result<NodePattern> Parser::read_node() {
     DLOG_TRY_ASSIGN(node.variable, read_element_variable());
     DLOG_TRY_ASSIGN(node.labels, read_labels());
     DLOG_TRY_ASSIGN(node.properties, read_properties());
-    if (sees("|") || sees("&") || sees_word("WHERE"))
+    if (sees("|") || sees("&") || at_keyword("WHERE"))
         return fail(Reason::kUnsupported, peek().at,
-                    "a node's pattern has labels and properties; WHERE behind the whole pattern "
-                    "takes other conditions, as n:A OR n:B");
+                    "a node pattern takes only labels and properties; put other conditions, such "
+                    "as n:A OR n:B, in WHERE after the pattern");
     DLOG_TRY(need(")"));
     return node;
 }
@@ -163,8 +163,8 @@ Result<void> Parser::read_relationship_details(RelationshipPattern& relationship
     DLOG_TRY_ASSIGN(relationship.variable, read_element_variable());
     if (take(":")) {
         do {
-            take(":");  // :A|:B says the same as :A|B
-            DLOG_TRY_ASSIGN(std::string type, read_name("a relationship's type"));
+            take(":");  // :A|:B is equivalent to :A|B
+            DLOG_TRY_ASSIGN(std::string type, read_name("a relationship type"));
             relationship.types.push_back(std::move(type));
         } while (take("|"));
     }
@@ -176,7 +176,7 @@ Result<void> Parser::read_relationship_details(RelationshipPattern& relationship
     return fail_here("]", Reason::kInvalidRelationshipPattern);
 }
 
-/// Behind the star: nothing, 2, 2.., ..3 or 2..3.
+/// Parses the length range after `*`: empty, 2, 2.., ..3 or 2..3.
 Result<Hops> Parser::read_hops() {
     const auto number = [&]() -> std::optional<std::int64_t> {
         if (peek().kind != Token::Kind::kNumber || peek().value.kind() != Kind::kInteger)
@@ -200,8 +200,9 @@ Result<Query> Parser::read_query() {
     if (peek().kind == Token::Kind::kEnd) return query;
     if (has_end)
         return fail(Reason::kUnsupported, peek().at,
-                    "one query runs at a time; `dlog cypher` runs several, divided by semicolons");
-    return refuse_clause();
+                    "only one query can run at a time; `dlog cypher` runs several, separated by "
+                    "semicolons");
+    return reject_clause();
 }
 
 Result<Query> Parser::read_parts() {
@@ -211,18 +212,18 @@ Result<Query> Parser::read_parts() {
         DLOG_TRY_ASSIGN(Part part, read_part());
         query.parts.push_back(std::move(part));
         const std::uint32_t at = peek().at;
-        if (!take_words({"UNION"})) break;
-        const bool keeps_duplicates = take_words({"ALL"});
+        if (!take_keywords({"UNION"})) break;
+        const bool keeps_duplicates = take_keywords({"ALL"});
         if (std::exchange(has_union, true) && keeps_duplicates != query.keeps_duplicates)
             return fail(Reason::kInvalidClauseComposition, at,
-                        "a query has either UNION or UNION ALL, not both");
+                        "a query cannot mix UNION and UNION ALL");
         query.keeps_duplicates = keeps_duplicates;
     }
     return query;
 }
 
-std::unexpected<Error> Parser::refuse_clause() const {
-    return fail_here("a clause, as MATCH, WITH or RETURN,");
+std::unexpected<Error> Parser::reject_clause() const {
+    return fail_here("a clause such as MATCH, WITH or RETURN");
 }
 
 Result<Part> Parser::read_part() {
@@ -230,31 +231,31 @@ Result<Part> Parser::read_part() {
     for (;;) {
         DLOG_TRY_ASSIGN(const bool has_clause, read_clause(part));
         if (has_clause) continue;
-        if (part.empty()) return refuse_clause();
+        if (part.empty()) return reject_clause();
         return part;
     }
 }
 
 Result<bool> Parser::read_clause(Part& part) {
-    DLOG_TRY(refuse_absent());
+    DLOG_TRY(reject_unsupported());
     const std::uint32_t at = peek().at;
-    const bool is_optional = sees_word("OPTIONAL") && sees_word("MATCH", 1);
-    if (is_optional || sees_word("MATCH")) {
+    const bool is_optional = at_keyword("OPTIONAL") && at_keyword("MATCH", 1);
+    if (is_optional || at_keyword("MATCH")) {
         next_ += is_optional ? 2 : 1;
         DLOG_TRY_ASSIGN(Match match, read_match(is_optional));
         part.push_back({.at = at, .what = std::move(match)});
-    } else if (take_words({"UNWIND"})) {
+    } else if (take_keywords({"UNWIND"})) {
         Unwind unwind;
         DLOG_TRY_ASSIGN(unwind.list, read_expression());
-        DLOG_TRY(need_word("AS"));
+        DLOG_TRY(expect_keyword("AS"));
         DLOG_TRY_ASSIGN(unwind.variable, read_variable());
         part.push_back({.at = at, .what = std::move(unwind)});
-    } else if (sees_word("WITH") || sees_word("RETURN")) {
-        const bool is_return = sees_word("RETURN");
+    } else if (at_keyword("WITH") || at_keyword("RETURN")) {
+        const bool is_return = at_keyword("RETURN");
         ++next_;
         DLOG_TRY_ASSIGN(Projection projection, read_projection(is_return));
         part.push_back({.at = at, .what = std::move(projection)});
-    } else if (sees_word("CALL")) {
+    } else if (at_keyword("CALL")) {
         DLOG_TRY_ASSIGN(Call call, read_call_clause());
         part.push_back({.at = at, .what = std::move(call)});
     } else {
@@ -265,27 +266,27 @@ Result<bool> Parser::read_clause(Part& part) {
 
 Result<bool> Parser::read_writing_clause(Part& part) {
     const std::uint32_t at = peek().at;
-    if (take_words({"CREATE"})) {
+    if (take_keywords({"CREATE"})) {
         DLOG_TRY_ASSIGN(std::vector<PathPattern> paths, read_paths());
         part.push_back({.at = at, .what = Create{std::move(paths)}});
-    } else if (take_words({"MERGE"})) {
+    } else if (take_keywords({"MERGE"})) {
         DLOG_TRY_ASSIGN(Merge merge, read_merge());
         part.push_back({.at = at, .what = std::move(merge)});
-    } else if (take_words({"SET"})) {
+    } else if (take_keywords({"SET"})) {
         DLOG_TRY_ASSIGN(std::vector<Assignment> assignments, read_assignments());
         part.push_back({.at = at, .what = Set{std::move(assignments)}});
-    } else if (take_words({"REMOVE"})) {
+    } else if (take_keywords({"REMOVE"})) {
         DLOG_TRY_ASSIGN(std::vector<Assignment> assignments, read_removals());
         part.push_back({.at = at, .what = Set{std::move(assignments)}});
-    } else if (sees_word("DELETE") || (sees_word("DETACH") && sees_word("DELETE", 1))) {
-        Delete removal{.is_detaching = take_words({"DETACH"})};
+    } else if (at_keyword("DELETE") || (at_keyword("DETACH") && at_keyword("DELETE", 1))) {
+        Delete removal{.is_detaching = take_keywords({"DETACH"})};
         ++next_;
         do {
             DLOG_TRY_ASSIGN(ExpressionPtr value, read_expression());
             removal.values.push_back(std::move(value));
         } while (take(","));
         part.push_back({.at = at, .what = std::move(removal)});
-    } else if (take_words({"FOREACH"})) {
+    } else if (take_keywords({"FOREACH"})) {
         DLOG_TRY_ASSIGN(Foreach loop, read_foreach());
         part.push_back({.at = at, .what = std::move(loop)});
     } else {
@@ -299,7 +300,7 @@ Result<Foreach> Parser::read_foreach() {
     Foreach loop;
     DLOG_TRY(need("("));
     DLOG_TRY_ASSIGN(loop.each.variable, read_variable());
-    DLOG_TRY(need_word("IN"));
+    DLOG_TRY(expect_keyword("IN"));
     DLOG_TRY_ASSIGN(loop.each.list, read_expression());
     DLOG_TRY(need("|"));
     DLOG_TRY(enter_subquery());
@@ -307,13 +308,12 @@ Result<Foreach> Parser::read_foreach() {
     Part& clauses = body.parts.emplace_back();
     while (!take(")")) {
         DLOG_TRY_ASSIGN(const bool has_clause, read_writing_clause(clauses));
-        if (!has_clause)
-            return fail_here("a clause that changes the graph, as CREATE, MERGE or SET, or )");
+        if (!has_clause) return fail_here("an updating clause such as CREATE, MERGE or SET, or )");
     }
     --subquery_depth_;
     if (clauses.empty())
         return fail(Reason::kUnexpectedSyntax, tokens_[next_ - 1].at,
-                    "FOREACH changes something for each element of the list");
+                    "FOREACH needs at least one updating clause");
     loop.body = std::make_shared<const Query>(std::move(body));
     return loop;
 }
@@ -334,11 +334,11 @@ Result<Call> Parser::read_call_clause() {
     DLOG_TRY(enter_subquery());
     DLOG_TRY_ASSIGN(Query query, read_parts());
     --subquery_depth_;
-    if (!take("}")) return refuse_clause();
-    if (sees_word("IN"))
+    if (!take("}")) return reject_clause();
+    if (at_keyword("IN"))
         return fail(Reason::kUnsupported, peek().at,
-                    "a query is one transaction, so CALL has no IN TRANSACTIONS; divide the work "
-                    "between several queries");
+                    "CALL ... IN TRANSACTIONS is not supported, since a query is one transaction; "
+                    "split the work into several queries");
     call.query = std::make_shared<const Query>(std::move(query));
     return call;
 }
@@ -346,7 +346,7 @@ Result<Call> Parser::read_call_clause() {
 Result<Match> Parser::read_match(bool is_optional) {
     Match match{.is_optional = is_optional};
     DLOG_TRY_ASSIGN(match.paths, read_paths());
-    if (take_words({"WHERE"})) {
+    if (take_keywords({"WHERE"})) {
         DLOG_TRY_ASSIGN(match.where, read_expression());
     }
     return match;
@@ -355,10 +355,10 @@ Result<Match> Parser::read_match(bool is_optional) {
 Result<Merge> Parser::read_merge() {
     Merge merge;
     DLOG_TRY_ASSIGN(merge.path, read_path());
-    while (take_words({"ON"})) {
-        const bool is_create = take_words({"CREATE"});
-        if (!is_create) DLOG_TRY(need_word("MATCH"));
-        DLOG_TRY(need_word("SET"));
+    while (take_keywords({"ON"})) {
+        const bool is_create = take_keywords({"CREATE"});
+        if (!is_create) DLOG_TRY(expect_keyword("MATCH"));
+        DLOG_TRY(expect_keyword("SET"));
         DLOG_TRY_ASSIGN(std::vector<Assignment> assignments, read_assignments());
         auto& all = is_create ? merge.on_create : merge.on_match;
         std::ranges::move(assignments, std::back_inserter(all));
@@ -371,7 +371,7 @@ Result<Item> Parser::read_item() {
     Item item{.at = begin};
     DLOG_TRY_ASSIGN(item.value, read_expression());
     const std::uint32_t end = tokens_[next_ - 1].end;
-    if (take_words({"AS"})) {
+    if (take_keywords({"AS"})) {
         item.has_alias = true;
         DLOG_TRY_ASSIGN(item.name, read_name("a name"));
     } else if (item.value->form == Form::kVariable) {
@@ -384,7 +384,7 @@ Result<Item> Parser::read_item() {
 }
 
 Result<Projection> Parser::read_projection(bool is_return) {
-    Projection projection{.is_return = is_return, .is_distinct = take_words({"DISTINCT"})};
+    Projection projection{.is_return = is_return, .is_distinct = take_keywords({"DISTINCT"})};
     projection.has_all = take("*");
     if (!projection.has_all || take(",")) {
         do {
@@ -393,26 +393,26 @@ Result<Projection> Parser::read_projection(bool is_return) {
         } while (take(","));
     }
     DLOG_TRY(read_order(projection));
-    if (!is_return && take_words({"WHERE"})) {
+    if (!is_return && take_keywords({"WHERE"})) {
         DLOG_TRY_ASSIGN(projection.where, read_expression());
     }
     return projection;
 }
 
 Result<void> Parser::read_order(Projection& projection) {
-    if (take_words({"ORDER", "BY"})) {
+    if (take_keywords({"ORDER", "BY"})) {
         do {
             SortKey key;
             DLOG_TRY_ASSIGN(key.value, read_expression());
-            key.is_descending = take_words({"DESCENDING"}) || take_words({"DESC"});
-            if (!key.is_descending) (void)(take_words({"ASCENDING"}) || take_words({"ASC"}));
+            key.is_descending = take_keywords({"DESCENDING"}) || take_keywords({"DESC"});
+            if (!key.is_descending) (void)(take_keywords({"ASCENDING"}) || take_keywords({"ASC"}));
             projection.order.push_back(std::move(key));
         } while (take(","));
     }
-    if (take_words({"SKIP"}) || take_words({"OFFSET"})) {
+    if (take_keywords({"SKIP"}) || take_keywords({"OFFSET"})) {
         DLOG_TRY_ASSIGN(projection.skip, read_expression());
     }
-    if (take_words({"LIMIT"})) {
+    if (take_keywords({"LIMIT"})) {
         DLOG_TRY_ASSIGN(projection.limit, read_expression());
     }
     return {};
@@ -467,10 +467,10 @@ Result<std::vector<Assignment>> Parser::read_removals() {
 // ---- The functions of parser.h
 
 Result<Query> parse(std::string_view text) {
-    if (text.size() > kQueryBytesMost)
-        return fail(Reason::kLimitExceeded, kQueryBytesMost,
-                    "a query has at most " + std::to_string(kQueryBytesMost) +
-                        " bytes; data belongs into parameters");
+    if (text.size() > kQueryBytesMax)
+        return fail(Reason::kLimitExceeded, kQueryBytesMax,
+                    "a query can have at most " + std::to_string(kQueryBytesMax) +
+                        " bytes; pass data in parameters");
     DLOG_TRY_ASSIGN(std::vector<Token> tokens, read_tokens(text));
     return Parser(text, std::move(tokens)).read_query();
 }

@@ -18,7 +18,7 @@ struct Binary {
     int power = 0;
 };
 
-// How strongly operators bind, from OR to the power of.
+// Operator precedence (binding power), from OR (lowest) to ^ (highest).
 constexpr int kNotPower = 4;
 constexpr int kComparisonPower = 5;
 constexpr int kPredicatePower = 6;
@@ -70,27 +70,27 @@ ExpressionPtr make_expression(Expression expression) {
 Result<ExpressionPtr> Parser::make(Expression expression) const {
     const std::uint32_t at = expression.at;
     auto made = make_expression(std::move(expression));
-    if (made->depth > kDepthMost)
+    if (made->depth > kDepthMax)
         return fail(Reason::kLimitExceeded, at,
-                    "expressions stand at most " + std::to_string(kDepthMost) +
-                        " deep within each other; a list with IN is shorter than a chain of OR");
-    // Nothing but repetition makes an expression larger than its text.
-    if (made->size > kQueryBytesMost)
+                    "expressions can be nested at most " + std::to_string(kDepthMax) +
+                        " levels deep; use IN with a list instead of a chain of OR");
+    // Only duplicated subexpressions can make an AST larger than its source text.
+    if (made->size > kQueryBytesMax)
         return fail(Reason::kLimitExceeded, at,
-                    "chains of comparisons, or CASE with a subject, repeat too large an "
-                    "expression; WITH can give its value a name");
+                    "a chained comparison or simple CASE repeats too large an expression; bind its "
+                    "value with WITH");
     return made;
 }
 
 Result<ExpressionPtr> Parser::read_operators(int power) {
-    // Written expressions have parentheses around each operator.
-    if (nesting_ == (has_places_ ? 2 * kDepthMost : kNestingMost))
-        return fail_here("less nesting: it is at most " + std::to_string(kNestingMost) + " deep",
+    // Serialized expressions have parentheses around each operator, so they need a higher limit.
+    if (nesting_ == (has_positions_ ? 2 * kDepthMax : kNestingMax))
+        return fail_here("nesting of at most " + std::to_string(kNestingMax) + " levels",
                          Reason::kLimitExceeded);
     ++nesting_;
     ExpressionPtr left;
     const std::uint32_t begin = peek().at;
-    if (take_words({"NOT"})) {
+    if (take_keywords({"NOT"})) {
         DLOG_TRY_ASSIGN(ExpressionPtr operand, read_operators(kNotPower));
         DLOG_TRY_ASSIGN(left, make({.form = Form::kOperator,
                                     .op = Operator::kNot,
@@ -99,14 +99,14 @@ Result<ExpressionPtr> Parser::read_operators(int power) {
     } else {
         DLOG_TRY_ASSIGN(left, read_unary());
     }
-    // The right side of a comparison, which another one may follow: 1 < x < 3.
+    // The right operand of the last comparison, reused by a chained one as in 1 < x < 3.
     ExpressionPtr shared;
     for (;;) {
         const std::uint32_t at = peek().at;
-        const bool is_null_test = sees_word("IS") && kPredicatePower >= power;
+        const bool is_null_test = at_keyword("IS") && kPredicatePower >= power;
         if (is_null_test) {
-            const bool is_negated = take_words({"IS", "NOT", "NULL"});
-            if (!is_negated && !take_words({"IS", "NULL"})) return fail_here("NULL or NOT NULL");
+            const bool is_negated = take_keywords({"IS", "NOT", "NULL"});
+            if (!is_negated && !take_keywords({"IS", "NULL"})) return fail_here("NULL or NOT NULL");
             DLOG_TRY_ASSIGN(left, make({.form = Form::kOperator,
                                         .op = is_negated ? Operator::kIsNotNull : Operator::kIsNull,
                                         .at = at,
@@ -117,11 +117,11 @@ Result<ExpressionPtr> Parser::read_operators(int power) {
         for (const Binary& sign : kBinarySigns)
             if (sees(sign.sign)) found = &sign;
         for (const Binary& word : kWords)
-            if (sees_word(word.sign)) found = &word;
+            if (at_keyword(word.sign)) found = &word;
         constexpr Binary kStarts{"STARTS", Operator::kStartsWith, kPredicatePower};
         constexpr Binary kEnds{"ENDS", Operator::kEndsWith, kPredicatePower};
-        if (sees_word("STARTS") && sees_word("WITH", 1)) found = &kStarts;
-        if (sees_word("ENDS") && sees_word("WITH", 1)) found = &kEnds;
+        if (at_keyword("STARTS") && at_keyword("WITH", 1)) found = &kStarts;
+        if (at_keyword("ENDS") && at_keyword("WITH", 1)) found = &kEnds;
         if (found == nullptr || found->power < power) break;
         next_ += found == &kStarts || found == &kEnds ? 2 : 1;
         DLOG_TRY_ASSIGN(ExpressionPtr right, read_operators(found->power + 1));
@@ -155,7 +155,8 @@ Result<ExpressionPtr> Parser::read_unary() {
 }
 
 Result<ExpressionPtr> Parser::read_unary_within(std::uint32_t at, bool is_negated) {
-    if (nesting_ == kNestingMost) return fail_here("fewer signs", Reason::kLimitExceeded);
+    if (nesting_ == kNestingMax)
+        return fail_here("a shorter chain of unary operators", Reason::kLimitExceeded);
     ++nesting_;
     DLOG_TRY_ASSIGN(ExpressionPtr operand, read_unary());
     --nesting_;
@@ -169,7 +170,7 @@ Result<ExpressionPtr> Parser::read_postfix() {
     for (;;) {
         const std::uint32_t at = peek().at;
         if (take(".")) {
-            DLOG_TRY_ASSIGN(std::string name, read_name("the name of a property"));
+            DLOG_TRY_ASSIGN(std::string name, read_name("a property name"));
             DLOG_TRY_ASSIGN(base, make({.form = Form::kProperty,
                                         .at = at,
                                         .name = std::move(name),
@@ -184,15 +185,15 @@ Result<ExpressionPtr> Parser::read_postfix() {
                                         .parts = {std::move(base)}}));
         } else if (sees("{") && sees(".", 1)) {
             return fail(Reason::kUnsupported, at,
-                        "a map is written in full: {name: n.name} for n {.name}, and "
-                        "properties(n) for n {.*}");
+                        "map projections are not supported; write {name: n.name} for n {.name}, "
+                        "and properties(n) for n {.*}");
         } else {
             return base;
         }
     }
 }
 
-/// An index, or a slice whose ends may be left out. The opening bracket is taken.
+/// Parses an index, or a slice with optional bounds. The opening bracket is already consumed.
 Result<ExpressionPtr> Parser::read_brackets(ExpressionPtr base) {
     const std::uint32_t at = tokens_[next_ - 1].at;
     ExpressionPtr from;
@@ -225,7 +226,7 @@ Result<ExpressionPtr> Parser::read_primary() {
                             "the integer does not fit in 64 bits");
             return literal(token.value);
         case Token::Kind::kBadNumber:
-            return fail(Reason::kInvalidNumberLiteral, token.at, "a number has no such letters");
+            return fail(Reason::kInvalidNumberLiteral, token.at, "invalid number literal");
         case Token::Kind::kString:
             return literal(Value(token.text));
         case Token::Kind::kParameter:
@@ -240,19 +241,19 @@ Result<ExpressionPtr> Parser::read_primary() {
     if (sees("[")) return read_list();
     if (sees("{")) return read_map();
     if (sees("(")) return read_parentheses();
-    if (has_places_ && take("@")) return read_placed();
+    if (has_positions_ && take("@")) return read_positioned();
     return fail_here("an expression");
 }
 
-/// Reads what `write_expression` writes behind "@": a value as JSON, or an expression's place and
-/// then the expression in parentheses.
-Result<ExpressionPtr> Parser::read_placed() {
+/// Parses what `write_expression` emits after "@": a JSON literal, or a source position followed by
+/// a parenthesized expression.
+Result<ExpressionPtr> Parser::read_positioned() {
     const Token& token = tokens_[next_++];
     if (token.kind == Token::Kind::kString) {
         DLOG_TRY_ASSIGN(Value value, decode(token.text));
         return make({.form = Form::kLiteral, .at = token.at, .literal = std::move(value)});
     }
-    if (token.value.kind() != Kind::kInteger) return fail_here("a place");
+    if (token.value.kind() != Kind::kInteger) return fail_here("a source position");
     DLOG_TRY_ASSIGN(const ExpressionPtr placed, read_parentheses());
     Expression moved = *placed;
     moved.at = static_cast<std::uint32_t>(token.value.integer());
@@ -273,16 +274,16 @@ Result<ExpressionPtr> Parser::read_word() {
     const bool is_plain = token.kind == Token::Kind::kName;
     const bool is_call = sees("(", 1);
     if (is_plain && !is_call) {
-        if (sees_word("CASE")) return read_case();
-        if (sees_word("EXISTS") && sees("{", 1)) return read_exists();
-        if ((sees_word("COUNT") || sees_word("COLLECT")) && sees("{", 1))
+        if (at_keyword("CASE")) return read_case();
+        if (at_keyword("EXISTS") && sees("{", 1)) return read_exists();
+        if ((at_keyword("COUNT") || at_keyword("COLLECT")) && sees("{", 1))
             return fail(Reason::kUnsupported, at,
-                        "only EXISTS has a subquery; size([(a)-->(b) | 1]) counts matches, and "
-                        "[(a)-->(b) | b.name] collects from them");
+                        "only EXISTS takes a subquery; use size([(a)-->(b) | 1]) to count matches, "
+                        "or [(a)-->(b) | b.name] to collect them");
         for (const auto& [word, value] :
              {std::pair("TRUE", Value(true)), std::pair("FALSE", Value(false)),
               std::pair("NULL", Value())}) {
-            if (!sees_word(word)) continue;
+            if (!at_keyword(word)) continue;
             ++next_;
             return make({.form = Form::kLiteral, .at = at, .literal = value});
         }
@@ -290,7 +291,7 @@ Result<ExpressionPtr> Parser::read_word() {
     std::string name = token.text;
     ++next_;
     if (is_call && is_plain) return read_call(lower_ascii(name), at);
-    // duration.between( and its like.
+    // A namespaced function call, such as duration.between(...).
     if (is_plain && sees(".") && sees_name(1) && sees("(", 2)) {
         name += '.' + peek(1).text;
         next_ += 2;
@@ -303,10 +304,10 @@ Result<ExpressionPtr> Parser::read_case() {
     Expression all{.form = Form::kCase, .at = peek().at};
     ++next_;
     ExpressionPtr subject;
-    if (!sees_word("WHEN")) {
+    if (!at_keyword("WHEN")) {
         DLOG_TRY_ASSIGN(subject, read_expression());
     }
-    while (sees_word("WHEN")) {
+    while (at_keyword("WHEN")) {
         const std::uint32_t at = peek().at;
         ++next_;
         DLOG_TRY_ASSIGN(ExpressionPtr condition, read_expression());
@@ -314,20 +315,20 @@ Result<ExpressionPtr> Parser::read_case() {
             DLOG_TRY_ASSIGN(condition,
                             make(binary(Operator::kEqual, at, subject, std::move(condition))));
         }
-        DLOG_TRY(need_word("THEN"));
+        DLOG_TRY(expect_keyword("THEN"));
         DLOG_TRY_ASSIGN(ExpressionPtr value, read_expression());
         all.parts.push_back(std::move(condition));
         all.parts.push_back(std::move(value));
     }
     if (all.parts.empty()) return fail_here("WHEN");
     ExpressionPtr otherwise;
-    if (take_words({"ELSE"})) {
+    if (take_keywords({"ELSE"})) {
         DLOG_TRY_ASSIGN(otherwise, read_expression());
     } else {
         DLOG_TRY_ASSIGN(otherwise, make({.form = Form::kLiteral, .at = all.at}));
     }
     all.parts.push_back(std::move(otherwise));
-    DLOG_TRY(need_word("END"));
+    DLOG_TRY(expect_keyword("END"));
     return make(std::move(all));
 }
 
@@ -347,7 +348,7 @@ Result<ExpressionPtr> Parser::read_list() {
     ++next_;
     if (sees_pattern() || (sees_name() && sees("=", 1) && sees_pattern(2)))
         return read_pattern_comprehension(at);
-    if (!sees_name() || !sees_word("IN", 1)) {
+    if (!sees_name() || !at_keyword("IN", 1)) {
         DLOG_TRY_ASSIGN(std::vector<ExpressionPtr> parts, read_all("]"));
         return make({.form = Form::kList, .at = at, .parts = std::move(parts)});
     }
@@ -355,7 +356,7 @@ Result<ExpressionPtr> Parser::read_list() {
     next_ += 2;
     all.parts.resize(3);
     DLOG_TRY_ASSIGN(all.parts[0], read_expression());
-    if (take_words({"WHERE"})) {
+    if (take_keywords({"WHERE"})) {
         DLOG_TRY_ASSIGN(all.parts[1], read_expression());
     }
     if (take("|")) {
@@ -370,7 +371,7 @@ Result<ExpressionPtr> Parser::read_map() {
     DLOG_TRY(need("{"));
     if (!take("}")) {
         do {
-            DLOG_TRY_ASSIGN(std::string key, read_name("the name of a member"));
+            DLOG_TRY_ASSIGN(std::string key, read_name("a map key"));
             DLOG_TRY(need(":"));
             DLOG_TRY_ASSIGN(ExpressionPtr value, read_expression());
             map.names.push_back(std::move(key));
@@ -384,7 +385,7 @@ Result<ExpressionPtr> Parser::read_map() {
 Result<ExpressionPtr> Parser::read_call(std::string name, std::uint32_t at) {
     const bool is_quantifier =
         (name == "all" || name == "any" || name == "none" || name == "single") && sees_name(1) &&
-        sees_word("IN", 2);
+        at_keyword("IN", 2);
     if (is_quantifier) return read_quantifier(std::move(name), at);
     if (name == "reduce" && sees_name(1) && sees("=", 2)) return read_reduce(at);
     if (name == "exists" && sees_pattern(1)) {
@@ -399,7 +400,7 @@ Result<ExpressionPtr> Parser::read_call(std::string name, std::uint32_t at) {
         return make({.form = Form::kCountAll, .at = at});
     }
     Expression call{.form = Form::kCall, .at = at, .name = std::move(name)};
-    call.is_distinct = take_words({"DISTINCT"});
+    call.is_distinct = take_keywords({"DISTINCT"});
     DLOG_TRY_ASSIGN(call.parts, read_all(")"));
     return make(std::move(call));
 }
@@ -410,7 +411,7 @@ Result<ExpressionPtr> Parser::read_quantifier(std::string name, std::uint32_t at
     next_ += 3;
     all.parts.resize(2);
     DLOG_TRY_ASSIGN(all.parts[0], read_expression());
-    if (take_words({"WHERE"})) {
+    if (take_keywords({"WHERE"})) {
         DLOG_TRY_ASSIGN(all.parts[1], read_expression());
     }
     DLOG_TRY(need(")"));
@@ -426,7 +427,7 @@ Result<ExpressionPtr> Parser::read_reduce(std::uint32_t at) {
     DLOG_TRY(need(","));
     DLOG_TRY_ASSIGN(std::string each, read_name("a variable"));
     all.names.push_back(std::move(each));
-    DLOG_TRY(need_word("IN"));
+    DLOG_TRY(expect_keyword("IN"));
     DLOG_TRY_ASSIGN(all.parts[1], read_expression());
     DLOG_TRY(need("|"));
     DLOG_TRY_ASSIGN(all.parts[2], read_expression());
@@ -435,7 +436,7 @@ Result<ExpressionPtr> Parser::read_reduce(std::uint32_t at) {
 }
 
 bool Parser::sees_pattern(std::size_t ahead) const {
-    if (has_places_ || !sees("(", ahead) || peek(ahead).partner == 0) return false;
+    if (has_positions_ || !sees("(", ahead) || peek(ahead).partner == 0) return false;
     const std::size_t first = sees_name(ahead + 1) ? ahead + 2 : ahead + 1;
     const bool is_node = sees(")", first) || sees(":", first) || sees("{", first) ||
                          peek(first).kind == Token::Kind::kParameter;
@@ -448,10 +449,10 @@ bool Parser::sees_pattern(std::size_t ahead) const {
 }
 
 Result<void> Parser::enter_subquery() {
-    if (subquery_depth_ == kSubqueryDepthMost)
+    if (subquery_depth_ == kSubqueryDepthMax)
         return fail(Reason::kLimitExceeded, peek().at,
-                    "subqueries, FOREACH and patterns in expressions stand at most " +
-                        std::to_string(kSubqueryDepthMost) + " deep within each other");
+                    "subqueries, FOREACH and pattern expressions can be nested at most " +
+                        std::to_string(kSubqueryDepthMax) + " levels deep");
     ++subquery_depth_;
     return {};
 }
@@ -472,7 +473,7 @@ Result<ExpressionPtr> Parser::read_pattern_comprehension(std::uint32_t at) {
     DLOG_TRY(enter_subquery());
     DLOG_TRY_ASSIGN(PathPattern path, read_path());
     Match match{.paths = {std::move(path)}};
-    if (take_words({"WHERE"})) {
+    if (take_keywords({"WHERE"})) {
         DLOG_TRY_ASSIGN(match.where, read_expression());
     }
     DLOG_TRY(need("|"));
@@ -508,7 +509,7 @@ Result<ExpressionPtr> Parser::read_exists() {
 }
 
 Result<ExpressionPtr> Parser::read_written() {
-    has_places_ = true;
+    has_positions_ = true;
     DLOG_TRY_ASSIGN(ExpressionPtr expression, read_expression());
     if (peek().kind != Token::Kind::kEnd) return fail_here("the end");
     return expression;

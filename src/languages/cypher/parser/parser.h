@@ -1,4 +1,4 @@
-/// Reads openCypher 9 queries to their trees. `bind` checks their meaning.
+/// Parses openCypher 9 queries into ASTs. `bind` then checks their semantics.
 #pragma once
 
 #include <cstddef>
@@ -10,23 +10,24 @@
 
 namespace dlog::cypher {
 
-inline constexpr std::size_t kQueryBytesMost = 4 << 20;
-/// Brackets, functions and subqueries within each other.
-inline constexpr int kNestingMost = 150;
-/// Subqueries, FOREACH and patterns in expressions within each other. Each takes much of the stack.
-inline constexpr int kSubqueryDepthMost = 8;
-/// Expressions within each other, which is also how long a chain of operators may be.
-inline constexpr int kDepthMost = 400;
+inline constexpr std::size_t kQueryBytesMax = 4 << 20;
+/// Maximum nesting depth of brackets, function calls and subqueries.
+inline constexpr int kNestingMax = 150;
+/// Maximum nesting depth of subqueries, FOREACH and pattern expressions. Each level uses a lot of
+/// stack.
+inline constexpr int kSubqueryDepthMax = 8;
+/// Maximum depth of an expression's AST, which also limits the length of an operator chain.
+inline constexpr int kDepthMax = 400;
 
 /// `text` is UTF-8.
 [[nodiscard]] Result<Query> parse(std::string_view text);
 
-/// An expression as text that `parse_expression` reads back with all its places. It may have no
-/// subqueries.
+/// Serializes an expression, including source positions, for `parse_expression`. It must not
+/// contain subqueries.
 [[nodiscard]] std::string write_expression(const Expression& expression);
 [[nodiscard]] Result<ExpressionPtr> parse_expression(std::string_view text);
 
-/// Computes the expression's depth and size from its parts.
+/// Allocates an AST node and computes its depth and size from its subexpressions.
 [[nodiscard]] ExpressionPtr make_expression(Expression expression);
 
 }  // namespace dlog::cypher

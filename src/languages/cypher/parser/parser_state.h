@@ -1,4 +1,5 @@
-/// The parser's class. Its functions are in clause_parser.cc and expression_parser.cc.
+/// Declares the Parser class, which is implemented mainly in clause_parser.cc and
+/// expression_parser.cc.
 #pragma once
 
 #include <algorithm>
@@ -15,17 +16,17 @@
 
 namespace dlog::cypher {
 
-/// Descends by recursion, so the nesting is bounded.
+/// A recursive descent parser, so nesting depth is limited.
 class Parser {
   public:
     Parser(std::string_view text, std::vector<Token> tokens)
         : text_(text), tokens_(std::move(tokens)) {
-        // `peek` returns the last token however far it looks ahead.
+        // `peek` returns the final kEnd token for any lookahead past the end.
         DLOG_ASSERT(!tokens_.empty() && tokens_.back().kind == Token::Kind::kEnd);
     }
 
     Result<Query> read_query();
-    /// Reads an expression as `write_expression` writes it, with its places.
+    /// Parses an expression serialized by `write_expression`, with its source positions.
     Result<ExpressionPtr> read_written();
 
   private:
@@ -36,12 +37,12 @@ class Parser {
     [[nodiscard]] bool sees(std::string_view sign, std::size_t ahead = 0) const {
         return peek(ahead).kind == Token::Kind::kSign && peek(ahead).text == sign;
     }
-    /// `word` is a keyword in capitals; the query may have it in small letters.
-    [[nodiscard]] bool sees_word(std::string_view word, std::size_t ahead = 0) const;
+    /// `word` is an uppercase keyword. The match is case-insensitive.
+    [[nodiscard]] bool at_keyword(std::string_view word, std::size_t ahead = 0) const;
     bool take(std::string_view sign);
-    bool take_words(std::initializer_list<std::string_view> words);
+    bool take_keywords(std::initializer_list<std::string_view> words);
     Result<void> need(std::string_view sign);
-    Result<void> need_word(std::string_view word);
+    Result<void> expect_keyword(std::string_view word);
     [[nodiscard]] std::unexpected<Error> fail_here(std::string_view expected,
                                                    Reason reason = Reason::kUnexpectedSyntax) const;
     [[nodiscard]] bool sees_name(std::size_t ahead = 0) const {
@@ -49,16 +50,16 @@ class Parser {
                peek(ahead).kind == Token::Kind::kQuotedName;
     }
     Result<std::string> read_name(std::string_view what);
-    /// Refuses names that the query could not have given: see `anonymous`.
+    /// Rejects names that are reserved for anonymous variables (see `anonymous`).
     Result<std::string> read_variable();
-    /// Returns a name of the parser's own if the pattern names no variable.
+    /// Returns a generated name if the pattern has no variable.
     Result<std::string> read_element_variable();
     Result<std::vector<std::string>> read_labels();
 
     // ---- Expressions
     Result<ExpressionPtr> make(Expression expression) const;
     Result<ExpressionPtr> read_expression() { return read_operators(0); }
-    /// Reads operators that bind at least as strongly as `power`.
+    /// Parses operators whose precedence is at least `power`.
     Result<ExpressionPtr> read_operators(int power);
     Result<ExpressionPtr> read_unary();
     Result<ExpressionPtr> read_unary_within(std::uint32_t at, bool is_negated);
@@ -66,7 +67,7 @@ class Parser {
     Result<ExpressionPtr> read_brackets(ExpressionPtr base);
     Result<ExpressionPtr> read_primary();
     Result<ExpressionPtr> read_parentheses();
-    Result<ExpressionPtr> read_placed();
+    Result<ExpressionPtr> read_positioned();
     Result<ExpressionPtr> read_word();
     Result<ExpressionPtr> read_case();
     Result<ExpressionPtr> read_list();
@@ -74,13 +75,14 @@ class Parser {
     Result<ExpressionPtr> read_call(std::string name, std::uint32_t at);
     Result<ExpressionPtr> read_quantifier(std::string name, std::uint32_t at);
     Result<ExpressionPtr> read_reduce(std::uint32_t at);
-    /// To be called before a pattern or a query within an expression is read.
+    /// Checks and increments the subquery depth. Call it before parsing a nested pattern or query.
     Result<void> enter_subquery();
     Result<ExpressionPtr> read_exists();
     Result<ExpressionPtr> read_pattern_comprehension(std::uint32_t at);
     Result<ExpressionPtr> read_pattern(std::uint32_t at, bool is_bare);
     Result<std::vector<ExpressionPtr>> read_all(std::string_view end);
-    /// Whether a pattern with a relationship begins at a parenthesis, and no expression.
+    /// Whether the parenthesis starts a pattern with a relationship, rather than a parenthesized
+    /// expression.
     [[nodiscard]] bool sees_pattern(std::size_t ahead = 0) const;
 
     // ---- Patterns
@@ -95,7 +97,7 @@ class Parser {
     std::string anonymous() { return ' ' + std::to_string(++anonymous_count_); }
 
     // ---- Clauses
-    /// The parts between UNIONs.
+    /// Parses the query parts separated by UNION.
     Result<Query> read_parts();
     Result<Part> read_part();
     /// Adds a clause to the part, or returns false if none begins here.
@@ -110,10 +112,10 @@ class Parser {
     Result<Merge> read_merge();
     Result<Foreach> read_foreach();
     Result<Call> read_call_clause();
-    /// Fails if a clause of Neo4j's begins here that there is not, and says what to do instead.
-    [[nodiscard]] Result<void> refuse_absent() const;
-    [[nodiscard]] Result<void> refuse_procedure() const;
-    [[nodiscard]] std::unexpected<Error> refuse_clause() const;
+    /// Fails with a suggested alternative if an unsupported Neo4j clause starts here.
+    [[nodiscard]] Result<void> reject_unsupported() const;
+    [[nodiscard]] Result<void> reject_procedure() const;
+    [[nodiscard]] std::unexpected<Error> reject_clause() const;
 
     std::string_view text_;
     std::vector<Token> tokens_;
@@ -121,7 +123,7 @@ class Parser {
     int nesting_ = 0;
     int subquery_depth_ = 0;
     int anonymous_count_ = 0;
-    bool has_places_ = false;
+    bool has_positions_ = false;
 };
 
 }  // namespace dlog::cypher

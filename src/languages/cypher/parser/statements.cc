@@ -7,8 +7,8 @@ namespace dlog::cypher {
 
 namespace {
 
-/// Where a string, a name in backticks, a comment or else one character ends. Without an end, it
-/// takes the rest of the text, and the parser reports the error later.
+/// Returns the end of the string, quoted name, comment or single character at `at`. An unterminated
+/// one extends to the end of the text, and the parser reports the error later.
 std::size_t end_of(std::string_view text, std::size_t at) {
     const std::string_view rest = text.substr(at);
     if (rest.starts_with("//")) return std::min(text.find('\n', at), text.size());

@@ -1,4 +1,4 @@
-/// Divides a text of several queries at its semicolons.
+/// Splits a script into queries at its semicolons.
 #pragma once
 
 #include <string>
@@ -7,7 +7,8 @@
 
 namespace dlog::cypher {
 
-/// The queries without the semicolons between them. Blanks and comments alone are no query.
+/// Returns the queries without their semicolons. Skips pieces that contain only whitespace and
+/// comments.
 [[nodiscard]] std::vector<std::string> split_statements(std::string_view text);
 
 }  // namespace dlog::cypher

@@ -5,6 +5,7 @@
 #include <charconv>
 #include <system_error>
 
+#include "base/ascii.h"
 #include "base/result.h"
 #include "base/utf8.h"
 
@@ -16,8 +17,7 @@ constexpr std::array<std::string_view, 6> kLongSigns = {"<=", ">=", "<>", "+=", 
 constexpr std::string_view kSignCharacters = "+-*/%^=<>(){}[],.:;|&!@";
 
 bool begins_word(char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_' ||
-           static_cast<unsigned char>(c) > 127;
+    return is_letter(c) || c == '_' || static_cast<unsigned char>(c) > 127;
 }
 
 bool is_of_word(char c) {
@@ -30,7 +30,7 @@ class Lexer {
 
     Result<std::vector<Token>> read_all() {
         for (;;) {
-            DLOG_TRY(skip_blanks());
+            DLOG_TRY(skip_whitespace());
             Token token{.at = static_cast<std::uint32_t>(at_)};
             if (at_ < text_.size()) DLOG_TRY(read(token));
             token.end = static_cast<std::uint32_t>(at_);
@@ -49,18 +49,18 @@ class Lexer {
         return text_.substr(at_).starts_with(what);
     }
 
-    Result<void> skip_blanks() {
+    Result<void> skip_whitespace() {
         for (;;) {
             if (peek() == ' ' || (peek() >= '\t' && peek() <= '\r')) {
                 ++at_;
-            } else if (sees("\xC2\xA0")) {  // a blank that does not break
+            } else if (sees("\xC2\xA0")) {  // no-break space
                 at_ += 2;
             } else if (sees("//")) {
                 at_ = std::min(text_.find('\n', at_), text_.size());
             } else if (sees("/*")) {
                 const std::size_t end = text_.find("*/", at_ + 2);
                 if (end == text_.npos)
-                    return fail(Reason::kUnexpectedSyntax, at_, "a comment has no end");
+                    return fail(Reason::kUnexpectedSyntax, at_, "unterminated comment");
                 at_ = end + 2;
             } else {
                 return {};
@@ -91,7 +91,7 @@ class Lexer {
             token.kind = Token::Kind::kParameter;
             if (peek() == '`') return read_quoted(token.text);
             if (!is_of_word(peek()))
-                return fail(Reason::kUnexpectedSyntax, at_, "the name of a parameter follows $");
+                return fail(Reason::kUnexpectedSyntax, at_, "expected a parameter name after $");
             token.text = word();
             return {};
         }
@@ -99,8 +99,7 @@ class Lexer {
         for (const std::string_view sign : kLongSigns)
             if (sees(sign)) return take_sign(token, sign.size());
         if (kSignCharacters.contains(c)) return take_sign(token, 1);
-        return fail(Reason::kUnexpectedSyntax, at_,
-                    std::string("no word or sign begins with ") + c);
+        return fail(Reason::kUnexpectedSyntax, at_, std::string("unexpected character ") + c);
     }
 
     Result<void> take_sign(Token& token, std::size_t size) {
@@ -120,23 +119,24 @@ class Lexer {
         const std::size_t begin = at_;
         token.kind = Token::Kind::kName;
         token.text = word();
-        // Dashes, quotes and arrows from word processors: U+2000 to U+2BFF are no letters.
+        // Reject U+2000 to U+2BFF: dashes, quotes and arrows pasted from word processors are not
+        // letters.
         for (std::size_t i = 0; i + 1 < token.text.size(); ++i) {
             const auto second = static_cast<unsigned char>(token.text[i + 1]);
             if (token.text[i] == '\xE2' && second < 0xB0)
                 return fail(Reason::kInvalidUnicodeCharacter, begin + i,
-                            "this character is no letter, and no sign of Cypher's");
+                            "this character is not a letter or Cypher punctuation");
         }
         return {};
     }
 
-    /// Backticks within are doubled.
+    /// Reads a name in backticks. A doubled backtick stands for a literal one.
     Result<void> read_quoted(std::string& name) {
         const std::size_t begin = at_++;
         for (;;) {
             const std::size_t end = text_.find('`', at_);
             if (end == text_.npos)
-                return fail(Reason::kUnexpectedSyntax, begin, "a name in backticks has no end");
+                return fail(Reason::kUnexpectedSyntax, begin, "unterminated name in backticks");
             name += text_.substr(at_, end - at_);
             at_ = end + 1;
             if (peek() != '`') return {};
@@ -151,7 +151,7 @@ class Lexer {
         token.kind = Token::Kind::kString;
         for (;;) {
             if (at_ >= text_.size())
-                return fail(Reason::kUnexpectedSyntax, begin, "a string has no end");
+                return fail(Reason::kUnexpectedSyntax, begin, "unterminated string");
             const char c = text_[at_++];
             if (c == quote) return {};
             if (c == '\\')
@@ -172,7 +172,7 @@ class Lexer {
             return {};
         }
         if (c != 'u' && c != 'U')
-            return fail(Reason::kUnexpectedSyntax, begin, "there is no such escape in a string");
+            return fail(Reason::kUnexpectedSyntax, begin, "invalid escape sequence in a string");
         const std::size_t width = c == 'u' ? 4 : 8;
         std::uint32_t character = 0;
         const std::string_view digits = text_.substr(std::min(at_, text_.size()), width);
@@ -180,7 +180,7 @@ class Lexer {
             std::from_chars(digits.data(), digits.data() + digits.size(), character, 16);
         if (digits.size() < width || read.ptr != digits.data() + width || !is_character(character))
             return fail(Reason::kInvalidUnicodeLiteral, begin,
-                        "\\u needs 4 hexadecimal digits of a character, and \\U 8");
+                        "\\u needs 4 hex digits and \\U needs 8, for a valid code point");
         at_ += width;
         append_utf8(to, character);
         return {};
@@ -193,7 +193,7 @@ class Lexer {
         if (base != 10) return read_in_base(token, base);
         while (is_digit(peek())) ++at_;
         bool is_whole = true;
-        // 1..3 is a range, and 1.a nothing.
+        // A dot is a decimal point only before a digit: 1..3 is a range, and 1.a is not a number.
         if (peek() == '.' && is_digit(peek(1))) {
             is_whole = false;
             ++at_;
@@ -230,7 +230,7 @@ class Lexer {
         return {};
     }
 
-    /// Whether a number that no double holds is too small, and not too large.
+    /// Whether an out-of-range float literal underflows rather than overflows.
     static bool is_tiny(std::string_view text) {
         return text.contains("e-") || text.contains("E-");
     }
@@ -253,7 +253,8 @@ class Lexer {
         const char* const last = digits.data() + digits.size();
         const auto read = std::from_chars(digits.data(), last, whole, base);
         if (read.ptr != last || digits.empty())
-            return fail(Reason::kInvalidNumberLiteral, begin, "the number has other digits");
+            return fail(Reason::kInvalidNumberLiteral, begin,
+                        "invalid digits for the number's base");
         token.text = text_.substr(begin, at_ - begin);
         return set_integer(token, begin, read.ec == std::errc(), whole);
     }

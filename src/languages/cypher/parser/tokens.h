@@ -1,4 +1,4 @@
-/// The words and signs of a query.
+/// The Cypher lexer and its tokens.
 #pragma once
 
 #include <cstdint>
@@ -11,17 +11,13 @@
 
 namespace dlog::cypher {
 
-[[nodiscard]] inline bool is_digit(char c) {
-    return c >= '0' && c <= '9';
-}
-
 struct Token {
     enum class Kind : std::uint8_t {
         kEnd,
-        kName,        ///< a word that may be a keyword
+        kName,        ///< an identifier or keyword
         kQuotedName,  ///< in backticks
-        kNumber,      ///< `value`
-        kBadNumber,   ///< digits with letters behind them
+        kNumber,      ///< the number is in `value`
+        kBadNumber,   ///< digits followed by letters
         kString,
         kParameter,  ///< without its $
         kSign,
@@ -29,16 +25,16 @@ struct Token {
     Kind kind = Kind::kEnd;
     std::uint32_t at = 0;
     std::uint32_t end = 0;
-    /// As written, or what is within quotes.
+    /// The source text, or the content of a quoted token.
     std::string text = {};
     Value value = {};
-    /// The number is 2^63, which fits in 64 bits only behind a minus.
+    /// The number is 2^63, which fits in 64 bits only when negated.
     bool is_least_integer = false;
     /// For ( [ and {, the index of the token that closes it; 0 if there is none.
     std::uint32_t partner = 0;
 };
 
-/// The last one is kEnd.
+/// Tokenizes a query. The last token is always kEnd.
 [[nodiscard]] Result<std::vector<Token>> read_tokens(std::string_view text);
 
 }  // namespace dlog::cypher

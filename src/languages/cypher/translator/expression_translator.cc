@@ -15,7 +15,8 @@ std::string constant(const Value& value) {
     return value.is_null() ? "CAST(NULL AS VARCHAR)" : sql_text(encode(value));
 }
 
-/// Whether all JSON writers write the text in one way.
+/// Whether the value is a string without control characters, which all JSON writers encode
+/// identically.
 bool is_plain_text(const Value& value) {
     return value.kind() == Kind::kString &&
            std::ranges::none_of(value.text(), [](char c) { return c >= 0 && c < 0x20; });
@@ -55,7 +56,7 @@ const Translator::Variable* Translator::variable_of(const Expression& expression
     return known == variables_.end() ? nullptr : &known->second;
 }
 
-/// The property of a node or a relationship, which SQL finds by itself.
+/// Returns SQL that reads a node or relationship property directly, without the evaluator.
 std::optional<std::string> Translator::property_sql(const Expression& expression) const {
     if (expression.form != Form::kProperty) return std::nullopt;
     const Variable* const element = variable_of(*expression.parts[0]);
@@ -80,7 +81,7 @@ Result<std::string> Translator::call_of(const char* function, const Expression& 
     return call + ')';
 }
 
-/// Replaces variables and properties by the numbers of the function's arguments.
+/// Replaces variables and properties with the indexes of the SQL function's arguments.
 Result<ExpressionPtr> Translator::with_inputs(const ExpressionPtr& expression,
                                               std::vector<std::string>& inputs,
                                               std::vector<std::string>& local) {
@@ -98,14 +99,14 @@ Result<ExpressionPtr> Translator::with_inputs(const ExpressionPtr& expression,
     if (old.form == Form::kExists || old.form == Form::kPatternComprehension)
         return fail(
             Reason::kUnsupported, old.at,
-            "in FROM, a pattern cannot stand in a comprehension; CALL cypher(...) can have it");
+            "cypher() in FROM does not allow a pattern in a comprehension; use CALL cypher(...)");
     const std::string& variable = old.form == Form::kProperty ? old.parts[0]->name : old.name;
     const bool is_local = std::ranges::find(local, variable) != local.end();
     if (!is_local) {
         if (const auto property = property_sql(old)) return input(*property);
         if (old.form == Form::kVariable) return input(text_of(variables_.at(old.name)));
     }
-    const std::size_t first = own_part_of(old);
+    const std::size_t first = first_scoped_part(old);
     const std::size_t outer = local.size();
     Expression changed = old;
     for (std::size_t i = 0; i < changed.parts.size(); ++i) {
@@ -117,7 +118,8 @@ Result<ExpressionPtr> Translator::with_inputs(const ExpressionPtr& expression,
     return make_expression(std::move(changed));
 }
 
-/// SQL for = and <>. A hash join can use it, and DuckDB compares many properties by itself.
+/// Returns SQL for = and <> in a form that allows hash joins and lets DuckDB compare many
+/// properties natively.
 Result<std::string> Translator::comparison_of(const Expression& expression) {
     const Expression& left = *expression.parts[0];
     const Expression& right = *expression.parts[1];
@@ -186,7 +188,8 @@ Result<std::string> Translator::condition_of(const Expression& expression) {
 
 bool Translator::knows_variables_of(const Expression& expression) const {
     if (expression.form == Form::kVariable) return variables_.contains(expression.name);
-    // The variables of comprehensions are not known here: such conditions wait for the end.
+    // Comprehension variables are not in `variables_`, so conditions that use them are applied
+    // last.
     return expression.subquery == nullptr &&
            std::ranges::all_of(expression.parts, [&](const ExpressionPtr& part) {
                return part == nullptr || knows_variables_of(*part);
@@ -201,8 +204,9 @@ Result<ExpressionPtr> Translator::lift(const ExpressionPtr& expression) {
         return lift_subquery(*expression);
     Expression changed = *expression;
     bool is_changed = false;
-    // Parts that see a comprehension's own variable have another value for each element.
-    for (std::size_t i = 0; i < own_part_of(*expression); ++i) {
+    // Skip subexpressions in the scope of a comprehension variable, since their value differs per
+    // element.
+    for (std::size_t i = 0; i < first_scoped_part(*expression); ++i) {
         DLOG_TRY_ASSIGN(ExpressionPtr part, lift(changed.parts[i]));
         is_changed = is_changed || part != changed.parts[i];
         changed.parts[i] = std::move(part);
@@ -222,9 +226,9 @@ Result<ExpressionPtr> Translator::lift_subquery(const Expression& expression) {
         const bool is_plain_return =
             last != nullptr && last->is_return && !last->is_grouped && !last->skip && !last->limit;
         if (expression.subquery->parts.size() > 1 || (match == nullptr && !is_plain_return))
-            return fail(
-                Reason::kUnsupported, clause.at,
-                "in FROM, a subquery has only MATCH and RETURN; CALL cypher(...) can have it");
+            return fail(Reason::kUnsupported, clause.at,
+                        "cypher() in FROM allows only MATCH and RETURN in a subquery; use CALL "
+                        "cypher(...)");
         if (match != nullptr) DLOG_TRY(add(clause));
     }
     const bool is_list = expression.form == Form::kPatternComprehension;

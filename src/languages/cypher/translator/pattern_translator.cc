@@ -10,7 +10,7 @@ namespace dlog::cypher {
 
 namespace {
 
-/// {name: value} as conditions on the variable.
+/// Converts a pattern's {name: value} map into equality conditions on the variable.
 Result<void> add_properties(const std::string& variable, const ExpressionPtr& properties,
                             std::vector<ExpressionPtr>& all) {
     if (!properties) return {};
@@ -41,14 +41,14 @@ std::string type_condition(const RelationshipPattern& pattern, const std::string
     return alias + ".type IN (" + joined(pattern.types, ", ", sql_text) + ')';
 }
 
-/// SQL for the id of an element that went through a list, so that only its text is known.
+/// Returns SQL for the id of an element that came from a list, and so is available only as JSON.
 std::string id_in(const std::string& text, const char* tag) {
     return "TRY_CAST(" + std::string(kPropertyFunction) + '(' + text + ", '" + tag +
            "') AS BIGINT)";
 }
 
-/// SQL for the two nodes that a relationship connects, from its beginning to its end. `one` and
-/// `other` are their texts, and `id` is the id of the first.
+/// Returns SQL for a relationship's start and end node, as a JSON array. `one` and `other` are the
+/// nodes' JSON, and `id` is the id of `one`.
 std::string ends_of(const std::string& alias, const std::string& id, const std::string& one,
                     const std::string& other) {
     const auto pair = [](const std::string& from, const std::string& to) {
@@ -75,7 +75,7 @@ const Translator::Variable* Translator::find(const Joins& joins, const std::stri
     return known == variables_.end() ? nullptr : &known->second;
 }
 
-/// Gives the parts of an element columns of their own.
+/// Adds a separate output column for each part of the variable.
 void Translator::add_variable(Joins& joins, const std::string& name, Variable variable) {
     const std::string column = next_name('v');
     joins.added[name] = variable;
@@ -133,13 +133,14 @@ Result<void> Translator::add_match(const Match& match) {
     for (const PathPattern& path : match.paths) {
         if (path.shortest != PathPattern::Shortest::kNo)
             return fail(Reason::kUnsupported, path.at,
-                        "in FROM, there are no shortest paths; CALL cypher(...) finds them");
+                        "cypher() in FROM does not support shortest paths; use CALL cypher(...)");
         DLOG_TRY(add_path(path, joins));
     }
     return flush(joins, true);
 }
 
-/// Whether few nodes fit a pattern: 4 if it is known already, 2 if a property is, 1 for a label.
+/// Scores a node pattern's selectivity: 4 if it is already bound, otherwise 2 for a property plus 1
+/// for a label.
 int Translator::selectivity(const NodePattern& node, const Joins& joins) const {
     if (find(joins, node.variable) != nullptr) return 4;
     const bool is_tested = std::ranges::any_of(joins.tests, [&](const ExpressionPtr& test) {
@@ -150,14 +151,15 @@ int Translator::selectivity(const NodePattern& node, const Joins& joins) const {
     return (node.properties || is_tested ? 2 : 0) + (node.labels.empty() ? 0 : 1);
 }
 
-/// A path is walked from the end that is known best. DuckDB cannot guess how few nodes have a
-/// property: from those, each step is taken by itself, and not in an order of DuckDB's.
+/// Joins a path starting from its more selective end. DuckDB cannot estimate the selectivity of a
+/// property, so after a property filter each hop is materialized to force the join order.
 Result<void> Translator::add_path(const PathPattern& written, Joins& joins) {
     const int first = selectivity(written.nodes.front(), joins);
     const int last = selectivity(written.nodes.back(), joins);
     const bool is_reversed = last > first;
     const int best = std::max(first, last);
-    // A known variable stands for few nodes only if this or an earlier path began at a property.
+    // Scores 2 and 3 mean a property filter. A bound variable (score 4) matches few nodes only if
+    // this or an earlier path started at such a filter.
     is_narrow_ = is_narrow_ || best == 2 || best == 3;
     const bool is_stepwise = best >= 2 && is_narrow_;
     const PathPattern path = is_reversed ? reversed(written) : written;
@@ -206,7 +208,7 @@ Result<void> Translator::join_node(const NodePattern& node, Joins& joins) {
     const Variable& joined = *find(joins, node.variable);
     for (const std::string& label : node.labels)
         joins.conditions.push_back("list_contains(" + joined.labels + ", " + sql_text(label) + ')');
-    // A row that OPTIONAL MATCH has left without a node matches nothing.
+    // A node that OPTIONAL MATCH left null matches nothing.
     if (known != nullptr) joins.conditions.push_back(joined.value + " IS NOT NULL");
     return add_properties(node.variable, node.properties, joins.tests);
 }
@@ -235,7 +237,7 @@ Result<void> Translator::join_relationship(const PathPattern& path, std::size_t 
         const bool is_element = known->shape == Variable::Shape::kRelationship;
         joins.conditions.push_back(
             alias + ".id = " + (is_element ? known->value : id_in(known->value, "~relationship")));
-        // The others of this MATCH differ from it by its id, so the id needs a column.
+        // The uniqueness check of this MATCH compares relationship ids, so the id needs a column.
         const std::string id = is_element ? pattern.variable : ' ' + alias;
         if (!is_element) add_variable(joins, id, {.value = alias + ".id"});
         joins.single.push_back(id);
@@ -253,10 +255,11 @@ Result<void> Translator::join_relationship(const PathPattern& path, std::size_t 
     return add_properties(pattern.variable, pattern.properties, joins.tests);
 }
 
-Result<std::string> Translator::define_ways(const RelationshipPattern& pattern,
-                                            const std::string& start, bool lists_relationships,
-                                            bool lists_path) {
-    // Each way begins at a node that some row has come to, and is walked once for all of them.
+Result<std::string> Translator::define_paths(const RelationshipPattern& pattern,
+                                             const std::string& start, bool lists_relationships,
+                                             bool lists_path) {
+    // Paths start at the distinct start nodes of the input rows, so each is computed once for all
+    // rows.
     std::string first = "SELECT DISTINCT " + start + " AS origin, " + start +
                         " AS node, CAST([] AS BIGINT[]) AS way";
     std::string next = "SELECT w.origin, e.y, list_append(w.way, e.id)";
@@ -297,8 +300,8 @@ Result<std::string> Translator::define_ways(const RelationshipPattern& pattern,
     for (const ExpressionPtr& test : tests) {
         if (!knows_variables_of(*test))
             return fail(Reason::kUnsupported, test->at,
-                        "in FROM, relationships of any number have constant properties; "
-                        "CALL cypher(...) takes others");
+                        "cypher() in FROM allows only constant properties on a variable-length "
+                        "relationship; use CALL cypher(...)");
         DLOG_TRY_ASSIGN(const std::string condition, condition_of(*test));
         next += " AND " + condition;
     }
@@ -316,7 +319,7 @@ Result<void> Translator::join_hops(const PathPattern& path, std::size_t index, b
     const bool lists_relationships = is_named(pattern.variable);
     const bool lists_path = !path.variable.empty();
     DLOG_TRY_ASSIGN(const std::string ways,
-                    define_ways(pattern, start, lists_relationships, lists_path));
+                    define_paths(pattern, start, lists_relationships, lists_path));
     const std::string alias = next_name('h');
     joins.tables += ", " + ways + ' ' + alias;
     joins.conditions.push_back(alias + ".origin = " + start);

@@ -17,26 +17,26 @@ namespace dlog::cypher {
 
 namespace {
 
-bool asks_for_ends(const Query& query);
+bool uses_end_nodes(const Query& query);
 
-/// Whether an expression asks for the nodes at the ends of a relationship.
-bool asks_for_ends(const Expression& expression) {
+/// Whether an expression calls startNode() or endNode().
+bool uses_end_nodes(const Expression& expression) {
     if (expression.form == Form::kCall &&
         (expression.name == "startnode" || expression.name == "endnode"))
         return true;
-    if (expression.subquery && asks_for_ends(*expression.subquery)) return true;
+    if (expression.subquery && uses_end_nodes(*expression.subquery)) return true;
     return std::ranges::any_of(expression.parts, [](const ExpressionPtr& part) {
-        return part != nullptr && asks_for_ends(*part);
+        return part != nullptr && uses_end_nodes(*part);
     });
 }
 
-bool asks_for_ends(const Query& query) {
+bool uses_end_nodes(const Query& query) {
     return std::ranges::any_of(expressions_of(query), [](const Expression* expression) {
-        return asks_for_ends(*expression);
+        return uses_end_nodes(*expression);
     });
 }
 
-/// A value's text as SQL's own type, where that is known.
+/// Converts a JSON-encoded value to a native SQL type, if its type is known.
 std::string typed(const std::string& text, Type type) {
     const auto call = [&](const char* function) {
         return std::string(function) + '(' + text + ')';
@@ -59,7 +59,8 @@ std::string typed(const std::string& text, Type type) {
     }
 }
 
-/// Compares rows by value, as UNION in SQL would not: 1 equals 1.0, though their texts differ.
+/// Removes duplicate rows by Cypher equality. SQL's UNION would keep both 1 and 1.0, since their
+/// JSON differs.
 std::string without_duplicates(const std::string& selects, std::size_t column_count) {
     std::string keys;
     for (std::size_t i = 1; i <= column_count; ++i)
@@ -81,7 +82,7 @@ std::string property_text(const std::string& properties, std::string_view name) 
 
 Result<std::string> translate(const Query& query, const GraphSql& graph,
                               const Environment& environment) {
-    Translator translator(graph, environment, asks_for_ends(query));
+    Translator translator(graph, environment, uses_end_nodes(query));
     std::string selects;
     for (const Part& part : query.parts) {
         translator.begin_part();
@@ -106,7 +107,7 @@ Result<RowsBefore> translate_before(const Part& part, std::size_t end, const Gra
 }
 
 GraphSql stored_graph(const std::string& table) {
-    // An element with two ends is a relationship.
+    // Nodes and relationships share one table. Only relationships have a "from" value.
     return {.nodes = "SELECT id, labels, props::VARCHAR AS props FROM " + table +
                      " WHERE \"from\" IS NULL",
             .edges = "SELECT id, type, \"from\" AS a, \"to\" AS b, props::VARCHAR AS props FROM " +
@@ -140,7 +141,7 @@ void Translator::step(const std::string& sql, bool is_materialized) {
 
 std::string Translator::number_rows() {
     std::string column = next_name('i');
-    // Materialized: computed twice, the numbers could differ.
+    // Materialize the rows, since a second evaluation could number them differently.
     step("SELECT *, row_number() OVER () AS " + column + " FROM " + rows_, true);
     return column;
 }
@@ -183,9 +184,9 @@ Result<void> Translator::add(const Clause& clause) {
         return add_projection(*projection);
     if (!clause.is_writing())
         return fail(Reason::kUnsupported, clause.at,
-                    "in FROM, there is no CALL {}; CALL cypher(...) runs queries that have it");
+                    "cypher() in FROM does not support CALL {}; use CALL cypher(...)");
     return fail(Reason::kUnsupported, clause.at,
-                "a query that changes the graph is called: CALL cypher(...)");
+                "a query that modifies the graph must be run with CALL cypher(...)");
 }
 
 Result<void> Translator::add_optional(const Match& match) {
@@ -194,7 +195,7 @@ Result<void> Translator::add_optional(const Match& match) {
     const Variables known = variables_;
     const std::string order = order_;
     DLOG_TRY(add_match(match));
-    // Rows without a match stay, and what the match would have added is null.
+    // Rows without a match are kept, with null for the variables that the MATCH adds.
     std::string columns;
     for (const auto& [name, added] : variables_) {
         if (known.contains(name)) continue;
@@ -204,8 +205,8 @@ Result<void> Translator::add_optional(const Match& match) {
     }
     step("SELECT c.*" + columns + " FROM " + before + " c LEFT JOIN " + rows_ + " m ON m." +
          number + " = c." + number);
-    // MATCH gives a node that came out of a list columns of its own, which are null in rows without
-    // a match. The variable stays what it was.
+    // For a node that came from a list, MATCH adds new columns, which are null in unmatched rows.
+    // Restore the variable's original columns.
     for (const auto& [name, variable] : known) variables_[name] = variable;
     order_ = order;
     return {};
@@ -245,9 +246,10 @@ Result<std::string> Translator::aggregate_of(const Expression& call) {
            (order_.empty() ? "" : " ORDER BY " + order_) + "), " + argument + ')';
 }
 
-/// One row for each group. Elements are grouped by their ids.
+/// Produces one row per group. Nodes and relationships are grouped by id.
 Result<void> Translator::add_groups(const Projection& projection) {
-    // Keys are columns first: a constant by itself would mean something else in GROUP BY.
+    // Compute the keys as columns first, since GROUP BY would read a bare constant as a column
+    // position.
     std::vector<Variable> found;
     std::string computed;
     for (const Item& item : projection.groups) {
@@ -288,7 +290,7 @@ Result<void> Translator::add_groups(const Projection& projection) {
 Result<void> Translator::add_items(const Projection& projection) {
     Variables items;
     std::string columns;
-    // For DISTINCT.
+    // The columns and keys for DISTINCT.
     std::set<std::string> own;
     std::string keys;
     for (const Item& item : projection.items) {
@@ -309,13 +311,14 @@ Result<void> Translator::add_items(const Projection& projection) {
         step("SELECT DISTINCT ON (" + keys + ") " + joined(own) + " FROM " + rows_);
         order_.clear();
     }
-    // Without groups, ORDER BY and WHERE see the variables before as well.
+    // Without grouping, the input variables stay in scope for ORDER BY and WHERE.
     if (projection.sorts_by_input) items.insert(variables_.begin(), variables_.end());
     variables_ = std::move(items);
     return {};
 }
 
-/// Without parameters, a query is only described: any number does.
+/// Returns SQL for a SKIP or LIMIT count. A query without parameters is only being described, so a
+/// missing one counts as 0.
 Result<std::string> Translator::count_of(const Expression& expression) const {
     const auto count = row_count(expression, environment_);
     const bool is_unknown = !count && environment_.parameters == nullptr &&

@@ -1,4 +1,4 @@
-/// From a query that only reads to DuckDB's SQL over the table that holds the graph.
+/// Translates a read-only query into DuckDB SQL over the table that stores the graph.
 #pragma once
 
 #include <cstddef>
@@ -11,42 +11,45 @@
 
 namespace dlog::cypher {
 
-// Functions that the SQL calls, beside DuckDB's own. Values between them are text as of `encode`;
-// SQL's NULL is null.
+// Custom functions that the generated SQL calls. They exchange values as JSON from `encode`, and
+// SQL NULL is Cypher's null.
 inline constexpr const char* kValueFunction = "cypher_value";  ///< (expression, values of $0, $1 …)
-inline constexpr const char* kTestFunction = "cypher_test";    ///< the same, as a BOOLEAN
-/// (JSON object, name): a member as text; null for what is no object. It never fails, so that
-/// DuckDB may test it before it joins.
+inline constexpr const char* kTestFunction = "cypher_test";  ///< like cypher_value, returns BOOLEAN
+/// (JSON object, name): returns the member as JSON, or null for a non-object. It never fails, so
+/// that DuckDB may evaluate it before a join.
 inline constexpr const char* kPropertyFunction = "cypher_property";
 inline constexpr const char* kKeyFunction = "cypher_key";              ///< `sort_key` of a value
 inline constexpr const char* kElementsFunction = "cypher_elements";    ///< a list as VARCHAR[]
 inline constexpr const char* kAggregateFunction = "cypher_aggregate";  ///< see `aggregate`
 inline constexpr const char* kShowFunction = "cypher_show";            ///< `show` of a value
-inline constexpr const char* kTextFunction = "cypher_text";            ///< of a string or a time
-inline constexpr const char* kNumberFunction = "cypher_number";        ///< a DOUBLE
-/// (length of a path): true. It fails once the paths of a query have more than `kHopsMost`.
+inline constexpr const char* kTextFunction = "cypher_text";            ///< a string or time as text
+inline constexpr const char* kNumberFunction = "cypher_number";        ///< a number as DOUBLE
+/// (path length): returns true, but fails once a query's paths exceed `kHopsMax` relationships in
+/// total.
 inline constexpr const char* kBudgetFunction = "cypher_budget";
 
-/// Relationships of all the paths that a search of any length may make before it is given up.
-inline constexpr std::int64_t kHopsMost = 5'000'000;
+/// Maximum total number of relationships in the paths that a variable-length search may generate.
+inline constexpr std::int64_t kHopsMax = 5'000'000;
 
-/// Where a graph's elements are: a SELECT each.
+/// The SELECT statements that return a graph's nodes and edges.
 struct GraphSql {
     std::string nodes;  ///< id BIGINT, labels VARCHAR[], props VARCHAR
     std::string edges;  ///< id BIGINT, type VARCHAR, a BIGINT, b BIGINT, props VARCHAR
 };
-/// A graph that CREATE GRAPH has made. `table` is the name of its table in SQL, with its time.
+/// Returns the SQL for a graph created by CREATE GRAPH. `table` is the SQL name of its table,
+/// including any time travel clause.
 [[nodiscard]] GraphSql stored_graph(const std::string& table);
 
-/// A SELECT with the columns of the query.
-/// `kUnsupported`: only the interpreter can run it.
+/// Returns a SELECT with the query's columns. Fails with `kUnsupported` if only the interpreter can
+/// run the query.
 [[nodiscard]] Result<std::string> translate(const Query& query, const GraphSql& graph,
                                             const Environment& environment);
 
-/// The rows that some clauses pass on to the next one.
+/// The output rows of a query's leading clauses, which are the input of the next clause.
 struct RowsBefore {
     std::string sql;
-    /// The variables in the columns, which are text as of `encode`. The first column has none.
+    /// The variable of each column except the first, which is a placeholder. Values are JSON from
+    /// `encode`.
     std::vector<std::string> names;
 };
 /// Translates the clauses before the one at `end`.

@@ -1,4 +1,4 @@
-/// The translator's class. Its functions are in the files named translator.
+/// Declares the Translator class, which is implemented in the .cc files of this directory.
 #pragma once
 
 #include <array>
@@ -13,34 +13,35 @@
 
 namespace dlog::cypher {
 
-/// Each clause is a common table expression over the one before it. Columns never leave it; which
-/// ones count is known here, and DuckDB drops the others. Rows read twice are materialized.
+/// Each clause becomes a common table expression over the previous one. Columns are passed through:
+/// the translator tracks which are in scope, and DuckDB prunes the rest. Rows that are read twice
+/// are materialized.
 class Translator {
   public:
     Translator(GraphSql graph, const Environment& environment, bool needs_ends);
 
     Result<void> add(const Part& part, std::size_t end);
-    /// A SELECT of the variables as text.
+    /// Returns a SELECT of the variables in scope, as JSON.
     [[nodiscard]] RowsBefore rows() const;
-    /// A SELECT of the last projection's items, as the query's columns.
+    /// Returns a SELECT of the last projection's items as the query's result columns.
     [[nodiscard]] std::string select(const std::vector<Column>& columns,
                                      const Projection& last) const;
     [[nodiscard]] std::string definitions() const;
     void begin_part();
 
   private:
-    /// The SQL of a variable's parts, as the current clause sees them.
+    /// The SQL expressions for a variable's parts in the current clause.
     struct Variable {
         enum class Shape : std::uint8_t { kNode, kRelationship, kValue } shape = Shape::kValue;
-        std::string value = {};   ///< the text, or an element's id
-        std::string labels = {};  ///< of a node
-        std::string type = {};    ///< of a relationship, and so are the next three
+        std::string value = {};   ///< the JSON, or an element's id
+        std::string labels = {};  ///< nodes only
+        std::string type = {};    ///< relationships only, like the next three
         std::string from = {};
         std::string to = {};
-        std::string ends = {};  ///< both nodes as text; empty if nobody asks for them
+        std::string ends = {};  ///< both end nodes as JSON; empty if not needed
         std::string properties = {};
 
-        /// Calls `use` with each part that `variable` has, and with the end of its column's name.
+        /// Calls `use` with each non-empty part of `variable` and its column name suffix.
         template <class Self, class Use>
         static void each_part(Self& variable, const Use& use) {
             const auto take = [&](auto& part, const char* suffix) {
@@ -57,21 +58,22 @@ class Translator {
     };
     using Variables = std::map<std::string, Variable, std::less<>>;
 
-    /// The next SELECT of a MATCH that is being translated.
+    /// The SELECT under construction for the current MATCH.
     struct Joins {
         std::string columns = {};
         std::string tables = {};
         std::vector<std::string> conditions = {};
         Variables added = {};
-        /// The columns of what was added.
+        /// The column name of each added variable.
         std::map<std::string, std::string> names = {};
-        /// Relationships differ from each other: variables of one, and of lists of ids.
+        /// For relationship uniqueness: variables that hold one relationship, and those that hold a
+        /// list of ids.
         std::vector<std::string> single = {};
         std::vector<std::string> many = {};
         std::vector<ExpressionPtr> tests = {};
     };
 
-    /// A part of a path: a variable, or one whose SQL is a list of texts.
+    /// A segment of a path: a variable for one element, or for an SQL list of JSON elements.
     struct Element {
         std::string variable;
         bool is_list = false;
@@ -81,9 +83,10 @@ class Translator {
     // ---- Steps
     std::string next_name(char letter) { return letter + std::to_string(++name_count_); }
     void define(const std::string& name, const std::string& sql, bool is_materialized = false);
-    /// From now on, the rows are those of this SELECT.
+    /// Appends a common table expression and makes it the current row source.
     void step(const std::string& sql, bool is_materialized = false);
-    /// Numbers the rows, so that the matches of each can be joined to it. Returns the column.
+    /// Adds a row number column, used to join each row with its matches, and returns the column
+    /// name.
     std::string number_rows();
 
     // ---- Clauses
@@ -104,44 +107,47 @@ class Translator {
     Result<void> join_relationship(const PathPattern& path, std::size_t index, Joins& joins);
     Result<void> join_hops(const PathPattern& path, std::size_t index, bool is_reversed,
                            Joins& joins, Elements& elements);
-    /// Defines the search for all ways that begin at the SQL `start`. Returns its name.
-    Result<std::string> define_ways(const RelationshipPattern& pattern, const std::string& start,
-                                    bool lists_relationships, bool lists_path);
-    /// Adds conditions by which the relationship is none of the others in this MATCH.
+    /// Defines a recursive CTE of all paths from the SQL expression `start`, and returns its name.
+    Result<std::string> define_paths(const RelationshipPattern& pattern, const std::string& start,
+                                     bool lists_relationships, bool lists_path);
+    /// Adds conditions that the relationship differs from all others in this MATCH.
     void differ(const std::string& alias, Joins& joins) const;
-    /// The edges as they are seen from both ends, or from the one that the direction says.
+    /// Returns SQL for the edges, oriented by `direction`. An undirected pattern gets both
+    /// orientations.
     [[nodiscard]] std::string edges_for(Direction direction) const;
     void add_variable(Joins& joins, const std::string& name, Variable variable);
     void add_value(Joins& joins, const std::string& name, const std::string& sql);
     [[nodiscard]] const Variable* find(const Joins& joins, const std::string& name) const;
-    /// Ends the SELECT that the joins have gathered, and filters by what can be tested so far.
+    /// Emits the pending SELECT, then applies the conditions whose variables are all bound.
     Result<void> flush(Joins& joins, bool is_last);
     [[nodiscard]] int selectivity(const NodePattern& node, const Joins& joins) const;
 
     // ---- Expressions
-    /// SQL for the value as text.
+    /// Returns SQL that computes the value as JSON.
     Result<std::string> value_of(const Expression& expression);
-    /// SQL that is true where the condition is, and otherwise false or NULL.
+    /// Returns SQL that is true when the condition holds, and false or NULL otherwise.
     Result<std::string> condition_of(const Expression& expression);
     Result<std::string> comparison_of(const Expression& expression);
-    /// A call of `function` with the expression and the values that it needs.
+    /// Returns a call of `function` with the serialized expression and its input values.
     Result<std::string> call_of(const char* function, const Expression& expression);
     Result<ExpressionPtr> with_inputs(const ExpressionPtr& expression,
                                       std::vector<std::string>& inputs,
                                       std::vector<std::string>& local);
-    /// The variable that the expression names. Null if it is another expression, or if the rows
-    /// have no such variable.
+    /// Returns the variable that the expression names, or null if it is not a variable in scope.
     [[nodiscard]] const Variable* variable_of(const Expression& expression) const;
     [[nodiscard]] std::optional<std::string> property_sql(const Expression& expression) const;
     [[nodiscard]] std::string text_of(const Variable& variable) const;
-    /// SQL that is the same for equal values. Their texts may differ, as those of 1 and 1.0 do.
+    /// Returns SQL for a key that is identical for equal values, even if their JSON differs, as for
+    /// 1 and 1.0.
     [[nodiscard]] static std::string key_of(const Variable& variable);
-    /// Computes patterns within the expression for all rows, and puts variables in their place.
+    /// Computes the patterns nested in the expression for all rows, and replaces them with
+    /// variables.
     Result<ExpressionPtr> lift(const ExpressionPtr& expression);
     Result<ExpressionPtr> lift_subquery(const Expression& expression);
     [[nodiscard]] bool knows_variables_of(const Expression& expression) const;
 
-    /// Put in wherever elements are read: DuckDB cannot copy what reads a topic.
+    /// The SQL for nodes and edges. It is inlined at each use, since DuckDB cannot copy a topic
+    /// scan.
     const GraphSql graph_;
     const Environment& environment_;
     const bool needs_ends_;
@@ -151,13 +157,13 @@ class Translator {
     /// The column by which the rows are sorted; empty if they are not.
     std::string order_;
     std::size_t name_count_ = 0;
-    /// A property has chosen few nodes.
+    /// A property filter has narrowed the rows to few nodes.
     bool is_narrow_ = false;
 };
 
-/// A text as SQL's constant.
+/// Quotes a string as an SQL literal.
 [[nodiscard]] std::string sql_text(std::string_view text);
-/// SQL for a property, as `encode` has written it into a JSON object.
+/// Returns SQL that extracts a property from a JSON object written by `encode`.
 [[nodiscard]] std::string property_text(const std::string& properties, std::string_view name);
 
 }  // namespace dlog::cypher

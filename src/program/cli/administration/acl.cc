@@ -30,7 +30,7 @@ using access::Rule;
 using port::Task;
 using protocol::ErrorCode;
 
-/// Prints one rule a line, with the text of `done` before each.
+/// Prints one ACL per line, each prefixed with `done`.
 void print_rules(const std::vector<Rule>& rules, std::string_view done, bool is_json) {
     std::vector<std::string> objects;
     std::string lines;
@@ -54,14 +54,14 @@ Task<int> delete_acls(Session& session, std::vector<access::RuleFilter> filters,
         co_await client::delete_rules(session.cluster, std::move(filters), session.deadline());
     if (!deleted) co_return tell(deleted.error());
     if (deleted->rules.empty()) {
-        co_return tell(kFailed, "there is no such rule\n  `dlog acl list` shows the rules");
+        co_return tell(kFailed, "no matching ACL\n  `dlog acl list` shows the ACLs");
     }
     print_rules(deleted->rules, "deleted: ", is_json);
     for (const std::string& remark : deleted->remarks) static_cast<void>(tell(kOk, remark));
     co_return kOk;
 }
 
-/// All rules about the resources, or all rules if no resource is named.
+/// Returns the ACLs that apply to `resources`, or all ACLs if `resources` is empty.
 Task<client::Result<std::vector<Rule>>> rules_about(Session& session, std::vector<Action> resources,
                                                     std::optional<std::string> principal) {
     std::vector<Rule> all;
@@ -99,14 +99,14 @@ Task<int> list_acls(Session& session, std::vector<Action> resources,
     co_return kOk;
 }
 
-// ---- testing ----
+// ---- dlog acl test ----
 
-/// The rules that speak of what is asked, with all roles.
+/// Fetches the ACLs that apply to `actions`, and all roles.
 Task<client::Result<access::Rules>> rules_for(Session& session, std::vector<Action> actions) {
     access::Rules rules;
     DLOG_CO_TRY_ASSIGN(std::vector<Rule> all,
                        co_await rules_about(session, std::move(actions), std::nullopt));
-    // Whether there is any rule at all makes a difference.
+    // A cluster without any ACLs allows everything, so check whether other ACLs exist.
     if (all.empty()) {
         DLOG_CO_TRY_ASSIGN(all, co_await rules_about(session, {}, std::nullopt));
     }
@@ -126,19 +126,19 @@ std::string action_text(const Action& action) {
 }
 
 std::string reason_text(const access::Verdict& verdict) {
-    if (verdict.reason == access::Reason::kOwner || verdict.reason == access::Reason::kSuperUser) {
+    if (access::is_super_user(verdict.reason)) {
         return verdict.reason == access::Reason::kOwner
-                   ? "the owner of the node's data folder may do everything"
-                   : "a super user may do everything";
+                   ? "the owner of the node's data directory bypasses ACLs"
+                   : "super users bypass ACLs";
     }
-    if (verdict.rule) return "by the rule: " + verdict.rule->text();
-    return verdict.is_allowed ? "there are no rules yet, so everybody may do everything"
-                              : "no rule says anything, so it is refused";
+    if (verdict.rule) return "matching ACL: " + verdict.rule->text();
+    return verdict.is_allowed ? "no ACLs exist, so everything is allowed"
+                              : "no ACL matches, so it is denied";
 }
 
 std::string verdict_text(const access::Caller& caller, const Action& action, bool is_allowed,
                          const std::string& reason) {
-    return (is_allowed ? "allowed: " : "refused: ") + printable(caller.principal.text()) + ", " +
+    return (is_allowed ? "allowed: " : "denied: ") + printable(caller.principal.text()) + ", " +
            action_text(action) + "\n  " + reason + "\n";
 }
 
@@ -150,14 +150,14 @@ std::string verdict_json(const Action& action, const access::Verdict& verdict) {
                         {"rule", verdict.rule ? rule_json(*verdict.rule) : "null"}});
 }
 
-/// The user whose rights are tested: a named one, or else the caller.
+/// The principal whose privileges are tested: the given user, or else the caller.
 struct Subject {
     std::optional<access::Principal> user;
     std::vector<std::string> groups;
-    std::string host;  ///< empty: as the node sees the command's own
+    std::string host;  ///< if empty, this client's address as the node sees it
 };
 
-/// For a caller who may not see the rules: asks the node what the caller is allowed to do.
+/// Fallback for a caller that may not list ACLs: the node evaluates the caller's access.
 Task<int> test_unseen(Session& session, access::Caller caller, std::vector<Action> actions,
                       bool is_json) {
     std::vector<std::string> objects;
@@ -171,7 +171,7 @@ Task<int> test_unseen(Session& session, access::Caller caller, std::vector<Actio
         is_allowed = is_allowed && verdict.is_allowed;
         objects.push_back(verdict_json(action, verdict));
         lines += verdict_text(caller, action, verdict.is_allowed,
-                              "only who may describe the cluster sees by which rule");
+                              "showing the ACL requires describe on the cluster");
     }
     static_cast<void>(write_out(is_json ? json_array(objects) + "\n" : lines));
     co_return is_allowed ? kOk : kFailed;
@@ -185,7 +185,7 @@ Task<int> test(Session& session, Subject subject, std::vector<Action> actions, b
     access::Policy policy{.is_open_without_rules = true};
     if (subject.user) {
         caller = {.principal = *subject.user, .host = self->caller.host};
-    } else if (self->rights == access::Reason::kSuperUser) {
+    } else if (self->privileges == access::Reason::kSuperUser) {
         policy.super_users.push_back(caller.principal);
     }
     std::ranges::move(subject.groups, std::back_inserter(caller.groups));
@@ -244,13 +244,13 @@ int acl_test(const Invocation& invocation) {
     for (const Action& action : *actions) {
         if (action.pattern == access::PatternType::kLiteral && action.name != access::kWildcard)
             continue;
-        return tell(kUsage, "one " + std::string(name_of(action.type)) +
-                                " is tested at a time: give its whole name");
+        return tell(kUsage, "cannot test a " + std::string(name_of(action.type)) +
+                                " pattern: give a full name");
     }
     Subject subject{.user = {}, .groups = invocation.all("member-of"), .host = {}};
     if (invocation.is_given("user")) {
         subject.user = access::parse_principal(principal_text(invocation.option("user")));
-        if (!subject.user) return tell(kUsage, "say who: --user NAME");
+        if (!subject.user) return tell(kUsage, "invalid principal: use --user NAME");
     }
     if (invocation.is_given("host")) subject.host = access::normal_host(invocation.option("host"));
     const bool is_json = invocation.is_on("json");

@@ -1,4 +1,4 @@
-/// `dlog acl`: rules about which user may do what.
+/// `dlog acl`: adds, deletes, lists and tests ACLs.
 #pragma once
 
 namespace dlog::cli {

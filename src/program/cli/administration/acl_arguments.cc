@@ -16,7 +16,6 @@ namespace dlog::cli {
 namespace {
 
 using access::Operation;
-using access::PatternType;
 using access::Permission;
 using access::ResourceType;
 
@@ -36,7 +35,7 @@ Action resource_of(ResourceType type, std::string name) {
     if (type == ResourceType::kUser) name = principal_text(name);
     Action action{.type = type, .name = std::move(name), .operation = Operation::kAny};
     if (action.name.size() > 1 && action.name.ends_with(access::kWildcard)) {
-        action.pattern = PatternType::kPrefixed;
+        action.pattern = access::PatternType::kPrefixed;
         action.name.pop_back();
     }
     return action;
@@ -51,14 +50,14 @@ std::expected<std::vector<Operation>, std::string> named_operations(const Invoca
     for (const std::string& name : invocation.all("operation")) {
         const std::optional<Operation> operation = access::parse_operation(name);
         if (!operation) {
-            return unexpected("\"" + name + "\" is no operation; `dlog help acl add` lists them");
+            return unexpected("\"" + name + "\" is not an operation; see `dlog help acl add`");
         }
         operations.push_back(*operation);
     }
     return operations;
 }
 
-/// Returns the operations that --produce and --consume stand for, for a resource type.
+/// Returns the operations that --produce and --consume imply for a resource type.
 std::vector<Operation> switched(const Invocation& invocation, ResourceType type) {
     const bool is_written = type == ResourceType::kTopic || type == ResourceType::kTransactionalId;
     const bool is_read = type == ResourceType::kTopic || type == ResourceType::kGroup;
@@ -72,13 +71,14 @@ std::expected<void, std::string> check_operation(const Action& action) {
     const std::span<const Operation> possible = access::operations_on(action.type);
     const bool is_possible = std::ranges::find(possible, action.operation) != possible.end();
     if (action.operation == Operation::kAll || is_possible) return {};
-    std::string text = "there is nothing to " + std::string(name_of(action.operation)) + " in a " +
-                       std::string(name_of(action.type)) + "; possible are all";
+    std::string text = "the operation " + std::string(name_of(action.operation)) +
+                       " is invalid for a " + std::string(name_of(action.type)) +
+                       "; valid operations: all";
     for (const Operation operation : possible) text.append(", ").append(name_of(operation));
     return unexpected(std::move(text));
 }
 
-/// The names behind --allow and --deny.
+/// Returns the principals given with --allow and --deny.
 std::vector<std::pair<std::string, Permission>> named_principals(const Invocation& invocation) {
     std::vector<std::pair<std::string, Permission>> principals;
     for (const std::string& name : invocation.all("allow")) {
@@ -96,7 +96,7 @@ std::expected<std::vector<std::string>, std::string> named_hosts(const Invocatio
         host = access::normal_host(host);
         if (host == access::kWildcard || access::is_normal_address(host)) continue;
         return unexpected("--host " + host +
-                          ": rules compare addresses, such as 192.0.2.10 or 2001:db8::1");
+                          ": expected an IP address, such as 192.0.2.10 or 2001:db8::1");
     }
     return hosts;
 }
@@ -129,16 +129,16 @@ std::expected<std::vector<Action>, std::string> named_actions(const Invocation& 
     DLOG_TRY_ASSIGN(const std::vector<Operation> operations, named_operations(invocation));
     const std::vector<Action> resources = named_resources(invocation);
     if (resources.empty()) {
-        return unexpected("say what it is about: --topic, --group, --cluster, --transactional-id");
+        return unexpected("no resource: use --topic, --group, --cluster or --transactional-id");
     }
     std::vector<Action> actions;
     for (const Action& resource : resources) {
         std::vector<Operation> done = switched(invocation, resource.type);
         done.insert(done.begin(), operations.begin(), operations.end());
         if (done.empty()) {
-            return unexpected("say what is done to " + described(resource) +
-                              ": --operation, --produce (topics, transactional ids) or --consume "
-                              "(topics, groups)");
+            return unexpected("no operation for " + described(resource) +
+                              ": use --operation, --produce (topics, transactional ids) or "
+                              "--consume (topics, groups)");
         }
         for (const Operation operation : done) {
             Action& action = actions.emplace_back(resource);
@@ -151,7 +151,7 @@ std::expected<std::vector<Action>, std::string> named_actions(const Invocation& 
 
 std::expected<std::vector<access::Rule>, std::string> named_rules(const Invocation& invocation) {
     const auto principals = named_principals(invocation);
-    if (principals.empty()) return unexpected("say who: --allow NAME or --deny NAME");
+    if (principals.empty()) return unexpected("no principal: use --allow NAME or --deny NAME");
     DLOG_TRY_ASSIGN(const std::vector<Action> actions, named_actions(invocation));
     DLOG_TRY_ASSIGN(std::vector<std::string> hosts, named_hosts(invocation));
     if (hosts.empty()) hosts.emplace_back(access::kWildcard);
@@ -159,8 +159,7 @@ std::expected<std::vector<access::Rule>, std::string> named_rules(const Invocati
     for (const auto& [principal, permission] : principals) {
         if (principal.starts_with(std::string(access::kGroupType) + ":")) {
             return unexpected(
-                "rules are for users and roles; a group gets a role: dlog role grant "
-                "ROLE " +
+                "ACLs apply only to users and roles; for a group, run: dlog role grant ROLE " +
                 principal);
         }
         for (const Action& action : actions) {
@@ -189,9 +188,9 @@ std::expected<std::vector<access::RuleFilter>, std::string> named_filters(
     DLOG_TRY_ASSIGN(const std::vector<std::string> hosts, named_hosts(invocation));
     const auto principals = named_principals(invocation);
     if (actions.empty() && hosts.empty() && principals.empty()) {
-        return unexpected("say which: in the words of `dlog acl add`, or some of them");
+        return unexpected("no filter: give at least one option of `dlog acl add`");
     }
-    // Each dimension that is left open is one filter that matches all.
+    // Build the cross product of the options. An omitted option stays a wildcard.
     std::vector<access::RuleFilter> filters(1);
     const auto cross = [&filters](const auto& values, auto set) {
         if (values.empty()) return;

@@ -1,4 +1,4 @@
-/// Reads the arguments of `dlog acl` as principals, resources and operations.
+/// Parses the arguments of `dlog acl` into principals, resources and operations.
 #pragma once
 
 #include <expected>
@@ -12,7 +12,7 @@ namespace dlog::cli {
 
 struct Invocation;
 
-/// `ann` is `User:ann`; `Role:analyst` stays as it is.
+/// Turns `ann` into `User:ann`. A name with a type prefix, such as `Role:analyst`, is unchanged.
 [[nodiscard]] std::string principal_text(std::string_view name);
 
 /// One operation on one resource, or on all resources that match a pattern.
@@ -23,19 +23,19 @@ struct Action {
     access::Operation operation = access::Operation::kAll;
 };
 
-/// The resources that the command line names, each with the operation kAny.
+/// Returns the resources on the command line, each with the operation kAny.
 [[nodiscard]] std::vector<Action> named_resources(const Invocation& invocation);
 
-/// The operations of --produce, --consume and --operation. The error is a sentence.
+/// Returns the operations selected by --produce, --consume and --operation, or a usage error.
 [[nodiscard]] std::expected<std::vector<Action>, std::string> named_actions(
     const Invocation& invocation);
 
-/// The rules to add: one for each combination of principal, operation and host.
+/// Returns the ACLs to add: one per combination of principal, operation and host.
 [[nodiscard]] std::expected<std::vector<access::Rule>, std::string> named_rules(
     const Invocation& invocation);
 
-/// Filters for the rules to delete: those that `named_rules` would add. If an option is missing,
-/// its field matches every rule.
+/// Returns filters that match the ACLs `named_rules` would add. An omitted option matches any
+/// value.
 [[nodiscard]] std::expected<std::vector<access::RuleFilter>, std::string> named_filters(
     const Invocation& invocation);
 

@@ -1,4 +1,4 @@
-/// `dlog alerts check`: reads files of rules as a node would, without a node.
+/// `dlog alerts check`: validates rule files offline, with the node's parser.
 #pragma once
 
 namespace dlog::cli {

@@ -17,7 +17,6 @@
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "cli/table.h"
-#include "cli/text.h"
 #include "client/admin/admin.h"
 #include "client/admin/overview.h"
 #include "client/partition_text.h"
@@ -42,7 +41,7 @@ using protocol::ErrorCode;
 using protocol::MetadataResponse;
 using Nodes = ClusterNodes;
 
-/// Between two looks at a node that is drained or filled.
+/// The polling interval while waiting for replicas to move or catch up.
 constexpr Duration kLookAgain = seconds(1);
 
 /// The partitions and the state of one node.
@@ -64,7 +63,7 @@ struct Overview {
     /// The number of partitions with a single replica, and their topics.
     std::size_t single_replica = 0;
     std::set<std::string> single_replica_topics;
-    /// Replicas whose records somebody had changed, by node.
+    /// Replicas that were quarantined because their records had been tampered with, by node.
     std::map<std::int32_t, client::StoredLogs> changed;
 };
 
@@ -114,7 +113,7 @@ std::string state_of(const NodeLine& node) {
     return node.is_up ? "up" : "down";
 }
 
-/// Nodes that may not be asked, or are gone, are passed over.
+/// Collects each node's quarantined replicas. Skips nodes that are down or deny the request.
 Task<void> find_changed(Session& session, Nodes nodes, Overview& overview) {
     for (const auto& node : nodes) {
         if (node.is_fenced) continue;
@@ -130,9 +129,9 @@ std::string changed_text(const Overview& overview) {
     std::string text;
     for (const auto& [node, logs] : overview.changed) {
         for (const auto& [topic, partition] : logs.set_aside) {
-            text += "SOMEBODY HAS CHANGED RECORDS on node " + std::to_string(node) + ", in " +
+            text += "RECORDS WERE TAMPERED WITH on node " + std::to_string(node) + ", in " +
                     client::partition_text(printable(topic), partition) +
-                    ". Its replica began anew from the others; the changed files are in " +
+                    ". The replica was rebuilt from the others; the modified files are in " +
                     printable(logs.set_aside_in) + " until you remove them.\n";
         }
     }
@@ -203,8 +202,8 @@ std::string overview_json(const Overview& overview) {
            '\n';
 }
 
-/// Counts the partitions without a leader or with a replica that is not in sync. If there are none,
-/// counts the missing nodes. Returns an empty text if nothing is missing.
+/// Describes what `--wait` is waiting for: the number of leaderless or under-replicated partitions,
+/// or else of nodes that are down. Returns an empty string if all is healthy.
 std::string missing_in(const Overview& overview) {
     const std::size_t partitions = std::max(overview.under_replicated, overview.without_leader);
     if (partitions > 0) return plural(partitions, "partition");
@@ -220,7 +219,7 @@ Task<int> status(Session& session, bool waits, bool is_json) {
     for (;; co_await port::sleep_for(session.ports.clock, kLookAgain)) {
         auto metadata = co_await ask_metadata(session);
         if (!metadata) co_return tell(metadata.error());
-        auto nodes = co_await ask_nodes(session);
+        auto nodes = co_await describe_nodes(session);
         if (!nodes) co_return tell(nodes.error());
         const auto silent = co_await check_replicas(&session, &*metadata, &*nodes);
         if (!silent) co_return tell(silent.error());
@@ -241,9 +240,9 @@ Task<int> status(Session& session, bool waits, bool is_json) {
     const bool are_all_up =
         std::ranges::all_of(overview.nodes, [](const auto& node) { return node.second.is_up; });
     co_return tell(kOk, plural(overview.without_leader, "partition") + " without a leader\n  " +
-                            (are_all_up ? "if that lasts, the nodes' logs say why"
+                            (are_all_up ? "if this persists, check the node logs"
                                         : "start the nodes that are down") +
-                            "; if data is lost for good, see `dlog cluster rescue --dry-run`");
+                            "; if data is permanently lost, see `dlog cluster recover --dry-run`");
 }
 
 std::expected<std::int32_t, std::string> node_of(const Invocation& invocation) {
@@ -262,7 +261,8 @@ Task<client::Result<void>> alter_node(Session& session, std::int32_t node,
                                   session.deadline());
 }
 
-/// How many replicas the node has, told when it is another number than `told`.
+/// Returns the node's replica count, and prints it if it differs from the last printed count,
+/// `told`.
 std::size_t tell_replicas(const MetadataResponse& metadata, std::int32_t node, std::size_t& told) {
     const Overview overview = overview_of(metadata, {});
     const auto found = overview.nodes.find(node);
@@ -274,14 +274,14 @@ std::size_t tell_replicas(const MetadataResponse& metadata, std::int32_t node, s
 }
 
 Task<int> add_node(Session& session, std::int32_t node, bool waits) {
-    const auto nodes = co_await ask_nodes(session);
+    const auto nodes = co_await describe_nodes(session);
     if (!nodes) co_return tell(nodes.error());
     const std::size_t others = count_up(*nodes, node);
     if (count_up(*nodes, -1) == others) {
         co_return tell(kFailed, "node " + std::to_string(node) +
-                                    " is not there: start it with --node-id " +
+                                    " is not running: start it with --node-id " +
                                     std::to_string(node) +
-                                    " and a --cluster-nodes that names it and one of the others");
+                                    " and --cluster-nodes listing it and an existing node");
     }
     if (others == 0) {
         co_return tell(kFailed, "there is no other node to take replicas from");
@@ -291,7 +291,7 @@ Task<int> add_node(Session& session, std::int32_t node, bool waits) {
     if (!set) co_return tell(set.error());
     std::size_t told = SIZE_MAX;
     while (waits) {
-        // The node itself may hear of the setting a moment later.
+        // The new setting may take a moment to reach the node.
         co_await port::sleep_for(session.ports.clock, kLookAgain);
         const auto is_going_on = co_await has_node_flag(session, node, kFilling);
         if (!is_going_on) co_return tell(is_going_on.error());
@@ -304,7 +304,7 @@ Task<int> add_node(Session& session, std::int32_t node, bool waits) {
     co_return kOk;
 }
 
-/// Why the node's replicas have nowhere to go; empty when they have.
+/// Returns the reason why the node cannot be drained, or an empty string if it can.
 std::string fault_of_draining(const MetadataResponse& metadata, const Nodes& nodes,
                               std::int32_t node) {
     const std::size_t others = count_up(nodes, node);
@@ -325,7 +325,7 @@ std::string fault_of_draining(const MetadataResponse& metadata, const Nodes& nod
 Task<int> drain(Session& session, std::int32_t node, bool waits) {
     const auto before = co_await ask_metadata(session);
     if (!before) co_return tell(before.error());
-    const auto nodes = co_await ask_nodes(session);
+    const auto nodes = co_await describe_nodes(session);
     if (!nodes) co_return tell(nodes.error());
     const std::string fault = fault_of_draining(*before, *nodes, node);
     if (!fault.empty()) co_return tell(kFailed, fault);
@@ -362,7 +362,7 @@ Task<int> remove_node(Session& session, std::int32_t node) {
         if (metadata && overview_of(*metadata, {}).without_leader > 0) {
             text +=
                 "\n  some partitions have no leader; if the node is lost, run `dlog cluster "
-                "rescue` first";
+                "recover` first";
         }
         co_return tell(kFailed, text);
     }
@@ -370,8 +370,8 @@ Task<int> remove_node(Session& session, std::int32_t node) {
     co_return kOk;
 }
 
-/// To the level of the node that answers: another one that does not understand it is named in the
-/// refusal.
+/// Raises the feature level to the highest that the responding node supports. If another node does
+/// not support that level, the error names it.
 Task<int> upgrade(Session& session) {
     const protocol::ApiVersionsRequest question{.client_software_name = "dlog",
                                                 .client_software_version = DLOG_VERSION};
@@ -388,7 +388,7 @@ Task<int> upgrade(Session& session) {
     const std::int16_t present =
         level_of(versions->message.finalized_features,
                  &protocol::ApiVersionsResponse::FinalizedFeatureKey::max_version_level);
-    if (latest == 0) co_return tell(kFailed, "the server is not dlog: it names no level");
+    if (latest == 0) co_return tell(kFailed, "the server is not DLog: it has no feature level");
     if (present < latest) {
         protocol::UpdateFeaturesRequest request;
         request.feature_updates.push_back(
@@ -396,7 +396,7 @@ Task<int> upgrade(Session& session) {
         const auto answer = co_await session.cluster.call_any(request, session.deadline());
         if (!answer) co_return tell(answer.error());
         if (answer->message.error_code != ErrorCode::kNone) {
-            co_return tell(kFailed, answer->message.error_message.value_or("it was refused"));
+            co_return tell(kFailed, answer->message.error_message.value_or("upgrade rejected"));
         }
     }
     static_cast<void>(write_out(
@@ -431,7 +431,7 @@ Task<int> balance(Session& session) {
     co_return tell(kFailed, failures);
 }
 
-/// The part of the cluster's state that says where replicas lie.
+/// Rebuilds the replica placement part of the cluster metadata in `state`.
 void rebuild(const MetadataResponse& metadata, const Nodes& nodes, metadata::State& state) {
     for (const auto& node : nodes) {
         metadata::NodeRecord record;
@@ -454,7 +454,7 @@ void rebuild(const MetadataResponse& metadata, const Nodes& nodes, metadata::Sta
     }
 }
 
-/// Adds the topics' settings for replication. Leaves out settings that a server does not know.
+/// Adds the topics' replication settings to `state`, except those that the server does not support.
 Task<client::Result<void>> add_configs(Session& session, metadata::State& state) {
     protocol::DescribeConfigsRequest request;
     for (const auto& [name, topic] : state.topics()) {
@@ -489,7 +489,7 @@ std::string percent(double probability) {
 Task<int> loss(Session& session, bool is_json) {
     const auto answer = co_await ask_metadata(session);
     if (!answer) co_return tell(answer.error());
-    const auto nodes = co_await ask_nodes(session);
+    const auto nodes = co_await describe_nodes(session);
     if (!nodes) co_return tell(nodes.error());
     metadata::State state;
     rebuild(*answer, *nodes, state);
@@ -506,8 +506,8 @@ Task<int> loss(Session& session, bool is_json) {
                                      {"random", std::to_string(line.random)}}));
     }
     const std::string text =
-        "The probability that records are lost with all of their replicas when " +
-        std::string("so many nodes are lost at once\n(nodes=") + std::to_string(report.nodes) +
+        "The probability of losing all replicas of some records when " +
+        std::string("several nodes fail at once\n(nodes=") + std::to_string(report.nodes) +
         " partitions=" + std::to_string(report.partitions) +
         " sets of replicas=" + std::to_string(report.replica_sets) + "):\n" + table_text(rows);
     static_cast<void>(write_out(is_json ? json_array(lines) + '\n' : text));

@@ -1,4 +1,4 @@
-/// `dlog cluster`: the nodes of a cluster and what they hold.
+/// `dlog cluster`: cluster status, membership and replica placement.
 #pragma once
 
 namespace dlog::cli {

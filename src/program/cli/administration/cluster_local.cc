@@ -1,4 +1,4 @@
-/// `dlog cluster local`: the nodes of a cluster as child processes, for trying it on one machine.
+/// `dlog cluster local`: runs a test cluster on one machine, with the nodes as child processes.
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -34,28 +34,27 @@ namespace dlog::cli {
 
 namespace {
 
-/// Ports of the nodes for each other, for PostgreSQL's clients and for HTTP, from those for
-/// Kafka's.
+/// Offsets of the inter-node, PostgreSQL and HTTP ports from a node's Kafka port.
 constexpr int kClusterPorts = 100;
 constexpr int kPostgresPorts = 300;
 constexpr int kHttpPorts = 552;
 constexpr int kNodesMax = 50;
-constexpr int kPortMost = 65'535 - kHttpPorts - kNodesMax;
-/// Between two ranges of ports that are looked at.
+constexpr int kPortMax = 65'535 - kHttpPorts - kNodesMax;
+/// The step between base ports when searching for a free range.
 constexpr int kPortStep = 1000;
 
 struct LocalClusterPlan {
     int nodes = 3;
     int port = 9092;
-    std::string folder;
+    std::string dir;
 };
 
 std::expected<LocalClusterPlan, std::string> local_cluster_plan(const Invocation& invocation) {
-    LocalClusterPlan plan{.folder = invocation.option("data-dir")};
+    LocalClusterPlan plan{.dir = invocation.option("data-dir")};
     DLOG_TRY_ASSIGN(const std::int64_t nodes,
                     whole_number("nodes", invocation.option("nodes"), 1, kNodesMax));
     DLOG_TRY_ASSIGN(const std::int64_t port,
-                    whole_number("port", invocation.option("port"), 1, kPortMost));
+                    whole_number("port", invocation.option("port"), 1, kPortMax));
     plan.nodes = static_cast<int>(nodes);
     plan.port = static_cast<int>(port);
     return plan;
@@ -66,14 +65,14 @@ std::string local(int port) {
 }
 
 std::string secret_file(const LocalClusterPlan& plan) {
-    return plan.folder + "/secret";
+    return plan.dir + "/secret";
 }
 
-/// Makes the nodes' secret, which stays for the next start. The error is a sentence.
+/// Creates the cluster secret file, unless an earlier run created it.
 std::expected<void, std::string> make_secret(const LocalClusterPlan& plan) {
     const std::string path = secret_file(plan);
     std::error_code error;
-    std::filesystem::create_directories(plan.folder, error);
+    std::filesystem::create_directories(plan.dir, error);
     const int file = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (file < 0 && errno == EEXIST) return {};
     const std::string line = tls::make_cluster_secret() + "\n";
@@ -98,7 +97,7 @@ std::vector<std::string> command_of(const LocalClusterPlan& plan, int node) {
             "--node-id",
             number,
             "--data-dir",
-            plan.folder + "/" + number,
+            plan.dir + "/" + number,
             "--listen",
             local(plan.port + node - 1),
             "--http",
@@ -124,7 +123,7 @@ std::vector<int> ports_of(const LocalClusterPlan& plan) {
 bool is_free(int port) {
     const int probe = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (probe < 0) return false;
-    // Connections that have ended do not count.
+    // Ignore connections in TIME_WAIT.
     const int yes = 1;
     ::setsockopt(probe, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof(yes));
     sockaddr_in address{};
@@ -136,26 +135,26 @@ bool is_free(int port) {
     return bound == 0;
 }
 
-/// Why the nodes cannot start, and what can be done; empty if they can. A cluster whose nodes are
-/// not all there waits for the others and never forms.
+/// Returns why the nodes cannot start, with a hint, or an empty string if they can. This is checked
+/// first because a cluster with a missing node waits forever to form.
 std::string fault_of(const LocalClusterPlan& plan) {
     for (int node = 1; node <= plan.nodes; ++node) {
-        const std::string folder = plan.folder + "/" + std::to_string(node);
-        const std::string owner = server::pid_of_running_node(folder);
+        const std::string dir = plan.dir + "/" + std::to_string(node);
+        const std::string owner = server::pid_of_running_node(dir);
         if (owner.empty()) continue;
-        return "a node (process " + owner + ") is using " + folder +
-               " already\n  stop it first, or choose another folder with --data-dir";
+        return "a node (process " + owner + ") is using " + dir +
+               " already\n  stop it first, or choose another directory with --data-dir";
     }
     const std::vector<int> ports = ports_of(plan);
     const auto taken = std::ranges::find_if_not(ports, is_free);
     if (taken == ports.end()) return {};
-    std::string fault = "port " + std::to_string(*taken) + " is taken, perhaps by another node";
-    for (LocalClusterPlan other = plan; other.port + kPortStep <= kPortMost;) {
+    std::string fault = "port " + std::to_string(*taken) + " is in use, perhaps by another node";
+    for (LocalClusterPlan other = plan; other.port + kPortStep <= kPortMax;) {
         other.port += kPortStep;
         if (!std::ranges::all_of(ports_of(other), is_free)) continue;
-        return fault + "\n  these are free: --port " + std::to_string(other.port);
+        return fault + "\n  use a free port range: --port " + std::to_string(other.port);
     }
-    return fault + "\n  choose others with --port";
+    return fault + "\n  choose another port with --port";
 }
 
 /// The signals that this command waits for. They stay blocked, so that none is missed.
@@ -166,7 +165,8 @@ sigset_t awaited_signals() {
     return signals;
 }
 
-/// Starts nodes in process groups of their own: Ctrl-C reaches this command only, which stops them.
+/// Starts each node in its own process group, so that Ctrl-C reaches only this command, which then
+/// stops the nodes.
 class Starter {
   public:
     Starter() {
@@ -187,7 +187,7 @@ class Starter {
         ::posix_spawnattr_destroy(&attributes_);
     }
 
-    /// The error number if the node cannot be started.
+    /// Returns the process id, or errno if the node cannot be started.
     std::expected<pid_t, int> start(std::vector<std::string> words) const {
         std::vector<char*> arguments;
         for (std::string& word : words) arguments.push_back(word.data());
@@ -204,14 +204,14 @@ class Starter {
     posix_spawn_file_actions_t actions_;
 };
 
-/// The numbers of the nodes, by process.
+/// Maps process ids to node ids.
 using NodeProcesses = std::map<pid_t, int>;
 
 void stop(const NodeProcesses& nodes) {
     for (const auto& [pid, node] : nodes) ::kill(pid, SIGTERM);
 }
 
-/// Stops the nodes at the first signal; at the second they end at once.
+/// Waits for all nodes to exit. The first signal stops them gracefully, the second immediately.
 void await_end(NodeProcesses& nodes, bool is_stopping) {
     const sigset_t signals = awaited_signals();
     while (!nodes.empty()) {
@@ -223,7 +223,7 @@ void await_end(NodeProcesses& nodes, bool is_stopping) {
         for (pid_t pid = 0; (pid = ::waitpid(-1, nullptr, WNOHANG)) > 0;) {
             const auto ended = nodes.extract(pid);
             if (!ended || is_stopping) continue;
-            std::fprintf(stderr, "dlog: node %d has ended\n", ended.mapped());
+            std::fprintf(stderr, "dlog: node %d exited\n", ended.mapped());
         }
     }
 }
@@ -256,7 +256,7 @@ int cluster_local(const Invocation& invocation) {
         nodes.emplace(*pid, node);
         bootstrap += (bootstrap.empty() ? "" : ",") + local(plan->port + node - 1);
     }
-    std::fprintf(stderr, "dlog: %zu nodes for clients of %s; Ctrl-C stops them\n", nodes.size(),
+    std::fprintf(stderr, "dlog: %zu nodes listening on %s; Ctrl-C stops them\n", nodes.size(),
                  bootstrap.c_str());
     await_end(nodes, false);
     return kOk;

@@ -4,7 +4,6 @@
 #include <cstdio>
 #include <iterator>
 #include <map>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -17,7 +16,6 @@
 #include "cli/prompt.h"
 #include "cli/session.h"
 #include "cli/table.h"
-#include "cli/text.h"
 #include "client/admin/groups.h"
 #include "client/partition_text.h"
 #include "port/clock.h"
@@ -35,15 +33,15 @@ using Lines = std::vector<Line>;
 
 constexpr std::string_view kOffsetsTopic = "__consumer_offsets";
 constexpr std::string_view kTransactionsTopic = "__transaction_state";
-/// An election of a controller ends well within this time, if it can end.
+/// A controller election that can succeed finishes well within this time.
 constexpr Duration kControllerPatience = seconds(3);
-constexpr Duration kRescueRetryInterval = milliseconds(200);
-/// The partitions stay without a leader while the groups are read.
+constexpr Duration kRecoveryRetryInterval = milliseconds(200);
+/// Limits the time to read group offsets, during which the partitions stay leaderless.
 constexpr Duration kGroupsPatience = seconds(10);
 
 constexpr std::string_view kWithoutController =
-    "\n  if the other nodes can come back, start them: then nothing is lost"
-    "\n  if not, stop a node that is left, and run there: dlog cluster rescue --data-dir FOLDER";
+    "\n  if possible, restart the other nodes: then no data is lost\n  otherwise, stop a surviving "
+    "node and run on it: dlog cluster recover --data-dir DIR";
 
 bool is_fine(const Line& line) {
     return line.error_code == ErrorCode::kNone;
@@ -53,8 +51,9 @@ std::string place_of(const Line& line) {
     return client::partition_text(printable(line.topic), line.partition_index);
 }
 
-/// The error is the exit code, and has been told.
-Task<std::expected<Lines, int>> request_rescue(Session* session, RescuePartitionsRequest request) {
+/// On failure, prints the error and returns the exit code.
+Task<std::expected<Lines, int>> request_recovery(Session* session,
+                                                 RescuePartitionsRequest request) {
     const Instant patience =
         session->ports.clock.now() + std::min(session->timeout, kControllerPatience);
     while (true) {
@@ -66,15 +65,15 @@ Task<std::expected<Lines, int>> request_rescue(Session* session, RescuePartition
             co_return unexpected(tell(
                 client::broker_error(response.error_code, response.error_message.value_or(""))));
         }
-        if (!co_await session->cluster.wait(kRescueRetryInterval, patience)) {
+        if (!co_await session->cluster.wait(kRecoveryRetryInterval, patience)) {
             co_return unexpected(
                 tell(kFailed, "the cluster has no controller" + std::string(kWithoutController)));
         }
     }
 }
 
-/// Rescues the partitions of `plan`, and appends their outcomes. A partition is refused if it would
-/// lose more than the plan has said.
+/// Recovers the partitions in `plan` and appends the results to `outcomes`. The controller rejects
+/// a partition that would lose more records than the plan showed.
 Task<std::expected<void, int>> carry_out(Session* session, Lines plan, Lines* outcomes) {
     RescuePartitionsRequest request;
     request.partitions.emplace();
@@ -88,14 +87,14 @@ Task<std::expected<void, int>> carry_out(Session* session, Lines plan, Lines* ou
         }
     }
     if (request.partitions->empty()) co_return {};
-    DLOG_CO_TRY_ASSIGN(Lines lines, co_await request_rescue(session, std::move(request)));
+    DLOG_CO_TRY_ASSIGN(Lines lines, co_await request_recovery(session, std::move(request)));
     std::ranges::move(lines, std::back_inserter(*outcomes));
     co_return {};
 }
 
-// Consumer groups.
+// The functions below reset consumer group offsets after a recovery.
 
-/// A group's offset that lies behind the end of a rescued partition.
+/// A committed group offset that is beyond the end of a recovered partition.
 struct Overrun {
     std::string group;
     client::CommittedOffset committed;
@@ -122,18 +121,19 @@ Task<client::Result<GroupOffsets>> read_groups_once(Session* session, Instant de
     co_return all;
 }
 
-/// Metadata goes on naming a lost node for a moment, and coordinators may still load their groups.
+/// Retries, because metadata briefly still lists a lost node and coordinators may still be loading.
 Task<client::Result<GroupOffsets>> read_groups(Session* session) {
     const Instant deadline = groups_deadline(*session);
     while (true) {
         auto groups = co_await read_groups_once(session, deadline);
         if (groups || !groups.error().is_retriable()) co_return groups;
-        if (!co_await session->cluster.wait(kRescueRetryInterval, deadline)) co_return groups;
+        if (!co_await session->cluster.wait(kRecoveryRetryInterval, deadline)) co_return groups;
     }
 }
 
-/// Without this a consumer that does not check leader epochs would skip as many new records as were
-/// lost. The coordinator refuses it for a group that has members.
+/// Resets group offsets to the recovered log ends. Otherwise a consumer that does not check leader
+/// epochs would skip as many new records as were lost. The coordinator rejects the reset for a
+/// group that has members.
 Task<std::vector<Overrun>> move_groups_back(Session* session, GroupOffsets groups,
                                             const Lines* outcomes) {
     std::map<std::pair<std::string, std::int32_t>, std::int64_t> ends;
@@ -162,7 +162,7 @@ Task<std::vector<Overrun>> move_groups_back(Session* session, GroupOffsets group
     co_return overruns;
 }
 
-// Output.
+// The functions below format the command's output.
 
 std::string id_text(std::int32_t number) {
     return std::to_string(number);
@@ -170,7 +170,7 @@ std::string id_text(std::int32_t number) {
 
 std::string table_of(const Lines& lines) {
     std::vector<std::vector<std::string>> rows{
-        {"topic", "partition", "replicas", "no answer", "goes on with", "may lose"}};
+        {"topic", "partition", "replicas", "unreachable", "new leader", "may lose"}};
     CoordinatorRows left_out;
     for (const Line& line : lines) {
         if (!is_fine(line) || left_out.take(line.topic)) continue;
@@ -184,8 +184,8 @@ std::string table_of(const Lines& lines) {
     return (rows.size() == 1 ? "" : table_text(std::move(rows))) + left_out.text();
 }
 
-/// The consequences that the table does not show.
-std::string rescue_warnings(const Lines& lines) {
+/// Returns warnings about consequences that the table does not show.
+std::string recovery_warnings(const Lines& lines) {
     std::string text;
     bool loses_offsets = false;
     bool loses_transactions = false;
@@ -196,58 +196,58 @@ std::string rescue_warnings(const Lines& lines) {
         if (line.is_verified) {
             text += place_of(line) +
                     " is verified: if records are lost, their receipts prove that the log was "
-                    "changed, and auditors and witnesses will say so.\n";
+                    "changed, and auditors and witnesses will report it.\n";
         }
         if (line.open_transaction >= 0) {
-            text += place_of(line) + " has a transaction that is open since offset " +
+            text += place_of(line) + " has an open transaction from offset " +
                     std::to_string(line.open_transaction) +
-                    ". If its end is lost, `dlog txn find-hanging " + printable(line.topic) +
+                    ". If its end marker is lost, `dlog txn find-hanging " + printable(line.topic) +
                     "` shows it.\n";
         }
     }
-    if (loses_offsets) text += "Groups may lose their last commits, and read records again.\n";
+    if (loses_offsets) text += "Groups may lose their last commits and reprocess records.\n";
     if (loses_transactions) {
-        text += "The last transactions may be committed in some of their partitions only.\n";
+        text += "Recent transactions may be committed in only some of their partitions.\n";
     }
     return text;
 }
 
-std::string refusals_of(const Lines& lines) {
+std::string rejections_of(const Lines& lines) {
     std::string text;
     for (const Line& line : lines) {
         if (is_fine(line)) continue;
         const bool has_quorum = line.error_code == ErrorCode::kElectionNotNeeded;
-        text += place_of(line) +
-                (has_quorum ? " has a quorum again, and is left as it is."
-                            : " cannot be rescued. " + printable(line.error_message.value_or("")));
+        text += place_of(line) + (has_quorum ? " has a quorum again and is unchanged."
+                                             : " cannot be recovered. " +
+                                                   printable(line.error_message.value_or("")));
         text += '\n';
     }
     return text;
 }
 
-std::string rescue_plan_text(const Lines& lines) {
-    if (lines.empty()) return "no partition needs a rescue\n";
+std::string recovery_plan_text(const Lines& lines) {
+    if (lines.empty()) return "no partition needs recovery\n";
     return plural(lines.size(), "partition") + " without a quorum:\n" + table_of(lines) +
-           rescue_warnings(lines) + refusals_of(lines);
+           recovery_warnings(lines) + rejections_of(lines);
 }
 
 std::string outcome_text(const Lines& lines, const std::vector<Overrun>& overruns) {
     const auto rescued = static_cast<std::size_t>(std::ranges::count_if(lines, is_fine));
-    std::string text = "rescued " + plural(rescued, "partition") + '\n' + refusals_of(lines);
+    std::string text = "recovered " + plural(rescued, "partition") + '\n' + rejections_of(lines);
     for (const Overrun& one : overruns) {
         text += client::partition_text(printable(one.committed.topic), one.committed.partition) +
                 " has lost at least " + plural(static_cast<std::size_t>(one.lost()), "record") +
                 ": the group " + printable(one.group) + " had read up to offset " +
                 std::to_string(one.committed.offset.value) +
-                (one.is_moved ? ". It goes on at offset " + std::to_string(one.end) + ".\n"
-                              : ". Its offset was not changed; `dlog group reset` does that.\n");
+                (one.is_moved ? ". It resumes at offset " + std::to_string(one.end) + ".\n"
+                              : ". Its offset was not changed; use `dlog group reset`.\n");
     }
     if (rescued == 0) return text;
     return text +
-           "Nodes that come back copy the rescued partitions again. They count the lost records in "
-           "their logs, and keep them in lost/ in their data folders.\n"
-           "For each node that will not come back, run `dlog cluster remove NODE` now: until then "
-           "new topics may be placed on it, and have no leader.\n";
+           "Returning nodes copy the recovered partitions again. They log the number of lost "
+           "records and keep them in lost/ in their data directories.\nRun `dlog cluster remove "
+           "NODE` now for each node that will not return: until then, new topics may be placed on "
+           "it and have no leader.\n";
 }
 
 std::string line_json(const Line& line) {
@@ -283,11 +283,11 @@ std::string result_json(bool is_done, const Lines& lines, const std::vector<Over
            '\n';
 }
 
-// The command.
+// The functions below run `dlog cluster recover`.
 
-Task<int> rescue_planned(Session* session, Lines plan, bool is_json) {
-    // The coordinators of groups come first. So the groups are read while no consumer can commit an
-    // offset of the rescued logs yet.
+Task<int> recover_planned(Session* session, Lines plan, bool is_json) {
+    // Recover __consumer_offsets first, so that group offsets can be read before any consumer can
+    // commit an offset in the other recovered logs.
     Lines offsets;
     Lines others;
     for (Line& line : plan) {
@@ -301,8 +301,8 @@ Task<int> rescue_planned(Session* session, Lines plan, bool is_json) {
         if (auto read = co_await read_groups(session)) {
             groups = *std::move(read);
         } else {
-            (void)tell(kFailed, "the offsets of groups are not checked: " + read.error().text() +
-                                    "\n  `dlog group describe` shows them, and their ends");
+            (void)tell(kFailed, "cannot check consumer group offsets: " + read.error().text() +
+                                    "\n  check them with `dlog group describe`");
         }
     }
     if (done) done = co_await carry_out(session, std::move(others), &outcomes);
@@ -316,11 +316,11 @@ Task<int> rescue_planned(Session* session, Lines plan, bool is_json) {
     co_return is_any_left ? tell(kFailed, "some partitions are still without a quorum") : kOk;
 }
 
-Task<int> rescue_partitions(Session* session, std::vector<std::string> topics, RescueMode mode) {
+Task<int> rescue_partitions(Session* session, std::vector<std::string> topics, RecoveryMode mode) {
     RescuePartitionsRequest request;
     request.is_dry_run = true;
     request.partitions.reset();
-    auto plan = co_await request_rescue(session, std::move(request));
+    auto plan = co_await request_recovery(session, std::move(request));
     if (!plan) co_return plan.error();
     if (!topics.empty()) {
         const auto known = co_await session->cluster.all_topics(session->deadline());
@@ -338,17 +338,17 @@ Task<int> rescue_partitions(Session* session, std::vector<std::string> topics, R
     }
     const bool is_possible = std::ranges::any_of(*plan, is_fine);
     if (mode.is_dry_run || !is_possible) {
-        (void)write_out(mode.is_json ? result_json(false, *plan, {}) : rescue_plan_text(*plan));
+        (void)write_out(mode.is_json ? result_json(false, *plan, {}) : recovery_plan_text(*plan));
         if (mode.is_dry_run || plan->empty()) co_return kOk;
-        co_return tell(kFailed, "no partition can be rescued");
+        co_return tell(kFailed, "no partition can be recovered");
     }
-    if (!mode.is_json) (void)write_out(rescue_plan_text(*plan));
-    if (mode.is_json && mode.asks) std::fputs(rescue_plan_text(*plan).c_str(), stderr);
+    if (!mode.is_json) (void)write_out(recovery_plan_text(*plan));
+    if (mode.is_json && mode.asks) std::fputs(recovery_plan_text(*plan).c_str(), stderr);
     if (mode.asks) {
-        const auto agreed = confirm("Nothing is lost if the nodes come back instead. Rescue?");
+        const auto agreed = confirm("No data is lost if the nodes restart instead. Recover?");
         if (!agreed) co_return tell(kFailed, agreed.error());
     }
-    co_return co_await rescue_planned(session, *std::move(plan), mode.is_json);
+    co_return co_await recover_planned(session, *std::move(plan), mode.is_json);
 }
 
 }  // namespace
@@ -362,19 +362,20 @@ bool CoordinatorRows::take(std::string_view topic) {
 std::string CoordinatorRows::text() const {
     if (count_ == 0) return "";
     return "  " + plural(count_, "partition") +
-           " with the state of groups and transactions: --json has the details\n";
+           " of group and transaction state: use --json for details\n";
 }
 
-int cluster_rescue(const Invocation& invocation) {
-    const RescueMode mode{.is_dry_run = invocation.is_on("dry-run"),
-                          .asks = !invocation.is_on("yes"),
-                          .is_json = invocation.is_on("json")};
-    if (invocation.is_given("data-dir")) return rescue_folder(invocation, mode);
+int cluster_recover(const Invocation& invocation) {
+    const RecoveryMode mode{.is_dry_run = invocation.is_on("dry-run"),
+                            .asks = !invocation.is_on("yes"),
+                            .is_json = invocation.is_on("json")};
+    if (invocation.is_given("data-dir")) return rescue_dir(invocation, mode);
     const int exit_code = run_session(invocation, [&](Session& session) {
         return rescue_partitions(&session, invocation.arguments, mode);
     });
     if (exit_code != kUnreachable) return exit_code;
-    // Without a controller a node waits for one before it answers, and before it starts to serve.
+    // Without a controller, a node neither responds nor finishes starting, so it appears
+    // unreachable.
     return tell(exit_code, "the cluster may have no controller" + std::string(kWithoutController));
 }
 

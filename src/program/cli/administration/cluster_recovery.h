@@ -1,5 +1,5 @@
-/// `dlog cluster rescue`: partitions, or a whole cluster, go on although most of their nodes are
-/// lost.
+/// `dlog cluster recover`: unclean recovery of partitions, or of a whole cluster, after most of
+/// their nodes are lost.
 #pragma once
 
 #include <cstddef>
@@ -10,28 +10,28 @@ namespace dlog::cli {
 
 struct Invocation;
 
-[[nodiscard]] int cluster_rescue(const Invocation& invocation);
+[[nodiscard]] int cluster_recover(const Invocation& invocation);
 
-/// The flags that both kinds of rescue have.
-struct RescueMode {
+/// The flags shared by partition recovery and controller recovery.
+struct RecoveryMode {
     bool is_dry_run = false;
     bool asks = true;
     bool is_json = false;
 };
 
-/// Counts the partitions of the coordinators' topics, whose hundred rows would hide all others.
+/// Summarizes the partitions of the coordinator topics, whose hundred rows would swamp the table.
 class CoordinatorRows {
   public:
-    /// Returns true if the row is counted, and is to be left out of the table.
+    /// Counts the row and returns true if it should be omitted from the table.
     [[nodiscard]] bool take(std::string_view topic);
-    /// A line for below the table. Empty if no row was left out.
+    /// Returns the summary line, or an empty string if no row was omitted.
     [[nodiscard]] std::string text() const;
 
   private:
     std::size_t count_ = 0;
 };
 
-/// `dlog cluster rescue --data-dir`.
-[[nodiscard]] int rescue_folder(const Invocation& invocation, RescueMode mode);
+/// `dlog cluster recover --data-dir`.
+[[nodiscard]] int rescue_dir(const Invocation& invocation, RecoveryMode mode);
 
 }  // namespace dlog::cli

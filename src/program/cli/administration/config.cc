@@ -23,7 +23,7 @@ namespace {
 std::expected<client::ConfigTarget, std::string> config_target(const Invocation& invocation) {
     if (invocation.is_given("topic") == invocation.is_given("broker")) {
         return unexpected(
-            "say whose settings: --topic NAME, --broker ID, or --broker default for every node");
+            "no target: use --topic NAME, --broker ID, or --broker default for all nodes");
     }
     if (invocation.is_given("topic")) {
         return client::ConfigTarget{client::ConfigTarget::Kind::kTopic, invocation.option("topic")};
@@ -35,7 +35,7 @@ std::expected<client::ConfigTarget, std::string> config_target(const Invocation&
 
 struct GetPlan {
     client::ConfigTarget target;
-    std::vector<std::string> names;  ///< Empty: all that are not at their defaults.
+    std::vector<std::string> names;  ///< If empty, all non-default settings.
     bool shows_all = false;
     bool is_json = false;
 
@@ -50,7 +50,7 @@ std::string setting_line(const client::Setting& setting) {
            std::string(client::origin_name(setting.origin)) + ")\n";
 }
 
-/// The first of `names` that is no setting there.
+/// Returns the first of `names` that is not in `settings`, or an empty string.
 std::string absent_name(const std::vector<std::string>& names,
                         const std::vector<client::Setting>& settings) {
     for (const std::string& name : names) {
@@ -76,7 +76,7 @@ port::Task<int> print_settings(Session& session, GetPlan plan) {
         co_await client::describe_settings(session.cluster, plan.target, session.deadline());
     if (!settings) co_return tell(plan.target.text(), settings.error());
     const std::string absent = absent_name(plan.names, *settings);
-    // The default for every node lists only settings that are set, so a missing one is no error.
+    // The cluster-wide defaults list only settings that are set, so a missing one is not an error.
     if (!absent.empty() && !plan.target.name.empty()) {
         co_return tell(kFailed, printable(absent_text(absent, plan.target, *settings)));
     }

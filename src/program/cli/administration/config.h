@@ -1,4 +1,4 @@
-/// `dlog config …`.
+/// `dlog config`: shows and changes topic and node settings.
 #pragma once
 
 namespace dlog::cli {

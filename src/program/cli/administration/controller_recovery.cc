@@ -1,5 +1,5 @@
-/// `dlog cluster rescue --data-dir`: a node that does not run becomes the only controller of its
-/// cluster (control/controller_recovery.h).
+/// `dlog cluster recover --data-dir`: makes a stopped node the only controller of its cluster
+/// (control/controller_recovery.h).
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -16,7 +16,6 @@
 #include "cli/prompt.h"
 #include "cli/session.h"
 #include "cli/table.h"
-#include "cli/text.h"
 #include "control/controller_recovery.h"
 #include "reactor/reactor.h"
 
@@ -24,18 +23,18 @@ namespace dlog::cli {
 
 namespace {
 
-using control::FolderSurvey;
+using control::DirectorySurvey;
 
 std::string node_text(NodeId node) {
     return std::to_string(node.value);
 }
 
-std::string survey_text(const FolderSurvey& survey) {
+std::string survey_text(const DirectorySurvey& survey) {
     const std::string node = "node " + node_text(survey.node);
-    std::vector<std::vector<std::string>> rows{{"topic", "partition", "replicas", "ends here at"}};
+    std::vector<std::vector<std::string>> rows{{"topic", "partition", "replicas", "local end"}};
     std::size_t elsewhere = 0;
     CoordinatorRows left_out;
-    for (const FolderSurvey::Partition& one : survey.partitions) {
+    for (const DirectorySurvey::Partition& one : survey.partitions) {
         if (!one.end) ++elsewhere;
         if (left_out.take(one.topic)) continue;
         rows.push_back({one.topic, std::to_string(one.number), joined(one.replicas, ","),
@@ -47,29 +46,29 @@ std::string survey_text(const FolderSurvey& survey) {
     text += "Its copy of the cluster's metadata ends in epoch " +
             std::to_string(survey.metadata_epoch.value) + " at offset " +
             std::to_string(survey.metadata_end.value) +
-            ". If several nodes are left, rescue only the one with the highest epoch, and then the "
-            "highest offset.\nA rescue makes " +
+            ". If several nodes survive, recover only the one with the highest epoch, then the "
+            "highest offset.\nRecovery makes " +
             node +
-            " the only controller. Later changes of topics, settings, users and rules are lost, "
-            "also if other nodes have them.\n";
+            " the only controller. Later changes to topics, settings, users and ACLs are lost, "
+            "even if other nodes have them.\n";
     if (elsewhere > 0) {
-        text += "This folder has no records of " + plural(elsewhere, "partition") +
-                ". They are lost unless one of their nodes is left.\n";
+        text += "This directory has no records of " + plural(elsewhere, "partition") +
+                ". They are lost unless another replica survives.\n";
     }
     if (survey.is_refilling) {
-        text += "The node was still copying from the others, so it may lack much.\n";
+        text += "The node was still rebuilding its replicas and may lack many records.\n";
     }
     if (survey.has_encrypted_topics) {
         text +=
-            "Topics with encryption=per-key need most nodes: they work again when the lost nodes "
-            "are back or removed. Repeat the last `dlog forget`, which this node may have "
-            "missed.\n";
+            "Topics with encryption=per-key need a majority of nodes, and are unavailable until "
+            "the lost nodes return or are removed. Repeat the last `dlog forget`, which this node "
+            "may have missed.\n";
     }
     return text;
 }
 
-std::string survey_json(const FolderSurvey& survey, bool is_done) {
-    const auto partition_json = [](const FolderSurvey::Partition& one) {
+std::string survey_json(const DirectorySurvey& survey, bool is_done) {
+    const auto partition_json = [](const DirectorySurvey::Partition& one) {
         return json_object({{"topic", json_string(one.topic)},
                             {"partition", std::to_string(one.number)},
                             {"replicas", json_array(one.replicas, node_text)},
@@ -86,52 +85,52 @@ std::string survey_json(const FolderSurvey& survey, bool is_done) {
            '\n';
 }
 
-port::Task<int> rescue_directory(port::Ports ports, std::string folder, RescueMode mode) {
-    const auto survey = co_await control::survey_folder(ports, folder);
+port::Task<int> recover_directory(port::Ports ports, std::string dir, RecoveryMode mode) {
+    const auto survey = co_await control::survey_dir(ports, dir);
     if (!survey) co_return tell(kFailed, survey.error());
     if (!mode.is_json) (void)write_out(survey_text(*survey));
     if (!mode.is_dry_run) {
         if (mode.is_json && mode.asks) std::fputs(survey_text(*survey).c_str(), stderr);
         if (mode.asks) {
-            const auto agreed = confirm("Are most of the other nodes lost for good?");
+            const auto agreed = confirm("Are most of the nodes permanently lost?");
             if (!agreed) co_return tell(kFailed, agreed.error());
         }
-        const auto marked = co_await control::mark_survivor(ports, folder);
+        const auto marked = co_await control::mark_survivor(ports, dir);
         if (!marked) co_return tell(kFailed, marked.error());
     }
     if (mode.is_json) {
         (void)write_out(survey_json(*survey, !mode.is_dry_run));
     } else if (!mode.is_dry_run) {
-        (void)write_out("node " + node_text(survey->node) +
-                        " takes the cluster over at its next start. Start it as before, and the "
-                        "other nodes that are left. Then run `dlog cluster rescue` for the "
-                        "partitions.\n");
+        (void)write_out(
+            "node " + node_text(survey->node) +
+            " becomes the only controller at its next start. Start it and the other surviving "
+            "nodes as usual. Then run `dlog cluster recover` for the partitions.\n");
     }
     co_return kOk;
 }
 
-port::Task<void> run_directory_rescue(port::Ports ports, std::string folder, RescueMode mode,
-                                      int* exit_code) {
-    *exit_code = co_await rescue_directory(ports, std::move(folder), mode);
+port::Task<void> run_directory_recovery(port::Ports ports, std::string dir, RecoveryMode mode,
+                                        int* exit_code) {
+    *exit_code = co_await recover_directory(ports, std::move(dir), mode);
 }
 
 }  // namespace
 
-int rescue_folder(const Invocation& invocation, RescueMode mode) {
+int rescue_dir(const Invocation& invocation, RecoveryMode mode) {
     if (!invocation.arguments.empty()) {
-        return tell(kUsage, "--data-dir rescues the whole cluster, and takes no topics");
+        return tell(kUsage, "--data-dir recovers the whole cluster and takes no topics");
     }
-    const std::string folder = invocation.option("data-dir");
-    // The node could not write the files that another user makes here.
+    const std::string dir = invocation.option("data-dir");
+    // The node could not write to files that a different OS user created here.
     struct stat meta = {};
-    if (::stat((folder + "/meta").c_str(), &meta) == 0 && meta.st_uid != ::geteuid()) {
-        return tell(kFailed, "the folder belongs to another user\n  run this with sudo -u '#" +
+    if (::stat((dir + "/meta").c_str(), &meta) == 0 && meta.st_uid != ::geteuid()) {
+        return tell(kFailed, "the directory belongs to another user\n  run this with sudo -u '#" +
                                  std::to_string(meta.st_uid) + "'");
     }
     int exit_code = kFailed;
     reactor::Reactor reactor({.core_count = 1, .io_threads = 1, .compute_threads = 1});
     reactor.run_and_wait(CoreId(0), [&](port::Ports& ports) {
-        return run_directory_rescue(ports, folder, mode, &exit_code);
+        return run_directory_recovery(ports, dir, mode, &exit_code);
     });
     reactor.stop();
     return exit_code;

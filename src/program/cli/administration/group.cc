@@ -26,7 +26,6 @@ namespace dlog::cli {
 namespace {
 
 using client::CommittedOffset;
-using client::GroupDescription;
 using protocol::ErrorCode;
 
 using GroupPartition = client::PartitionName;
@@ -56,7 +55,7 @@ std::string lag_text(const client::Progress& progress) {
     return progress.committed < 0 ? "-" : std::to_string(progress.lag());
 }
 
-std::string group_details_text(const GroupDescription& group,
+std::string group_details_text(const client::GroupDescription& group,
                                const std::vector<client::Progress>& all) {
     const std::string head = group.id + "  state=" + group.state + "  type=" + group.type +
                              (group.assignor.empty() ? "" : "  assignor=" + group.assignor) +
@@ -105,13 +104,14 @@ struct ResetPlan {
     /// The new position; not used with `shift`.
     StartPoint to;
     std::optional<std::int64_t> shift;
-    /// Partitions by topic; none stands for all of the topic. If empty, all committed offsets.
+    /// Partitions by topic; an empty list selects the whole topic. An empty map selects all
+    /// committed offsets.
     std::map<std::string, std::vector<std::int32_t>> topics;
     bool is_dry_run = false;
     bool is_json = false;
 };
 
-/// "orders" or "orders:0,2".
+/// Adds a --topic value such as "orders" or "orders:0,2" to the plan.
 std::expected<void, std::string> add_reset_topic(ResetPlan& plan, const std::string& text) {
     const std::size_t colon = text.find(':');
     std::vector<std::int32_t>& partitions = plan.topics[text.substr(0, colon)];
@@ -132,8 +132,7 @@ std::expected<ResetPlan, std::string> plan_reset(const Invocation& invocation) {
                    .is_json = invocation.is_on("json")};
     for (const std::string& topic : invocation.all("topic")) DLOG_TRY(add_reset_topic(plan, topic));
     if (invocation.is_given("to") == invocation.is_given("shift")) {
-        return unexpected(
-            "say where to reset to: either --to beginning|end|end-N|OFFSET|TIME or --shift N");
+        return unexpected("give either --to beginning|end|end-N|OFFSET|TIME or --shift N");
     }
     if (invocation.is_given("shift")) {
         DLOG_TRY_ASSIGN(plan.shift,
@@ -153,7 +152,7 @@ struct Reset {
     std::int64_t to = 0;
 };
 
-/// The partitions that the plan is about.
+/// Returns the partitions whose offsets the plan resets.
 port::Task<client::Result<std::set<GroupPartition>>> places_of(
     Session& session, const ResetPlan* plan, const std::map<GroupPartition, std::int64_t>* known) {
     std::set<GroupPartition> places;
@@ -255,16 +254,15 @@ port::Task<int> reset(Session& session, ResetPlan plan, std::string to) {
     if (group && !group->members.empty()) {
         co_return tell(kFailed, "group " + printable(plan.group) + " has " +
                                     std::to_string(group->members.size()) +
-                                    " members, which would go on where they are; stop them first "
-                                    "(`dlog group describe " +
+                                    " active members; stop them first (`dlog group describe " +
                                     printable(plan.group) + "` shows them)");
     }
     const auto resets = co_await resets_of(session, &plan);
     if (!resets) co_return tell(resets.error());
     if (resets->empty()) {
         co_return tell(kFailed, "group " + printable(plan.group) +
-                                    " has committed nothing that could be reset; name what it is "
-                                    "to begin with: --topic TOPIC --to WHERE");
+                                    " has no committed offsets to reset; set initial offsets with "
+                                    "--topic TOPIC --to WHERE");
     }
     if (!plan.is_dry_run) {
         std::vector<CommittedOffset> offsets;

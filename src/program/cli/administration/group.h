@@ -1,4 +1,4 @@
-/// `dlog group …`.
+/// `dlog group`: lists, describes, resets and deletes consumer groups.
 #pragma once
 
 namespace dlog::cli {

@@ -10,6 +10,7 @@
 
 #include "base/assert.h"
 #include "base/json.h"
+#include "base/parse_number.h"
 #include "base/result.h"
 #include "base/text.h"
 #include "cli/exit_code.h"
@@ -26,7 +27,8 @@ using client::QuotaEntity;
 
 constexpr std::string_view kEntityTypes[] = {"user", "client-id", "ip"};
 
-/// The parts that the options name; a usage error in words when one is named twice.
+/// Builds the quota entity from the options. Returns a usage error if an entity type is given
+/// twice.
 std::expected<QuotaEntity, std::string> entity_of(const Invocation& invocation) {
     QuotaEntity entity;
     for (const std::string_view type : kEntityTypes) {
@@ -35,7 +37,7 @@ std::expected<QuotaEntity, std::string> entity_of(const Invocation& invocation) 
         const std::vector<std::string> names = invocation.all(type);
         if (names.size() + (is_default ? 1U : 0U) > 1) {
             return std::unexpected("--" + std::string(type) + " and --" + fallback +
-                                   " name one entity: give one of them, once");
+                                   " conflict: give only one of them, once");
         }
         if (is_default) entity.emplace_back(type, std::nullopt);
         for (const std::string& name : names) entity.emplace_back(type, name);
@@ -47,8 +49,7 @@ std::expected<QuotaEntity, std::string> required_entity_of(const Invocation& inv
     auto entity = entity_of(invocation);
     if (entity && entity->empty()) {
         return std::unexpected(
-            "say whom it is for: --user, --client-id, both, or --ip, or one of the --default "
-            "options");
+            "no quota entity: use --user, --client-id, both, --ip, or a --default option");
     }
     return entity;
 }
@@ -73,7 +74,7 @@ std::string quota_value_text(double value) {
     return {text, end};
 }
 
-/// "KEY=NUMBER"; the number of a byte rate may have a unit.
+/// Parses "KEY=NUMBER". A byte rate may have a unit.
 std::expected<std::pair<std::string, double>, std::string> parse_value(const std::string& text) {
     const std::size_t equals = text.find('=');
     if (equals == 0 || equals == std::string::npos) {
@@ -87,8 +88,7 @@ std::expected<std::pair<std::string, double>, std::string> parse_value(const std
         return std::pair(key, static_cast<double>(*bytes));
     }
     double number = 0;
-    const auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), number);
-    if (error != std::errc{} || end != value.data() + value.size()) {
+    if (!parse_into(value, number)) {
         return std::unexpected(key + ": \"" + value + "\" is not a number");
     }
     return std::pair(key, number);
@@ -140,7 +140,7 @@ port::Task<int> change_quota(Session& session, client::QuotaChange change, std::
     co_return kOk;
 }
 
-/// Removes `keys`, or all that the entity has.
+/// Deletes the quotas in `keys`, or all of the entity's quotas if `keys` is empty.
 port::Task<int> delete_quota(Session& session, QuotaEntity entity, std::vector<std::string> keys,
                              bool is_json) {
     const auto quotas =

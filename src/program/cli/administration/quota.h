@@ -1,4 +1,4 @@
-/// `dlog quota`: limits on what clients may use.
+/// `dlog quota`: lists, sets and deletes client quotas.
 #pragma once
 
 namespace dlog::cli {

@@ -21,17 +21,17 @@ using client::PartitionName;
 using port::Task;
 using protocol::MetadataResponse;
 
-/// A replica that keeps up has what was committed just now after a few milliseconds. A replica that
-/// takes longer is catching up.
+/// An in-sync replica receives newly committed records within a few milliseconds. A replica that
+/// takes longer than this is still catching up.
 constexpr Duration kKeepsUp = milliseconds(500);
 constexpr Duration kReplicaPollInterval = milliseconds(20);
 
-/// The nodes' answers about the partitions.
+/// The partition state collected from the nodes.
 struct Findings {
     std::vector<client::TopicInfoPtr> topics;
-    /// Up to where each partition is committed. Those without a leader that answers are missing.
+    /// The high watermark of each partition whose leader responded.
     std::map<PartitionName, Offset> committed;
-    /// By node, the partitions whose replica there lacks something.
+    /// For each node, the partitions whose replica is missing committed records.
     std::map<std::int32_t, std::set<PartitionName>> lacking;
 };
 
@@ -87,7 +87,7 @@ Task<client::Result<std::vector<std::string>>> check_replicas(Session* session,
         cluster.learn_broker(NodeId(node.broker_id),
                              {node.host, static_cast<std::uint16_t>(node.port)});
     }
-    found.committed = co_await client::offsets_everywhere(
+    found.committed = co_await client::list_cluster_offsets(
         cluster, found.topics, client::kLatestOffset, session->deadline());
     std::vector<std::string> silent;
     for (auto& node : *nodes) {
@@ -99,13 +99,13 @@ Task<client::Result<std::vector<std::string>>> check_replicas(Session* session,
         }
         node.is_fenced = true;
         silent.push_back("node " + std::to_string(node.broker_id) +
-                         " does not answer this command: " + printable(lacking.error().text()));
+                         " is unreachable from this client: " + printable(lacking.error().text()));
     }
     correct(*metadata, *nodes, found);
     co_return silent;
 }
 
-port::Task<client::Result<ClusterNodes>> ask_nodes(Session& session) {
+port::Task<client::Result<ClusterNodes>> describe_nodes(Session& session) {
     protocol::DescribeClusterRequest request;
     request.include_fenced_brokers = true;
     DLOG_CO_TRY_ASSIGN(auto answer,

@@ -1,4 +1,5 @@
-/// Asks each node of a cluster by itself: what the nodes know of each other may be a second old.
+/// Checks replica state by querying each node directly, since cluster metadata may be a second
+/// stale.
 #pragma once
 
 #include <cstdint>
@@ -20,17 +21,17 @@ using ClusterNodes = std::vector<protocol::DescribeClusterResponse::DescribeClus
 inline constexpr std::string_view kDraining = "node.draining";
 inline constexpr std::string_view kFilling = "node.filling";
 
-/// All nodes that the cluster has, as the node that answers sees them at this moment. Metadata does
-/// not say who is up: it goes on to name a node that has just ended, for the sake of clients.
-[[nodiscard]] port::Task<client::Result<ClusterNodes>> ask_nodes(Session& session);
+/// Returns all registered nodes with their current state, from DescribeCluster. A Metadata response
+/// cannot show which nodes are up, because it keeps listing a node that has just stopped.
+[[nodiscard]] port::Task<client::Result<ClusterNodes>> describe_nodes(Session& session);
 
-/// Reads `kDraining` or `kFilling`.
+/// Reads the node's boolean setting `flag`: `kDraining` or `kFilling`.
 [[nodiscard]] port::Task<client::Result<bool>> has_node_flag(Session& session, std::int32_t node,
                                                              std::string_view flag);
 
-/// Corrects what one node has said of the cluster. A node that does not answer this command counts
-/// as fenced. A replica is in sync only if its node has just told that it has all that is
-/// committed. Returns a line for each node that the others hear and this command does not.
+/// Corrects `metadata` and `nodes` by querying every node. A node that does not respond is marked
+/// fenced. A replica counts as in sync only if its node reports having all committed records.
+/// Returns a message for each node that the cluster considers up but this client cannot reach.
 [[nodiscard]] port::Task<client::Result<std::vector<std::string>>> check_replicas(
     Session* session, protocol::MetadataResponse* metadata, ClusterNodes* nodes);
 

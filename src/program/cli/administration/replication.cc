@@ -26,7 +26,7 @@ namespace {
 
 using port::Task;
 
-/// Limits the copying that competes with clients.
+/// Limits the replication traffic that competes with clients.
 constexpr std::size_t kReassignmentsAtOnce = 64;
 constexpr Duration kReassignmentPoll = milliseconds(200);
 
@@ -44,7 +44,7 @@ std::unexpected<client::Error> replication_error(std::string text) {
         client::Error{.kind = client::ErrorKind::kRefused, .detail = std::move(text)});
 }
 
-/// Keeps the present replicas, and prefers unused racks and then nodes with few replicas.
+/// Extends `replicas` to `factor` nodes, preferring unused racks and then nodes with few replicas.
 std::vector<std::int32_t> add_replicas(std::vector<std::int32_t> replicas, std::size_t factor,
                                        ReplicaHosts& hosts) {
     while (replicas.size() < factor) {
@@ -64,7 +64,7 @@ std::vector<std::int32_t> add_replicas(std::vector<std::int32_t> replicas, std::
 }
 
 Task<client::Result<ReplicaHosts>> read_replica_hosts(Session& session, std::size_t factor) {
-    DLOG_CO_TRY_ASSIGN(const ClusterNodes nodes, co_await ask_nodes(session));
+    DLOG_CO_TRY_ASSIGN(const ClusterNodes nodes, co_await describe_nodes(session));
     ReplicaHosts hosts;
     std::size_t eligible = 0;
     for (const auto& node : nodes) {
@@ -93,8 +93,8 @@ Task<client::Result<MovingPartitions>> list_moving(Session& session) {
     co_return moving;
 }
 
-/// Each round plans from the cluster's present state, so an interrupted command leaves nothing to
-/// repair.
+/// One round of reassignments. Each round plans from the current cluster state, so an interrupted
+/// command leaves nothing to repair.
 struct ReplicationRound {
     std::size_t factor = 0;
     bool accepts_more = false;
@@ -103,7 +103,7 @@ struct ReplicationRound {
     protocol::AlterPartitionReassignmentsRequest request = {};
     std::size_t unfinished = 0;
     std::set<NodeId> down = {};
-    /// Names an unfinished partition that lacks a node or a leader; empty if there is none.
+    /// Describes an unfinished partition with a node down or no leader; empty if there is none.
     std::string obstacle = {};
 
     void note_obstacle(const std::string& name, const client::PartitionInfo& partition) {
@@ -159,8 +159,8 @@ Task<client::Result<void>> send_reassignments(Session& session,
     co_return {};
 }
 
-/// New nodes become voters of the metadata log by themselves, shortly after they join. Until then
-/// the cluster still depends on its first disk.
+/// Waits for new nodes to become voters of the metadata log, which happens automatically after they
+/// join. Until then the cluster still depends on the first node's disk.
 Task<client::Result<void>> await_controllers(Session& session, std::size_t factor) {
     const std::size_t wanted = std::min<std::size_t>(factor, 3);
     protocol::DescribeQuorumRequest request;
@@ -191,18 +191,19 @@ Task<client::Result<TopicResults>> raise_replication(Session& session,
         const auto shape = co_await session.cluster.shape_of(name, session.deadline());
         results[name] = shape ? client::Result<void>() : unexpected(shape.error());
     }
-    // Copying may take hours, so the timeout runs only while there is an obstacle and no progress.
+    // Copying may take hours, so the timeout runs only while a partition is blocked and none
+    // completes.
     Instant deadline = session.deadline();
     for (std::size_t reported = 0;;
          co_await port::sleep_for(session.ports.clock, kReassignmentPoll)) {
         ReplicationRound round{.factor = factor, .accepts_more = topics.empty(), .hosts = hosts};
-        // The metadata lists old and new replicas of a moving partition, and a move can begin or
-        // end between two requests.
+        // List the reassignments before and after reading the metadata, which shows both old and
+        // new replicas of a moving partition. A reassignment can begin or end between two requests.
         DLOG_CO_TRY_ASSIGN(round.moving, co_await list_moving(session));
         DLOG_CO_TRY_ASSIGN(const auto all, co_await session.cluster.all_topics(session.deadline()));
         DLOG_CO_TRY_ASSIGN(MovingPartitions later, co_await list_moving(session));
         round.moving.merge(later);
-        DLOG_CO_TRY_ASSIGN(const ClusterNodes nodes, co_await ask_nodes(session));
+        DLOG_CO_TRY_ASSIGN(const ClusterNodes nodes, co_await describe_nodes(session));
         for (const auto& node : nodes) {
             if (node.is_fenced) round.down.emplace(node.broker_id);
         }
@@ -220,8 +221,8 @@ Task<client::Result<TopicResults>> raise_replication(Session& session,
         if (round.obstacle.empty() || round.unfinished != reported) deadline = session.deadline();
         if (session.ports.clock.now() > deadline) {
             co_return replication_error(round.obstacle +
-                                        "; the reassignments that have begun stay active. Check "
-                                        "`dlog cluster status`, and run the command again");
+                                        "; reassignments in progress continue. Check `dlog cluster "
+                                        "status`, and run the command again");
         }
         DLOG_CO_TRY(co_await send_reassignments(session, std::move(round.request), &results));
         if (std::exchange(reported, round.unfinished) != round.unfinished) {

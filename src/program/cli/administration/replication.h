@@ -15,8 +15,9 @@ struct Session;
 
 using TopicResults = std::map<std::string, client::Result<void>>;
 
-/// Returns when each topic has `factor` voting replicas or has failed. An empty `topics` selects
-/// all topics that do not have more, including internal ones. It is safe to interrupt and repeat.
+/// Raises each topic to `factor` voting replicas, and waits until all have finished or failed. If
+/// `topics` is empty, selects all topics with at most `factor` replicas, including internal ones.
+/// It is safe to interrupt and repeat.
 [[nodiscard]] port::Task<client::Result<TopicResults>> raise_replication(
     Session& session, std::vector<std::string> topics, std::size_t factor);
 

@@ -28,7 +28,7 @@ struct RoleAlteration {
     std::string member = {};
 };
 
-/// Makes the changes one after another, and prints `done` and the name for each.
+/// Applies the changes in order, and prints `done` and the name for each.
 Task<int> apply_role_changes(Session& session, std::vector<RoleAlteration> changes,
                              std::string_view done, bool is_json) {
     std::vector<std::string> names;

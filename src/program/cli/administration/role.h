@@ -1,4 +1,4 @@
-/// `dlog role`: rules that several users and groups share.
+/// `dlog role`: manages roles, which let users and groups share ACLs.
 #pragma once
 
 namespace dlog::cli {

@@ -1,9 +1,7 @@
 #include "cli/administration/token.h"
 
 #include <algorithm>
-#include <expected>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -36,7 +34,7 @@ std::string token_json(const DelegationToken& token, bool with_password) {
                         {"ends", json_string(utc_text(token.ends))}});
 }
 
-Task<int> issue_token(Session& session, client::TokenWish wish, bool is_json) {
+Task<int> issue_token(Session& session, client::TokenOptions wish, bool is_json) {
     const auto token =
         co_await client::create_token(session.cluster, std::move(wish), session.deadline());
     if (!token) co_return tell(token.error());
@@ -46,7 +44,7 @@ Task<int> issue_token(Session& session, client::TokenWish wish, bool is_json) {
     }
     static_cast<void>(write_out(table_text({{"user name", token->id},
                                             {"password", token->password},
-                                            {"acts for", token->owner},
+                                            {"owner", token->owner},
                                             {"expires", utc_text(token->expires)},
                                             {"ends", utc_text(token->ends)}})));
     co_return kOk;
@@ -56,7 +54,7 @@ Task<int> list_tokens(Session& session, bool is_json) {
     const auto tokens = co_await client::describe_tokens(session.cluster, session.deadline());
     if (!tokens) co_return tell(tokens.error());
     std::vector<std::string> objects;
-    std::vector<std::vector<std::string>> rows{{"id", "acts for", "expires", "ends"}};
+    std::vector<std::vector<std::string>> rows{{"id", "owner", "expires", "ends"}};
     for (const DelegationToken& token : *tokens) {
         objects.push_back(token_json(token, false));
         rows.push_back({token.id, token.owner, utc_text(token.expires), utc_text(token.ends)});
@@ -66,7 +64,7 @@ Task<int> list_tokens(Session& session, bool is_json) {
     co_return kOk;
 }
 
-/// Renews the tokens, or ends them, one after another.
+/// Renews or expires the tokens in order, and stops at the first error.
 Task<int> renew_or_expire_tokens(Session& session, std::vector<std::string> ids, bool renews) {
     const auto tokens = co_await client::describe_tokens(session.cluster, session.deadline());
     if (!tokens) co_return tell(tokens.error());
@@ -74,7 +72,7 @@ Task<int> renew_or_expire_tokens(Session& session, std::vector<std::string> ids,
         const auto token = std::ranges::find(*tokens, id, &DelegationToken::id);
         if (token == tokens->end()) {
             co_return tell(kFailed, "there is no token " + printable(id) +
-                                        "\n  `dlog token list` shows those that you may see");
+                                        "\n  `dlog token list` shows the tokens");
         }
         std::string line;
         if (renews) {
@@ -86,7 +84,7 @@ Task<int> renew_or_expire_tokens(Session& session, std::vector<std::string> ids,
             const auto ended =
                 co_await client::expire_token(session.cluster, token->password, session.deadline());
             if (!ended) co_return tell(id, ended.error());
-            line = "ended " + printable(id) + "\n";
+            line = "expired " + printable(id) + "\n";
         }
         static_cast<void>(write_out(line));
     }
@@ -96,7 +94,7 @@ Task<int> renew_or_expire_tokens(Session& session, std::vector<std::string> ids,
 }  // namespace
 
 int token_create(const Invocation& invocation) {
-    client::TokenWish wish;
+    client::TokenOptions wish;
     if (invocation.is_given("owner")) wish.owner = principal_text(invocation.option("owner"));
     for (const std::string& renewer : invocation.all("renewer")) {
         wish.renewers.push_back(principal_text(renewer));

@@ -1,4 +1,4 @@
-/// `dlog token`: delegation tokens, with which programs act for a user for a limited time.
+/// `dlog token`: manages delegation tokens, which let programs act for a user for a limited time.
 #pragma once
 
 namespace dlog::cli {

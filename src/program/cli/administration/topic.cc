@@ -22,7 +22,6 @@ namespace dlog::cli {
 
 namespace {
 
-using client::TopicInfoPtr;
 using protocol::ErrorCode;
 
 struct CreatePlan {
@@ -63,9 +62,9 @@ std::expected<CreatePlan, std::string> plan_create(const Invocation& invocation)
     return plan;
 }
 
-/// `ignored` counts as done, and is not told.
-std::vector<Outcome> told_outcomes(const std::vector<client::TopicOutcome>& outcomes,
-                                   ErrorCode ignored) {
+/// Returns the outcomes to print. The error `ignored` counts as success and is omitted.
+std::vector<Outcome> reported_outcomes(const std::vector<client::TopicOutcome>& outcomes,
+                                       ErrorCode ignored) {
     std::vector<Outcome> told;
     for (const client::TopicOutcome& outcome : outcomes) {
         const bool is_ignored = !outcome.result && ignored != ErrorCode::kNone &&
@@ -83,19 +82,19 @@ port::Task<int> create_topics(Session& session, CreatePlan plan) {
             checked.push_back({topic.name, co_await client::check_new_topic(session.cluster, topic,
                                                                             session.deadline())});
         }
-        co_return report(told_outcomes(checked, ignored), "would create", plan.is_json);
+        co_return report(reported_outcomes(checked, ignored), "would create", plan.is_json);
     }
     const auto outcomes =
         co_await client::create_topics(session.cluster, std::move(plan.topics), session.deadline());
     if (!outcomes) co_return tell(outcomes.error());
-    co_return report(told_outcomes(*outcomes, ignored), "created", plan.is_json);
+    co_return report(reported_outcomes(*outcomes, ignored), "created", plan.is_json);
 }
 
 port::Task<int> list_topics(Session& session, bool shows_internal, bool is_json) {
     const auto topics = co_await session.cluster.all_topics(session.deadline());
     if (!topics) co_return tell(topics.error());
     std::vector<std::string> names;
-    for (const TopicInfoPtr& topic : *topics) {
+    for (const client::TopicInfoPtr& topic : *topics) {
         if (shows_internal || !topic->is_internal) names.push_back(topic->name);
     }
     std::sort(names.begin(), names.end());
@@ -119,12 +118,12 @@ port::Task<int> delete_topics(Session& session, const Invocation* invocation) {
             checked.push_back({name, co_await client::check_topic_deletion(session.cluster, name,
                                                                            session.deadline())});
         }
-        co_return report(told_outcomes(checked, ignored), "would delete", is_json);
+        co_return report(reported_outcomes(checked, ignored), "would delete", is_json);
     }
     const auto outcomes =
         co_await client::delete_topics(session.cluster, invocation->arguments, session.deadline());
     if (!outcomes) co_return tell(outcomes.error());
-    co_return report(told_outcomes(*outcomes, ignored), "deleted", is_json);
+    co_return report(reported_outcomes(*outcomes, ignored), "deleted", is_json);
 }
 
 struct AlterPlan {
@@ -188,7 +187,7 @@ port::Task<client::Result<void>> alter_one(Session& session, const AlterPlan* pl
 port::Task<int> alter_topics(Session& session, AlterPlan plan) {
     std::vector<Outcome> outcomes;
     TopicResults raised;
-    // Replicas come first, because settings such as write.quorum may need them.
+    // Add replicas first, because settings such as write.quorum may need them.
     if (plan.replica_count) {
         auto results = co_await raise_replication(session, plan.topics, *plan.replica_count);
         if (!results) co_return tell(results.error());
@@ -254,7 +253,7 @@ std::string description_text(const client::TopicDescription& described) {
            partition_table(topic, described.first, described.last) +
            (described.columns ? column_files_line(*described.columns) : "") +
            (described.settings ? setting_lines(*described.settings)
-                               : "  settings: not shown without the right describe-configs\n");
+                               : "  settings: hidden without the describe-configs privilege\n");
 }
 
 port::Task<int> describe_topics(Session& session, std::vector<std::string> names, bool is_json) {

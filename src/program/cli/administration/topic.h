@@ -1,4 +1,4 @@
-/// `dlog topic …`.
+/// `dlog topic`: creates, lists, describes, alters and deletes topics.
 #pragma once
 
 namespace dlog::cli {

@@ -14,8 +14,8 @@
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "cli/table.h"
-#include "client/partition_text.h"
 #include "client/admin/transaction_admin.h"
+#include "client/partition_text.h"
 #include "port/clock.h"
 
 namespace dlog::cli {
@@ -24,7 +24,6 @@ namespace {
 
 using client::OpenTransaction;
 using client::TransactionDescription;
-using client::TransactionSummary;
 
 // --- list
 
@@ -50,7 +49,7 @@ port::Task<int> print_transactions(Session& session, client::TransactionFilter f
     if (!transactions) co_return tell(transactions.error());
     std::vector<std::vector<std::string>> rows;
     std::vector<std::string> values;
-    for (const TransactionSummary& one : *transactions) {
+    for (const client::TransactionSummary& one : *transactions) {
         const std::string producer = std::to_string(one.producer_id);
         const std::string node = std::to_string(one.coordinator.value);
         rows.push_back({one.id, one.state, "producer " + producer, "coordinator " + node});
@@ -150,14 +149,14 @@ port::Task<int> find_hanging(Session& session, std::optional<std::string> topic,
                                       {"last_written", json_string(time)}}));
     }
     const std::string text =
-        hanging->empty() ? "no transaction hangs\n" : table_text(std::move(rows));
+        hanging->empty() ? "no hanging transactions\n" : table_text(std::move(rows));
     static_cast<void>(write_out(is_json ? json_array(values) + '\n' : text));
     co_return kOk;
 }
 
 // --- abort
 
-/// A transactional id, or the place where a hanging transaction begins.
+/// Identifies a transaction by transactional id, or by partition and start offset if it is hanging.
 struct AbortPlan {
     std::string id;
     std::string topic;
@@ -172,8 +171,8 @@ std::expected<AbortPlan, std::string> plan_abort(const Invocation& invocation) {
     if (!invocation.arguments.empty()) plan.id = invocation.arguments.front();
     if (plan.id.empty() != has_place) {
         return unexpected(
-            "say which transaction: either its transactional id, or --topic, --partition and "
-            "--start-offset as `dlog txn find-hanging` shows them");
+            "give either a transactional id, or --topic, --partition and --start-offset from `dlog "
+            "txn find-hanging`");
     }
     if (!has_place) return plan;
     plan.topic = invocation.option("topic");
@@ -197,7 +196,7 @@ port::Task<int> abort_at_place(Session& session, const AbortPlan* plan) {
     if (found == open->end()) {
         co_return tell(kFailed, place + ": no open transaction begins at offset " +
                                     std::to_string(plan->start_offset) +
-                                    "; `dlog txn find-hanging` shows those that hang");
+                                    "; `dlog txn find-hanging` lists hanging transactions");
     }
     const auto aborted =
         co_await client::abort_transaction(session.cluster, *found, session.deadline());

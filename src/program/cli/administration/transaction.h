@@ -1,4 +1,4 @@
-/// `dlog txn …`.
+/// `dlog txn`: lists, describes and aborts transactions.
 #pragma once
 
 namespace dlog::cli {

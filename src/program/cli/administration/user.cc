@@ -27,15 +27,14 @@ using port::Task;
 
 constexpr std::size_t kPasswordBytesMax = 4'096;
 
-/// The first line of a file, or of standard input.
+/// Reads the first line of a file, or of standard input if `path` is "-".
 std::expected<std::string, std::string> password_in(const std::string& path) {
     std::ifstream file;
     if (path != "-") file.open(path);
     std::istream& input = path == "-" ? std::cin : file;
     std::string line;
     if (!std::getline(input, line)) {
-        return unexpected("no password can be read from " +
-                          (path == "-" ? "standard input" : path));
+        return unexpected("cannot read a password from " + (path == "-" ? "standard input" : path));
     }
     if (line.ends_with('\r')) line.pop_back();
     return line;
@@ -45,13 +44,13 @@ std::expected<std::string, std::string> new_password(const Invocation& invocatio
     if (invocation.is_given("password-file"))
         return password_in(invocation.option("password-file"));
     const std::string& user = invocation.arguments.front();
-    auto typed = ask_secret("New password of " + printable(user) + ": ");
+    auto typed = prompt_secret("New password for " + printable(user) + ": ");
     if (!typed) {
         return unexpected(
             "a new password is needed: type it at a terminal, or give "
             "--password-file FILE");
     }
-    DLOG_TRY_ASSIGN(const std::string again, ask_secret("Again: "));
+    DLOG_TRY_ASSIGN(const std::string again, prompt_secret("Again: "));
     if (again != *typed) return unexpected("the two passwords differ; nothing was changed");
     return typed;
 }
@@ -92,7 +91,7 @@ Task<int> list_users(Session& session, bool is_json) {
     if (!users) co_return tell(users.error());
     std::ranges::sort(*users, {}, &client::User::name);
     std::vector<std::string> objects;
-    std::vector<std::vector<std::string>> rows{{"user", "signs in by"}};
+    std::vector<std::vector<std::string>> rows{{"user", "mechanisms"}};
     for (const client::User& user : *users) {
         std::vector<std::string> mechanisms;
         std::string text;
@@ -115,7 +114,8 @@ int user_add(const Invocation& invocation) {
     const auto password = new_password(invocation);
     if (!password) return tell(kUsage, password.error());
     if (password->empty() || password->size() > kPasswordBytesMax) {
-        return tell(kUsage, "a password has 1 to " + std::to_string(kPasswordBytesMax) + " bytes");
+        return tell(kUsage,
+                    "the password must be 1 to " + std::to_string(kPasswordBytesMax) + " bytes");
     }
     const bool is_json = invocation.is_on("json");
     return run_session(invocation, [&](Session& session) {

@@ -1,4 +1,4 @@
-/// `dlog user`: the users who can sign in with a password.
+/// `dlog user`: manages users that authenticate with a password.
 #pragma once
 
 namespace dlog::cli {

@@ -38,11 +38,11 @@ std::string text_in(const Texts& texts, std::string_view name) {
 struct View {
     std::string name;
     Texts settings = {};
-    /// The note that the node commits with the offsets of the view's group.
+    /// The status fields that the node stores in the offset metadata of the view's consumer group.
     Texts note = {};
-    /// The offsets of each input that the view has not read. Empty if the group does not tell.
+    /// The number of unread offsets per input topic. Empty if the group's offsets are unavailable.
     std::map<std::string, std::int64_t> lags = {};
-    /// It has inputs, and its group has no offsets yet.
+    /// True if the view has inputs but its group has not committed any offsets yet.
     bool is_filling = false;
 
     [[nodiscard]] bool is_live() const {
@@ -92,9 +92,9 @@ port::Task<void> add_lag(Session* session, View* view) {
         auto topic = co_await session->cluster.topic(one.topic, false, session->deadline());
         if (topic) topics.push_back(*std::move(topic));
     }
-    const auto ends =
-        co_await client::offsets_everywhere(session->cluster, topics, client::kLatestOffset,
-                                            session->deadline(), client::Isolation::kReadCommitted);
+    const auto ends = co_await client::list_cluster_offsets(
+        session->cluster, topics, client::kLatestOffset, session->deadline(),
+        client::Isolation::kReadCommitted);
     for (const client::CommittedOffset& one : *offsets) {
         const auto end = ends.find({one.topic, one.partition});
         if (end == ends.end()) continue;
@@ -102,7 +102,7 @@ port::Task<void> add_lag(Session* session, View* view) {
     }
 }
 
-/// The query is empty if the topic is no view.
+/// Reads a view's settings and lag. The result's query is empty if the topic is not a view.
 port::Task<client::Result<View>> find_view(Session* session, std::string name) {
     DLOG_CO_TRY_ASSIGN(
         const std::vector<client::Setting> settings,
@@ -158,8 +158,8 @@ std::string view_text(const View& view) {
             return std::to_string(entry.second) + " of " + entry.first;
         };
         rows.push_back({"lag", view.lags.empty()
-                                   ? "unknown: the group " + schema::lag_group_of(view.name) +
-                                         " does not tell it"
+                                   ? "unknown: the offsets of group " +
+                                         schema::lag_group_of(view.name) + " are unavailable"
                                    : joined(view.lags, ", ", of_input)});
     }
     if (const auto closed = view.number("closed_ms")) {
@@ -167,7 +167,7 @@ std::string view_text(const View& view) {
     }
     if (const auto late = view.number("late")) {
         rows.push_back(
-            {"late", std::to_string(*late) + ", named in " + schema::late_topic_of(view.name)});
+            {"late", std::to_string(*late) + ", listed in " + schema::late_topic_of(view.name)});
     }
     if (const auto missed = view.number("missed"); missed > 0) {
         rows.push_back(
@@ -189,7 +189,7 @@ port::Task<int> list_views(Session& session, bool is_json) {
     for (const client::TopicInfoPtr& topic : *topics) {
         if (topic->is_internal) continue;
         const auto view = co_await find_view(&session, topic->name);
-        // The user may not describe its settings, or it was deleted meanwhile.
+        // Skip a topic that was just deleted or whose settings the user may not describe.
         if (!view && view.error().kind == client::ErrorKind::kBroker) continue;
         if (!view) co_return tell(view.error());
         if (view->query().empty()) continue;
@@ -205,8 +205,7 @@ port::Task<int> list_views(Session& session, bool is_json) {
 port::Task<int> describe_view(Session& session, std::string name, bool is_json) {
     const auto view = co_await find_view(&session, name);
     if (!view) co_return tell(name, view.error());
-    if (view->query().empty())
-        co_return tell(kFailed, printable(name) + " is a topic, and no view");
+    if (view->query().empty()) co_return tell(kFailed, printable(name) + " is a topic, not a view");
     static_cast<void>(write_out(is_json ? view_json(*view) + '\n' : view_text(*view)));
     co_return kOk;
 }

@@ -1,4 +1,4 @@
-/// `dlog view …`.
+/// `dlog view`: shows the state of views and continuous queries.
 #pragma once
 
 namespace dlog::cli {

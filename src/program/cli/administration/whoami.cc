@@ -6,7 +6,6 @@
 
 #include "base/joined.h"
 #include "base/json.h"
-#include "base/text.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
 #include "cli/session.h"
@@ -19,16 +18,16 @@ namespace {
 
 using access::Reason;
 
-std::string_view rights_text(Reason rights) {
-    switch (rights) {
+std::string_view privileges_text(Reason privileges) {
+    switch (privileges) {
         case Reason::kOwner:
-            return "everything, as the owner of the node's data folder";
+            return "all (owner of the node's data directory)";
         case Reason::kSuperUser:
-            return "everything, as a super user";
+            return "all (super user)";
         case Reason::kNoRulesAtAll:
-            return "everything, as everybody: there are no rules yet";
+            return "all (no ACLs exist)";
         default:
-            return "what the rules allow (`dlog acl test` asks them)";
+            return "set by ACLs (see `dlog acl test`)";
     }
 }
 
@@ -55,19 +54,19 @@ port::Task<int> tell_caller(Session& session, bool is_json) {
                  {"host", json_string(caller.host)},
                  {"groups", array_json(caller.groups)},
                  {"roles", array_json(report->roles)},
-                 {"is_owner", json_bool(report->rights == Reason::kOwner)},
-                 {"is_super_user", json_bool(report->rights == Reason::kSuperUser)}}) +
+                 {"is_owner", json_bool(report->privileges == Reason::kOwner)},
+                 {"is_super_user", json_bool(report->privileges == Reason::kSuperUser)}}) +
             "\n"));
         co_return kOk;
     }
-    const std::string proof = report->proof.empty() ? "nothing" : report->proof;
+    const std::string proof = report->proof.empty() ? "none" : report->proof;
     static_cast<void>(
-        write_out(table_text({{"you are", name},
-                              {"signed in by", proof},
-                              {"calling from", caller.host.empty() ? "-" : caller.host},
+        write_out(table_text({{"principal", name},
+                              {"authentication", proof},
+                              {"host", caller.host.empty() ? "-" : caller.host},
                               {"groups", names_text(caller.groups)},
                               {"roles", names_text(report->roles)},
-                              {"you may do", std::string(rights_text(report->rights))}})));
+                              {"privileges", std::string(privileges_text(report->privileges))}})));
     co_return kOk;
 }
 

@@ -1,4 +1,4 @@
-/// `dlog whoami`: shows as which user the node sees this client.
+/// `dlog whoami`: shows the principal that this client is authenticated as.
 #pragma once
 
 namespace dlog::cli {

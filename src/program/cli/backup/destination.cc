@@ -21,7 +21,7 @@ namespace dlog::cli {
 
 namespace {
 
-/// Prints to standard error: notes always, and on a terminal one line of progress.
+/// Prints notes to standard error, plus a progress line if it is a terminal.
 class ProgressLine final : public backup::Observer {
   public:
     ProgressLine(const port::Clock& clock, bool is_shown) : clock_(clock), is_shown_(is_shown) {}
@@ -79,17 +79,18 @@ int tell_error(const backup::Error& error) {
     return exit_code;
 }
 
-/// A folder that cannot be listed is passed over, because the store cannot list it either.
+/// Returns the first symbolic link under `top`. Skips unreadable directories, because the store
+/// cannot list them either.
 std::optional<std::filesystem::path> find_link(const std::filesystem::path& top) {
     std::error_code error;
     if (std::filesystem::is_symlink(top, error)) return top;
-    std::vector<std::filesystem::path> folders(1, top);
-    while (!folders.empty()) {
-        std::filesystem::directory_iterator entry(folders.back(), error);
-        folders.pop_back();
+    std::vector<std::filesystem::path> dirs(1, top);
+    while (!dirs.empty()) {
+        std::filesystem::directory_iterator entry(dirs.back(), error);
+        dirs.pop_back();
         for (; entry != std::filesystem::directory_iterator(); entry.increment(error)) {
             if (entry->is_symlink(error)) return entry->path();
-            if (entry->is_directory(error)) folders.push_back(entry->path());
+            if (entry->is_directory(error)) dirs.push_back(entry->path());
         }
     }
     return std::nullopt;
@@ -103,10 +104,10 @@ std::expected<void, std::string> check_no_links(const Invocation& invocation) {
     for (const char* const name : {"backups", "unfinished", "data", "keyrings", ".lock~"}) {
         const auto link = find_link(std::filesystem::path(location) / name);
         if (!link) continue;
-        return unexpected(printable(link->string()) +
-                          " is a symbolic link, so nothing was changed\n  DLog makes no links, and "
-                          "would write or remove files where this one leads: find out who has "
-                          "made it, and remove it");
+        return unexpected(
+            printable(link->string()) +
+            " is a symbolic link, so nothing was changed\n  DLog never creates links, and would "
+            "write or remove files at this one's target: find out who created it, and remove it");
     }
     return {};
 }
@@ -135,10 +136,10 @@ BackupTotals totals_of(const backup::Manifest& manifest) {
             }
         }
     }
-    const std::string own_folder = backup::folder_of(manifest.id);
+    const std::string own_dir = backup::dir_of(manifest.id);
     for (const backup::File* const file : manifest.files()) {
         totals.size_bytes += file->size_bytes;
-        if (file->name.starts_with(own_folder)) totals.own_bytes += file->size_bytes;
+        if (file->name.starts_with(own_dir)) totals.own_bytes += file->size_bytes;
     }
     return totals;
 }

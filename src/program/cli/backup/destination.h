@@ -1,4 +1,4 @@
-/// Runs a command on the destination that its first argument names, and tells the user of its work.
+/// Runs a backup command on the destination in its first argument, and reports progress.
 #pragma once
 
 #include <cstdint>
@@ -28,16 +28,16 @@ using BackupBody = std::function<port::Task<BackupResult>(backup::Destination)>;
 [[nodiscard]] port::Task<int> run_on_destination(const port::Ports* ports,
                                                  const Invocation* invocation, BackupBody body);
 
-/// Fails if a symbolic link lies among the backups of a folder. Commands that write or remove files
-/// call it first, since the link would lead them to files elsewhere.
+/// Fails if a backup directory contains a symbolic link. Commands that write or remove files call
+/// this first, since they would follow the link to files outside the destination.
 [[nodiscard]] std::expected<void, std::string> check_no_links(const Invocation& invocation);
 
-/// The sums over a backup's partitions and files.
+/// Totals over a backup's partitions and files.
 struct BackupTotals {
     std::uint64_t partition_count = 0;
     std::uint64_t record_count = 0;
     std::uint64_t size_bytes = 0;
-    /// The files that this backup has written itself.
+    /// The size of the files that this backup wrote, excluding those reused from earlier backups.
     std::uint64_t own_bytes = 0;
 };
 [[nodiscard]] BackupTotals totals_of(const backup::Manifest& manifest);

@@ -25,7 +25,7 @@ namespace {
 
 using ClusterBody = std::function<Task<BackupResult>(backup::Destination, client::Cluster&)>;
 
-/// Runs `body` with a client that gets the values of encrypted topics as they are stored.
+/// Runs `body` with a client that reads and writes encrypted topics as ciphertext.
 Task<int> run_as_copier(Session& session, const Invocation* invocation, ClusterBody body) {
     client::ClusterConfig config = session.cluster.config();
     config.connection.client_id = transfer::kCopyClientId;
@@ -103,7 +103,7 @@ std::expected<backup::RestoreOptions, std::string> parse_restore_options(
     for (const std::string& text : invocation.all("config")) {
         DLOG_TRY_ASSIGN(const auto setting, parse_setting("config", text));
         if (setting.first.starts_with("mirror.")) {
-            return unexpected("the restore sets " + setting.first + " itself");
+            return unexpected("--config cannot override " + setting.first);
         }
         options.settings[setting.first] = setting.second;
     }
@@ -121,7 +121,7 @@ Task<BackupResult> restore_backup(backup::Destination at, client::Cluster& clust
         const std::string offsets = plural(static_cast<std::size_t>(topic.offset_count), "offset");
         rows.push_back({topic.name,
                         plural(static_cast<std::size_t>(topic.partition_count), "partition"),
-                        topic.was_there ? "was restored before" : offsets});
+                        topic.was_there ? "already restored" : offsets});
         topics.push_back(json_object({{"name", json_string(topic.name)},
                                       {"partitions", std::to_string(topic.partition_count)},
                                       {"offsets", std::to_string(topic.offset_count)},
@@ -137,7 +137,7 @@ Task<BackupResult> restore_backup(backup::Destination at, client::Cluster& clust
     }
     if (restored.state_changes > 0) {
         text += "made " + plural(static_cast<std::size_t>(restored.state_changes), "change") +
-                " to users, rules, quotas, settings and keys\n";
+                " to users, ACLs, quotas, settings and keys\n";
     }
     co_return BackupOutput{
         .text = std::move(text),

@@ -16,7 +16,6 @@
 #include "cli/prompt.h"
 #include "cli/session.h"
 #include "cli/table.h"
-#include "cli/text.h"
 #include "reactor/reactor.h"
 #include "transfer/cluster_state.h"
 
@@ -46,7 +45,8 @@ int run_alone(const Invocation& invocation, BackupBody body) {
 
 // --- list
 
-/// Only the state file tells: a backup with other secrets can lack the users too.
+/// Returns a note if the backup has no users. It reads the backup's state file, because the
+/// presence of secrets does not imply that there are users.
 Task<std::string> users_note(Destination at, const Manifest* manifest) {
     if (!manifest->state || manifest->scope.starts_with("topics")) co_return "";
     const auto text = co_await backup::read_small(at, *manifest->state);
@@ -136,7 +136,7 @@ std::string verification_text(const backup::Report& report,
         text += plural(report.findings.size(), "problem") + '\n';
         text +=
             intact.empty() ? "none of them is intact" : "the newest intact one is " + intact.back();
-        text += "; `dlog backup create --full` makes one that shares no file with them\n";
+        text += "; `dlog backup create --full` creates an independent backup\n";
     }
     for (const std::string& key : report.signers) {
         text += "verified topics are signed by " + printable(key) + '\n';
@@ -188,10 +188,10 @@ Task<BackupResult> prune_backups(Destination at, backup::PruneOptions options, b
         DLOG_CO_TRY_ASSIGN(const backup::Pruned plan, co_await backup::prune(at, options));
         if (!plan.removed.empty() || plan.file_count > 0) {
             std::fputs(pruned_output(plan, /*is_done=*/false).text.c_str(), stderr);
-            const auto confirmed = confirm("Go on?");
+            const auto confirmed = confirm("Continue?");
             if (!confirmed) co_return backup::failed(confirmed.error());
         }
-        // A backup that has finished meanwhile must not push out one that the user has not seen.
+        // Remove only the confirmed backups, even if another backup has finished in the meantime.
         options = {};
         for (const Listed& one : plan.removed) options.backups.push_back(one.id);
     }
@@ -222,7 +222,7 @@ int backup_prune(const Invocation& invocation) {
         if (!keep) return tell(kUsage, keep.error());
         options.keep = static_cast<std::size_t>(*keep);
     } else if (options.backups.empty()) {
-        return tell(kUsage, "say which backups go: --keep N, or --backup ID");
+        return tell(kUsage, "no backups selected: use --keep N or --backup ID");
     }
     if (const auto checked = check_no_links(invocation); !checked) {
         return tell(kFailed, checked.error());

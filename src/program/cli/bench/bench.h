@@ -1,4 +1,5 @@
-/// `dlog bench produce`, `dlog bench consume` and `dlog bench e2e`: make load and measure speed.
+/// `dlog bench produce`, `dlog bench consume` and `dlog bench e2e` generate load and measure
+/// throughput and latency.
 #pragma once
 
 namespace dlog::cli {

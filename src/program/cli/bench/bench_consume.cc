@@ -1,4 +1,3 @@
-#include <algorithm>
 #include <map>
 #include <optional>
 #include <string>
@@ -29,7 +28,7 @@ struct ConsumeBenchPlan {
     bool is_quiet = false;
 };
 
-/// Counts the records that were asked for.
+/// Counts fetched records and bytes, up to the end offset and the record limit.
 struct Counter {
     client::Result<void> take(const client::Fetched& fetched, Offset end, std::uint64_t max) {
         const auto unreadable = [&](record::Error error) {
@@ -60,16 +59,13 @@ struct Counter {
 
 using Ends = std::map<std::int32_t, Offset>;
 
-/// Assigns every partition that has records, and says where each ends now.
+/// Assigns every non-empty partition to the fetcher, and returns their current end offsets.
 port::Task<client::Result<Ends>> assign(Session& session, std::string topic,
                                         client::Fetcher* fetcher) {
     client::Cluster& cluster = session.cluster;
     const Instant deadline = session.deadline();
     DLOG_CO_TRY_ASSIGN(const auto info, co_await cluster.topic(topic, false, deadline));
-    std::vector<std::int32_t> partitions;
-    for (std::size_t i = 0; i < info->partitions.size(); ++i) {
-        partitions.push_back(static_cast<std::int32_t>(i));
-    }
+    const std::vector<std::int32_t> partitions = info->partition_numbers();
     DLOG_CO_TRY_ASSIGN(const auto first,
                        co_await client::list_offsets(cluster, topic, partitions,
                                                      client::kEarliestOffset, deadline));

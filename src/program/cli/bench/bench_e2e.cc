@@ -20,7 +20,8 @@ namespace dlog::cli {
 
 namespace {
 
-/// A value begins with the run's number and the record's: others may write to the topic too.
+/// Each value starts with the run id and the record index, because other producers may write to the
+/// same topic.
 constexpr std::size_t kMarkBytes = 16;
 
 struct LatencyBenchPlan : Load {
@@ -57,7 +58,7 @@ struct Race final : client::DeliveryListener {
     const LatencyBenchPlan& plan;
     std::uint64_t run_id;
     BenchProgress progress;
-    /// By record number; kNever for those that are not sent yet or were received.
+    /// Send times by record index. kNever means not yet sent, or already received.
     std::vector<Instant> sent_at;
     std::uint64_t received = 0;
     Histogram latencies;

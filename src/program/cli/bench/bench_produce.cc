@@ -16,7 +16,7 @@ namespace dlog::cli {
 
 namespace {
 
-/// The bytes that are handed to the producer before others have a turn.
+/// The number of bytes passed to the producer before yielding to other tasks.
 constexpr std::size_t kTurnBytes = 64 << 10;
 
 struct ProduceBenchPlan : Load {
@@ -45,8 +45,8 @@ std::expected<ProduceBenchPlan, std::string> produce_bench_plan(const Invocation
     return plan;
 }
 
-/// Measures each record from when it was due, so that a node that stalls is charged for the records
-/// that it kept from being sent.
+/// Measures latency from each record's scheduled send time, so that a stalled node is also charged
+/// for the records it delayed (avoids coordinated omission).
 struct Meter final : client::DeliveryListener {
     Meter(port::Clock& clock_in, BenchProgress& progress_in, std::size_t size_in)
         : clock(clock_in), progress(progress_in), size(size_in) {}

@@ -102,13 +102,14 @@ class JsonSink final : public DumpSink {
                           {"headers", headers}}));
     }
 
-    void damage(const ScannedDamage& damage) override {
-        line(json_object({{"kind", json_string("damage")},
-                          {"position", std::to_string(damage.position)},
-                          {"end_position", std::to_string(damage.end_position)},
-                          {"reason", json_string(storage::damage_reason_text(damage.reason))},
-                          {"first_lost_offset", std::to_string(damage.first_offset.value)},
-                          {"next_offset", offset_json(damage.next_offset)}}));
+    void corruption(const ScannedCorruption& corruption) override {
+        line(json_object(
+            {{"kind", json_string("damage")},
+             {"position", std::to_string(corruption.position)},
+             {"end_position", std::to_string(corruption.end_position)},
+             {"reason", json_string(storage::corruption_reason_text(corruption.reason))},
+             {"first_lost_offset", std::to_string(corruption.first_offset.value)},
+             {"next_offset", offset_json(corruption.next_offset)}}));
     }
 
     void unreadable_records(std::string_view reason) override {
@@ -155,7 +156,7 @@ class JsonSink final : public DumpSink {
                           {"producers", producers_json(image.producers)}}));
     }
 
-    void damaged_file(const std::string& path, std::string_view reason,
+    void corrupt_file(const std::string& path, std::string_view reason,
                       std::string_view remedy) override {
         line(json_object({{"kind", json_string("damaged_file")},
                           {"file", json_string(path)},

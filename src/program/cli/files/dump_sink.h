@@ -1,4 +1,4 @@
-/// Prints the results of `dlog log dump`: as text for people, or as one JSON object a line.
+/// Prints the output of `dlog log dump` as human-readable text or as JSON Lines.
 #pragma once
 
 #include <cstdint>
@@ -32,19 +32,20 @@ class DumpSink {
     virtual ~DumpSink() = default;
     virtual void batch(const ScannedBatch& batch) = 0;
     virtual void record(const record::Record& record) = 0;
-    /// Bytes that are not intact batches.
-    virtual void damage(const ScannedDamage& damage) = 0;
-    /// The last batch has a good CRC, but the rest of its records cannot be read.
+    /// Reports a byte range that contains no intact batch.
+    virtual void corruption(const ScannedCorruption& corruption) = 0;
+    /// Reports that the previous batch has a valid CRC but its remaining records cannot be decoded.
     virtual void unreadable_records(std::string_view reason) = 0;
     virtual void segment(const std::string& path, const SegmentSum& sum) = 0;
     virtual void index(const std::string& path, const storage::SegmentIndex& index) = 0;
     virtual void checkpoint(const std::string& path, const storage::LogImage& image) = 0;
-    /// A damaged file that is useless unless intact. `remedy`: what the node does about it.
-    virtual void damaged_file(const std::string& path, std::string_view reason,
+    /// Reports a corrupt file that is unusable as a whole. `remedy` describes how the node
+    /// recovers.
+    virtual void corrupt_file(const std::string& path, std::string_view reason,
                               std::string_view remedy) = 0;
 };
 
-/// Prints to standard output, until that is closed.
+/// Returns a sink that prints to standard output until it is closed.
 [[nodiscard]] std::unique_ptr<DumpSink> text_sink(const DumpOptions& options);
 [[nodiscard]] std::unique_ptr<DumpSink> json_sink(const DumpOptions& options);
 

@@ -20,7 +20,7 @@ std::string shown_time(Timestamp time) {
     return time.ms < 0 ? "none" : utc_text(time);
 }
 
-/// Bytes as text on one line: what is not printable ASCII becomes \xNN.
+/// Quotes bytes for single-line output. Bytes other than printable ASCII become \xNN.
 std::string quoted(const std::optional<ByteView>& bytes) {
     if (!bytes.has_value()) return "null";
     std::string out = "\"";
@@ -96,22 +96,23 @@ class TextSink final : public DumpSink {
         print_dump(line + '\n');
     }
 
-    void damage(const ScannedDamage& damage) override {
-        std::string line = "DAMAGED at " + std::to_string(damage.position) + ": " +
-                           std::string(storage::damage_reason_text(damage.reason)) + "; ";
-        line += std::to_string(damage.end_position - damage.position) + " bytes";
-        if (damage.next_offset != kNoOffset) {
-            line += ", offsets " + std::to_string(damage.first_offset.value) + "-" +
-                    std::to_string(damage.next_offset.value - 1) +
-                    " are lost, the next intact batch is at " + std::to_string(damage.end_position);
+    void corruption(const ScannedCorruption& corruption) override {
+        std::string line = "CORRUPT at " + std::to_string(corruption.position) + ": " +
+                           std::string(storage::corruption_reason_text(corruption.reason)) + "; ";
+        line += std::to_string(corruption.end_position - corruption.position) + " bytes";
+        if (corruption.next_offset != kNoOffset) {
+            line += ", offsets " + std::to_string(corruption.first_offset.value) + "-" +
+                    std::to_string(corruption.next_offset.value - 1) +
+                    " are lost, the next intact batch is at " +
+                    std::to_string(corruption.end_position);
         } else {
-            line += " up to the file's end, nothing intact follows";
+            line += " to the end of the file, no intact batch follows";
         }
         print_dump(line + '\n');
     }
 
     void unreadable_records(std::string_view reason) override {
-        print_dump("  DAMAGED records: " + std::string(reason) + '\n');
+        print_dump("  CORRUPT records: " + std::string(reason) + '\n');
     }
 
     void segment(const std::string&, const SegmentSum& sum) override {
@@ -137,7 +138,7 @@ class TextSink final : public DumpSink {
                    ", recovery point offset " + std::to_string(point.offset.value) + " at " +
                    std::to_string(point.position) + " of " +
                    storage::segment_file_name(point.segment, storage::FileKind::kLog) +
-                   (image.is_clean ? ", stopped in order" : ", not stopped in order") + '\n');
+                   (image.is_clean ? ", clean shutdown" : ", unclean shutdown") + '\n');
         for (const storage::Segment& segment : image.segments) {
             print_dump("segment " + std::to_string(segment.base_offset.value) + ": end offset " +
                        std::to_string(segment.end_offset.value) + ", " +
@@ -151,9 +152,9 @@ class TextSink final : public DumpSink {
         print_producers(image.producers);
     }
 
-    void damaged_file(const std::string& path, std::string_view reason,
+    void corrupt_file(const std::string& path, std::string_view reason,
                       std::string_view remedy) override {
-        print_dump("DAMAGED: " + path + ": " + std::string(reason) + " (" + std::string(remedy) +
+        print_dump("CORRUPT: " + path + ": " + std::string(reason) + " (" + std::string(remedy) +
                    ")\n");
     }
 

@@ -16,7 +16,7 @@
 #include "storage/checkpoint.h"
 #include "storage/index.h"
 #include "storage/segment.h"
-#include "storage/swap.h"
+#include "storage/swap_recovery.h"
 
 namespace dlog::cli {
 
@@ -26,9 +26,9 @@ namespace fs = std::filesystem;
 
 /// The files of one partition.
 struct PartitionFiles {
-    std::string folder;
+    std::string dir;
     std::vector<std::string> names;
-    /// The last segment according to the partition's marker.
+    /// The base offset of the last segment, as recorded in the `last-segments` directory.
     std::optional<Offset> marked;
 };
 
@@ -37,10 +37,10 @@ struct SegmentFacts {
     Offset base_offset;
     Offset end_offset;
     std::uint64_t size_bytes = 0;
-    /// The positions of the batches, for the check of the index.
+    /// The batch positions, used to validate the index.
     std::vector<storage::IndexEntry> batches;
-    /// Damage at the file's end behind which nothing is intact.
-    std::optional<ScannedDamage> torn_end;
+    /// Corruption at the end of the file, with no intact batch after it.
+    std::optional<ScannedCorruption> torn_end;
 };
 
 class PartitionCheck {
@@ -52,14 +52,13 @@ class PartitionCheck {
         read_checkpoint();
         find_segments();
         if (!has_checkpoint_ && !segments_.empty()) {
-            note(files_.folder, 0, "there is no log.checkpoint: a start reads every segment",
-                 false);
+            note(files_.dir, 0, "no log.checkpoint: startup will scan every segment", false);
         }
         std::optional<SegmentFacts> previous;
         for (const auto& [base_offset, kinds] : segments_) {
             const auto log = kinds.find(storage::FileKind::kLog);
             if (log == kinds.end()) {
-                note(kinds.begin()->second, 0, "an index without its segment", false);
+                note(kinds.begin()->second, 0, "index file without a segment", false);
                 continue;
             }
             ++report_.segments;
@@ -75,12 +74,13 @@ class PartitionCheck {
     }
 
   private:
-    void note(const std::string& file, std::uint64_t position, std::string text, bool is_damage) {
-        report_.findings.push_back({file, position, std::move(text), is_damage});
+    void note(const std::string& file, std::uint64_t position, std::string text,
+              bool is_corruption) {
+        report_.findings.push_back({file, position, std::move(text), is_corruption});
     }
 
     [[nodiscard]] std::string path_of(std::string_view name) const {
-        return files_.folder + "/" + std::string(name);
+        return files_.dir + "/" + std::string(name);
     }
 
     void read_checkpoint() {
@@ -94,13 +94,14 @@ class PartitionCheck {
         if (!image) {
             return note(path, 0,
                         std::string(storage::error_text(image.error())) +
-                            "; a start reads every segment instead",
+                            "; startup will scan every segment instead",
                         true);
         }
         image_ = *std::move(image);
     }
 
-    /// Finds the segments that the log will have after the next start, which ends a compaction.
+    /// Finds the segments that the log will have once the next startup has completed any
+    /// interrupted compaction.
     void find_segments() {
         const storage::SwapRepairs repairs =
             storage::plan_swap_repairs(files_.names, image_ ? &*image_ : nullptr);
@@ -109,7 +110,7 @@ class PartitionCheck {
             const bool goes = std::ranges::find(repairs.remove, name) != repairs.remove.end();
             if (goes) {
                 note(path_of(name), 0,
-                     "is left from a compaction that was interrupted; the next start removes it",
+                     "left over from an interrupted compaction; the next startup removes it",
                      false);
             } else if (file) {
                 segments_[file->base_offset][file->kind] = path_of(name);
@@ -119,14 +120,14 @@ class PartitionCheck {
         const std::string name =
             storage::swap_file_name(repairs.finish->base_offset, repairs.finish->end_offset);
         note(path_of(name), 0,
-             "holds the offsets " + std::to_string(repairs.finish->base_offset.value) + "-" +
+             "contains offsets " + std::to_string(repairs.finish->base_offset.value) + "-" +
                  std::to_string(repairs.finish->end_offset.value - 1) +
-                 " after a compaction that was interrupted; the next start puts it in their place",
+                 " from an interrupted compaction; the next startup swaps it in",
              false);
         segments_[repairs.finish->base_offset][storage::FileKind::kLog] = path_of(name);
     }
 
-    /// Whether bytes from here on are vouched for by the checkpoint: damage there is loss.
+    /// Whether the checkpoint covers this position, in which case corruption there means data loss.
     [[nodiscard]] bool is_before_recovery_point(Offset segment, std::uint64_t position) const {
         if (!image_) return true;
         const storage::LogPosition point = image_->recovery_point();
@@ -142,9 +143,9 @@ class PartitionCheck {
         SegmentFacts facts{.base_offset = base_offset, .size_bytes = file->size()};
         SegmentScanner scanner(*file, base_offset);
         while (const auto item = scanner.next()) {
-            if (const auto* damage = std::get_if<ScannedDamage>(&*item)) {
-                note_damage(base_offset, path, *damage);
-                if (!damage->has_intact_after) facts.torn_end = *damage;
+            if (const auto* corruption = std::get_if<ScannedCorruption>(&*item)) {
+                note_corruption(base_offset, path, *corruption);
+                if (!corruption->has_intact_after) facts.torn_end = *corruption;
                 continue;
             }
             const auto& batch = std::get<ScannedBatch>(*item);
@@ -157,37 +158,38 @@ class PartitionCheck {
         return facts;
     }
 
-    void note_damage(Offset segment, const std::string& path, const ScannedDamage& damage) {
+    void note_corruption(Offset segment, const std::string& path,
+                         const ScannedCorruption& corruption) {
         const bool is_last = segment == segments_.rbegin()->first;
-        const bool is_torn_tail = is_last && !damage.has_intact_after &&
-                                  !is_before_recovery_point(segment, damage.position);
-        std::string text = std::string(storage::damage_reason_text(damage.reason)) + ", " +
-                           std::to_string(damage.end_position - damage.position) + " bytes";
+        const bool is_torn_tail = is_last && !corruption.has_intact_after &&
+                                  !is_before_recovery_point(segment, corruption.position);
+        std::string text = std::string(storage::corruption_reason_text(corruption.reason)) + ", " +
+                           std::to_string(corruption.end_position - corruption.position) + " bytes";
         if (is_torn_tail) {
-            text += ": a torn end behind the recovery point; the next start cuts it off";
-        } else if (damage.next_offset != kNoOffset) {
-            text += ", offsets " + std::to_string(damage.first_offset.value) + "-" +
-                    std::to_string(damage.next_offset.value - 1) + " are lost";
+            text += ": torn tail after the recovery point; the next startup truncates it";
+        } else if (corruption.next_offset != kNoOffset) {
+            text += ", offsets " + std::to_string(corruption.first_offset.value) + "-" +
+                    std::to_string(corruption.next_offset.value - 1) + " are lost";
         } else {
-            text += ", from offset " + std::to_string(damage.first_offset.value) +
-                    " on up to the file's end";
+            text += ", from offset " + std::to_string(corruption.first_offset.value) +
+                    " to the end of the file";
         }
-        note(path, damage.position, std::move(text), !is_torn_tail);
+        note(path, corruption.position, std::move(text), !is_torn_tail);
     }
 
     void check_follows(const SegmentFacts& previous, const SegmentFacts& facts,
                        const std::string& path) {
-        if (previous.torn_end) return;  // said already
+        if (previous.torn_end) return;  // already reported
         if (facts.base_offset > previous.end_offset) {
             note(path, 0,
                  "offsets " + std::to_string(previous.end_offset.value) + "-" +
                      std::to_string(facts.base_offset.value - 1) +
-                     " are missing between the segment before and this one",
+                     " are missing between the previous segment and this one",
                  true);
         } else if (facts.base_offset < previous.end_offset) {
             note(path, 0,
                  "begins at offset " + std::to_string(facts.base_offset.value) +
-                     ", but the segment before ends at " +
+                     ", but the previous segment ends at " +
                      std::to_string(previous.end_offset.value),
                  true);
         }
@@ -206,13 +208,13 @@ class PartitionCheck {
         if (promised == nullptr) return;
         if (facts.size_bytes < promised->size_bytes) {
             note(path, facts.size_bytes,
-                 "the file ends here, but the checkpoint vouches for " +
+                 "the file ends here, but the checkpoint expects " +
                      std::to_string(promised->size_bytes) + " bytes",
                  true);
         } else if (facts.end_offset < promised->end_offset && !facts.torn_end) {
             note(path, facts.size_bytes,
                  "ends at offset " + std::to_string(facts.end_offset.value) +
-                     ", but the checkpoint vouches for offsets up to " +
+                     ", but the checkpoint expects end offset " +
                      std::to_string(promised->end_offset.value),
                  true);
         }
@@ -226,7 +228,7 @@ class PartitionCheck {
             if (found != segments_.end() && found->second.contains(storage::FileKind::kLog)) {
                 continue;
             }
-            note(files_.folder + "/" +
+            note(files_.dir + "/" +
                      storage::segment_file_name(segment.base_offset, storage::FileKind::kLog),
                  0,
                  "is missing: offsets " + std::to_string(segment.base_offset.value) + "-" +
@@ -235,7 +237,7 @@ class PartitionCheck {
         }
     }
 
-    /// Applies the rule of `partition::open_log`.
+    /// Reports a missing last segment, with the same check as `partition::open_log`.
     void check_marked_segment(Offset end) {
         if (image_ && !image_->segments.empty()) {
             end = std::max(end, image_->segments.back().end_offset);
@@ -251,7 +253,7 @@ class PartitionCheck {
                      const std::map<storage::FileKind, std::string>& kinds) {
         const auto offsets = kinds.find(storage::FileKind::kIndex);
         const auto times = kinds.find(storage::FileKind::kTimeIndex);
-        if (offsets == kinds.end() || times == kinds.end()) return;  // made when it is needed
+        if (offsets == kinds.end() || times == kinds.end()) return;  // built on demand
         const auto offset_bytes = read_whole(offsets->second, kSmallFileBytesMax);
         const auto time_bytes = read_whole(times->second, kSmallFileBytesMax);
         if (!offset_bytes) return note(offsets->second, 0, offset_bytes.error(), true);
@@ -260,7 +262,7 @@ class PartitionCheck {
         if (!index) {
             return note(offsets->second, 0,
                         std::string(storage::error_text(index.error())) +
-                            " (this file or its .timeindex); the node makes both again",
+                            " (this file or its .timeindex); the node rebuilds both",
                         true);
         }
         std::uint64_t position = 0;
@@ -269,9 +271,8 @@ class PartitionCheck {
             if (entry == index->covers_to()) return;
             if (!begins_batch(facts, entry)) {
                 return note(offsets->second, 0,
-                            "says that offset " + std::to_string(entry.offset.value) + " is at " +
-                                std::to_string(entry.position) +
-                                " of its segment, where no such batch begins",
+                            "maps offset " + std::to_string(entry.offset.value) + " to position " +
+                                std::to_string(entry.position) + ", where no such batch begins",
                             true);
             }
             position = entry.position;
@@ -288,24 +289,24 @@ class PartitionCheck {
 
     const PartitionFiles& files_;
     CheckReport& report_;
-    /// By base offset. If a segment was rewritten, its new file.
+    /// Segment file paths by base offset. A segment rewritten by compaction maps to its new file.
     std::map<Offset, std::map<storage::FileKind, std::string>> segments_;
     bool has_checkpoint_ = false;
     std::optional<storage::LogImage> image_;
 };
 
-/// All files below a folder.
+/// All files under a directory.
 struct FoundFiles {
-    /// The files of logs, by folder.
+    /// Log files, by directory.
     std::map<std::string, PartitionFiles> partitions;
     std::vector<std::string> others;
 };
 
-std::expected<FoundFiles, std::string> find_files(const std::string& folder) {
+std::expected<FoundFiles, std::string> find_files(const std::string& dir) {
     FoundFiles found;
     std::error_code error;
-    fs::recursive_directory_iterator at(folder, error);
-    if (error) return unexpected("cannot list " + folder + ": " + error.message());
+    fs::recursive_directory_iterator at(dir, error);
+    if (error) return unexpected("cannot list " + dir + ": " + error.message());
     while (at != fs::recursive_directory_iterator()) {
         const std::string name = at->path().filename().string();
         const std::string parent = at->path().parent_path().string();
@@ -315,31 +316,31 @@ std::expected<FoundFiles, std::string> find_files(const std::string& folder) {
                                storage::parse_swap_file_name(name).has_value();
         if (is_of_log) {
             PartitionFiles& files = found.partitions[parent];
-            files.folder = parent;
+            files.dir = parent;
             files.names.push_back(name);
         } else if (std::error_code ignored; !at->is_directory(ignored)) {
             found.others.push_back(at->path().string());
         }
         at.increment(error);
-        if (error) return unexpected("cannot list " + folder + ": " + error.message());
+        if (error) return unexpected("cannot list " + dir + ": " + error.message());
     }
-    // Sorted as at a start: the order of two swaps must not depend on the folder's order.
+    // Sort as startup does, so that the order of swaps does not depend on the directory listing.
     for (auto& [path, files] : found.partitions) std::ranges::sort(files.names);
     std::ranges::sort(found.others);
     return found;
 }
 
-/// Assigns each marker in `last-segments` to its partition, and reports those without one.
-void read_markers(const fs::path& folder, FoundFiles& found, CheckReport& report) {
+/// Assigns each marker in `last-segments` to its partition, and reports orphaned markers.
+void read_markers(const fs::path& dir, FoundFiles& found, CheckReport& report) {
     constexpr std::size_t kTopicIdDigits = 32;
     constexpr std::size_t kDigitsInDirectory = 8;
     std::map<std::string, PartitionFiles*> by_directory;
     for (auto& [path, files] : found.partitions) {
-        const fs::path within = fs::path(path).lexically_relative(folder);
+        const fs::path within = fs::path(path).lexically_relative(dir);
         if (*within.begin() == "topics") by_directory.emplace(within.filename(), &files);
     }
     for (const std::string& path : found.others) {
-        const fs::path within = fs::path(path).lexically_relative(folder);
+        const fs::path within = fs::path(path).lexically_relative(dir);
         const std::string name = within.filename();
         if (within.parent_path() != "last-segments" || name.size() <= kTopicIdDigits) continue;
         const auto bytes = read_whole(path, kSmallFileBytesMax);
@@ -358,12 +359,13 @@ void read_markers(const fs::path& folder, FoundFiles& found, CheckReport& report
     }
 }
 
-/// Finds what a node's folder lacks. Only a node makes the file `lock`.
-void check_missing_files(const std::string& folder, std::span<const std::string> others,
+/// Reports required files that are missing from a data directory. The `lock` file shows that a node
+/// has used the directory.
+void check_missing_files(const std::string& dir, std::span<const std::string> others,
                          CheckReport& report) {
     std::vector<std::string> names;
     for (const std::string& path : others) {
-        const fs::path within = fs::path(path).lexically_relative(folder);
+        const fs::path within = fs::path(path).lexically_relative(dir);
         if (!within.has_parent_path()) names.push_back(within);
     }
     const auto has = [&](std::string_view name) {
@@ -371,26 +373,26 @@ void check_missing_files(const std::string& folder, std::span<const std::string>
     };
     if (has("lock") && !has("meta")) {
         report.findings.push_back(
-            {fs::path(folder) / "meta", 0, "is missing: it says whose folder this is", true});
+            {fs::path(dir) / "meta", 0, "is missing: it holds the node's identity", true});
     }
     if (const std::string journal = replicas::missing_journal(names); !journal.empty()) {
         report.findings.push_back(
-            {fs::path(folder) / journal, 0, "is missing: it has votes of this node", true});
+            {fs::path(dir) / journal, 0, "is missing: it holds the node's Raft votes", true});
     }
 }
 
 }  // namespace
 
-bool CheckReport::has_damage() const {
+bool CheckReport::has_corruption() const {
     return std::any_of(findings.begin(), findings.end(),
-                       [](const CheckFinding& finding) { return finding.is_damage; });
+                       [](const CheckFinding& finding) { return finding.is_corruption; });
 }
 
 std::string check_text(const CheckReport& report, bool is_quiet) {
     std::string text;
     for (const CheckFinding& finding : report.findings) {
-        if (is_quiet && !finding.is_damage) continue;
-        text += (finding.is_damage ? "DAMAGED " : "note ") + finding.file + " at " +
+        if (is_quiet && !finding.is_corruption) continue;
+        text += (finding.is_corruption ? "CORRUPT " : "note ") + finding.file + " at " +
                 std::to_string(finding.position) + ": " + finding.text + '\n';
     }
     if (is_quiet) return text;
@@ -398,19 +400,19 @@ std::string check_text(const CheckReport& report, bool is_quiet) {
            std::to_string(report.segments) + " segments, " + std::to_string(report.batches) +
            " batches, " + std::to_string(report.records) + " records, " +
            std::to_string(report.bytes) +
-           " bytes: " + (report.has_damage() ? "damage found" : "all is well") + '\n';
+           " bytes: " + (report.has_corruption() ? "corruption found" : "no corruption") + '\n';
 }
 
 std::string check_json(const CheckReport& report, bool is_quiet) {
     std::vector<std::string> findings;
     for (const CheckFinding& finding : report.findings) {
-        if (is_quiet && !finding.is_damage) continue;
-        findings.push_back(json_object({{"damage", json_bool(finding.is_damage)},
+        if (is_quiet && !finding.is_corruption) continue;
+        findings.push_back(json_object({{"damage", json_bool(finding.is_corruption)},
                                         {"file", json_string(finding.file)},
                                         {"position", std::to_string(finding.position)},
                                         {"text", json_string(finding.text)}}));
     }
-    return json_object({{"damaged", json_bool(report.has_damage())},
+    return json_object({{"damaged", json_bool(report.has_corruption())},
                         {"partitions", std::to_string(report.partitions)},
                         {"segments", std::to_string(report.segments)},
                         {"batches", std::to_string(report.batches)},
@@ -420,16 +422,16 @@ std::string check_json(const CheckReport& report, bool is_quiet) {
            '\n';
 }
 
-std::expected<CheckReport, std::string> check_folder(const std::string& folder) {
-    DLOG_TRY_ASSIGN(FoundFiles found, find_files(folder));
+std::expected<CheckReport, std::string> check_dir(const std::string& dir) {
+    DLOG_TRY_ASSIGN(FoundFiles found, find_files(dir));
     CheckReport report;
     report.partitions = found.partitions.size();
-    check_missing_files(folder, found.others, report);
-    read_markers(folder, found, report);
+    check_missing_files(dir, found.others, report);
+    read_markers(dir, found, report);
     for (const std::string& path : found.others) {
         const FileCondition file = check_other_file(path);
-        if (file.state == FileState::kWell) continue;
-        report.findings.push_back({path, 0, file.text, file.state == FileState::kDamaged});
+        if (file.state == FileState::kValid) continue;
+        report.findings.push_back({path, 0, file.text, file.state == FileState::kCorrupt});
     }
     for (const auto& [path, files] : found.partitions) PartitionCheck(files, report).run();
     return report;

@@ -1,4 +1,4 @@
-/// `dlog log check`: verifies a data folder while no node uses it.
+/// `dlog log check` verifies a data directory that no node is using.
 #pragma once
 
 #include <cstdint>
@@ -8,14 +8,14 @@
 
 namespace dlog::cli {
 
-/// One problem, or one fact worth knowing.
+/// A problem or an informational note.
 struct CheckFinding {
     std::string file;
     std::uint64_t position = 0;
     std::string text;
     /// False if a restart repairs it without loss, for example a torn tail that was never
     /// acknowledged.
-    bool is_damage = true;
+    bool is_corruption = true;
 };
 
 struct CheckReport {
@@ -26,16 +26,17 @@ struct CheckReport {
     std::uint64_t records = 0;
     std::uint64_t bytes = 0;
 
-    [[nodiscard]] bool has_damage() const;
+    [[nodiscard]] bool has_corruption() const;
 };
 
-/// One line for each finding and one for the totals; with `is_quiet` only the lines of damage.
+/// Formats one line per finding, plus the totals. With `is_quiet`, only corruption is listed.
 [[nodiscard]] std::string check_text(const CheckReport& report, bool is_quiet);
-/// One JSON object and a newline; with `is_quiet` it has only the findings of damage.
+/// Formats one JSON object and a newline. With `is_quiet`, only corruption is listed.
 [[nodiscard]] std::string check_json(const CheckReport& report, bool is_quiet);
 
-/// Checks all files below `folder` as the next start will find them: if a compaction was
-/// interrupted, after the repair of storage/swap.h. The error says why the check could not begin.
-[[nodiscard]] std::expected<CheckReport, std::string> check_folder(const std::string& folder);
+/// Checks all files under `dir` as the next startup will see them, that is, after
+/// storage/swap_recovery.h has repaired any interrupted compaction. Returns an error if the check
+/// cannot start.
+[[nodiscard]] std::expected<CheckReport, std::string> check_dir(const std::string& dir);
 
 }  // namespace dlog::cli

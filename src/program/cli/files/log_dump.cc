@@ -21,7 +21,7 @@ std::string file_name_of(const std::string& path) {
     return slash == std::string::npos ? path : path.substr(slash + 1);
 }
 
-/// False when the records inside a batch with a good CRC cannot be read.
+/// Returns false if the batch has a valid CRC but its records cannot be decoded.
 bool dump_records(const ScannedBatch& batch, DumpSink& sink, record::ReaderScratch& scratch) {
     auto reader = record::BatchReader::open(batch.bytes, scratch);
     if (!reader) {
@@ -48,8 +48,8 @@ std::expected<bool, std::string> dump_segment(const std::string& path, Offset ba
     bool is_intact = true;
     SegmentSum sum{.size_bytes = file.size()};
     while (const auto item = scanner.next()) {
-        if (const auto* damage = std::get_if<ScannedDamage>(&*item)) {
-            sink.damage(*damage);
+        if (const auto* corruption = std::get_if<ScannedCorruption>(&*item)) {
+            sink.corruption(*corruption);
             is_intact = false;
             continue;
         }
@@ -64,21 +64,21 @@ std::expected<bool, std::string> dump_segment(const std::string& path, Offset ba
     return is_intact;
 }
 
-/// An offset index and the time index beside it are decoded together: each vouches for the other.
+/// The offset index and its time index are decoded together, because each validates the other.
 std::expected<bool, std::string> dump_index(const std::string& path, Offset base_offset,
                                             DumpSink& sink) {
-    const std::string folder = path.substr(0, path.size() - file_name_of(path).size());
+    const std::string dir = path.substr(0, path.size() - file_name_of(path).size());
     const std::string offsets =
-        folder + storage::segment_file_name(base_offset, storage::FileKind::kIndex);
+        dir + storage::segment_file_name(base_offset, storage::FileKind::kIndex);
     const std::string times =
-        folder + storage::segment_file_name(base_offset, storage::FileKind::kTimeIndex);
+        dir + storage::segment_file_name(base_offset, storage::FileKind::kTimeIndex);
     DLOG_TRY_ASSIGN(const auto offset_bytes, read_whole(offsets, kSmallFileBytesMax));
     DLOG_TRY_ASSIGN(const auto time_bytes, read_whole(times, kSmallFileBytesMax));
     const auto index = storage::SegmentIndex::decode(offset_bytes, time_bytes);
     if (!index) {
-        sink.damaged_file(path, storage::error_text(index.error()),
-                          "this file or the one beside it; the node makes both again from the "
-                          "segment");
+        sink.corrupt_file(
+            path, storage::error_text(index.error()),
+            "this file or its paired index is corrupt; the node rebuilds both from the segment");
         return false;
     }
     sink.index(path, *index);
@@ -89,15 +89,15 @@ std::expected<bool, std::string> dump_checkpoint(const std::string& path, DumpSi
     DLOG_TRY_ASSIGN(const auto bytes, read_whole(path, kSmallFileBytesMax));
     const auto image = storage::decode_checkpoint(bytes);
     if (!image) {
-        sink.damaged_file(path, storage::error_text(image.error()),
-                          "the node reads all segments instead");
+        sink.corrupt_file(path, storage::error_text(image.error()),
+                          "the node scans all segments instead");
         return false;
     }
     sink.checkpoint(path, *image);
     return true;
 }
 
-/// The base offset in the name of a segment file, also of one that a compaction is writing.
+/// Parses the base offset from a segment file name, including compaction's temporary files.
 std::optional<Offset> base_of_segment(const std::string& name) {
     if (const auto swap = storage::parse_swap_file_name(name)) return swap->base_offset;
     const std::size_t suffix = storage::is_cleaned_file_name(name) ? name.rfind('.') : name.size();
@@ -138,8 +138,8 @@ std::expected<bool, std::string> dump_file(const std::string& path, const DumpOp
         return dump_index(path, parsed->base_offset, *sink);
     }
     return unexpected(path +
-                      " is not named like a file of a log: give a segment "
-                      "(00000000000000000000.log), its .index or .timeindex, or log.checkpoint");
+                      " is not a log file name: specify a segment (00000000000000000000.log), its "
+                      ".index or .timeindex, or log.checkpoint");
 }
 
 }  // namespace dlog::cli

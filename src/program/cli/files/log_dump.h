@@ -12,8 +12,8 @@ struct DumpOptions {
     bool is_json = false;
 };
 
-/// Prints to standard output. Returns false if the file is damaged; the damage is printed too. The
-/// error says why nothing could be printed.
+/// Prints the file to standard output, including any corruption. Returns false if the file is
+/// corrupt, or an error if it cannot be dumped at all.
 [[nodiscard]] std::expected<bool, std::string> dump_file(const std::string& path,
                                                          const DumpOptions& options);
 

@@ -16,6 +16,7 @@
 #include "cli/files/segment_scan.h"
 #include "consensus/raft/journal.h"
 #include "node/data_directory.h"
+#include "reactor/test_support.h"
 #include "record/builder.h"
 #include "sealing/keyring.h"
 #include "storage/checkpoint.h"
@@ -28,16 +29,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-/// A folder that goes away with the object.
-struct TemporaryFolder {
-    TemporaryFolder() {
-        char name[] = "/tmp/dlog-cli-test-XXXXXX";
-        REQUIRE(::mkdtemp(name) != nullptr);
-        path = name;
-    }
-    ~TemporaryFolder() { fs::remove_all(path); }
-    std::string path;
-};
+/// A temporary directory that the destructor removes.
 
 void write_file(const std::string& path, ByteView bytes) {
     std::FILE* file = std::fopen(path.c_str(), "wb");
@@ -106,9 +98,9 @@ std::string name_of(std::int64_t base, storage::FileKind kind) {
     return storage::segment_file_name(Offset{base}, kind);
 }
 
-/// A partition of two segments with indexes and a checkpoint, in `folder`/topics/orders/0-00000000.
-struct DataFolder {
-    DataFolder() : partition(temporary.path + "/topics/orders/0-00000000") {
+/// A partition of two segments with indexes and a checkpoint, in `dir`/topics/orders/0-00000000.
+struct DataDirectory {
+    DataDirectory() : partition(temporary.path() + "/topics/orders/0-00000000") {
         fs::create_directories(partition);
         first = build_segment(0, 20);
         second = build_segment(40, 10);
@@ -124,11 +116,11 @@ struct DataFolder {
         write_file(partition + "/" + name, bytes);
     }
     [[nodiscard]] CheckReport check() const {
-        const auto report = check_folder(temporary.path);
+        const auto report = check_dir(temporary.path());
         REQUIRE(report.has_value());
         return *report;
     }
-    TemporaryFolder temporary;
+    reactor::TempDirectory temporary;
     std::string partition;
     BuiltSegment first;
     BuiltSegment second;
@@ -144,8 +136,8 @@ std::string all_text(const CheckReport& report) {
 }
 
 TEST_CASE("an intact data folder is found to be well") {
-    const DataFolder folder;
-    const CheckReport report = folder.check();
+    const DataDirectory dir;
+    const CheckReport report = dir.check();
     CHECK_MESSAGE(report.findings.empty(), all_text(report));
     CHECK(report.partitions == 1);
     CHECK(report.segments == 2);
@@ -154,20 +146,20 @@ TEST_CASE("an intact data folder is found to be well") {
 }
 
 TEST_CASE("a flipped bit anywhere in a segment is found, with file and position of its batch") {
-    DataFolder folder;
-    for (std::size_t at = 0; at < folder.first.bytes.size(); at += 61) {
+    DataDirectory dir;
+    for (std::size_t at = 0; at < dir.first.bytes.size(); at += 61) {
         CAPTURE(at);
-        // The base offset, and the epoch outside the CRC, are checked by what stands around them or
-        // not at all.
+        // The CRC covers neither the base offset nor the epoch, so they are checked only against
+        // neighboring batches, if at all.
         const auto batch =
-            std::upper_bound(folder.first.positions.begin(), folder.first.positions.end(), at) - 1;
+            std::upper_bound(dir.first.positions.begin(), dir.first.positions.end(), at) - 1;
         const std::size_t within = at - *batch;
         if (within >= 12 && within < 16) continue;
-        std::vector<std::uint8_t> damaged = folder.first.bytes;
-        damaged[at] ^= 0x10;
-        folder.write(name_of(0, storage::FileKind::kLog), damaged);
-        const CheckReport report = folder.check();
-        CHECK(report.has_damage());
+        std::vector<std::uint8_t> corrupt = dir.first.bytes;
+        corrupt[at] ^= 0x10;
+        dir.write(name_of(0, storage::FileKind::kLog), corrupt);
+        const CheckReport report = dir.check();
+        CHECK(report.has_corruption());
         bool is_named = false;
         for (const CheckFinding& finding : report.findings) {
             is_named = is_named || (finding.position == *batch &&
@@ -179,28 +171,28 @@ TEST_CASE("a flipped bit anywhere in a segment is found, with file and position 
 }
 
 TEST_CASE("a torn end behind the recovery point is no damage, before it it is") {
-    DataFolder folder;
-    std::vector<std::uint8_t> torn = folder.second.bytes;
-    torn.insert(torn.end(), folder.first.bytes.begin(), folder.first.bytes.begin() + 70);
-    folder.write(name_of(40, storage::FileKind::kLog), torn);
-    const CheckReport behind = folder.check();
-    CHECK_FALSE(behind.has_damage());
+    DataDirectory dir;
+    std::vector<std::uint8_t> torn = dir.second.bytes;
+    torn.insert(torn.end(), dir.first.bytes.begin(), dir.first.bytes.begin() + 70);
+    dir.write(name_of(40, storage::FileKind::kLog), torn);
+    const CheckReport behind = dir.check();
+    CHECK_FALSE(behind.has_corruption());
     REQUIRE(behind.findings.size() == 1);
-    CHECK(behind.findings[0].position == folder.second.bytes.size());
-    CHECK(behind.findings[0].text.find("cuts it off") != std::string::npos);
+    CHECK(behind.findings[0].position == dir.second.bytes.size());
+    CHECK(behind.findings[0].text.find("truncates it") != std::string::npos);
 
-    torn = folder.second.bytes;
+    torn = dir.second.bytes;
     torn.resize(torn.size() - 10);
-    folder.write(name_of(40, storage::FileKind::kLog), torn);
-    CHECK(folder.check().has_damage());
+    dir.write(name_of(40, storage::FileKind::kLog), torn);
+    CHECK(dir.check().has_corruption());
 }
 
-/// The findings of a check of one more file in the folder of a node.
+/// Runs the check on a data directory with one additional file.
 CheckReport check_with(const std::string& name, ByteView bytes) {
-    const DataFolder folder;
-    fs::create_directories(folder.temporary.path + "/keyrings");
-    write_file(folder.temporary.path + "/" + name, bytes);
-    return folder.check();
+    const DataDirectory dir;
+    fs::create_directories(dir.temporary.path() + "/keyrings");
+    write_file(dir.temporary.path() + "/" + name, bytes);
+    return dir.check();
 }
 
 TEST_CASE("damage to a file beside the logs is found, wherever it is") {
@@ -219,10 +211,10 @@ TEST_CASE("damage to a file beside the logs is found, wherever it is") {
         CHECK_MESSAGE(well.findings.empty(), all_text(well));
         for (std::size_t at = 0; at < bytes.size(); at += 1 + bytes.size() / 20) {
             CAPTURE(at);
-            std::vector<std::uint8_t> damaged(bytes.begin(), bytes.end());
-            damaged[at] ^= 1U;
-            const CheckReport report = check_with(name, damaged);
-            CHECK(report.has_damage());
+            std::vector<std::uint8_t> corrupt(bytes.begin(), bytes.end());
+            corrupt[at] ^= 1U;
+            const CheckReport report = check_with(name, corrupt);
+            CHECK(report.has_corruption());
             CHECK(all_text(report).contains(name));
         }
     }
@@ -230,78 +222,78 @@ TEST_CASE("damage to a file beside the logs is found, wherever it is") {
 
 TEST_CASE("a file of another program is named, and one that a node lacks") {
     const CheckReport unknown = check_with("notes.txt", as_bytes("buy milk"));
-    CHECK_FALSE(unknown.has_damage());
-    CHECK(all_text(unknown).contains("notes.txt at 0: is no file of dlog's"));
+    CHECK_FALSE(unknown.has_corruption());
+    CHECK(all_text(unknown).contains("notes.txt at 0: is not a dlog file"));
     CHECK_FALSE(all_text(check_with("reserve", as_bytes("noise"))).contains("reserve"));
     const CheckReport without_meta = check_with("lock", as_bytes("17\n"));
-    CHECK(without_meta.has_damage());
+    CHECK(without_meta.has_corruption());
     CHECK(all_text(without_meta).contains("/meta at 0: is missing"));
     const Buffer votes = consensus::raft::begin_journal({});
     const CheckReport without_votes = check_with("groups-2-1-of-2.journal", votes.view());
-    CHECK(without_votes.has_damage());
+    CHECK(without_votes.has_corruption());
     CHECK(all_text(without_votes).contains("groups-2-0-of-2.journal at 0: is missing"));
 }
 
 TEST_CASE("a marker reveals a deleted directory, and a last segment that no checkpoint lists") {
-    const DataFolder folder;
-    const std::string markers = folder.temporary.path + "/last-segments/";
+    const DataDirectory dir;
+    const std::string markers = dir.temporary.path() + "/last-segments/";
     fs::create_directories(markers);
     const auto check_with_marker = [&](std::int64_t segment) {
         std::vector<std::uint8_t> bytes(storage::kCrcAt + sizeof(std::uint32_t));
         store_little_endian(bytes.data(), segment);
         store_little_endian(bytes.data() + storage::kCrcAt, storage::file_crc(bytes));
         write_file(markers + std::string(32, '0') + "-0", bytes);
-        return folder.check();
+        return dir.check();
     };
     CHECK(check_with_marker(40).findings.empty());
     // Compaction has merged this segment into its predecessor.
     CHECK(check_with_marker(20).findings.empty());
     CHECK(all_text(check_with_marker(60)).contains("60.log at 0: is missing"));
-    fs::remove_all(folder.partition);
-    CHECK(folder.check().has_damage());
+    fs::remove_all(dir.partition);
+    CHECK(dir.check().has_corruption());
 }
 
 TEST_CASE("missing segments, foreign offsets and damaged small files are named") {
     {
-        const DataFolder folder;
-        fs::remove(folder.partition + "/" + name_of(0, storage::FileKind::kLog));
-        CHECK(all_text(folder.check()).find("offsets 0-39 are lost") != std::string::npos);
+        const DataDirectory dir;
+        fs::remove(dir.partition + "/" + name_of(0, storage::FileKind::kLog));
+        CHECK(all_text(dir.check()).find("offsets 0-39 are lost") != std::string::npos);
     }
     {
-        const DataFolder folder;
+        const DataDirectory dir;
         const BuiltSegment gap = build_segment(50, 3);
-        fs::remove(folder.partition + "/" + name_of(40, storage::FileKind::kLog));
-        folder.write(name_of(50, storage::FileKind::kLog), gap.bytes);
-        CHECK(all_text(folder.check()).find("offsets 40-49 are missing") != std::string::npos);
+        fs::remove(dir.partition + "/" + name_of(40, storage::FileKind::kLog));
+        dir.write(name_of(50, storage::FileKind::kLog), gap.bytes);
+        CHECK(all_text(dir.check()).find("offsets 40-49 are missing") != std::string::npos);
     }
     for (const std::string& name :
          {name_of(0, storage::FileKind::kIndex), std::string(storage::kCheckpointFileName)}) {
         CAPTURE(name);
-        const DataFolder folder;
-        auto bytes = read_whole(folder.partition + "/" + name, 1 << 20).value();
+        const DataDirectory dir;
+        auto bytes = read_whole(dir.partition + "/" + name, 1 << 20).value();
         bytes[bytes.size() / 2] ^= 1;
-        folder.write(name, bytes);
-        const CheckReport report = folder.check();
-        CHECK(report.has_damage());
+        dir.write(name, bytes);
+        const CheckReport report = dir.check();
+        CHECK(report.has_corruption());
         CHECK(all_text(report).find(name) != std::string::npos);
     }
 }
 
 TEST_CASE("an index that belongs to other bytes is found") {
-    const DataFolder folder;
-    // The second batch is gone: everything behind it lies elsewhere.
+    const DataDirectory dir;
+    // Remove the second batch, which shifts the positions of all later ones.
     std::vector<std::uint8_t> shifted = build_segment(0, 1).bytes;
-    const auto from = static_cast<std::ptrdiff_t>(folder.first.positions[2]);
-    shifted.insert(shifted.end(), folder.first.bytes.begin() + from, folder.first.bytes.end());
-    folder.write(name_of(0, storage::FileKind::kLog), shifted);
-    const std::string text = all_text(folder.check());
+    const auto from = static_cast<std::ptrdiff_t>(dir.first.positions[2]);
+    shifted.insert(shifted.end(), dir.first.bytes.begin() + from, dir.first.bytes.end());
+    dir.write(name_of(0, storage::FileKind::kLog), shifted);
+    const std::string text = all_text(dir.check());
     CHECK(text.find("no such batch begins") != std::string::npos);
     CHECK_MESSAGE(text.find("0 bytes, offsets 2-3 are lost") != std::string::npos, text);
 }
 
-/// As a compaction leaves it that was interrupted: the new file of offsets 0-39 still has the name
-/// under which it waits.
-struct InterruptedCompaction : DataFolder {
+/// The state after an interrupted compaction: the new file for offsets 0-39 still has its temporary
+/// name.
+struct InterruptedCompaction : DataDirectory {
     /// `is_decided`: the checkpoint says that the new file is part of the log.
     explicit InterruptedCompaction(bool is_decided) {
         rewritten = build_segment(0, 20);
@@ -318,74 +310,75 @@ struct InterruptedCompaction : DataFolder {
 };
 
 TEST_CASE("of an interrupted compaction that was decided the new file counts, not the old ones") {
-    const InterruptedCompaction folder(true);
-    // The file that is to be replaced may be anything by now.
-    folder.write(name_of(0, storage::FileKind::kLog), as_bytes("gone"));
-    folder.write(name_of(20, storage::FileKind::kLog), as_bytes("an old segment of its offsets"));
-    CheckReport report = folder.check();
+    const InterruptedCompaction dir(true);
+    // The contents of the file being replaced no longer matter.
+    dir.write(name_of(0, storage::FileKind::kLog), as_bytes("gone"));
+    dir.write(name_of(20, storage::FileKind::kLog), as_bytes("an old segment of its offsets"));
+    CheckReport report = dir.check();
     const std::string text = all_text(report);
-    CHECK_FALSE_MESSAGE(report.has_damage(), text);
+    CHECK_FALSE_MESSAGE(report.has_corruption(), text);
     CHECK(report.segments == 2);
     CHECK(report.records == 60);
-    CHECK(text.find(folder.swap + " at 0: holds the offsets 0-39") != std::string::npos);
-    CHECK(text.find(folder.cleaned + " at 0: is left from a compaction") != std::string::npos);
-    CHECK(text.find(name_of(20, storage::FileKind::kLog) + " at 0: is left") != std::string::npos);
-    CHECK(text.find(name_of(0, storage::FileKind::kIndex) + " at 0: is left") != std::string::npos);
+    CHECK(text.find(dir.swap + " at 0: contains offsets 0-39") != std::string::npos);
+    CHECK(text.find(dir.cleaned + " at 0: left over from an interrupted") != std::string::npos);
+    CHECK(text.find(name_of(20, storage::FileKind::kLog) + " at 0: left over") !=
+          std::string::npos);
+    CHECK(text.find(name_of(0, storage::FileKind::kIndex) + " at 0: left over") !=
+          std::string::npos);
 
-    std::vector<std::uint8_t> damaged = folder.rewritten.bytes;
-    damaged[folder.rewritten.positions[7] + 90] ^= 1;
-    folder.write(folder.swap, damaged);
-    report = folder.check();
-    CHECK(report.has_damage());
-    const std::string found =
-        folder.swap + " at " + std::to_string(folder.rewritten.positions[7]) + ": ";
+    std::vector<std::uint8_t> corrupt = dir.rewritten.bytes;
+    corrupt[dir.rewritten.positions[7] + 90] ^= 1;
+    dir.write(dir.swap, corrupt);
+    report = dir.check();
+    CHECK(report.has_corruption());
+    const std::string found = dir.swap + " at " + std::to_string(dir.rewritten.positions[7]) + ": ";
     CHECK_MESSAGE(all_text(report).find(found) != std::string::npos, all_text(report));
 }
 
 TEST_CASE("of an interrupted compaction that was not decided the old files count") {
-    const InterruptedCompaction folder(false);
-    folder.write(folder.swap, as_bytes("half of it"));
-    CheckReport report = folder.check();
-    CHECK_FALSE_MESSAGE(report.has_damage(), all_text(report));
+    const InterruptedCompaction dir(false);
+    dir.write(dir.swap, as_bytes("half of it"));
+    CheckReport report = dir.check();
+    CHECK_FALSE_MESSAGE(report.has_corruption(), all_text(report));
     CHECK(report.records == 60);
     CHECK(report.findings.size() == 2);
-    CHECK(all_text(report).find(folder.swap + " at 0: is left") != std::string::npos);
-    fs::remove(folder.partition + "/" + name_of(0, storage::FileKind::kLog));
-    CHECK(folder.check().has_damage());
+    CHECK(all_text(report).find(dir.swap + " at 0: left over") != std::string::npos);
+    fs::remove(dir.partition + "/" + name_of(0, storage::FileKind::kLog));
+    CHECK(dir.check().has_corruption());
 }
 
 TEST_CASE(
     "without a checkpoint a rewritten segment that is whole takes the place of the old ones") {
-    const InterruptedCompaction folder(false);
-    fs::remove(folder.partition + "/" + std::string(storage::kCheckpointFileName));
-    fs::remove(folder.partition + "/" + name_of(0, storage::FileKind::kLog));
-    const CheckReport report = folder.check();
-    CHECK_FALSE_MESSAGE(report.has_damage(), all_text(report));
+    const InterruptedCompaction dir(false);
+    fs::remove(dir.partition + "/" + std::string(storage::kCheckpointFileName));
+    fs::remove(dir.partition + "/" + name_of(0, storage::FileKind::kLog));
+    const CheckReport report = dir.check();
+    CHECK_FALSE_MESSAGE(report.has_corruption(), all_text(report));
     CHECK(report.records == 60);
 }
 
 TEST_CASE("a check as JSON has the sums and every finding, or those of damage only") {
-    const InterruptedCompaction folder(true);
-    const std::string path = folder.partition + "/" + folder.cleaned;
+    const InterruptedCompaction dir(true);
+    const std::string path = dir.partition + "/" + dir.cleaned;
     const std::string note = R"({"damage":false,"file":")" + path +
-                             R"(","position":0,"text":"is left from a compaction that was )"
-                             R"(interrupted; the next start removes it"})";
-    const std::string text = check_json(folder.check(), false);
+                             R"(","position":0,"text":"left over from an interrupted )"
+                             R"(compaction; the next startup removes it"})";
+    const std::string text = check_json(dir.check(), false);
     CHECK(text.starts_with(R"({"damaged":false,"partitions":1,"segments":2,"batches":30,)"
                            R"("records":60,"bytes":)"));
     CHECK_MESSAGE(text.find(note) != std::string::npos, text);
     CHECK(text.ends_with("]}\n"));
-    CHECK(check_json(folder.check(), true).ends_with("\"findings\":[]}\n"));
-    CHECK(check_text(folder.check(), true).empty());
-    folder.write(name_of(40, storage::FileKind::kLog), as_bytes("short"));
-    const std::string damaged = check_json(folder.check(), true);
-    CHECK(damaged.starts_with(R"({"damaged":true,)"));
-    CHECK(damaged.find(R"("findings":[{"damage":true,"file":")") != std::string::npos);
+    CHECK(check_json(dir.check(), true).ends_with("\"findings\":[]}\n"));
+    CHECK(check_text(dir.check(), true).empty());
+    dir.write(name_of(40, storage::FileKind::kLog), as_bytes("short"));
+    const std::string corrupt = check_json(dir.check(), true);
+    CHECK(corrupt.starts_with(R"({"damaged":true,)"));
+    CHECK(corrupt.find(R"("findings":[{"damage":true,"file":")") != std::string::npos);
 }
 
 TEST_CASE("a dump as JSON is an object for each batch and record, and one for the file") {
-    DataFolder folder;
-    const std::string path = folder.partition + "/" + name_of(40, storage::FileKind::kLog);
+    DataDirectory dir;
+    const std::string path = dir.partition + "/" + name_of(40, storage::FileKind::kLog);
     std::string text =
         printed([&] { CHECK(dump_file(path, {.shows_values = true, .is_json = true}).value()); });
     CHECK(text.starts_with(R"({"kind":"batch","position":0,"base_offset":40,"last_offset":41,)"
@@ -394,24 +387,24 @@ TEST_CASE("a dump as JSON is an object for each batch and record, and one for th
                     R"("value":"second","headers":[]})"
                     "\n") != std::string::npos);
     CHECK(text.ends_with(R"(,"batches":10,"records":20,"bytes":)" +
-                         std::to_string(folder.second.bytes.size()) + ",\"next_offset\":60}\n"));
+                         std::to_string(dir.second.bytes.size()) + ",\"next_offset\":60}\n"));
     CHECK(std::ranges::count(text, '\n') == 31);
 
-    folder.second.bytes[folder.second.positions[3] + 100] ^= 1;
-    folder.write(name_of(40, storage::FileKind::kLog), folder.second.bytes);
+    dir.second.bytes[dir.second.positions[3] + 100] ^= 1;
+    dir.write(name_of(40, storage::FileKind::kLog), dir.second.bytes);
     text = printed(
         [&] { CHECK_FALSE(dump_file(path, {.shows_records = true, .is_json = true}).value()); });
-    CHECK(text.find(R"({"kind":"damage","position":)" + std::to_string(folder.second.positions[3]) +
+    CHECK(text.find(R"({"kind":"damage","position":)" + std::to_string(dir.second.positions[3]) +
                     ",") != std::string::npos);
     CHECK(text.find(R"("first_lost_offset":46,"next_offset":48})") != std::string::npos);
     CHECK(text.find(R"("key_bytes":null,"value_bytes":6,)") != std::string::npos);
 }
 
 TEST_CASE("indexes and checkpoints as JSON are one object each") {
-    const DataFolder folder;
+    const DataDirectory dir;
     const auto dumped = [&](const std::string& name, bool is_intact) {
         return printed([&] {
-            CHECK(dump_file(folder.partition + "/" + name, {.is_json = true}).value() == is_intact);
+            CHECK(dump_file(dir.partition + "/" + name, {.is_json = true}).value() == is_intact);
         });
     };
     std::string text = dumped("log.checkpoint", true);
@@ -422,16 +415,16 @@ TEST_CASE("indexes and checkpoints as JSON are one object each") {
     text = dumped(name_of(0, storage::FileKind::kIndex), true);
     CHECK(text.starts_with(R"({"kind":"index","file":")"));
     CHECK(text.find(R"("base_offset":0,"end_offset":40,)") != std::string::npos);
-    folder.write("log.checkpoint", as_bytes("nothing of the kind"));
+    dir.write("log.checkpoint", as_bytes("nothing of the kind"));
     CHECK(dumped("log.checkpoint", false).starts_with(R"({"kind":"damaged_file","file":")"));
 }
 
 TEST_CASE("the files of a compaction are dumped as the segments that they are to become") {
-    const InterruptedCompaction folder(true);
+    const InterruptedCompaction dir(true);
     for (const auto& [name, first] :
-         {std::pair{folder.swap, "offsets 0-1 "}, std::pair{folder.cleaned, "offsets 40-41 "}}) {
+         {std::pair{dir.swap, "offsets 0-1 "}, std::pair{dir.cleaned, "offsets 40-41 "}}) {
         CAPTURE(name);
-        const std::string path = folder.partition + "/" + name;
+        const std::string path = dir.partition + "/" + name;
         const std::string text = printed([&] { CHECK(dump_file(path, {}).value()); });
         CHECK(text.starts_with(std::string("batch at 0: ") + first));
     }
@@ -447,8 +440,8 @@ TEST_CASE("bytes in JSON are text, or hexadecimal digits when they are not UTF-8
 }
 
 TEST_CASE("a dump shows batches and records, and where it is damaged") {
-    DataFolder folder;
-    const std::string path = folder.partition + "/" + name_of(40, storage::FileKind::kLog);
+    DataDirectory dir;
+    const std::string path = dir.partition + "/" + name_of(40, storage::FileKind::kLog);
     std::string text = printed(
         [&] { CHECK(dump_file(path, {.shows_records = true, .shows_values = true}).value()); });
     CHECK(text.find("batch at 0: offsets 40-41 records=2") != std::string::npos);
@@ -456,42 +449,41 @@ TEST_CASE("a dump shows batches and records, and where it is damaged") {
           std::string::npos);
     CHECK(text.find("10 batches, 20 records") != std::string::npos);
 
-    std::vector<std::uint8_t> damaged = folder.second.bytes;
-    damaged[folder.second.positions[3] + 100] ^= 1;
-    folder.write(name_of(40, storage::FileKind::kLog), damaged);
+    std::vector<std::uint8_t> corrupt = dir.second.bytes;
+    corrupt[dir.second.positions[3] + 100] ^= 1;
+    dir.write(name_of(40, storage::FileKind::kLog), corrupt);
     text = printed([&] { CHECK_FALSE(dump_file(path, {}).value()); });
-    CHECK(text.find("DAMAGED at " + std::to_string(folder.second.positions[3])) !=
-          std::string::npos);
+    CHECK(text.find("CORRUPT at " + std::to_string(dir.second.positions[3])) != std::string::npos);
     CHECK(text.find("offsets 46-47 are lost") != std::string::npos);
-    CHECK(text.find("batch at " + std::to_string(folder.second.positions[4])) != std::string::npos);
+    CHECK(text.find("batch at " + std::to_string(dir.second.positions[4])) != std::string::npos);
 }
 
 TEST_CASE("indexes and checkpoints are dumped, other files refused with what would do") {
-    const DataFolder folder;
+    const DataDirectory dir;
     std::string text =
-        printed([&] { CHECK(dump_file(folder.partition + "/log.checkpoint", {}).value()); });
+        printed([&] { CHECK(dump_file(dir.partition + "/log.checkpoint", {}).value()); });
     CHECK(text.find("recovery point offset 60") != std::string::npos);
     CHECK(text.find("segment 40: end offset 60") != std::string::npos);
     text = printed([&] {
-        CHECK(dump_file(folder.partition + "/" + name_of(0, storage::FileKind::kTimeIndex), {})
-                  .value());
+        CHECK(
+            dump_file(dir.partition + "/" + name_of(0, storage::FileKind::kTimeIndex), {}).value());
     });
     CHECK(text.find("covers offsets 0-39") != std::string::npos);
-    CHECK(dump_file(folder.partition + "/notes.txt", {}).error().find("00000000000000000000.log") !=
+    CHECK(dump_file(dir.partition + "/notes.txt", {}).error().find("00000000000000000000.log") !=
           std::string::npos);
     CHECK_FALSE(
-        dump_file(folder.partition + "/" + name_of(7, storage::FileKind::kLog), {}).has_value());
+        dump_file(dir.partition + "/" + name_of(7, storage::FileKind::kLog), {}).has_value());
 }
 
 TEST_CASE("a scan goes on behind damage that is larger than its window") {
-    const TemporaryFolder folder;
+    const reactor::TempDirectory dir;
     const BuiltSegment before = build_segment(0, 3);
     const BuiltSegment after = build_segment(100, 3);
     std::vector<std::uint8_t> bytes = before.bytes;
     bytes.resize(bytes.size() + (9 << 20), 0xee);
     const std::size_t good_again = bytes.size();
     bytes.insert(bytes.end(), after.bytes.begin(), after.bytes.end());
-    const std::string path = folder.path + "/00000000000000000000.log";
+    const std::string path = dir.path() + "/00000000000000000000.log";
     write_file(path, bytes);
     const auto file = InputFile::open(path);
     REQUIRE(file.has_value());
@@ -499,11 +491,11 @@ TEST_CASE("a scan goes on behind damage that is larger than its window") {
     int batches = 0;
     int damages = 0;
     while (const auto item = scanner.next()) {
-        if (const auto* damage = std::get_if<ScannedDamage>(&*item)) {
+        if (const auto* corruption = std::get_if<ScannedCorruption>(&*item)) {
             ++damages;
-            CHECK(damage->position == before.bytes.size());
-            CHECK(damage->end_position == good_again);
-            CHECK(damage->next_offset == Offset{100});
+            CHECK(corruption->position == before.bytes.size());
+            CHECK(corruption->end_position == good_again);
+            CHECK(corruption->next_offset == Offset{100});
         } else {
             ++batches;
         }

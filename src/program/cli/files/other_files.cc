@@ -20,7 +20,7 @@ namespace {
 
 constexpr std::uint64_t kFileBytesMax = std::uint64_t{1} << 30;
 
-/// Says what is wrong with the bytes of a file; empty if nothing is.
+/// Validates a file's contents. Returns a description of the problem, or an empty string.
 using Check = std::string (*)(ByteView bytes);
 
 std::string fault_of_meta(ByteView bytes) {
@@ -30,13 +30,13 @@ std::string fault_of_meta(ByteView bytes) {
 
 std::string fault_of_journal(ByteView bytes) {
     if (consensus::raft::read_journal(bytes)) return {};
-    return "the votes of this node in it are damaged; the node does not start without them";
+    return "the node's Raft votes are corrupt; the node cannot start without them";
 }
 
 std::string fault_of_keyring(ByteView bytes) {
     const auto keyring = sealing::Keyring::decode(bytes);
     if (keyring) return {};
-    return keyring.error() + "; without its keys no value of the topic can be read";
+    return keyring.error() + "; the topic's values cannot be decrypted without it";
 }
 
 std::string fault_of_key(ByteView bytes) {
@@ -48,7 +48,7 @@ std::string fault_of_key(ByteView bytes) {
 
 std::string fault_of_edge(ByteView bytes) {
     if (ledger::decode_edge(bytes)) return {};
-    return "it is damaged; the node makes the tree again from the log";
+    return "is corrupt; the node rebuilds the Merkle tree from the log";
 }
 
 std::string fault_of_signed_file(ByteView bytes) {
@@ -73,25 +73,25 @@ constexpr std::array kKnownFiles = {
     KnownFile{"", ".keyring", fault_of_keyring},
     KnownFile{"edge.tree", "", fault_of_edge},
     KnownFile{"signed.tree", "", fault_of_signed_file},
-    // `dlog audit` compares these with the records.
+    // `dlog audit` verifies these files against the records.
     KnownFile{"leaves.tree", "", no_fault},
     KnownFile{"nodes-", ".tree", no_fault},
 };
 
-/// Without an end the beginning is the whole name.
+/// If the suffix is empty, the prefix must match the whole name.
 bool is_named(std::string_view name, const KnownFile& file) {
     if (file.end.empty()) return name == file.begin;
     return name.size() > file.begin.size() + file.end.size() && name.starts_with(file.begin) &&
            name.ends_with(file.end);
 }
 
-/// Files whose contents nobody needs: a node makes them anew, or they mean something while it runs.
-bool is_disposable(std::string_view folder, std::string_view name) {
-    return name == "lock" || name == "dlog.sock" || name == "reserve" || folder == "sql-tables" ||
-           folder == "sql-columns" || folder == "sql-spill";
+/// Whether the file needs no check, because the node recreates it or uses it only while running.
+bool is_disposable(std::string_view dir, std::string_view name) {
+    return name == "lock" || name == "dlog.sock" || name == "reserve" || dir == "sql-tables" ||
+           dir == "sql-columns" || dir == "sql-spill";
 }
 
-/// Takes the last part off the path.
+/// Removes the last component from the path and returns it.
 std::string_view take_name(std::string_view& path) {
     const std::size_t slash = path.rfind('/');
     const std::string_view name = path.substr(slash == std::string_view::npos ? 0 : slash + 1);
@@ -104,27 +104,27 @@ std::string_view take_name(std::string_view& path) {
 FileCondition check_other_file(const std::string& path) {
     std::string_view rest = path;
     const std::string_view name = take_name(rest);
-    const std::string_view folder = take_name(rest);
-    // A start ignores a torn marker, and writes it again.
-    if (is_disposable(folder, name) || folder == "last-segments") return {};
+    const std::string_view dir = take_name(rest);
+    // Startup ignores a torn marker and rewrites it.
+    if (is_disposable(dir, name) || dir == "last-segments") return {};
     if (name.ends_with(".tmp")) {
         return {.state = FileState::kLeftover,
-                .text = "was being written when the node ended; the next start does without it"};
+                .text = "incomplete write from when the node stopped; the next startup ignores it"};
     }
     if (name.ends_with(".aside")) {
         return {.state = FileState::kLeftover,
-                .text = "holds damaged bytes of an earlier time, which nothing reads"};
+                .text = "contains corrupt data that was set aside earlier and is never read"};
     }
     const auto* const known = std::ranges::find_if(
         kKnownFiles, [&](const KnownFile& file) { return is_named(name, file); });
     if (known == kKnownFiles.end()) {
-        return {.state = FileState::kUnknown, .text = "is no file of dlog's: it was not checked"};
+        return {.state = FileState::kUnknown, .text = "is not a dlog file and was not checked"};
     }
     if (known->check == no_fault) return {};
     const auto bytes = read_whole(path, kFileBytesMax);
     std::string fault = bytes ? known->check(*bytes) : bytes.error();
     if (fault.empty()) return {};
-    return {.state = FileState::kDamaged, .text = std::move(fault)};
+    return {.state = FileState::kCorrupt, .text = std::move(fault)};
 }
 
 }  // namespace dlog::cli

@@ -1,4 +1,4 @@
-/// The files of a data folder that are no part of a partition's log.
+/// Checks the files in a data directory that are not part of a partition log.
 #pragma once
 
 #include <cstdint>
@@ -7,18 +7,18 @@
 namespace dlog::cli {
 
 enum class FileState : std::uint8_t {
-    kWell,
-    kLeftover,  ///< The next start removes it, or nothing reads it.
-    kDamaged,
-    kUnknown,  ///< No file of dlog's has such a name.
+    kValid,
+    kLeftover,  ///< The next startup removes it, or it is never read.
+    kCorrupt,
+    kUnknown,  ///< The file name is not one that dlog uses.
 };
 
 struct FileCondition {
-    FileState state = FileState::kWell;
-    std::string text = {};  ///< the finding in words; empty if all is well
+    FileState state = FileState::kValid;
+    std::string text = {};  ///< describes the problem; empty if there is none
 };
 
-/// Reads the file as a start of the node would (docs/formats/data-folder.md).
+/// Validates the file as node startup would (docs/formats/data-directory.md).
 [[nodiscard]] FileCondition check_other_file(const std::string& path);
 
 }  // namespace dlog::cli

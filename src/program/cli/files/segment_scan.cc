@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <cstring>
 
 #include "base/assert.h"
 #include "base/result.h"
@@ -19,7 +18,7 @@ namespace {
 
 constexpr std::size_t kWindowBytes = 4 << 20;
 constexpr std::uint64_t kGapBatchBytesMax = 256 << 20;
-/// How far to go on behind bytes that the device refuses to read.
+/// The number of bytes to skip after a read error.
 constexpr std::uint64_t kUnreadableStep = 4096;
 constexpr std::int64_t kOffsetMax = INT64_MAX;
 
@@ -60,7 +59,7 @@ std::expected<std::vector<std::uint8_t>, std::string> read_whole(const std::stri
                                                                  std::uint64_t limit_bytes) {
     DLOG_TRY_ASSIGN(const InputFile file, InputFile::open(path));
     if (file.size() > limit_bytes) {
-        return unexpected(path + " is too large for what its name says it is");
+        return unexpected(path + " is too large for this type of file");
     }
     std::vector<std::uint8_t> bytes(file.size());
     const auto count = file.read(0, bytes);
@@ -69,8 +68,7 @@ std::expected<std::vector<std::uint8_t>, std::string> read_whole(const std::stri
     return bytes;
 }
 
-/// Makes the window begin at `position` and hold `size` bytes or what there is. False when they
-/// cannot be read.
+/// Loads up to `size` bytes at `position` into the window. Returns false on a read error.
 bool SegmentScanner::load(std::uint64_t position, std::size_t size) {
     DLOG_ASSERT(position <= file_.size(), position, file_.size());
     window_.resize(std::min<std::uint64_t>(size, file_.size() - position));
@@ -99,40 +97,41 @@ std::optional<ScanItem> SegmentScanner::next() {
             expected_ = item->header.next_offset();
             return batch;
         }
-        if (walker.stop() == storage::BatchWalker::Stop::kDamaged) {
-            return skip_damage(walker.damage_reason());
+        if (walker.stop() == storage::BatchWalker::Stop::kCorrupt) {
+            return skip_corruption(walker.corruption_reason());
         }
         if (walker.stop() == storage::BatchWalker::Stop::kMoreBytes) {
             if (walker.bytes_needed() > file_.size() - position_) {
-                return skip_damage(storage::DamageReason::kTruncated);
+                return skip_corruption(storage::CorruptionReason::kTruncated);
             }
             wanted = std::max(walker.bytes_needed(), kWindowBytes);
         }
-        if (!load(position_, wanted)) return skip_damage(storage::DamageReason::kUnreadable);
-        if (window_.empty()) break;  // the file became shorter meanwhile
+        if (!load(position_, wanted))
+            return skip_corruption(storage::CorruptionReason::kUnreadable);
+        if (window_.empty()) break;  // the file was truncated during the scan
     }
     return std::nullopt;
 }
 
-/// An intact batch that begins at a later offset than expected, and whose successor continues it,
-/// is not damaged: offsets before it are missing. (A batch whose successor does not continue it has
-/// a wrong offset itself.)
-void SegmentScanner::note_gap(ScannedDamage& damage) {
-    if (damage.reason != storage::DamageReason::kBadOffset) return;
-    const std::uint64_t size = damage.end_position - damage.position;
-    if (size > kGapBatchBytesMax || !load(damage.position, size)) return;
+/// Detects an offset gap. An intact batch that starts later than expected and is contiguous with
+/// the next batch is not corrupt; the offsets before it are missing. If the next batch is not
+/// contiguous, this batch's own offset is wrong.
+void SegmentScanner::note_gap(ScannedCorruption& corruption) {
+    if (corruption.reason != storage::CorruptionReason::kBadOffset) return;
+    const std::uint64_t size = corruption.end_position - corruption.position;
+    if (size > kGapBatchBytesMax || !load(corruption.position, size)) return;
     const auto header = record::read_batch_header(window_);
     if (!header || header->size_bytes() != size || !record::verify_crc(window_)) return;
-    if (header->base_offset < expected_ || header->next_offset() != damage.next_offset) return;
-    damage.end_position = damage.position;
-    damage.next_offset = header->base_offset;
+    if (header->base_offset < expected_ || header->next_offset() != corruption.next_offset) return;
+    corruption.end_position = corruption.position;
+    corruption.next_offset = header->base_offset;
 }
 
-ScanItem SegmentScanner::skip_damage(storage::DamageReason reason) {
-    ScannedDamage damage{.position = position_,
-                         .end_position = file_.size(),
-                         .reason = reason,
-                         .first_offset = expected_};
+ScanItem SegmentScanner::skip_corruption(storage::CorruptionReason reason) {
+    ScannedCorruption corruption{.position = position_,
+                                 .end_position = file_.size(),
+                                 .reason = reason,
+                                 .first_offset = expected_};
     std::uint64_t from = position_ + 1;
     std::size_t wanted = kWindowBytes;
     while (from < file_.size()) {
@@ -143,11 +142,11 @@ ScanItem SegmentScanner::skip_damage(storage::DamageReason reason) {
         const storage::Resync found =
             storage::find_intact_batch(window_, expected_, Offset{kOffsetMax}, file_.size() - from);
         if (found.outcome == storage::Resync::Outcome::kFound) {
-            damage.end_position = from + found.position;
-            damage.next_offset = found.offset;
-            damage.has_intact_after = true;
-            note_gap(damage);
-            expected_ = damage.next_offset;
+            corruption.end_position = from + found.position;
+            corruption.next_offset = found.offset;
+            corruption.has_intact_after = true;
+            note_gap(corruption);
+            expected_ = corruption.next_offset;
             break;
         }
         const bool needs_more = found.outcome == storage::Resync::Outcome::kMoreBytes;
@@ -155,8 +154,8 @@ ScanItem SegmentScanner::skip_damage(storage::DamageReason reason) {
         from += found.position;
         wanted = needs_more ? std::max(found.bytes_needed, kWindowBytes) : kWindowBytes;
     }
-    position_ = damage.end_position;
-    return damage;
+    position_ = corruption.end_position;
+    return corruption;
 }
 
 }  // namespace dlog::cli

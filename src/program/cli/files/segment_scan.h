@@ -1,4 +1,4 @@
-/// Reads a segment file from beginning to end, batch by batch, and skips damaged parts.
+/// Scans a segment file batch by batch, skipping corrupt ranges.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +15,7 @@
 
 namespace dlog::cli {
 
-/// A file that is read in pieces. The errors of its functions are sentences.
+/// A read-only file with positional reads. Errors are user-facing messages.
 class InputFile {
   public:
     [[nodiscard]] static std::expected<InputFile, std::string> open(const std::string& path);
@@ -25,8 +25,8 @@ class InputFile {
 
     [[nodiscard]] const std::string& path() const { return path_; }
     [[nodiscard]] std::uint64_t size() const { return size_; }
-    /// Reads up to into.size() bytes, fewer only at the file's end. Returns nothing if the device
-    /// reports an error.
+    /// Reads up to into.size() bytes, fewer only at the end of the file. Returns nullopt on an I/O
+    /// error.
     [[nodiscard]] std::optional<std::size_t> read(std::uint64_t position, MutableBytes into) const;
 
   private:
@@ -40,11 +40,11 @@ class InputFile {
 /// The size limit for files that are read whole, such as indexes.
 inline constexpr std::uint64_t kSmallFileBytesMax = 256 << 20;
 
-/// The whole file, at most `limit_bytes`.
+/// Reads the whole file. Fails if it is larger than `limit_bytes`.
 [[nodiscard]] std::expected<std::vector<std::uint8_t>, std::string> read_whole(
     const std::string& path, std::uint64_t limit_bytes);
 
-/// An intact batch; `bytes` are good until the next call.
+/// An intact batch. `bytes` is valid until the scanner's next call.
 struct ScannedBatch {
     std::uint64_t position = 0;
     record::BatchHeader header;
@@ -52,11 +52,11 @@ struct ScannedBatch {
 };
 
 /// [position, end_position) holds no intact batch; it is empty if only offsets are missing.
-struct ScannedDamage {
+struct ScannedCorruption {
     std::uint64_t position = 0;
     std::uint64_t end_position = 0;
-    storage::DamageReason reason = storage::DamageReason::kBadHeader;
-    /// Intact batches follow.
+    storage::CorruptionReason reason = storage::CorruptionReason::kBadHeader;
+    /// Whether an intact batch follows the corrupt range.
     bool has_intact_after = false;
     /// The lost offsets: from `first_offset` up to `next_offset`, which is kNoOffset at the end of
     /// the file.
@@ -64,24 +64,25 @@ struct ScannedDamage {
     Offset next_offset = kNoOffset;
 };
 
-using ScanItem = std::variant<ScannedBatch, ScannedDamage>;
+using ScanItem = std::variant<ScannedBatch, ScannedCorruption>;
 
-/// Checks the CRC of every batch and that offsets ascend. Memory: one window, or the largest batch.
+/// Verifies every batch's CRC and that offsets increase. Buffers one read window, or the largest
+/// batch if that is larger.
 class SegmentScanner {
   public:
     /// The first batch is expected at `base_offset` or later.
     SegmentScanner(const InputFile& file, Offset base_offset)
         : file_(file), expected_(base_offset) {}
 
-    /// Returns nothing at the end of the file.
+    /// Returns the next batch or corrupt range, or nullopt at the end of the file.
     [[nodiscard]] std::optional<ScanItem> next();
     /// One past the last record seen.
     [[nodiscard]] Offset end_offset() const { return expected_; }
 
   private:
     [[nodiscard]] bool load(std::uint64_t position, std::size_t size);
-    void note_gap(ScannedDamage& damage);
-    [[nodiscard]] ScanItem skip_damage(storage::DamageReason reason);
+    void note_gap(ScannedCorruption& corruption);
+    [[nodiscard]] ScanItem skip_corruption(storage::CorruptionReason reason);
     [[nodiscard]] ByteView window_from(std::uint64_t position) const;
 
     const InputFile& file_;

@@ -1,4 +1,4 @@
-/// Rows of comma-separated values (RFC 4180), taken from lines.
+/// Parses CSV rows (RFC 4180) from lines of input.
 #pragma once
 
 #include <string>
@@ -9,11 +9,11 @@ namespace dlog::cli {
 
 class CsvReader {
   public:
-    /// True if the row is complete: a value in quotes may go on in the next line.
+    /// Consumes a line and returns true if the row is complete. A quoted value may span lines.
     [[nodiscard]] bool take(std::string_view line);
     /// The values of the row, which are valid until the next call of `take`.
     [[nodiscard]] const std::vector<std::string>& values() const { return values_; }
-    /// Whether a row has begun and has no end yet.
+    /// Whether the current row is incomplete because a quoted value is still open.
     [[nodiscard]] bool is_open() const { return is_quoted_; }
 
   private:

@@ -29,10 +29,11 @@ struct CypherPlan {
     std::string graph;
     std::string parameters;
     std::vector<std::string> queries;
-    AnswerStyle style;
+    ResultStyle style;
     /// "dot", "picture", "parquet" or "arrow"; empty if the rows are printed in `style`.
     std::string other_format;
-    /// A person reads the tables, and sees a drawing below each that holds a graph.
+    /// Whether tables go to a terminal. If so, a result that contains a graph is also drawn below
+    /// its table.
     bool is_at_terminal = false;
 };
 
@@ -45,7 +46,7 @@ std::string call_of(const CypherPlan& plan, const std::string& query) {
            in_quotes(plan.parameters, '\'') + ')';
 }
 
-/// Whether a drawing would be more than a person takes in at once.
+/// Whether the graph is too large for a readable drawing.
 bool is_large(const Picture& picture) {
     return picture.node_count() > 50 || picture.edge_count() > 100;
 }
@@ -57,12 +58,12 @@ bool fits(std::string_view text, std::size_t width) {
     return true;
 }
 
-/// The drawing below the table of an answer, or a hint if the graph is too large. Empty if the
-/// answer holds no relationships, or the drawing does not fit on the terminal.
+/// Returns the drawing to print below a result table, or a hint if the graph is too large. Returns
+/// an empty string if the result has no relationships or the drawing is too wide for the terminal.
 std::string text_below_table(const Picture& picture) {
     if (picture.node_count() < 2 || picture.edge_count() == 0) return "";
     if (is_large(picture)) {
-        return "This graph is too large to be drawn here. --format dot writes it for Graphviz.\n\n";
+        return "This graph is too large to draw. Use --format dot to export it for Graphviz.\n\n";
     }
     const std::size_t width = Terminal::size().width;
     const std::string text = picture.text(width);
@@ -73,7 +74,7 @@ port::Task<int> run_cypher_plan(Session& session, CypherPlan plan) {
     const auto sql = co_await client::SqlSession::open(&session.cluster, session.deadline(),
                                                        session.statement_timeout);
     if (!sql) co_return tell(sql.error());
-    // A drawing shows the elements of all answers. A file holds the rows of the last one.
+    // A drawing combines the results of all queries. A file contains only the last result.
     const bool draws = is_drawing(plan.other_format);
     const bool is_file = !plan.other_format.empty() && !draws;
     plan.style.is_quiet = !plan.other_format.empty();
@@ -100,10 +101,10 @@ port::Task<int> run_cypher_plan(Session& session, CypherPlan plan) {
     }
     if (!draws) co_return kOk;
     if (picture.is_empty() && has_values) {
-        co_return tell(kFailed, "the answer has no graph: RETURN nodes, relationships or paths");
+        co_return tell(kFailed, "the result has no graph: RETURN nodes, relationships or paths");
     }
-    // A query that finds nothing, or only changes the graph, has not failed.
-    if (picture.is_empty()) static_cast<void>(tell(kOk, "the answer is empty"));
+    // A query that matches nothing, or only modifies the graph, is not an error.
+    if (picture.is_empty()) static_cast<void>(tell(kOk, "the result is empty"));
     const std::string drawing =
         plan.other_format == "dot" ? picture.dot() : picture.text(Terminal::size().width);
     co_return write_out(drawing) ? kOk : kFailed;
@@ -113,21 +114,19 @@ port::Task<int> run_cypher_plan(Session& session, CypherPlan plan) {
 
 int cypher(const Invocation& invocation) {
     CypherPlan plan{.graph = invocation.option("graph"), .parameters = invocation.option("params")};
-    if (plan.graph.empty()) return tell(kUsage, "--graph says which graph to ask");
+    if (plan.graph.empty()) return tell(kUsage, "--graph is required");
     const bool is_terminal = ::isatty(STDOUT_FILENO) == 1;
     const std::string format = invocation.option("format");
     if (const auto known = rows::format_named(format)) {
         plan.style.format = *known;
-        plan.style.is_for_people =
+        plan.style.is_human_readable =
             *known == rows::Format::kTable || *known == rows::Format::kExpanded;
         plan.is_at_terminal = is_terminal && *known == rows::Format::kTable;
     } else {
         plan.other_format = format;
         if (!is_drawing(format) && is_terminal) {
             return tell(kUsage, "--format " + format +
-                                    " writes a file, not text: say where to, "
-                                    "as in > rows." +
-                                    format);
+                                    " is binary: redirect the output, as in > rows." + format);
         }
     }
     const auto texts = texts_of(invocation, true);

@@ -30,12 +30,12 @@ struct Arrow {
 struct Node {
     std::string text;
     std::vector<Arrow> arrows = {};
-    std::size_t types_width = 0;   ///< of the widest arrow
-    std::size_t arrows_width = 0;  ///< with the nodes at their ends
-    /// An edge comes from another node.
+    std::size_t types_width = 0;   ///< width of the widest arrow label
+    std::size_t arrows_width = 0;  ///< width of the arrows including their target nodes
+    /// Whether the node has an incoming edge from another node.
     bool is_reached = false;
-    /// It is decided where the node's arrows are drawn: where the arrow from `parent` ends, or at
-    /// the beginning of a line if that is kNowhere.
+    /// Whether the position of the node's outgoing arrows is decided: at the end of the arrow from
+    /// `parent`, or at the start of a line if `parent` is kNowhere.
     bool is_placed = false;
     std::size_t parent = kNowhere;
 };
@@ -72,8 +72,8 @@ class Drawing {
             const bool is_single = part.size() == 1;
             if (!text_.empty() && !(was_single && is_single)) text_ += '\n';
             was_single = is_single;
-            // Lines begin with nodes that no arrow reaches. In a cycle there is none: the one with
-            // most arrows takes their place.
+            // Lines start at nodes without incoming edges. A cycle has none, so it starts at the
+            // node with the most outgoing arrows.
             std::ranges::sort(part, {}, [&](std::size_t index) {
                 const Node& node = nodes_[index];
                 return std::pair(node.is_reached ? 1 + nodes_.size() - node.arrows.size() : 0,
@@ -116,9 +116,10 @@ class Drawing {
         }
     }
 
-    /// The nodes of each part that has no edge to another part. Nodes without edges come last.
+    /// Returns the nodes of each connected component. Isolated nodes come last.
     [[nodiscard]] std::vector<std::vector<std::size_t>> parts() const {
-        // The first node of a part stands for it: each node knows it, or one that is nearer to it.
+        // Union-find: each node points towards its component's representative, which is the lowest
+        // index.
         std::vector<std::size_t> nearer(nodes_.size());
         std::iota(nearer.begin(), nearer.end(), std::size_t{0});
         const auto first_of = [&](std::size_t index) {
@@ -144,9 +145,9 @@ class Drawing {
         return all;
     }
 
-    /// Draws what can be reached from the node and has no place yet.
+    /// Draws all unplaced nodes that are reachable from `root`.
     void draw_all_from(std::size_t root) {
-        // Breadth first, so that nodes stand as far to the left as they can.
+        // Traverse breadth first, so that nodes are placed as far left as possible.
         nodes_[root].is_placed = true;
         std::vector<std::size_t> reached = {root};
         for (std::size_t i = 0; i < reached.size(); ++i) {
@@ -166,8 +167,8 @@ class Drawing {
         }
     }
 
-    /// Draws the node's arrows with all that is behind them, from the end of the last line on.
-    /// `margin` is what stands to the left of them on the lines below.
+    /// Recursively draws the node's outgoing arrows, continuing the last line. `margin` is the
+    /// prefix for subsequent lines.
     void draw_arrows(std::size_t index, const std::string& margin) {
         const Node& node = nodes_[index];
         for (const Arrow& arrow : node.arrows) {
@@ -195,14 +196,14 @@ class Drawing {
         }
     }
 
-    /// The node as it stands where its own arrows are not drawn.
+    /// Returns the node's text for an occurrence whose outgoing arrows are not drawn.
     static std::string text_of_end(const Node& node) {
         return node.arrows.empty() ? node.text : node.text + " ...";
     }
 
     const std::size_t width_;
     std::vector<Node> nodes_;
-    /// Nodes whose arrows begin a line, as they did not fit where the node was reached.
+    /// Nodes that start a new line because their arrows did not fit where they were reached.
     std::vector<std::size_t> line_starts_;
     std::string text_;
 };

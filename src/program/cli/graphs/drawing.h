@@ -26,12 +26,12 @@ struct DrawnEdge {
 ///     (Ada:User) -+- FOLLOWS -> (Bob:User) --- FOLLOWS -> (Ada:User) ...
 ///                 `- LIKES ---> (Tea:Drink)
 ///
-/// A node may appear again wherever an arrow leads to it. Its own arrows are drawn at one of these
-/// places, and " ..." stands for them at the others. Nodes with equal texts get numbers. An edge
-/// may end at a node that is not in `nodes`: the id is its text.
+/// A node appears once for each incoming arrow. Its outgoing arrows are drawn at one occurrence and
+/// abbreviated as " ..." at the others. Nodes with the same text are numbered. An endpoint that is
+/// not in `nodes` is labeled with its id.
 ///
-/// Lines are longer than `width` only if a node and its own arrows are. Where the edges leave a
-/// choice, nodes come in the order of `nodes`.
+/// A line exceeds `width` only if a single node with its outgoing arrows does. Ties are broken by
+/// the order of `nodes`.
 [[nodiscard]] std::string draw_graph(std::vector<DrawnNode> nodes,
                                      const std::vector<DrawnEdge>& edges, std::size_t width);
 

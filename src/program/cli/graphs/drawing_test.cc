@@ -12,7 +12,7 @@
 namespace dlog::cli {
 namespace {
 
-/// The text begins with a line end, so that it lines up in a test.
+/// The result starts with a newline, so that expected drawings line up in the tests.
 std::string draw(std::vector<DrawnNode> nodes, const std::vector<DrawnEdge>& edges,
                  std::size_t width = 80) {
     return "\n" + draw_graph(std::move(nodes), edges, width);
@@ -99,7 +99,7 @@ TEST_CASE("what does not fit on a line goes on at the beginning of another") {
 (Stop C) --- NEXT -> (Stop D) --- NEXT -> (Stop E) ...
 (Stop E) --- NEXT -> (Stop F)
 )");
-    // Nothing can be done about a line that is too short for one arrow.
+    // A single arrow is never wrapped, even if it exceeds the width.
     CHECK(draw({{"A", 1}, {"B", 2}, {"C", 3}}, {{1, 2, "TO"}, {2, 3, "TO"}}, 1) == R"(
 (A) --- TO -> (B) ...
 (B) --- TO -> (C)
@@ -132,7 +132,7 @@ TEST_CASE("in any graph each arrow is drawn once, and lines keep to the width") 
         for (std::size_t i = 0; i < count; ++i)
             nodes.push_back({"n" + std::to_string(i), static_cast<std::int64_t>(i)});
         std::vector<DrawnEdge> edges;
-        // One type for each edge, so that its name can be found.
+        // Give each edge a unique type, so that it can be found in the drawing.
         for (std::size_t i = random.below(30); i > 0; --i) {
             edges.push_back({static_cast<std::int64_t>(random.below(count)),
                              static_cast<std::int64_t>(random.below(count)),

@@ -1,15 +1,14 @@
 #include "cli/graphs/element_rows.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cmath>
 #include <set>
 #include <string_view>
-#include <system_error>
 #include <utility>
 
 #include "base/ascii.h"
 #include "base/json.h"
+#include "base/parse_number.h"
 #include "base/result.h"
 #include "cypher/interpreter/interpreter.h"
 #include "cypher/json.h"
@@ -21,26 +20,15 @@ namespace {
 using cypher::hash_of;
 using cypher::Ids;
 
-/// The whole text as a number.
-template <class T>
-std::optional<T> parse_numeric_field(std::string_view text) {
-    T number = 0;
-    const char* const end = text.data() + text.size();
-    const auto read = std::from_chars(text.data(), end, number);
-    if (read.ec != std::errc() || read.ptr != end) return std::nullopt;
-    return number;
-}
-
 std::optional<double> parse_finite(std::string_view text) {
-    const auto number = parse_numeric_field<double>(text);
+    const auto number = parse_as<double>(text);
     return number && std::isfinite(*number) ? number : std::nullopt;
 }
 
-/// Whether the number that the text gives is written so again: else something would be lost, as of
-/// "89014103211118510720", "1.10" and "1E5".
+/// Whether the string round-trips as a number. "89014103211118510720", "1.10" and "1E5" do not, so
+/// converting them would lose information.
 bool is_number(std::string_view text) {
-    if (const auto whole = parse_numeric_field<std::int64_t>(text))
-        return std::to_string(*whole) == text;
+    if (const auto whole = parse_as<std::int64_t>(text)) return std::to_string(*whole) == text;
     const auto number = parse_finite(text);
     return number && cypher::text_of(*number) == text;
 }
@@ -51,7 +39,7 @@ std::int64_t node_id(std::string_view name) {
     return static_cast<std::int64_t>(hash_of(name) & Ids::kMask);
 }
 
-/// Finds the first column that has one of these names. It is no property then.
+/// Finds the first column with one of these names, and removes it from the properties.
 std::size_t ElementColumns::take(std::initializer_list<std::string_view> names) {
     for (std::size_t i = 0; i < names_.size(); ++i) {
         if (std::ranges::find(names, lower_ascii(names_[i])) == names.end()) continue;
@@ -92,10 +80,9 @@ std::expected<void, std::string> ElementColumns::read_types() {
     for (Property& property : properties_) {
         const auto* const known = std::ranges::find(kTypes, property.type_name, &NamedType::name);
         if (known == kTypes.end()) {
-            return unexpected("column " + names_[property.column] + ": there is no type " +
+            return unexpected("column " + names_[property.column] + ": unknown type " +
                               property.type_name +
-                              "; there are string, int, float and boolean, and without one it is "
-                              "found out");
+                              "; use string, int, float or boolean, or omit the type to infer it");
         }
         property.type = known->type;
     }
@@ -108,7 +95,7 @@ std::optional<std::string> ElementColumns::json_of(const std::string& text, Type
         case Type::kText:
             return json_string(text);
         case Type::kInteger: {
-            const auto number = parse_numeric_field<std::int64_t>(text);
+            const auto number = parse_as<std::int64_t>(text);
             return number ? std::optional(std::to_string(*number)) : std::nullopt;
         }
         case Type::kFloat: {
@@ -125,12 +112,12 @@ std::optional<std::string> ElementColumns::json_of(const std::string& text, Type
     return std::nullopt;
 }
 
-/// JSON with one name twice means something else to each program that reads it.
+/// Rejects duplicate property names, because JSON parsers disagree on duplicate keys.
 std::expected<void, std::string> ElementColumns::expect_distinct() const {
     std::set<std::string_view> known;
     for (const Property& property : properties_) {
         const std::string& name = names_[property.column];
-        // Tables often end with columns that have no names and no values.
+        // Spreadsheet exports often end with unnamed, empty columns.
         if (!name.empty() && !known.insert(property.prefix).second)
             return unexpected("two columns are named " + name.substr(0, name.rfind(':')));
     }
@@ -159,9 +146,9 @@ std::expected<ElementColumns, std::string> ElementColumns::of_edges(
     columns.to_ = columns.take({"to", "target", ":end_id"});
     columns.kind_ = columns.take({"type", ":type"});
     if (columns.from_ == kNone || columns.to_ == kNone)
-        return unexpected<std::string>("the columns from and to name the two nodes");
+        return unexpected<std::string>("the columns from and to are required");
     if (columns.kind_ == kNone && columns.otherwise_.empty())
-        return unexpected<std::string>("no column is named type; --type TYPE is for all rows");
+        return unexpected<std::string>("no column is named type; add one or use --type TYPE");
     DLOG_TRY(columns.expect_distinct());
     DLOG_TRY(columns.read_types());
     return columns;
@@ -174,7 +161,7 @@ std::expected<std::string, std::string> ElementColumns::properties(
         const std::string& value = values[property.column];
         if (value.empty()) continue;
         const auto json = json_of(value, property.type);
-        if (!json) return unexpected(value + " is no " + property.type_name);
+        if (!json) return unexpected(value + " is not a valid " + property.type_name);
         if (text.size() > 1) text += ',';
         text += property.prefix + *json;
     }
@@ -184,12 +171,12 @@ std::expected<std::string, std::string> ElementColumns::properties(
 std::expected<ElementRecord, std::string> ElementColumns::node(
     const std::vector<std::string>& values) const {
     if (values.size() != names_.size())
-        return unexpected<std::string>("it has another number of values");
-    // Without this check all such rows would be one node.
-    if (values[id_].empty()) return unexpected<std::string>("it has no id");
+        return unexpected<std::string>("wrong number of values in the row");
+    // Rows with an empty id would otherwise all be merged into one node.
+    if (values[id_].empty()) return unexpected<std::string>("the row has no id");
     const std::string labels = kind_ == kNone || values[kind_].empty() ? otherwise_ : values[kind_];
     std::string text = "{\"labels\":[";
-    // Several labels have a semicolon or a colon between them.
+    // Multiple labels are separated by semicolons or colons.
     for (std::size_t at = 0; at < labels.size();) {
         const std::size_t end = std::min(labels.find_first_of(";:", at), labels.size());
         if (end > at)
@@ -206,9 +193,9 @@ std::expected<ElementRecord, std::string> ElementColumns::edge(
     const std::vector<std::string>& values,
     std::unordered_map<std::uint64_t, std::uint32_t>& parallel) const {
     if (values.size() != names_.size())
-        return unexpected<std::string>("it has another number of values");
+        return unexpected<std::string>("wrong number of values in the row");
     const std::string& type = kind_ == kNone || values[kind_].empty() ? otherwise_ : values[kind_];
-    if (type.empty()) return unexpected<std::string>("it has no type");
+    if (type.empty()) return unexpected<std::string>("the row has no type");
     const std::int64_t from = node_id(values[from_]);
     const std::int64_t to = node_id(values[to_]);
     const std::string ends = "\"from\":" + std::to_string(from) + ",\"to\":" + std::to_string(to);

@@ -1,4 +1,4 @@
-/// Rows of a CSV file as the records of nodes and relationships.
+/// Converts CSV rows to node and relationship records.
 #pragma once
 
 #include <array>
@@ -14,28 +14,27 @@ namespace dlog::cli {
 
 struct ElementRecord {
     std::int64_t id = 0;
-    /// A second hash of a node's name. It differs if two names have the same id by chance.
+    /// A second hash of the node's name, used to detect id collisions.
     std::uint64_t check = 0;
     /// The ids of a relationship's nodes.
     std::int64_t from = 0;
     std::int64_t to = 0;
-    std::string value;  ///< JSON, as CREATE GRAPH's table has it
+    std::string value;  ///< JSON, in the format of the table created by CREATE GRAPH
 };
 
-/// The columns of a file, as its first row names them. A name may have a type behind a colon, as in
-/// "age:int". Without one, a value is a number or a boolean only if that is written just like the
-/// value: "1.10" and "007" stay texts.
+/// The columns of a CSV file, from its header row. A name may have a type suffix, as in "age:int".
+/// Without one, a value becomes a number or boolean only if it round-trips exactly: "1.10" and
+/// "007" stay strings.
 class ElementColumns {
   public:
-    /// `otherwise` is the label or type of rows that have no column for it. The error says which
-    /// column is missing, or is there twice.
+    /// `otherwise` is the default label or type. Fails if a column is missing or duplicated.
     static std::expected<ElementColumns, std::string> of_nodes(
         const std::vector<std::string>& names, std::string otherwise);
     static std::expected<ElementColumns, std::string> of_edges(
         const std::vector<std::string>& names, std::string otherwise);
 
-    /// The error says what is wrong with the row. `parallel` counts relationships of one type
-    /// between the same nodes, so that each has an id of its own.
+    /// Converts a row, or returns why it is invalid. `parallel` counts relationships of the same
+    /// type between the same nodes, so that each gets a distinct id.
     [[nodiscard]] std::expected<ElementRecord, std::string> node(
         const std::vector<std::string>& values) const;
     [[nodiscard]] std::expected<ElementRecord, std::string> edge(
@@ -60,9 +59,9 @@ class ElementColumns {
     void read(const std::vector<std::string>& names);
     [[nodiscard]] std::size_t take(std::initializer_list<std::string_view> names);
     [[nodiscard]] std::expected<void, std::string> expect_distinct() const;
-    /// Finds the types that the names of the properties have.
+    /// Resolves the type suffixes of the property columns.
     [[nodiscard]] std::expected<void, std::string> read_types();
-    /// The value as JSON; nothing if it is none of its column's type.
+    /// Converts the value to JSON. Returns nullopt if it is not valid for `type`.
     [[nodiscard]] static std::optional<std::string> json_of(const std::string& text, Type type);
     [[nodiscard]] std::expected<std::string, std::string> properties(
         const std::vector<std::string>& values) const;
@@ -76,7 +75,7 @@ class ElementColumns {
     std::string otherwise_;
 };
 
-/// The id of the node that has this name in the files.
+/// Derives a node's id from its name in the CSV files.
 [[nodiscard]] std::int64_t node_id(std::string_view name);
 
 }  // namespace dlog::cli

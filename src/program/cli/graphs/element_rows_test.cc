@@ -41,18 +41,18 @@ TEST_CASE("a text becomes a number only if nothing of it is lost") {
     CHECK(value_of("v:string", "7") == "\"7\"");
     CHECK(value_of("v:int", "007") == "7");
     CHECK(value_of("v:FLOAT", "1E5") == "1e05");
-    CHECK(value_of("v:int", "1.5") == "1.5 is no int");
-    CHECK(value_of("v:int", "9223372036854775808") == "9223372036854775808 is no int");
+    CHECK(value_of("v:int", "1.5") == "1.5 is not a valid int");
+    CHECK(value_of("v:int", "9223372036854775808") == "9223372036854775808 is not a valid int");
     CHECK(value_of("v:boolean", "TRUE") == "true");
-    CHECK(value_of("v:boolean", "yes") == "yes is no boolean");
-    CHECK(value_of("v:date", "2024-01-05").starts_with("column v:date: there is no type date"));
+    CHECK(value_of("v:boolean", "yes") == "yes is not a valid boolean");
+    CHECK(value_of("v:date", "2024-01-05").starts_with("column v:date: unknown type date"));
 }
 
 TEST_CASE("a node has an id, and each property once") {
-    CHECK(node_of({"id", "name"}, {"", "Ann"}) == "it has no id");
+    CHECK(node_of({"id", "name"}, {"", "Ann"}) == "the row has no id");
     CHECK(node_of({"id", "name", "name"}, {"a", "Ann", "Bob"}) == "two columns are named name");
     CHECK(node_of({"id", "n:int", "n:string"}, {"a", "1", "1"}) == "two columns are named n");
-    // Tables often end with empty columns.
+    // Spreadsheet exports often end with empty columns.
     CHECK(node_of({"id", "", ""}, {"a", "", ""}) == R"({"labels":[],"props":{}})");
     CHECK(ElementColumns::of_edges({"from", "to", "type", "x", "x"}, "").error() ==
           "two columns are named x");

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <cstdio>
-#include <memory>
 #include <optional>
 #include <string>
 #include <unordered_map>
@@ -23,7 +22,6 @@
 #include "cli/records/line_source.h"
 #include "cli/session.h"
 #include "cli/sql/results.h"
-#include "cli/text.h"
 #include "cli/text_files.h"
 #include "client/key_reader.h"
 #include "client/producer/producer.h"
@@ -34,7 +32,7 @@ namespace dlog::cli {
 
 namespace {
 
-/// The number of ids in one statement.
+/// The maximum number of ids per SQL statement.
 constexpr std::size_t kIdsAtOnce = 50'000;
 
 struct GraphImportPlan {
@@ -55,7 +53,8 @@ struct Import {
     std::unordered_map<std::uint64_t, std::uint32_t> parallel = {};
     /// `ElementRecord::check` of each node.
     std::unordered_map<std::int64_t, std::uint64_t> checks = {};
-    /// Nodes that relationships name and no file has, each with the first file and line.
+    /// Nodes that relationships reference but no file defines, with the file and line of the first
+    /// reference.
     std::unordered_map<std::int64_t, std::pair<std::size_t, std::uint64_t>> missing = {};
     std::uint64_t node_count = 0;
     std::uint64_t edge_count = 0;
@@ -67,7 +66,7 @@ port::Task<client::Result<void>> send_elements(Import* import, ElementRecord ele
         {.topic = import->plan.graph, .key = as_bytes(key), .value = as_bytes(element.value)});
 }
 
-/// Reads one of the plan's files and sends a record for each row. Gives the exit code.
+/// Reads one input file and produces a record for each row. Returns the exit code.
 port::Task<int> import_file(Import* import, std::size_t file, bool has_nodes) {
     const std::string& name = has_nodes ? import->plan.nodes[file] : import->plan.edges[file];
     LineSource source(import->session.ports.spawn, {name});
@@ -90,7 +89,7 @@ port::Task<int> import_file(Import* import, std::size_t file, bool has_nodes) {
         is_more = *read;
         while (auto line = source.next_line()) {
             ++line_number;
-            if (!is_utf8(*line)) co_return wrong(std::string(kNoUtf8));
+            if (!is_utf8(*line)) co_return wrong(std::string(kInvalidUtf8));
             if (line_number == 1 && line->starts_with(kByteOrderMark)) {
                 line->remove_prefix(kByteOrderMark.size());
             }
@@ -107,7 +106,7 @@ port::Task<int> import_file(Import* import, std::size_t file, bool has_nodes) {
             if (!element) co_return wrong(element.error());
             if (has_nodes &&
                 import->checks.emplace(element->id, element->check).first->second != element->check)
-                co_return wrong("the id gives the same number as an earlier one: change it");
+                co_return wrong("the id has a hash collision with an earlier id: change it");
             for (const std::int64_t end : {element->from, element->to}) {
                 if (!has_nodes && !import->checks.contains(end))
                     import->missing.try_emplace(end, file, line_number);
@@ -119,7 +118,7 @@ port::Task<int> import_file(Import* import, std::size_t file, bool has_nodes) {
         if (import->deliveries.first_error) co_return tell(*import->deliveries.first_error);
         progress.update(clock.now(), count - before, source.bytes_read());
     }
-    if (row.is_open()) co_return wrong("a value in quotes has no end");
+    if (row.is_open()) co_return wrong("unterminated quoted value");
     progress.finish(clock.now(), count - before, source.bytes_read());
     co_return kOk;
 }
@@ -136,7 +135,8 @@ port::Task<int> import_all(Import* import) {
     co_return kOk;
 }
 
-/// An earlier import, or a query, may have made the nodes that no file has.
+/// Removes the nodes that already exist in the graph, from an earlier import or query, from
+/// `missing`.
 port::Task<client::Result<void>> forget_known_nodes(Import* import) {
     DLOG_CO_TRY_ASSIGN(const auto sql, co_await client::SqlSession::open(
                                            &import->session.cluster, import->session.deadline(),
@@ -163,24 +163,25 @@ port::Task<client::Result<void>> forget_known_nodes(Import* import) {
     co_return {};
 }
 
-/// Tells of relationships that no query finds. They are no error: their nodes may come later.
-port::Task<client::Result<void>> tell_missing(Import* import) {
+/// Warns about relationships with missing nodes, which queries cannot see. This is not an error,
+/// because the nodes may be imported later.
+port::Task<client::Result<void>> warn_missing(Import* import) {
     if (!import->missing.empty()) DLOG_CO_TRY(co_await forget_known_nodes(import));
     if (import->missing.empty()) co_return {};
     const auto place_of = [](const auto& node) { return node.second; };
     const auto [file, line] = std::ranges::min_element(import->missing, {}, place_of)->second;
-    static_cast<void>(
-        tell(kOk, import->plan.graph + " lacks " + plural(import->missing.size(), "node") +
-                      " that relationships name, and no query finds those relationships\n"
-                      "  the first is in " +
-                      import->plan.edges[file] + ", line " + std::to_string(line) +
-                      ": import the nodes too"));
+    static_cast<void>(tell(kOk, import->plan.graph + " is missing " +
+                                    plural(import->missing.size(), "node") +
+                                    " referenced by relationships, so queries ignore those "
+                                    "relationships\n  the first is in " +
+                                    import->plan.edges[file] + ", line " + std::to_string(line) +
+                                    ": import the nodes too"));
     co_return {};
 }
 
 port::Task<int> run_graph_import(Session& session, GraphImportPlan plan) {
     {
-        // This query tells the user if there is no such graph.
+        // Run a trivial query to fail early if the graph does not exist.
         const auto sql = co_await client::SqlSession::open(&session.cluster, session.deadline(),
                                                            session.statement_timeout);
         if (!sql) co_return tell(sql.error());
@@ -201,7 +202,7 @@ port::Task<int> run_graph_import(Session& session, GraphImportPlan plan) {
     co_await producer.close();
     if (code == kOk && deliveries.first_error) code = tell(*deliveries.first_error);
     if (code != kOk) co_return code;
-    if (const auto told = co_await tell_missing(&import); !told) co_return tell(told.error());
+    if (const auto told = co_await warn_missing(&import); !told) co_return tell(told.error());
     co_return write_out(std::to_string(import.node_count) + " nodes and " +
                         std::to_string(import.edge_count) + " relationships are in " + plan.graph +
                         "\n")
@@ -219,7 +220,7 @@ int graph_import(const Invocation& invocation) {
                          .type = invocation.option("type"),
                          .shows_progress = ::isatty(STDERR_FILENO) != 0};
     if (plan.nodes.empty() && plan.edges.empty()) {
-        return tell(kUsage, "--nodes and --edges name the files");
+        return tell(kUsage, "--nodes or --edges is required");
     }
     return run_session(
         invocation, [&](Session& session) { return run_graph_import(session, std::move(plan)); });

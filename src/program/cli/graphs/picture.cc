@@ -30,7 +30,7 @@ std::string plain(const Value& value) {
     return cypher::text_of(value).value_or(cypher::show(value));
 }
 
-/// As the inside of a string in Graphviz's language.
+/// Escapes text for use inside a Graphviz string literal.
 std::string graphviz_escaped(std::string_view text) {
     std::string safe;
     for (const char c : text) {
@@ -51,7 +51,7 @@ std::string labels_of(const Map& node) {
     return text;
 }
 
-/// A node's labels and its first properties, a line each.
+/// Returns a node's labels and first few properties, one per line.
 std::string node_caption(const Map& node) {
     std::string text = labels_of(node);
     const Value& properties = node.at("props");
@@ -64,8 +64,7 @@ std::string node_caption(const Map& node) {
     return text;
 }
 
-/// Lower for properties that tell people more about their node: names come first, as in Neo4j's
-/// browser.
+/// Ranks a property as a node caption; lower is better. Names rank first, as in Neo4j Browser.
 std::size_t caption_rank(std::string_view name, const Value& value) {
     constexpr std::array<std::string_view, 3> kBest = {"name", "title", "label"};
     const auto best = std::ranges::find(kBest, name);
@@ -75,7 +74,7 @@ std::size_t caption_rank(std::string_view name, const Value& value) {
     return kBest.size() + (value.kind() == cypher::Kind::kString ? 2 : 3);
 }
 
-/// The value of the property that tells people most about a node. Null if there is none.
+/// Returns the value of the node's best caption property, or null if there is none.
 Value caption_of(const Map& node) {
     const Value& properties = node.at("props");
     if (properties.kind() != cypher::Kind::kMap) return {};
@@ -130,11 +129,11 @@ std::string Picture::dot() const {
 }
 
 std::string Picture::text(std::size_t width) const {
-    // Sorted by what people see, since ids have no meaningful order.
+    // Sort by caption, since ids have no meaningful order.
     std::vector<std::pair<Value, DrawnNode>> sorted;
     for (const auto& [id, node] : nodes_) {
         const Value caption = caption_of(node);
-        // The captions are so short that two nodes and an arrow fit on a line.
+        // Truncate captions so that two nodes and an arrow fit on one line.
         std::string text = caption.is_null() ? "" : shortened(plain(caption), width / 4);
         text += labels_of(node);
         sorted.emplace_back(caption, DrawnNode{text.empty() ? std::to_string(id) : text, id});

@@ -1,4 +1,4 @@
-/// The graph that an answer holds: its nodes and relationships, wherever they stand in the rows.
+/// Collects the nodes and relationships found anywhere in the rows of a query result.
 #pragma once
 
 #include <cstddef>
@@ -13,15 +13,15 @@ namespace dlog::cli {
 
 class Picture {
   public:
-    /// Takes a value as cypher() shows it, as JSON. Values without elements are ignored.
+    /// Adds the graph elements in a JSON value returned by cypher(). Other values are ignored.
     void add(std::string_view json);
 
     [[nodiscard]] bool is_empty() const { return nodes_.empty() && edges_.empty(); }
     [[nodiscard]] std::size_t node_count() const { return nodes_.size(); }
     [[nodiscard]] std::size_t edge_count() const { return edges_.size(); }
-    /// For Graphviz's `dot`.
+    /// Renders the graph in the Graphviz DOT language.
     [[nodiscard]] std::string dot() const;
-    /// For a terminal with so many columns, as `draw_graph` does it.
+    /// Renders the graph for a terminal of `width` columns, using `draw_graph`.
     [[nodiscard]] std::string text(std::size_t width) const;
 
   private:

@@ -26,20 +26,21 @@ namespace {
 struct Site {
     client::ClusterConfig config;
     client::Security security;
-    /// Connections that are closing still use them when the body has ended.
+    /// Must outlive the command body, because connections that are closing still use these ports.
     std::unique_ptr<client::SecurePorts> secured = nullptr;
 };
 
-struct TwoSitesRun {
+struct ClusterPairRun {
     Site source;
     Site target;
     Reach reach;
-    TwoSitesBody body;
+    ClusterPairBody body;
     std::function<void()> stop = {};
     int exit_code = kFailed;
 };
 
-/// `option` is "from" or "to". DLOG_PROFILE does not count: it would sign in to both sites alike.
+/// `option` is "from" or "to". DLOG_PROFILE is ignored, since it would apply the same credentials
+/// to both clusters.
 std::expected<Site, std::string> site_of(const Invocation& invocation, const std::string& option) {
     const std::string given = invocation.option(option);
     if (given.empty()) {
@@ -69,19 +70,19 @@ std::expected<Site, std::string> site_of(const Invocation& invocation, const std
     return Site{.config = std::move(config), .security = std::move(security)};
 }
 
-port::Task<int> run_on_sites(TwoSites* both, TwoSitesRun* run) {
+port::Task<int> run_pair_body(ClusterPair* both, ClusterPairRun* run) {
     if (run->reach != Reach::kLater) {
         const auto target = mirror::at_target(co_await both->sites.target.any_connection());
-        if (!target) co_return tell_failure(target.error());
+        if (!target) co_return report_mirror_error(target.error());
     }
     if (run->reach == Reach::kBoth) {
         const auto source = mirror::at_source(co_await both->sites.source.any_connection());
-        if (!source) co_return tell_failure(source.error());
+        if (!source) co_return report_mirror_error(source.error());
     }
     co_return co_await run->body(*both);
 }
 
-port::Task<void> connect_and_run(const port::Ports* ports, TwoSitesRun* run) {
+port::Task<void> connect_and_run(const port::Ports* ports, ClusterPairRun* run) {
     for (Site* const site : {&run->source, &run->target}) {
         auto secured = client::SecurePorts::open(*ports, site->security);
         if (!secured) {
@@ -94,19 +95,19 @@ port::Task<void> connect_and_run(const port::Ports* ports, TwoSitesRun* run) {
     client::Cluster source(run->source.secured->ports(), run->source.config);
     client::Cluster target(run->target.secured->ports(), run->target.config);
     mirror::Sites sites{source, target, [](const std::string& text) { tell(kOk, text); }};
-    TwoSites both{*ports, sites, run->stop};
-    run->exit_code = co_await run_on_sites(&both, run);
+    ClusterPair both{*ports, sites, run->stop};
+    run->exit_code = co_await run_pair_body(&both, run);
 }
 
 }  // namespace
 
-int run_between_sites(const Invocation& invocation, Reach reach, TwoSitesBody body) {
+int run_on_cluster_pair(const Invocation& invocation, Reach reach, ClusterPairBody body) {
     auto target = site_of(invocation, "to");
     if (!target) return tell(kUsage, target.error());
     auto source = reach == Reach::kTargetOnly ? Site{target->config, target->security}
                                               : site_of(invocation, "from");
     if (!source) return tell(kUsage, source.error());
-    TwoSitesRun run{*std::move(source), *std::move(target), reach, std::move(body)};
+    ClusterPairRun run{*std::move(source), *std::move(target), reach, std::move(body)};
     reactor::Reactor reactor(
         {.core_count = 1, .io_threads = 1, .compute_threads = 2, .handles_signals = true});
     reactor.on_signal([&run](int signal) {
@@ -119,7 +120,7 @@ int run_between_sites(const Invocation& invocation, Reach reach, TwoSitesBody bo
     return run.exit_code;
 }
 
-int tell_failure(const client::Error& error) {
+int report_mirror_error(const client::Error& error) {
     const bool is_unreachable =
         error.kind == client::ErrorKind::kUnreachable || error.kind == client::ErrorKind::kTimedOut;
     return tell(is_unreachable ? kUnreachable : kFailed, error.text());

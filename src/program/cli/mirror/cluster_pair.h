@@ -1,10 +1,10 @@
-/// Connects a command to the clusters that --from and --to name, each with its own sign-in.
+/// Connects a command to the --from and --to clusters, each with its own credentials.
 #pragma once
 
 #include <functional>
 
 #include "client/error.h"
-#include "mirror/sites.h"
+#include "mirror/clusters.h"
 #include "port/ports.h"
 #include "port/task.h"
 
@@ -12,26 +12,28 @@ namespace dlog::cli {
 
 struct Invocation;
 
-struct TwoSites {
-    /// Without the TLS of either site.
+struct ClusterPair {
+    /// The base ports, without either cluster's TLS configuration.
     const port::Ports& ports;
     mirror::Sites& sites;
-    /// The first signal to stop calls this. If it is not set, a signal ends the process.
+    /// Called on the first stop signal. If it is not set, the signal terminates the process.
     std::function<void()>& stop;
 };
 
-/// The result of `body` is the exit code.
-using TwoSitesBody = std::move_only_function<port::Task<int>(TwoSites&)>;
+/// A command that runs against both clusters and returns the exit code.
+using ClusterPairBody = std::move_only_function<port::Task<int>(ClusterPair&)>;
 
 enum class Reach {
-    kBoth,        ///< The command fails at once unless both sites answer.
-    kTargetOnly,  ///< The source is never asked, and --from may be missing.
-    kLater,       ///< The command waits for its sites.
+    kBoth,        ///< Fail immediately unless both clusters respond.
+    kTargetOnly,  ///< The source is never contacted, and --from is optional.
+    kLater,       ///< The command waits for the clusters to become reachable.
 };
 
-[[nodiscard]] int run_between_sites(const Invocation& invocation, Reach reach, TwoSitesBody body);
+[[nodiscard]] int run_on_cluster_pair(const Invocation& invocation, Reach reach,
+                                      ClusterPairBody body);
 
-/// Like `tell`, but keeps the lines of a refusal, and has no advice about --bootstrap.
-int tell_failure(const client::Error& error);
+/// Prints the error and returns the exit code. Unlike `tell`, it keeps line breaks in the message
+/// and adds no --bootstrap hint.
+int report_mirror_error(const client::Error& error);
 
 }  // namespace dlog::cli

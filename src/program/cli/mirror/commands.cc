@@ -12,22 +12,21 @@
 
 #include "base/joined.h"
 #include "base/json.h"
+#include "base/text.h"
 #include "base/time_text.h"
 #include "cli/exit_code.h"
-#include "cli/mirror/follow.h"
 #include "cli/mirror/cluster_pair.h"
+#include "cli/mirror/follow.h"
 #include "cli/parse.h"
 #include "cli/session.h"
 #include "cli/table.h"
 #include "client/partition_text.h"
 #include "mirror/failback.h"
-#include "mirror/status.h"
-#include "mirror/survey.h"
 #include "mirror/failover.h"
+#include "mirror/status.h"
+#include "mirror/topic_pairs.h"
 
 namespace dlog::cli {
-
-using mirror::counted;
 
 namespace {
 
@@ -54,15 +53,15 @@ std::string status_table(const mirror::Status& status) {
     return table_text(std::move(rows));
 }
 
-port::Task<int> show_status(TwoSites* both, mirror::Selection topics, bool is_json) {
+port::Task<int> show_status(ClusterPair* both, mirror::Selection topics, bool is_json) {
     const auto status = co_await mirror::read_status(both->sites, topics);
-    if (!status) co_return tell_failure(status.error());
+    if (!status) co_return report_mirror_error(status.error());
     int exit_code =
         print_result(is_json ? mirror::status_json(*status) + '\n' : status_table(*status));
     for (const std::string& problem : status->all_problems()) exit_code = tell(kFailed, problem);
     if (const std::int64_t missed = status->totals().missed; missed > 0) {
-        exit_code = tell(kFailed, "the source has deleted " + counted(missed, "record") +
-                                      " that the copies lack");
+        exit_code = tell(kFailed, "the source has deleted " + plural(missed, "record") +
+                                      " that were never mirrored");
     }
     co_return exit_code;
 }
@@ -73,123 +72,120 @@ std::string taken_text(const std::vector<std::string>& topics, bool is_fenced, b
                             {"source_fenced", json_bool(is_fenced)}}) +
                '\n';
     }
-    if (topics.empty()) return "no topic is left to take over\n";
-    return joined(topics, "", [](const std::string& name) { return "took over " + name + '\n'; });
+    if (topics.empty()) return "no topics left to fail over\n";
+    return joined(topics, "", [](const std::string& name) { return "failed over " + name + '\n'; });
 }
 
-/// A takeover that is repeated has done its work. One that finds no topic at all was mistyped.
-port::Task<int> explain_nothing_taken(TwoSites* both, mirror::Selection topics, std::string to) {
+/// Explains a failover that changed nothing. A repeated failover succeeds, but one that matches no
+/// topic is probably a typo and fails.
+port::Task<int> explain_nothing_taken(ClusterPair* both, mirror::Selection topics, std::string to) {
     const auto site = co_await mirror::list_site(both->sites.target, std::move(topics));
-    if (!site) co_return tell_failure(site.error());
+    if (!site) co_return report_mirror_error(site.error());
     if (site->topics.empty()) {
         co_return tell(kFailed, "nothing was changed: " + to +
-                                    " has no such topic\n"
-                                    "  --to is the site with the copies, and --topics takes a "
-                                    "regular expression such as 'shop.*'");
+                                    " has no such topic\n  --to is the target cluster, and "
+                                    "--topics takes a regular expression such as 'shop.*'");
     }
-    co_return tell(
-        kOk, "nothing was changed: " + to +
-                 " has no copy of these topics that can be taken over, and may lead them already\n"
-                 "  if the other site is to take over, give that one as --to");
+    co_return tell(kOk, "nothing was changed: " + to +
+                            " has no matching mirror topics, and may already be active\n  to fail "
+                            "over to the other cluster, give that one as --to");
 }
 
-/// Clients cannot use the socket of a data folder.
+/// Omits a Unix socket address from the hint, because clients cannot use it.
 std::string clients_hint(const std::string& to) {
     return "point the clients at " + (to.starts_with("unix:") ? "the target" : to);
 }
 
-port::Task<int> take_over(TwoSites* both, mirror::MirrorConfig config, Duration quiet,
+port::Task<int> take_over(ClusterPair* both, mirror::MirrorConfig config, Duration quiet,
                           const Invocation* invocation) {
     const auto taken = co_await mirror::take_over(both->sites, config, quiet);
-    if (!taken) co_return tell_failure(taken.error());
+    if (!taken) co_return report_mirror_error(taken.error());
     const int exit_code =
         print_result(taken_text(taken->topics, taken->is_source_fenced, invocation->is_on("json")));
     const std::string from = invocation->option("from");
     const std::string to = invocation->option("to");
     if (taken->topics.empty()) co_return co_await explain_nothing_taken(both, config.topics, to);
     co_return tell(exit_code, taken->is_source_fenced
-                                  ? clients_hint(to) + "; the source refuses producers now\n" +
-                                        "  `dlog mirror return --from " + to + " --to " + from +
-                                        "` lets it follow"
+                                  ? clients_hint(to) + "; the source now rejects writes\n" +
+                                        "  `dlog mirror failback --from " + to + " --to " + from +
+                                        "` makes it a mirror"
                                   : clients_hint(to) +
-                                        ", and keep producers away from the source\n"
-                                        "  it still takes records, and they are no longer copied");
+                                        ", and stop producers on the source\n  it still accepts "
+                                        "records, which are no longer mirrored");
 }
 
 std::string risk_text(const std::vector<mirror::CopyAtRisk>& copies) {
     std::vector<std::vector<std::string>> rows = {
-        {"topic", "newest record", "open transactions", "ends of its partitions"}};
+        {"topic", "newest record", "open transactions", "end offsets"}};
     for (const mirror::CopyAtRisk& copy : copies) {
         rows.push_back(
             {copy.topic, copy.newest == kNoTimestamp ? "-" : utc_text(copy.newest),
              std::to_string(copy.open_transactions),
              joined(copy.ends, " ", [](Offset end) { return std::to_string(end.value); })});
     }
-    return "the source is not asked, and not fenced; the copies have this:\n" +
+    return "the source is not contacted or fenced; state of the mirror topics:\n" +
            table_text(std::move(rows)) +
-           "  Records behind these ends will be missing, though the source has acknowledged them.\n"
-           "  Open transactions are aborted, so one that the source has committed may be here in "
-           "part.\n"
-           "  Sequences may repeat values: advance them with setval. Continuous queries may repeat "
-           "or miss rows.\n"
-           "  Groups may read some records again. If the source answers, leave out --force, and "
-           "nothing is lost.";
+           "  Records after these offsets will be missing, even if the source acknowledged them.\n "
+           " Open transactions are aborted, so one that the source committed may be incomplete "
+           "here.\n  Sequences may repeat values: advance them with setval. Continuous queries may "
+           "repeat or miss rows.\n  Groups may reprocess some records. If the source is reachable, "
+           "omit --force to lose nothing.";
 }
 
 bool is_confirmed() {
     if (::isatty(STDIN_FILENO) == 0) return false;
-    std::fputs("Take over? Type yes: ", stderr);
+    std::fputs("Fail over? Type yes: ", stderr);
     char typed[8] = {};
     return std::fgets(typed, sizeof typed, stdin) != nullptr && std::string_view(typed) == "yes\n";
 }
 
-port::Task<int> force_takeover(TwoSites* both, mirror::Selection selection,
+port::Task<int> force_failover(ClusterPair* both, mirror::Selection selection,
                                const Invocation* invocation) {
     const auto copies = co_await mirror::copies_at_risk(both->sites.target, selection);
-    if (!copies) co_return tell_failure(copies.error());
+    if (!copies) co_return report_mirror_error(copies.error());
     std::vector<std::string> topics;
     for (const mirror::CopyAtRisk& copy : *copies) topics.push_back(copy.topic);
     if (!topics.empty()) {
         tell(kOk, risk_text(*copies));
         if (!invocation->is_on("yes") && !is_confirmed()) {
-            co_return tell(kFailed, "nothing was changed; --yes takes over");
+            co_return tell(kFailed, "nothing was changed; use --yes to confirm");
         }
         const auto promoted = co_await mirror::promote_all(both->sites, topics);
-        if (!promoted) co_return tell_failure(promoted.error());
+        if (!promoted) co_return report_mirror_error(promoted.error());
     }
     const int exit_code = print_result(taken_text(topics, false, invocation->is_on("json")));
     const std::string to = invocation->option("to");
     if (topics.empty()) co_return co_await explain_nothing_taken(both, selection, to);
     co_return tell(exit_code, clients_hint(to) +
                                   "\n  when the source is back, keep its clients away, and run "
-                                  "`dlog mirror return --from " +
-                                  to + " --to OLD_SITE`");
+                                  "`dlog mirror failback --from " +
+                                  to + " --to OLD_SOURCE`");
 }
 
 void tell_divergence(const mirror::DivergedTopic& topic) {
     for (const mirror::OwnRecords& own : topic.partitions) {
         const std::string place = client::partition_text(topic.name, own.partition);
-        const std::string records = counted(own.count, "record");
-        tell(kOk, place + ": the sites part at offset " + std::to_string(own.agreed.value) +
+        const std::string records = plural(own.count, "record");
+        tell(kOk, place + ": the clusters diverge at offset " + std::to_string(own.agreed.value) +
                       (own.is_certain ? "; only the target has " + records
                                       : "; the target has " + records +
                                             " that the source lacks, or has compacted or deleted"));
     }
 }
 
-port::Task<int> return_and_follow(TwoSites* both, FollowOptions options, bool saves) {
+port::Task<int> return_and_follow(ClusterPair* both, FollowOptions options, bool saves) {
     const auto rejoined = co_await mirror::rejoin(both->sites, options.config.topics, saves);
-    if (!rejoined) co_return tell_failure(rejoined.error());
-    for (const std::string& name : rejoined->converted) tell(kOk, name + " follows the source now");
+    if (!rejoined) co_return report_mirror_error(rejoined.error());
+    for (const std::string& name : rejoined->converted) tell(kOk, name + " now mirrors the source");
     for (const mirror::DivergedTopic& topic : rejoined->diverged) {
         tell_divergence(topic);
-        if (saves) tell(kOk, topic.name + " is copied anew");
+        if (saves) tell(kOk, topic.name + " is copied again");
     }
     if (!saves && !rejoined->diverged.empty()) {
-        co_return tell(kFailed,
-                       "these topics cannot follow as they are; is --from the site that leads?\n"
-                       "  --save puts their own records into topics beside them, deletes them at "
-                       "the target, and copies them anew");
+        co_return tell(
+            kFailed,
+            "these topics have diverged; is --from the active cluster?\n  --save moves their extra "
+            "records to separate topics, deletes them on the target, and copies them again");
     }
     co_return co_await follow(both, std::move(options));
 }
@@ -199,40 +195,40 @@ port::Task<int> return_and_follow(TwoSites* both, FollowOptions options, bool sa
 int mirror_follow(const Invocation& invocation) {
     const auto options = follow_options_of(invocation);
     if (!options) return tell(kUsage, options.error());
-    return run_between_sites(invocation, options->config.is_once ? Reach::kBoth : Reach::kLater,
-                             [&](TwoSites& both) { return follow(&both, *options); });
+    return run_on_cluster_pair(invocation, options->config.is_once ? Reach::kBoth : Reach::kLater,
+                               [&](ClusterPair& both) { return follow(&both, *options); });
 }
 
 int mirror_status(const Invocation& invocation) {
     const auto topics = topics_of(invocation);
     if (!topics) return tell(kUsage, topics.error());
-    return run_between_sites(invocation, Reach::kBoth, [&](TwoSites& both) {
+    return run_on_cluster_pair(invocation, Reach::kBoth, [&](ClusterPair& both) {
         return show_status(&both, *topics, invocation.is_on("json"));
     });
 }
 
-int mirror_takeover(const Invocation& invocation) {
+int mirror_failover(const Invocation& invocation) {
     const auto config = mirror_config_of(invocation);
     if (!config) return tell(kUsage, config.error());
     const auto quiet_ms = whole_number("quiet-ms", invocation.option("quiet-ms"), 0, 3'600'000);
     if (!quiet_ms) return tell(kUsage, quiet_ms.error());
     if (invocation.is_on("force")) {
-        return run_between_sites(invocation, Reach::kTargetOnly, [&](TwoSites& both) {
-            return force_takeover(&both, config->topics, &invocation);
+        return run_on_cluster_pair(invocation, Reach::kTargetOnly, [&](ClusterPair& both) {
+            return force_failover(&both, config->topics, &invocation);
         });
     }
-    const int exit_code = run_between_sites(invocation, Reach::kBoth, [&](TwoSites& both) {
+    const int exit_code = run_on_cluster_pair(invocation, Reach::kBoth, [&](ClusterPair& both) {
         return take_over(&both, *config, milliseconds(*quiet_ms), &invocation);
     });
     if (exit_code != kUnreachable) return exit_code;
     return tell(exit_code,
-                "if the source is gone, --force takes over without it, and says what may be lost");
+                "if the source is lost, --force fails over without it and shows what may be lost");
 }
 
-int mirror_return(const Invocation& invocation) {
+int mirror_failback(const Invocation& invocation) {
     const auto options = follow_options_of(invocation);
     if (!options) return tell(kUsage, options.error());
-    return run_between_sites(invocation, Reach::kBoth, [&](TwoSites& both) {
+    return run_on_cluster_pair(invocation, Reach::kBoth, [&](ClusterPair& both) {
         return return_and_follow(&both, *options, invocation.is_on("save"));
     });
 }

@@ -1,4 +1,4 @@
-/// `dlog mirror` and the commands that begin with it.
+/// `dlog mirror` and its subcommands.
 #pragma once
 
 namespace dlog::cli {
@@ -7,7 +7,7 @@ struct Invocation;
 
 int mirror_follow(const Invocation& invocation);
 int mirror_status(const Invocation& invocation);
-int mirror_takeover(const Invocation& invocation);
-int mirror_return(const Invocation& invocation);
+int mirror_failover(const Invocation& invocation);
+int mirror_failback(const Invocation& invocation);
 
 }  // namespace dlog::cli

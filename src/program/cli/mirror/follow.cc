@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "base/text.h"
 #include "base/time_text.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
@@ -21,18 +22,16 @@
 
 namespace dlog::cli {
 
-using mirror::counted;
-
 namespace {
 
-/// If a site is away, every partition has the same problem.
+/// Limits the output when a cluster is down and every partition reports the same problem.
 constexpr std::size_t kProblemsShown = 5;
 
 class MetricsHandler final : public http::Handler {
   public:
     explicit MetricsHandler(const mirror::Mirror& mirror) : mirror_(mirror) {}
     port::Task<http::Response> answer(http::Request request) override {
-        if (request.head.path != "/metrics") co_return http::refusal(404);
+        if (request.head.path != "/metrics") co_return http::rejection(404);
         if (request.head.method != "GET") co_return http::method_not_allowed("GET, HEAD");
         co_return http::Response{.content_type = "text/plain; version=0.0.4; charset=utf-8",
                                  .body = mirror::status_metrics(mirror_.status())};
@@ -47,12 +46,12 @@ std::string summary_of(const mirror::Status& status) {
     std::int64_t topics = 0;
     for (const mirror::TopicStatus& topic : status.topics)
         topics += topic.partitions.empty() ? 0 : 1;
-    std::string text = counted(topics, "topic") + ", " + counted(totals.partitions, "partition") +
+    std::string text = plural(topics, "topic") + ", " + plural(totals.partitions, "partition") +
                        ": " + size_text(static_cast<std::uint64_t>(status.copied_bytes)) +
-                       " copied, " + counted(totals.lag, "record") + " behind";
+                       " copied, " + plural(totals.lag, "record") + " behind";
     if (totals.missed > 0) text += ", " + std::to_string(totals.missed) + " missed";
     if (const auto problems = status.all_problems(); !problems.empty()) {
-        text += ", " + counted(std::ssize(problems), "problem");
+        text += ", " + plural(std::ssize(problems), "problem");
     }
     return text;
 }
@@ -66,7 +65,7 @@ struct Following {
     port::Gate helpers = {};
     std::set<std::string> told = {};
 
-    /// Tells of each problem once, as long as it lasts.
+    /// Prints each problem once, when it first appears.
     void tell_problems(const mirror::Status& status) {
         const std::vector<std::string> problems = status.all_problems();
         std::size_t count = 0;
@@ -77,7 +76,7 @@ struct Following {
             tell(kOk, "and " + std::to_string(count - kProblemsShown) +
                           " more problems; `dlog mirror status` shows them");
         }
-        if (problems.empty() && !told.empty()) tell(kOk, "the problems are over");
+        if (problems.empty() && !told.empty()) tell(kOk, "all problems are resolved");
         told = {problems.begin(), problems.end()};
     }
 };
@@ -137,12 +136,12 @@ std::expected<FollowOptions, std::string> follow_options_of(const Invocation& in
     options.config.interval = milliseconds(interval_ms);
     const std::string address = invocation.option("http");
     if (!address.empty() && !port::parse_endpoint(address, options.http.emplace())) {
-        return unexpected("--http is HOST:PORT, not " + address);
+        return unexpected("--http must be HOST:PORT, not " + address);
     }
     return options;
 }
 
-port::Task<int> follow(TwoSites* both, FollowOptions options) {
+port::Task<int> follow(ClusterPair* both, FollowOptions options) {
     const port::Ports& ports = both->ports;
     port::ListenerPtr listener;
     if (options.http) {
@@ -158,7 +157,7 @@ port::Task<int> follow(TwoSites* both, FollowOptions options) {
     if (listener)
         ports.spawn.spawn(
             accept_metrics_clients(following.helpers.enter(), &following, listener.get()));
-    // A signal ends --once at once, which is as safe as any other end.
+    // With --once, a signal terminates the process immediately, which is safe.
     if (!options.config.is_once) {
         both->stop = [&following, both] {
             following.mirror.stop();

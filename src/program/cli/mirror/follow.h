@@ -1,4 +1,4 @@
-/// Runs a mirror, and shows how it does: in lines, and to Prometheus.
+/// Runs a mirror and reports its progress as log lines and Prometheus metrics.
 #pragma once
 
 #include <expected>
@@ -23,14 +23,14 @@ struct FollowOptions {
 
 /// Reads --topics and --exclude.
 [[nodiscard]] std::expected<mirror::Selection, std::string> topics_of(const Invocation& invocation);
-/// Also reads --groups, --exclude-groups and --users.
+/// Reads the topic selection, --groups, --exclude-groups and --users.
 [[nodiscard]] std::expected<mirror::MirrorConfig, std::string> mirror_config_of(
     const Invocation& invocation);
-/// Also reads --once, --interval-ms, --http, --quiet and --json.
+/// Reads the mirror configuration, --once, --interval-ms, --http, --quiet and --json.
 [[nodiscard]] std::expected<FollowOptions, std::string> follow_options_of(
     const Invocation& invocation);
 
-/// Returns the exit code.
-[[nodiscard]] port::Task<int> follow(TwoSites* both, FollowOptions options);
+/// Runs the mirror until it is stopped or --once completes. Returns the exit code.
+[[nodiscard]] port::Task<int> follow(ClusterPair* both, FollowOptions options);
 
 }  // namespace dlog::cli

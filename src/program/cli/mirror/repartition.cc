@@ -10,7 +10,6 @@
 #include "cli/parse.h"
 #include "cli/progress.h"
 #include "cli/session.h"
-#include "cli/text.h"
 #include "port/clock.h"
 #include "repartition/repartition.h"
 
@@ -23,13 +22,13 @@ constexpr Duration kProgressInterval = seconds(1);
 std::string report_of(const repartition::Plan& plan, const repartition::Copied& copied) {
     std::string text = "copied " + plural(copied.records, "record") + " to " + plan.to + "\n";
     if (copied.left_out > 0) {
-        text += "left out " + plural(copied.left_out, "record") + " in the wrong partition\n";
+        text += "skipped " + plural(copied.left_out, "record") + " in the wrong partition\n";
     }
     if (!plan.takes_over) {
-        return text + plan.from + " still takes writes: run this again without --no-takeover\n";
+        return text + plan.from + " still accepts writes: run this again without --no-takeover\n";
     }
-    text += plan.to + " has taken over, and " + plan.from + " takes no more writes\n" + "  give " +
-            plan.to + " its access rules, and point the clients at it\n";
+    text += plan.to + " is now active, and " + plan.from + " rejects writes\n" + "  give " +
+            plan.to + " its ACLs, and point the clients at it\n";
     for (const std::string& sequence : copied.sequences) {
         text += "  keep the sequence that both use: ALTER SEQUENCE " + printable(sequence) +
                 " OWNED BY NONE\n";
@@ -66,7 +65,7 @@ int topic_repartition(const Invocation& invocation) {
                            .partition_count = static_cast<std::int32_t>(*count),
                            .takes_over = invocation.is_on("takeover"),
                            .assumes_retention = invocation.is_on("assume-retention")};
-    if (plan.from == plan.to) return tell(kUsage, "the new topic needs another name");
+    if (plan.from == plan.to) return tell(kUsage, "the new topic needs a different name");
     return run_session(invocation,
                        [&](Session& session) { return run_repartition(session, std::move(plan)); });
 }

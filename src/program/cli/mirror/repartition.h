@@ -1,4 +1,4 @@
-/// `dlog topic repartition`: copies a topic to one with another number of partitions.
+/// `dlog topic repartition`: copies a topic to a new topic with a different partition count.
 #pragma once
 
 namespace dlog::cli {

@@ -1,4 +1,4 @@
-// Commands on who may come in and do what.
+// Definitions of the authentication and access control commands.
 #include <utility>
 
 #include "cli/program/command_parts.h"
@@ -10,22 +10,23 @@ namespace {
 Command user_add_command() {
     return {
         .name = "user add",
-        .summary = "Let a user sign in with a password, or change the password",
+        .summary = "Create a user, or change a user's password",
         .description =
-            "The user signs in by SCRAM-SHA-256 or SCRAM-SHA-512. The cluster keeps what proves "
-            "the password,\nand neither keeps nor gets the password itself. Without "
-            "--password-file it is typed at the terminal.",
+            "The user authenticates with SCRAM-SHA-256 or SCRAM-SHA-512. The cluster stores a "
+            "verifier and never\nreceives the password. Without --password-file, the command "
+            "prompts for it.",
         .arguments = {{.name = "USER", .documentation = "the user's name"}},
-        .options = {{.name = "password-file",
-                     .value_name = "FILE",
-                     .documentation = "The file whose first line is the password; - is standard "
-                                      "input."},
-                    json_option(),
-                    bootstrap_option(),
-                    timeout_option()},
-        .examples = {{"dlog user add ann", "Asks for Ann's new password"},
+        .options =
+            {{.name = "password-file",
+              .value_name = "FILE",
+              .documentation =
+                  "Read the password from the first line of this file; - is standard input."},
+             json_option(),
+             bootstrap_option(),
+             timeout_option()},
+        .examples = {{"dlog user add ann", "Prompt for Ann's new password"},
                      {"dlog user add loader --password-file loader.password",
-                      "For a program, without a terminal"}},
+                      "Read the password from a file"}},
     };
 }
 
@@ -33,50 +34,50 @@ Command user_delete_command() {
     return {
         .name = "user delete",
         .summary = "Delete users",
-        .description = "Without a password they cannot sign in. The rules that name them stay.",
+        .description =
+            "Deleted users can no longer authenticate with a password. Their ACLs are kept.",
         .arguments = {{.name = "USER", .documentation = "the user's name", .is_repeated = true}},
         .options = {json_option(), bootstrap_option(), timeout_option()},
-        .examples = {{"dlog user delete ann", "At once, without asking"}},
+        .examples = {{"dlog user delete ann", "Delete a user without confirmation"}},
     };
 }
 
 Command user_list_command() {
     return {
         .name = "user list",
-        .summary = "List the users that have a password",
+        .summary = "List users that have a password",
         .options = {json_option(), bootstrap_option(), timeout_option()},
-        .examples = {{"dlog user list", "Each with the ways to sign in"}},
+        .examples = {{"dlog user list", "Show each user's SASL mechanisms"}},
     };
 }
 
-constexpr const char* kNameHelp =
-    " A name that ends in * stands for all that begin so, * alone for every one.";
+constexpr const char* kNameHelp = " A trailing * matches a prefix; * alone matches all names.";
 
 std::vector<Option> resource_options() {
-    return {{.name = "topic",
-             .letter = 't',
-             .value_name = "NAME",
-             .documentation = "This topic; may be given several times, like all of these." +
-                              std::string(kNameHelp),
-             .is_repeated = true},
-            {.name = "group",
-             .letter = 'g',
-             .value_name = "ID",
-             .documentation = "This consumer group.",
-             .is_repeated = true},
-            {.name = "transactional-id",
-             .value_name = "ID",
-             .documentation = "This transactional id.",
-             .is_repeated = true},
-            {.name = "cluster", .documentation = "The cluster: its nodes, settings, rules, users."},
-            {.name = "delegation-token",
-             .value_name = "ID",
-             .documentation = "This delegation token.",
-             .is_repeated = true},
-            {.name = "token-owner",
-             .value_name = "USER",
-             .documentation = "The delegation tokens of this user.",
-             .is_repeated = true}};
+    return {
+        {.name = "topic",
+         .letter = 't',
+         .value_name = "NAME",
+         .documentation = "A topic. All resource options are repeatable." + std::string(kNameHelp),
+         .is_repeated = true},
+        {.name = "group",
+         .letter = 'g',
+         .value_name = "ID",
+         .documentation = "A consumer group.",
+         .is_repeated = true},
+        {.name = "transactional-id",
+         .value_name = "ID",
+         .documentation = "A transactional id.",
+         .is_repeated = true},
+        {.name = "cluster", .documentation = "The cluster: nodes, settings, ACLs and users."},
+        {.name = "delegation-token",
+         .value_name = "ID",
+         .documentation = "A delegation token.",
+         .is_repeated = true},
+        {.name = "token-owner",
+         .value_name = "USER",
+         .documentation = "The delegation tokens of this user.",
+         .is_repeated = true}};
 }
 
 std::vector<Option> action_options() {
@@ -84,33 +85,33 @@ std::vector<Option> action_options() {
     options.insert(
         options.begin(),
         {{.name = "produce", .documentation = "Write to the topics and transactional ids."},
-         {.name = "consume", .documentation = "Read the topics, as a member of the groups."},
+         {.name = "consume", .documentation = "Read the topics as a member of the groups."},
          {.name = "operation",
           .letter = 'o',
           .value_name = "OPERATION",
-          .documentation = "Any of Kafka's operations: read, write, create, delete, alter, "
-                           "describe, describe-configs, alter-configs, cluster-action, "
-                           "idempotent-write, create-tokens, describe-tokens, or all. May be given "
-                           "several times.",
+          .documentation = "A Kafka operation: read, write, create, delete, alter, describe, "
+                           "describe-configs, alter-configs, cluster-action, idempotent-write, "
+                           "create-tokens, describe-tokens, or all. Repeatable.",
           .is_repeated = true}});
     return options;
 }
 
 std::vector<Option> rule_options() {
     std::vector<Option> options = action_options();
-    options.insert(options.begin(),
-                   {{.name = "allow",
-                     .value_name = "NAME",
-                     .documentation = "Whom it is allowed: a user, Role:NAME for a role, or * for "
-                                      "everybody. May be given several times.",
-                     .is_repeated = true},
-                    {.name = "deny",
-                     .value_name = "NAME",
-                     .documentation = "Whom it is denied, whatever else allows it.",
-                     .is_repeated = true}});
+    options.insert(
+        options.begin(),
+        {{.name = "allow",
+          .value_name = "NAME",
+          .documentation =
+              "The principal to allow: a user, Role:NAME, or * for all users. Repeatable.",
+          .is_repeated = true},
+         {.name = "deny",
+          .value_name = "NAME",
+          .documentation = "The principal to deny. Deny overrides allow.",
+          .is_repeated = true}});
     options.push_back({.name = "host",
                        .value_name = "ADDRESS",
-                       .documentation = "Only for clients that call from this address.",
+                       .documentation = "Apply only to clients at this IP address.",
                        .is_repeated = true});
     options.insert(options.end(), {json_option(), bootstrap_option(), timeout_option()});
     return options;
@@ -119,48 +120,47 @@ std::vector<Option> rule_options() {
 Command acl_add_command() {
     return {
         .name = "acl add",
-        .summary = "Allow or deny something to users and roles",
+        .summary = "Add ACLs for users and roles",
         .description =
-            "The rules are Kafka's ACLs. One that denies beats all that allow. Whoever may read, "
-            "write, delete or\nalter something may also describe it. From the first rule on, what "
-            "no rule allows is refused.",
+            "ACLs work as in Kafka: deny overrides allow, and read, write, delete and alter imply "
+            "describe. Once\nthe first ACL exists, every operation that no ACL allows is denied.",
         .options = rule_options(),
         .examples = {{"dlog acl add --allow ann --produce --topic orders",
-                      "Ann writes to one topic"},
+                      "Allow Ann to write to one topic"},
                      {"dlog acl add --allow billing --consume --topic 'orders*' --group billing",
-                      "A service reads all topics that begin so, in its group"},
+                      "Allow a service to read all topics with a prefix"},
                      {"dlog acl add --deny '*' --operation delete --topic audit",
-                      "Nobody deletes this topic"}},
+                      "Prevent deletion of a topic"}},
     };
 }
 
 Command acl_delete_command() {
     return {
         .name = "acl delete",
-        .summary = "Delete rules",
+        .summary = "Delete ACLs",
         .description =
-            "It takes the words of `dlog acl add`, and deletes the rules that these would add. "
-            "Where something is\nleft out, all rules go that have the rest.",
+            "Takes the options of `dlog acl add` and deletes the ACLs that they describe. An "
+            "omitted option\nmatches any value.",
         .options = rule_options(),
-        .examples = {{"dlog acl delete --allow ann --produce --topic orders", "One rule"},
-                     {"dlog acl delete --allow ann", "All that allow something to Ann"}},
+        .examples = {{"dlog acl delete --allow ann --produce --topic orders", "Delete one ACL"},
+                     {"dlog acl delete --allow ann", "Delete all of Ann's allow ACLs"}},
     };
 }
 
 Command acl_list_command() {
     std::vector<Option> options = resource_options();
-    options.insert(options.begin(), {.name = "user",
-                                     .letter = 'u',
-                                     .value_name = "NAME",
-                                     .documentation = "Only the rules for this user, or for "
-                                                      "Role:NAME."});
+    options.insert(options.begin(),
+                   {.name = "user",
+                    .letter = 'u',
+                    .value_name = "NAME",
+                    .documentation = "List only the ACLs of this user or Role:NAME."});
     options.insert(options.end(), {json_option(), bootstrap_option(), timeout_option()});
     return {
         .name = "acl list",
-        .summary = "List rules",
+        .summary = "List ACLs",
         .options = std::move(options),
-        .examples = {{"dlog acl list", "One rule a line"},
-                     {"dlog acl list --topic orders", "All that say something about this topic"}},
+        .examples = {{"dlog acl list", "List all ACLs"},
+                     {"dlog acl list --topic orders", "List the ACLs that apply to a topic"}},
     };
 }
 
@@ -170,30 +170,30 @@ Command acl_test_command() {
                    {.name = "user",
                     .letter = 'u',
                     .value_name = "NAME",
-                    .documentation = "Who asks. Default: you, as `dlog whoami` says. ANONYMOUS is "
-                                     "whoever does not sign in."});
-    options.insert(options.end(),
-                   {{.name = "member-of",
-                     .value_name = "GROUP",
-                     .documentation = "A group that the user's token or directory names; may be "
-                                      "given several times.",
-                     .is_repeated = true},
-                    {.name = "host",
-                     .value_name = "ADDRESS",
-                     .documentation = "The address that the user calls from. Default: yours."},
-                    json_option(),
-                    bootstrap_option(),
-                    timeout_option()});
+                    .documentation = "The user to test; ANONYMOUS for unauthenticated clients. "
+                                     "Default: the current user."});
+    options.insert(
+        options.end(),
+        {{.name = "member-of",
+          .value_name = "GROUP",
+          .documentation = "A group from the user's token or directory service. Repeatable.",
+          .is_repeated = true},
+         {.name = "host",
+          .value_name = "ADDRESS",
+          .documentation = "The client's IP address. Default: your address."},
+         json_option(),
+         bootstrap_option(),
+         timeout_option()});
     return {
         .name = "acl test",
-        .summary = "Say what the rules allow a user, and which rule decides",
+        .summary = "Test a user's access and show the deciding ACL",
         .description =
-            "Ends with 1 when something is refused. Super users and the owner of a node may do "
-            "everything, whatever\nthe rules say.",
+            "Exits with 1 if an operation is denied. Super users and the owner of a node's data "
+            "directory bypass\nall ACLs.",
         .options = std::move(options),
-        .examples = {{"dlog acl test --user ann --topic orders --produce", "May Ann write to it?"},
+        .examples = {{"dlog acl test --user ann --topic orders --produce", "Test write access"},
                      {"dlog acl test --user ann --topic orders --group billing --consume",
-                      "May she read it in this group?"}},
+                      "Test read access as a group member"}},
     };
 }
 
@@ -201,22 +201,22 @@ Command role_create_command() {
     return {
         .name = "role create",
         .summary = "Create roles",
-        .description = "Rules for Role:NAME hold for all members of the role.",
+        .description = "ACLs for Role:NAME apply to all members of the role.",
         .arguments = {{.name = "ROLE", .documentation = "the role's name", .is_repeated = true}},
         .options = {json_option(), bootstrap_option(), timeout_option()},
-        .examples = {{"dlog role create analyst", "A role without members and rules"},
+        .examples = {{"dlog role create analyst", "Create an empty role"},
                      {"dlog acl add --allow Role:analyst --consume --topic 'sales*' --group '*'",
-                      "What its members may do"}},
+                      "Grant privileges to the role"}},
     };
 }
 
 Command role_delete_command() {
     return {
         .name = "role delete",
-        .summary = "Delete roles and their rules",
+        .summary = "Delete roles and their ACLs",
         .arguments = {{.name = "ROLE", .documentation = "the role's name", .is_repeated = true}},
         .options = {json_option(), bootstrap_option(), timeout_option()},
-        .examples = {{"dlog role delete analyst", "At once, without asking"}},
+        .examples = {{"dlog role delete analyst", "Delete a role without confirmation"}},
     };
 }
 
@@ -225,7 +225,7 @@ Command role_list_command() {
         .name = "role list",
         .summary = "List roles and their members",
         .options = {json_option(), bootstrap_option(), timeout_option()},
-        .examples = {{"dlog role list", "One role a line"}},
+        .examples = {{"dlog role list", "List all roles"}},
     };
 }
 
@@ -235,8 +235,8 @@ Command role_members_command(const char* name, const char* summary, std::vector<
         .summary = summary,
         .arguments = {{.name = "ROLE", .documentation = "the role's name"},
                       {.name = "MEMBER",
-                       .documentation = "a user, or Group:NAME for all whose token or directory "
-                                        "names this group",
+                       .documentation =
+                           "a user, or Group:NAME for a group from a token or directory service",
                        .is_repeated = true}},
         .options = {json_option(), bootstrap_option(), timeout_option()},
         .examples = std::move(examples),
@@ -246,50 +246,51 @@ Command role_members_command(const char* name, const char* summary, std::vector<
 Command whoami_command() {
     return {
         .name = "whoami",
-        .summary = "Say whom the node takes you for",
-        .description = "The name that rules know you by, what proved it, and your roles.",
+        .summary = "Show the authenticated user",
+        .description = "Shows your principal, authentication method and roles.",
         .options = {json_option(), bootstrap_option(), timeout_option()},
-        .examples = {{"dlog whoami", "As whom do I write?"},
-                     {"dlog whoami --profile prod", "And there?"}},
+        .examples = {{"dlog whoami", "Show the current user"},
+                     {"dlog whoami --profile prod", "Use a connection profile"}},
     };
 }
 
 Command token_create_command() {
     return {
         .name = "token create",
-        .summary = "Make a delegation token, by which a program acts for a user for a while",
+        .summary = "Create a delegation token",
         .description =
-            "It is a user name and a password for SCRAM, for clients that know delegation tokens "
-            "(KIP-48: they say\ntokenauth=true). You need to have signed in, and not by a token.",
+            "A token lets a program act for a user for a limited time. It is a SCRAM user name and "
+            "password for\nclients that set tokenauth=true (KIP-48). You must be authenticated, "
+            "and not with a token.",
         .options = {{.name = "owner",
                      .value_name = "USER",
-                     .documentation =
-                         "Whom the program acts for. Default: you. For others it takes "
-                         "the right create-tokens (--token-owner)."},
+                     .documentation = "The token's owner. Default: you. Other owners require the "
+                                      "create-tokens privilege (--token-owner)."},
                     {.name = "renewer",
                      .value_name = "USER",
-                     .documentation = "Who may renew the token, besides its owner; may be given "
-                                      "several times.",
+                     .documentation =
+                         "A user who may renew the token, besides its owner. Repeatable.",
                      .is_repeated = true},
                     {.name = "hours",
                      .value_name = "N",
-                     .documentation = "How long the token can be good at most. Default: as long as "
-                                      "the cluster allows."},
+                     .documentation =
+                         "The token's maximum lifetime. Default: the cluster's limit."},
                     json_option(),
                     bootstrap_option(),
                     timeout_option()},
-        .examples = {{"dlog token create --profile prod --hours 8", "For a job of this day"},
+        .examples = {{"dlog token create --profile prod --hours 8", "Create an 8-hour token"},
                      {"dlog token create --profile prod --owner ann --renewer scheduler",
-                      "A scheduler keeps it good"}},
+                      "Let a scheduler renew Ann's token"}},
     };
 }
 
 Command token_list_command() {
     return {
         .name = "token list",
-        .summary = "List delegation tokens: yours, and those that you may see",
+        .summary = "List delegation tokens",
         .options = {json_option(), bootstrap_option(), timeout_option()},
-        .examples = {{"dlog token list --profile prod", "Without their passwords"}},
+        .examples = {{"dlog token list --profile prod",
+                      "List tokens that you own or may describe"}},
     };
 }
 
@@ -318,17 +319,18 @@ std::vector<Command> access_commands() {
         role_create_command(),
         role_delete_command(),
         role_list_command(),
-        role_members_command("role grant", "Give a role to users and groups",
-                             {{"dlog role grant analyst ann Group:bi", "Ann, and a group"}}),
-        role_members_command("role revoke", "Take a role from users and groups",
-                             {{"dlog role revoke analyst ann", "At her next request"}}),
+        role_members_command("role grant", "Grant a role to users and groups",
+                             {{"dlog role grant analyst ann Group:bi", "Add a user and a group"}}),
+        role_members_command("role revoke", "Revoke a role from users and groups",
+                             {{"dlog role revoke analyst ann", "Applies from Ann's next request"}}),
         token_create_command(),
         token_list_command(),
-        token_change_command("token renew", "Put off the time at which delegation tokens expire",
-                             {"dlog token renew ID --profile prod", "By a day, as a rule"}),
-        token_change_command("token expire", "End delegation tokens at once",
+        token_change_command(
+            "token renew", "Renew delegation tokens",
+            {"dlog token renew ID --profile prod", "Renew a token, usually for a day"}),
+        token_change_command("token expire", "Expire delegation tokens immediately",
                              {"dlog token expire ID --profile prod",
-                              "Who came in by it stays until the token would have expired"})};
+                              "Open sessions last until the original expiry time"})};
 }
 
 }  // namespace dlog::cli

@@ -1,4 +1,4 @@
-// Commands that look at topics, settings, groups and quotas, and change them.
+// Definitions of the `topic`, `config`, `group` and `quota` commands.
 #include "cli/program/command_parts.h"
 
 namespace dlog::cli {
@@ -6,7 +6,7 @@ namespace dlog::cli {
 namespace {
 
 Option dry_run_option() {
-    return {.name = "dry-run", .documentation = "Check the change without making it."};
+    return {.name = "dry-run", .documentation = "Validate the change without applying it."};
 }
 
 Command topic_create_command() {
@@ -16,30 +16,31 @@ Command topic_create_command() {
         .arguments = {{.name = "TOPIC",
                        .documentation = "the new topic's name",
                        .is_repeated = true}},
-        .options =
-            {{.name = "partitions",
-              .letter = 'p',
-              .value_name = "N",
-              .documentation = "How many partitions; the broker's num.partitions when not given."},
-             {.name = "replication-factor",
-              .letter = 'r',
-              .value_name = "N",
-              .documentation = "How many nodes hold each partition; the broker's "
-                               "default.replication.factor when not given."},
-             {.name = "config",
-              .letter = 'c',
-              .value_name = "KEY=VALUE",
-              .documentation = "A topic setting by its Kafka name; may be given several times. "
-                               "Sizes may have a unit: segment.bytes=64MiB.",
-              .is_repeated = true},
-             {.name = "if-not-exists", .documentation = "Succeed when the topic is there already."},
-             dry_run_option(),
-             json_option(),
-             bootstrap_option(),
-             timeout_option()},
-        .examples = {{"dlog topic create orders --partitions 8", "A topic of eight partitions"},
+        .options = {{.name = "partitions",
+                     .letter = 'p',
+                     .value_name = "N",
+                     .documentation =
+                         "The number of partitions. Default: the broker's num.partitions."},
+                    {.name = "replication-factor",
+                     .letter = 'r',
+                     .value_name = "N",
+                     .documentation = "The number of replicas per partition. Default: the broker's "
+                                      "default.replication.factor."},
+                    {.name = "config",
+                     .letter = 'c',
+                     .value_name = "KEY=VALUE",
+                     .documentation = "A topic setting, by its Kafka name. Repeatable. Sizes may "
+                                      "have a unit: segment.bytes=64MiB.",
+                     .is_repeated = true},
+                    {.name = "if-not-exists",
+                     .documentation = "Succeed if the topic already exists."},
+                    dry_run_option(),
+                    json_option(),
+                    bootstrap_option(),
+                    timeout_option()},
+        .examples = {{"dlog topic create orders --partitions 8", "Create 8 partitions"},
                      {"dlog topic create audit -c retention.ms=-1 -c write.caching=true",
-                      "Kept for ever, acknowledged from memory"}},
+                      "Keep records forever, and acknowledge writes before fsync"}},
     };
 }
 
@@ -47,12 +48,12 @@ Command topic_list_command() {
     return {
         .name = "topic list",
         .summary = "List topics",
-        .options = {{.name = "all", .letter = 'a', .documentation = "List internal topics too."},
+        .options = {{.name = "all", .letter = 'a', .documentation = "Include internal topics."},
                     json_option(),
                     bootstrap_option(),
                     timeout_option()},
-        .examples = {{"dlog topic list", "One name a line"},
-                     {"dlog topic list --json", "An array of names"}},
+        .examples = {{"dlog topic list", "Print one name per line"},
+                     {"dlog topic list --json", "Print a JSON array of names"}},
     };
 }
 
@@ -63,34 +64,33 @@ Command topic_describe_command() {
         .arguments = {{.name = "TOPIC", .documentation = "the topic's name", .is_repeated = true}},
         .options = {json_option(), bootstrap_option(), timeout_option()},
         .examples = {{"dlog topic describe orders",
-                      "Partitions with their offsets, settings that differ "
-                      "from the defaults"}},
+                      "Show partitions, offsets and non-default settings"}},
     };
 }
 
 /// See kafka/internal_topics.h.
 Option internal_option() {
     return {.name = "internal",
-            .documentation = "Do it to the brokers' own topics too, such as __consumer_offsets."};
+            .documentation = "Allow this on internal topics, such as __consumer_offsets."};
 }
 
 Command topic_export_command() {
     return {
         .name = "topic export",
-        .summary = "Write a topic to Parquet files on this machine",
+        .summary = "Export a topic to local Parquet files",
         .description =
-            "The files show the topic at one moment. They have its columns (or _value, if it "
-            "declares none), and\n_partition, _offset, _timestamp, _key and _headers. Keys and "
-            "values are text: bytes that are not UTF-8\nbecome escapes such as \\xFF. Of a table "
-            "with a PRIMARY KEY or a view, the files have the rows.\nTo import them, run dlog sql "
-            "-c \"COPY orders FROM 'orders/'\".\nAn export is no backup: of a topic with columns, "
-            "it lacks the members that no column declares,\nand values that do not fit theirs.",
+            "The files are a consistent snapshot. They contain the topic's columns (or _value, if "
+            "it declares\nnone), plus _partition, _offset, _timestamp, _key and _headers. Keys and "
+            "values are strings; invalid\nUTF-8 is escaped, as in \\xFF. Tables with a PRIMARY KEY "
+            "and views export their rows.\nTo import the files, run dlog sql -c \"COPY orders FROM "
+            "'orders/'\".\nAn export is not a backup: it omits undeclared fields, and values that "
+            "do not fit their column.",
         .arguments = {{.name = "TOPIC", .documentation = "the topic's name"}},
         .options = {{.name = "to",
-                     .value_name = "FOLDER",
-                     .documentation = "Where the files go; required. It is made if it is missing."},
+                     .value_name = "DIR",
+                     .documentation = "The output directory; required. It is created if missing."},
                     {.name = "overwrite",
-                     .documentation = "Replace the files of an earlier export in that folder."},
+                     .documentation = "Replace an earlier export in the directory."},
                     {.name = "records-per-file",
                      .value_name = "N",
                      .documentation = "Split a partition into files of about this many records.",
@@ -98,25 +98,25 @@ Command topic_export_command() {
                     bootstrap_option(),
                     statement_timeout_option()},
         .examples = {{"dlog topic export orders --to orders/",
-                      "For DuckDB, pandas or Spark: 'orders/*.parquet'"},
+                      "Export for DuckDB, pandas or Spark"},
                      {"dlog topic export orders --to orders/ --overwrite",
-                      "Replace the last export"}},
+                      "Replace the previous export"}},
     };
 }
 
 Command topic_infer_command() {
     return {
         .name = "topic infer",
-        .summary = "Propose the columns of a topic for SQL",
+        .summary = "Infer SQL columns from a topic's records",
         .description =
-            "Looks at the newest 10,000 records whose values are JSON objects, and prints a "
-            "column with its type\nfor each member.",
-        .arguments = {{.name = "TOPIC", .documentation = "the topic to look at"}},
-        .options = {{.name = "apply", .documentation = "Declare them, as the topic's schema."},
+            "Samples the newest 10,000 JSON object records, and prints a column and type for each "
+            "field.",
+        .arguments = {{.name = "TOPIC", .documentation = "the topic to sample"}},
+        .options = {{.name = "apply", .documentation = "Set the columns as the topic's schema."},
                     bootstrap_option(),
                     timeout_option()},
-        .examples = {{"dlog topic infer orders", "What could be declared?"},
-                     {"dlog topic infer orders --apply", "Declare it"}},
+        .examples = {{"dlog topic infer orders", "Print the inferred columns"},
+                     {"dlog topic infer orders --apply", "Apply them to the topic"}},
     };
 }
 
@@ -125,33 +125,33 @@ Command topic_delete_command() {
         .name = "topic delete",
         .summary = "Delete topics and their data",
         .arguments = {{.name = "TOPIC", .documentation = "the topic's name", .is_repeated = true}},
-        .options = {{.name = "if-exists", .documentation = "Succeed when the topic is not there."},
+        .options = {{.name = "if-exists", .documentation = "Succeed if the topic does not exist."},
                     dry_run_option(),
                     internal_option(),
                     json_option(),
                     bootstrap_option(),
                     timeout_option()},
-        .examples = {{"dlog topic delete scratch", "At once, without asking"}},
+        .examples = {{"dlog topic delete scratch", "Delete a topic without confirmation"}},
     };
 }
 
 Command topic_erase_command() {
     return {
         .name = "topic erase",
-        .summary = "Delete some of a partition's records",
+        .summary = "Delete records from a partition",
         .description =
-            "--before deletes all older records of the partition. --record is for compacted "
-            "topics: it writes a\ntombstone for the key of that record, so that compaction removes "
-            "every record of this key.",
+            "--before deletes all records before an offset. --record is for compacted topics: it "
+            "writes a\ntombstone for that record's key, so that compaction removes every record "
+            "with the key.",
         .arguments = {{.name = "TOPIC", .documentation = "the topic's name"}},
         .options = {{.name = "partition",
                      .letter = 'p',
                      .value_name = "N",
-                     .documentation = "The partition that the records are in.",
+                     .documentation = "The partition to delete from.",
                      .default_value = "0"},
                     {.name = "before",
                      .value_name = "OFFSET|end",
-                     .documentation = "Delete the records before this offset, or all."},
+                     .documentation = "Delete all records before this offset."},
                     {.name = "record",
                      .value_name = "OFFSET",
                      .documentation = "Delete the key of the record at this offset."},
@@ -160,90 +160,91 @@ Command topic_erase_command() {
                     bootstrap_option(),
                     timeout_option()},
         .examples = {{"dlog topic erase orders --partition 2 --before 1200",
-                      "Partition 2 begins at offset 1200"},
+                      "Delete offsets below 1200 in partition 2"},
                      {"dlog topic erase customers --record 57",
-                      "The customer whom record 57 is about"}},
+                      "Delete the key of the record at offset 57"}},
     };
 }
 
 Command topic_rewind_command() {
     return {
         .name = "topic rewind",
-        .summary = "Set tables or compacted topics back to an earlier time",
+        .summary = "Revert tables or compacted topics to an earlier time",
         .description =
-            "Appends a record for each key that has changed since then: its old value, or a "
-            "tombstone if it had none.\nIt shows the changes and asks first. One transaction "
-            "writes all of them or none. Nothing is deleted,\nso another rewind undoes this one. "
-            "It refuses if compaction or retention may have removed old values.",
+            "For each key changed since then, appends its old value, or a tombstone if it had "
+            "none. The command\nshows the changes, prompts for confirmation and writes them in one "
+            "transaction. Nothing is deleted,\nso another rewind can undo it. It fails if "
+            "compaction or retention may have removed old values.",
         .arguments = {{.name = "TOPIC",
                        .documentation = "the topics to rewind together",
                        .is_repeated = true}},
-        .options = {{.name = "to",
-                     .value_name = "TIME",
-                     .documentation = "The time to go back to: 2026-11-22T20:00:00Z, or relative "
-                                      "to now: -90s, -15m, -1h."},
-                    {.name = "to-offset",
-                     .value_name = "OFFSET",
-                     .documentation = "Undo the record at this offset and all later ones."},
-                    {.name = "partition",
-                     .letter = 'p',
-                     .value_name = "N",
-                     .documentation = "Rewind only this partition."},
-                    {.name = "max-memory-mb",
-                     .value_name = "N",
-                     .documentation = "Give up if the changed keys need more memory. Each takes "
-                                      "its own size and about 200 bytes.",
-                     .default_value = "1024"},
-                    {.name = "dry-run", .documentation = "Show the changes, and write nothing."},
-                    {.name = "yes", .letter = 'y', .documentation = "Do not ask."},
-                    json_option(),
-                    bootstrap_option(),
-                    timeout_option()},
-        .examples = {{"dlog topic rewind prices --to -15m", "After an UPDATE without a WHERE"},
+        .options =
+            {{.name = "to",
+              .value_name = "TIME",
+              .documentation =
+                  "The target time: 2026-11-22T20:00:00Z, or relative to now: -90s, -15m, -1h."},
+             {.name = "to-offset",
+              .value_name = "OFFSET",
+              .documentation = "Undo the record at this offset and all later ones."},
+             {.name = "partition",
+              .letter = 'p',
+              .value_name = "N",
+              .documentation = "Rewind only this partition."},
+             {.name = "max-memory-mb",
+              .value_name = "N",
+              .documentation =
+                  "The memory limit for changed keys. Each key uses its size plus about 200 bytes.",
+              .default_value = "1024"},
+             {.name = "dry-run", .documentation = "Show the changes without writing them."},
+             {.name = "yes", .letter = 'y', .documentation = "Skip confirmation."},
+             json_option(),
+             bootstrap_option(),
+             timeout_option()},
+        .examples = {{"dlog topic rewind prices --to -15m", "Undo the last 15 minutes"},
                      {"dlog topic rewind customers orders --to 2026-11-22T20:00:00Z --dry-run",
-                      "Two tables that belong together; only show the changes"},
+                      "Preview a rewind of two related tables"},
                      {"dlog topic rewind settings --to-offset 120 --yes",
-                      "As it was before record 120, without asking"}},
+                      "Undo offset 120 and later, without confirmation"}},
     };
 }
 
 Command topic_repartition_command() {
     return {
         .name = "topic repartition",
-        .summary = "Copy a topic to one with another number of partitions",
+        .summary = "Copy a topic to a new topic with a different partition count",
         .description =
-            "Creates NEW with the settings of OLD, and copies each committed record to the "
-            "partition of its key.\nWhen it has caught up, it stops all writes to OLD and copies "
-            "the rest. Write to NEW only after that.\nIf it is interrupted, run it again: it goes "
-            "on where it was, and copies nothing twice.",
+            "Creates NEW with the settings of OLD and copies each committed record to its key's "
+            "partition. After\ncatching up, it cuts over: it blocks writes to OLD and copies the "
+            "rest. Do not write to NEW before\nthat. If interrupted, run it again; it resumes "
+            "without duplicating records.",
         .arguments = {{.name = "OLD", .documentation = "the topic to copy"},
                       {.name = "NEW", .documentation = "the new topic's name"}},
         .options = {{.name = "partitions",
                      .letter = 'p',
                      .value_name = "N",
-                     .documentation = "How many partitions NEW has; required."},
+                     .documentation = "The number of partitions of NEW; required."},
                     {.name = "takeover",
-                     .documentation = "Stop the writes to OLD, and copy the rest.",
+                     .documentation = "Block writes to OLD and copy the remaining records.",
                      .is_on_by_default = true},
                     {.name = "assume-retention",
                      .documentation =
                          "Continue if the oldest records of OLD are deleted. NEW keeps them until "
-                         "they expire there, so use it only if nobody erases records."},
+                         "they expire, so do not use this if records are being erased."},
                     bootstrap_option(),
                     timeout_option()},
-        .examples = {{"dlog topic repartition users users2 --partitions 8", "Copy, and take over"},
+        .examples = {{"dlog topic repartition users users2 --partitions 8", "Copy and cut over"},
                      {"dlog topic repartition users users2 --partitions 8 --no-takeover",
-                      "Copy now, and take over in a later run"}},
+                      "Copy now, and cut over in a later run"}},
     };
 }
 
 Command topic_alter_command() {
     return {
         .name = "topic alter",
-        .summary = "Change settings of topics, or add partitions or replicas",
+        .summary = "Change topic settings, or add partitions or replicas",
         .description =
-            "All settings of a topic change together or not at all, without a restart. Partitions "
-            "are added after\nthat; records that exist stay in their partitions.",
+            "A topic's settings change atomically, without a restart. Partitions are added "
+            "afterwards; existing\nrecords stay in their partitions.",
         .arguments = {{.name = "TOPIC",
                        .documentation = "the topic's name",
                        .is_required = false,
@@ -252,14 +253,14 @@ Command topic_alter_command() {
             {{.name = "config",
               .letter = 'c',
               .value_name = "KEY=VALUE",
-              .documentation = "A topic setting by its Kafka name; may be given several "
-                               "times. Sizes may have a unit: segment.bytes=64MiB.",
+              .documentation = "A topic setting, by its Kafka name. Repeatable. Sizes may have a "
+                               "unit: segment.bytes=64MiB.",
               .is_repeated = true},
              {.name = "delete-config",
               .letter = 'd',
               .value_name = "KEY",
-              .documentation = "Remove a setting of the topic, so that the node's value "
-                               "applies. May be given several times.",
+              .documentation =
+                  "Remove a topic setting, so that the node's value applies. Repeatable.",
               .is_repeated = true},
              {.name = "partitions",
               .letter = 'p',
@@ -276,11 +277,11 @@ Command topic_alter_command() {
              json_option(),
              bootstrap_option(),
              timeout_option()},
-        .examples = {{"dlog topic alter orders --config retention.ms=86400000", "Keep one day"},
+        .examples = {{"dlog topic alter orders --config retention.ms=86400000", "Retain one day"},
                      {"dlog topic alter orders --delete-config retention.ms",
-                      "Keep what the node keeps"},
-                     {"dlog topic alter orders --partitions 16", "More partitions"},
-                     {"dlog topic alter --all --replicas 3", "Three replicas of every topic"}},
+                      "Use the node's retention"},
+                     {"dlog topic alter orders --partitions 16", "Grow to 16 partitions"},
+                     {"dlog topic alter --all --replicas 3", "Give every topic 3 replicas"}},
     };
 }
 
@@ -288,13 +289,13 @@ Option config_topic() {
     return {.name = "topic",
             .letter = 't',
             .value_name = "NAME",
-            .documentation = "The settings of this topic."};
+            .documentation = "Select this topic's settings."};
 }
 
 Option config_broker() {
     return {.name = "broker",
             .value_name = "ID",
-            .documentation = "The settings of this node, or \"default\" for those of every node."};
+            .documentation = "Select this node's settings, or \"default\" for all nodes."};
 }
 
 Command config_get_command() {
@@ -302,10 +303,10 @@ Command config_get_command() {
         .name = "config get",
         .summary = "Show settings of a topic or a node",
         .description =
-            "Without KEY it shows the settings that differ from their defaults. Behind each value "
-            "stands its source:\n  topic       set for the topic\n  node        set for the node "
-            "while it ran\n  every node  set for all nodes while they ran\n  start       from the "
-            "node's file, environment or flags\n  default     set nowhere",
+            "Without KEY, shows the settings that differ from their defaults. Each value is shown "
+            "with its source:\n  topic       set for the topic\n  node        set dynamically for "
+            "the node\n  every node  set dynamically for all nodes\n  start       from the node's "
+            "configuration file, environment or flags\n  default     not set",
         .arguments = {{.name = "KEY",
                        .documentation = "settings to show",
                        .is_required = false,
@@ -314,24 +315,24 @@ Command config_get_command() {
                     config_broker(),
                     {.name = "all",
                      .letter = 'a',
-                     .documentation = "Show settings at their defaults too."},
+                     .documentation = "Include settings that have their default value."},
                     json_option(),
                     bootstrap_option(),
                     timeout_option()},
-        .examples = {{"dlog config get --topic orders", "What differs from the defaults"},
-                     {"dlog config get --broker 1 log.retention.ms", "One setting of a node"},
-                     {"dlog config get --broker 1 --all --json", "All of them, for a program"}},
+        .examples = {{"dlog config get --topic orders", "Show non-default settings"},
+                     {"dlog config get --broker 1 log.retention.ms", "Show one node setting"},
+                     {"dlog config get --broker 1 --all --json", "Show all settings as JSON"}},
     };
 }
 
 Command config_set_command() {
     return {
         .name = "config set",
-        .summary = "Change settings of a topic or a node while it runs",
+        .summary = "Change settings of a topic or a node without a restart",
         .description =
-            "A topic takes every topic setting. A node takes the settings that its topics inherit "
-            "(log.retention.ms,\nmessage.max.bytes, ...); all others are read only when the node "
-            "starts. What is set here survives a\nrestart and overrides the configuration file.",
+            "All topic settings can be changed. For a node, only the settings that topics inherit "
+            "can be changed\n(log.retention.ms, message.max.bytes, ...); the others are read at "
+            "startup. Changes persist across\nrestarts and override the configuration file.",
         .arguments = {{.name = "KEY=VALUE",
                        .documentation = "settings by their Kafka names",
                        .is_required = false,
@@ -341,17 +342,17 @@ Command config_set_command() {
                     {.name = "delete",
                      .letter = 'd',
                      .value_name = "KEY",
-                     .documentation = "Remove a setting; may be given several times.",
+                     .documentation = "Remove a setting. Repeatable.",
                      .is_repeated = true},
                     dry_run_option(),
                     json_option(),
                     bootstrap_option(),
                     timeout_option()},
-        .examples = {{"dlog config set --topic orders retention.ms=86400000", "Keep one day"},
+        .examples = {{"dlog config set --topic orders retention.ms=86400000", "Retain one day"},
                      {"dlog config set --broker default message.max.bytes=4MiB",
-                      "Larger batches on every node"},
+                      "Allow larger batches on all nodes"},
                      {"dlog config set --broker 1 --delete log.retention.ms",
-                      "Back to the value for every node"}},
+                      "Revert to the cluster-wide value"}},
     };
 }
 
@@ -361,14 +362,14 @@ Command group_list_command() {
         .summary = "List consumer groups",
         .options = {{.name = "state",
                      .value_name = "STATE",
-                     .documentation = "Only groups in this state (Stable, Empty, "
-                                      "PreparingRebalance, …); may be given several times.",
+                     .documentation = "List only groups in this state (Stable, Empty, "
+                                      "PreparingRebalance, …). Repeatable.",
                      .is_repeated = true},
                     json_option(),
                     bootstrap_option(),
                     timeout_option()},
-        .examples = {{"dlog group list", "Each group with its state and type"},
-                     {"dlog group list --state Empty", "Groups without members"}},
+        .examples = {{"dlog group list", "Show each group's state and type"},
+                     {"dlog group list --state Empty", "List groups without members"}},
     };
 }
 
@@ -378,39 +379,40 @@ Command group_describe_command() {
         .summary = "Show members, offsets and lag of consumer groups",
         .arguments = {{.name = "GROUP", .documentation = "the group's id", .is_repeated = true}},
         .options = {json_option(), bootstrap_option(), timeout_option()},
-        .examples = {{"dlog group describe billing", "How far it is behind, and who reads what"}},
+        .examples = {{"dlog group describe billing", "Show lag and partition assignments"}},
     };
 }
 
 Command group_reset_command() {
     return {
         .name = "group reset",
-        .summary = "Move the committed offsets of a consumer group",
+        .summary = "Reset the offsets of a consumer group",
         .description =
-            "The group must have no members. Without --topic, everything that it has "
-            "committed is moved.\nOffsets outside the log are moved to its nearest end.",
+            "The group must have no members. Without --topic, all of its committed offsets are "
+            "reset.\nOut-of-range offsets are clamped to the start or end of the log.",
         .arguments = {{.name = "GROUP", .documentation = "the group's id"}},
         .options = {{.name = "to",
                      .value_name = "WHERE",
                      .documentation = "beginning, end, end-N, an offset, a time "
-                                      "(2026-11-22T20:00:00Z) or a span before now (-1h)."},
+                                      "(2026-11-22T20:00:00Z) or a relative time (-1h)."},
                     {.name = "shift",
                      .value_name = "N",
-                     .documentation = "Move by this many records: forward, or back if negative."},
+                     .documentation = "Shift by N records; a negative N moves backwards."},
                     {.name = "topic",
                      .value_name = "TOPIC[:P,P]",
-                     .documentation = "Only this topic, or only these partitions of it; may be "
-                                      "given several times.",
+                     .documentation =
+                         "Reset only this topic, or only the listed partitions. Repeatable.",
                      .is_repeated = true},
-                    {.name = "dry-run", .documentation = "Show what would be done."},
+                    {.name = "dry-run",
+                     .documentation = "Show the new offsets without committing."},
                     json_option(),
                     bootstrap_option(),
                     timeout_option()},
-        .examples = {{"dlog group reset billing --to beginning --dry-run", "What would change"},
+        .examples = {{"dlog group reset billing --to beginning --dry-run", "Preview a reset"},
                      {"dlog group reset billing --to -1h --topic orders",
-                      "Read the last hour of one topic again"},
+                      "Reprocess the last hour of one topic"},
                      {"dlog group reset billing --shift 1 --topic orders:3",
-                      "Skip a record that cannot be read"}},
+                      "Skip an unreadable record"}},
     };
 }
 
@@ -420,77 +422,73 @@ Command group_delete_command() {
         .summary = "Delete consumer groups and their offsets",
         .arguments = {{.name = "GROUP", .documentation = "the group's id", .is_repeated = true}},
         .options = {json_option(), bootstrap_option(), timeout_option()},
-        .examples = {{"dlog group delete billing", "At once; it must have no members"}},
+        .examples = {{"dlog group delete billing", "The group must have no members"}},
     };
 }
 
 std::vector<Option> quota_options(bool is_list) {
     const std::string of = is_list ? "Quotas of " : "For ";
-    return {
-        {.name = "user", .value_name = "NAME", .documentation = of + "this user."},
-        {.name = "default-user", .documentation = of + "users without a quota of their own."},
-        {.name = "client-id", .value_name = "ID", .documentation = of + "this client id."},
-        {.name = "default-client-id",
-         .documentation = of + "each client id without a quota of its own."},
-        {.name = "ip", .value_name = "ADDRESS", .documentation = of + "this address."},
-        {.name = "default-ip", .documentation = of + "each address without a quota of its own."},
-        json_option(),
-        bootstrap_option(),
-        timeout_option()};
+    return {{.name = "user", .value_name = "NAME", .documentation = of + "this user."},
+            {.name = "default-user", .documentation = of + "users without a quota of their own."},
+            {.name = "client-id", .value_name = "ID", .documentation = of + "this client id."},
+            {.name = "default-client-id",
+             .documentation = of + "each client id without a quota of its own."},
+            {.name = "ip", .value_name = "ADDRESS", .documentation = of + "this IP address."},
+            {.name = "default-ip", .documentation = of + "each IP address without its own quota."},
+            json_option(),
+            bootstrap_option(),
+            timeout_option()};
 }
 
 Command quota_list_command() {
     return {
         .name = "quota list",
-        .summary = "List quotas of clients",
+        .summary = "List client quotas",
         .description =
-            "Without options it lists all quotas, with options those of the user, client id or "
-            "address that they name.",
+            "Lists all quotas, or only those of the given user, client id or IP address.",
         .options = quota_options(true),
-        .examples = {{"dlog quota list", "One entity a line"},
-                     {"dlog quota list --client-id loader --json", "Quotas of a client id"}},
+        .examples = {{"dlog quota list", "List all quotas"},
+                     {"dlog quota list --client-id loader --json", "List a client id's quotas"}},
     };
 }
 
 Command quota_set_command() {
     return {
         .name = "quota set",
-        .summary = "Limit bytes, requests and connections of clients",
+        .summary = "Set client quotas",
         .description =
-            "The keys are Kafka's, and one more, request_rate:\n"
-            "  producer_byte_rate        bytes a second of Produce requests\n"
-            "  consumer_byte_rate        bytes a second of fetched records\n"
-            "  request_percentage        time of requests, in percent of one core\n"
-            "  controller_mutation_rate  partitions made and deleted a second\n"
-            "  connection_creation_rate  new connections a second, of an --ip\n"
-            "  request_rate              requests a second, of an --ip\n"
-            "The most specific quota applies: that of user and client id together, else that of "
-            "the "
-            "user, else that of\nthe client id. Clients do not authenticate yet: their user is "
-            "ANONYMOUS.",
+            "The keys are Kafka's, plus request_rate:\n  producer_byte_rate        bytes per "
+            "second of Produce requests\n  consumer_byte_rate        bytes per second of fetched "
+            "records\n  request_percentage        request processing time, in percent of one "
+            "core\n  controller_mutation_rate  partitions created and deleted per second\n  "
+            "connection_creation_rate  new connections per second, for an --ip\n  request_rate     "
+            "         requests per second, for an --ip\nThe most specific quota applies: user and "
+            "client id together, then user, then client id.\nUnauthenticated clients have the user "
+            "name ANONYMOUS.",
         .arguments = {{.name = "KEY=VALUE",
-                       .documentation = "what to limit; byte rates may have a unit",
+                       .documentation = "the quotas to set; byte rates may have a unit",
                        .is_repeated = true}},
         .options = quota_options(false),
         .examples = {{"dlog quota set --client-id loader producer_byte_rate=10MB",
-                      "One client id, over all its connections"},
+                      "Limit one client id across all its connections"},
                      {"dlog quota set --default-client-id consumer_byte_rate=50MB",
-                      "Each client id without a quota of its own"},
-                     {"dlog quota set --default-ip connection_creation_rate=20", "Each address"}},
+                      "Set the default for client ids"},
+                     {"dlog quota set --default-ip connection_creation_rate=20", "Limit each IP"}},
     };
 }
 
 Command quota_delete_command() {
     return {
         .name = "quota delete",
-        .summary = "Remove quotas of clients",
+        .summary = "Delete client quotas",
         .arguments = {{.name = "KEY",
-                       .documentation = "quotas to remove; all of them if not given",
+                       .documentation = "the quotas to delete; all by default",
                        .is_required = false,
                        .is_repeated = true}},
         .options = quota_options(false),
-        .examples = {{"dlog quota delete --client-id loader", "All of its quotas"},
-                     {"dlog quota delete --default-client-id consumer_byte_rate", "One of them"}},
+        .examples = {{"dlog quota delete --client-id loader", "Delete all quotas of a client id"},
+                     {"dlog quota delete --default-client-id consumer_byte_rate",
+                      "Delete one quota"}},
     };
 }
 

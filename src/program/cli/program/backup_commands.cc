@@ -1,4 +1,4 @@
-// `backup`.
+// Definitions of the `backup` commands.
 #include "cli/program/command_parts.h"
 
 namespace dlog::cli {
@@ -6,7 +6,7 @@ namespace dlog::cli {
 namespace {
 
 Argument destination_argument() {
-    return {.name = "DESTINATION", .documentation = "a folder, or s3://BUCKET/PREFIX"};
+    return {.name = "DESTINATION", .documentation = "a directory, or s3://BUCKET/PREFIX"};
 }
 
 Argument topics_argument() {
@@ -19,92 +19,92 @@ Argument topics_argument() {
 Option pattern_option() {
     return {.name = "pattern",
             .value_name = "REGEX",
-            .documentation = "Only the topics whose whole names match this regular expression."};
+            .documentation = "Select topics whose full name matches this regular expression."};
 }
 
 Option dependencies_option() {
     return {.name = "dependencies",
             .documentation =
-                "Add the topics that views, foreign keys and defaults of the selected topics refer "
-                "to. A topic's owner can refer to any topic."};
+                "Include topics referenced by the selected topics' views, foreign keys and "
+                "defaults. A topic's owner can reference any topic."};
 }
 
 Option exclude_option() {
     return {.name = "exclude",
             .value_name = "REGEX",
             .documentation =
-                "Not the topics whose whole names match this regular expression; may "
-                "be given several times.",
+                "Exclude topics whose full name matches this regular expression. Repeatable.",
             .is_repeated = true};
 }
 
 Command backup_create_command() {
     return {
         .name = "backup create",
-        .summary = "Save topics, offsets, users and keys while the cluster runs",
+        .summary = "Back up topics, offsets, users and keys of a running cluster",
         .description =
-            "A destination holds many backups, which share their files: only new records are "
-            "fetched. If the\ncommand is interrupted, the next one goes on from there.",
+            "Backups in one destination share files, so only new records are fetched. If the "
+            "command is\ninterrupted, the next run resumes.",
         .arguments = {destination_argument(), topics_argument()},
-        .options = {pattern_option(),
-                    exclude_option(),
-                    dependencies_option(),
-                    {.name = "node",
-                     .value_name = "N",
-                     .documentation = "Only the partitions that this node holds."},
-                    {.name = "full",
-                     .documentation =
-                         "Fetch everything again. The backup then lacks what "
-                         "compaction has removed, and shares no file with older ones."},
-                    {.name = "secrets",
-                     .documentation = "Save the hashes of passwords, the signing keys, and the "
-                                      "keyrings of encrypted topics.",
-                     .is_on_by_default = true},
-                    {.name = "segment-mib",
-                     .value_name = "N",
-                     .documentation = "Begin a new file after this many MiB of a partition.",
-                     .default_value = "128"},
-                    json_option(),
-                    bootstrap_option(),
-                    timeout_option()},
-        .examples = {{"dlog backup create backups", "The whole cluster"},
+        .options =
+            {pattern_option(),
+             exclude_option(),
+             dependencies_option(),
+             {.name = "node",
+              .value_name = "N",
+              .documentation = "Back up only the partitions on this node."},
+             {.name = "full",
+              .documentation = "Fetch all records again. The backup omits records removed by "
+                               "compaction and shares no files with older backups."},
+             {.name = "secrets",
+              .documentation =
+                  "Include password hashes, signing keys, and the keyrings of encrypted topics.",
+              .is_on_by_default = true},
+             {.name = "segment-mib",
+              .value_name = "N",
+              .documentation = "Start a new file after N MiB of a partition.",
+              .default_value = "128"},
+             json_option(),
+             bootstrap_option(),
+             timeout_option()},
+        .examples = {{"dlog backup create backups", "Back up the whole cluster"},
                      {"dlog backup create s3://acme/dlog orders payments",
-                      "Two topics, into a bucket"},
+                      "Back up two topics to S3"},
                      {"dlog backup create backups --node 2 --no-secrets",
-                      "The partitions of one node, without secrets"}},
+                      "Back up one node's partitions, without secrets"}},
     };
 }
 
 Command backup_list_command() {
     return {
         .name = "backup list",
-        .summary = "List the backups in a destination, or the partitions in one of them",
-        .description = "An id begins with the day and the time in UTC at which its backup began.",
+        .summary = "List backups, or the partitions in one backup",
+        .description = "A backup id starts with the backup's start date and time in UTC.",
         .arguments = {destination_argument(),
                       {.name = "ID",
-                       .documentation = "a backup's id, or its beginning",
+                       .documentation = "a backup id or id prefix",
                        .is_required = false}},
         .options = {json_option()},
-        .examples = {{"dlog backup list backups", "All backups"},
-                     {"dlog backup list backups 20261227", "The backup of that day"}},
+        .examples = {{"dlog backup list backups", "List all backups"},
+                     {"dlog backup list backups 20261227", "Show that day's backup"}},
     };
 }
 
 Command backup_verify_command() {
     return {
         .name = "backup verify",
-        .summary = "Read backups, and name their damaged and missing files",
+        .summary = "Check backups for corrupt and missing files",
         .description =
             "Checks each file's hash and each batch's CRC, offsets and records. For verified "
-            "topics "
-            "it also\ncompares the Merkle tree with the signed checkpoint. It needs no cluster.",
+            "topics it also\ncompares the Merkle tree with the signed checkpoint. No cluster is "
+            "required.",
         .arguments = {destination_argument(),
                       {.name = "ID",
                        .documentation = "only these backups",
                        .is_required = false,
                        .is_repeated = true}},
         .options = {json_option()},
-        .examples = {{"dlog backup verify backups", "All backups; shared files are read once"}},
+        .examples = {{"dlog backup verify backups",
+                      "Verify all backups, reading shared files once"}},
     };
 }
 
@@ -115,33 +115,32 @@ std::vector<Option> restore_options() {
         dependencies_option(),
         {.name = "backup",
          .value_name = "ID",
-         .documentation = "The backup's id, or its beginning. By default it is the newest one "
-                          "that has the topics, or the first one after --to. Give it several "
-                          "times to join the backups of several nodes.",
+         .documentation =
+             "A backup id or id prefix. Default: the newest backup with the topics, or the first "
+             "after --to. Repeat it to combine the backups of several nodes.",
          .is_repeated = true},
         {.name = "to",
          .value_name = "TIME",
-         .documentation = "Restore what SQL's AT (TIMESTAMP => TIME) reads: "
-                          "2026-11-22T20:00:00Z, 2026-11-22, or a span before now (-1h)."},
-        {.name = "as", .value_name = "NAME", .documentation = "Another name for the topic."},
+         .documentation = "Restore to a point in time, like SQL's AT (TIMESTAMP => TIME): "
+                          "2026-11-22T20:00:00Z, 2026-11-22, or a relative time (-1h)."},
+        {.name = "as", .value_name = "NAME", .documentation = "Restore the topic under this name."},
         {.name = "config",
          .letter = 'c',
          .value_name = "KEY=VALUE",
-         .documentation = "A topic setting in place of the saved one; may be given several times.",
+         .documentation = "Override a saved topic setting. Repeatable.",
          .is_repeated = true},
-        {.name = "skip-existing",
-         .documentation = "Leave out the topics that exist, instead of failing."},
+        {.name = "skip-existing", .documentation = "Skip existing topics instead of failing."},
         {.name = "partial",
-         .documentation = "Leave partitions empty that the backup of a node lacks."},
+         .documentation = "Leave partitions empty if a node's backup lacks them."},
         {.name = "groups",
-         .documentation = "Commit the saved offsets of consumer groups in the restored topics.",
+         .documentation = "Restore consumer group offsets for the restored topics.",
          .is_on_by_default = true},
         {.name = "trust-view-owners",
-         .documentation = "Start live views with the owners that the backup names. Restoring the "
-                          "users implies it."},
+         .documentation = "Start live views with the owners recorded in the backup. Implied when "
+                          "users are restored."},
         {.name = "users",
-         .documentation = "If no topics are named, add the users, rules, roles, quotas and "
-                          "settings that the cluster lacks.",
+         .documentation = "If no topics are named, also restore missing users, ACLs, roles, quotas "
+                          "and settings.",
          .is_on_by_default = true},
         json_option(),
         bootstrap_option(),
@@ -151,37 +150,37 @@ std::vector<Option> restore_options() {
 Command backup_restore_command() {
     return {
         .name = "backup restore",
-        .summary = "Bring topics back from a backup, with their offsets",
+        .summary = "Restore topics from a backup, preserving offsets",
         .description =
-            "It checks the files before it writes, and never overwrites a topic. Topics refuse "
-            "producers until\nthey are whole. If the command is interrupted, run it again.",
+            "Verifies the files before writing and never overwrites a topic. A topic rejects "
+            "writes until it is\nfully restored. If the command is interrupted, run it again.",
         .arguments = {destination_argument(), topics_argument()},
         .options = restore_options(),
-        .examples = {{"dlog backup restore backups", "Everything, into a new cluster"},
+        .examples = {{"dlog backup restore backups", "Restore everything into a new cluster"},
                      {"dlog backup restore backups orders --to 2026-11-22T20:00:00Z --as old",
-                      "One topic as it was then, beside the one in use"},
+                      "Restore one topic to a point in time, under a new name"},
                      {"dlog backup restore backups logs -c retention.ms=-1",
-                      "Old records, which retention would delete again"}},
+                      "Keep retention from deleting the restored records"}},
     };
 }
 
 Command backup_prune_command() {
     return {
         .name = "backup prune",
-        .summary = "Remove old backups, and the files that only they need",
+        .summary = "Remove old backups and unreferenced files",
         .arguments = {destination_argument()},
         .options = {{.name = "keep",
                      .value_name = "N",
-                     .documentation = "Keep the newest N backups of each cluster and each choice "
-                                      "of topics or node."},
+                     .documentation =
+                         "Keep the newest N backups per cluster and per topic or node selection."},
                     {.name = "backup",
                      .value_name = "ID",
-                     .documentation = "Remove this backup; may be given several times.",
+                     .documentation = "Remove this backup. Repeatable.",
                      .is_repeated = true},
                     {.name = "dry-run", .documentation = "Show what would be removed."},
-                    {.name = "yes", .letter = 'y', .documentation = "Do not ask."},
+                    {.name = "yes", .letter = 'y', .documentation = "Skip confirmation."},
                     json_option()},
-        .examples = {{"dlog backup prune backups --keep 14 --yes", "After a daily backup"}},
+        .examples = {{"dlog backup prune backups --keep 14 --yes", "Keep the newest 14 backups"}},
     };
 }
 

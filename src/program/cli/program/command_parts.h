@@ -11,7 +11,7 @@ inline Option bootstrap_option() {
     return {.name = "bootstrap",
             .letter = 'b',
             .value_name = "HOST:PORT",
-            .documentation = "The broker to ask first. DLOG_BOOTSTRAP sets it for all commands.",
+            .documentation = "The bootstrap broker. DLOG_BOOTSTRAP sets it for all commands.",
             .default_value = "127.0.0.1:9092"};
 }
 
@@ -19,22 +19,21 @@ inline Option bootstrap_option() {
 [[nodiscard]] std::vector<Option> security_options();
 
 inline Option timeout_option() {
-    return {
-        .name = "timeout-ms",
-        .value_name = "N",
-        .documentation = "Give up when the broker has not answered after this many milliseconds.",
-        .default_value = "30000"};
+    return {.name = "timeout-ms",
+            .value_name = "N",
+            .documentation = "The time to wait for a broker's response, in milliseconds.",
+            .default_value = "30000"};
 }
 
-/// Like the option above, for commands that run statements, which may take longer by default.
+/// The timeout option of commands that run statements. It limits statements only if it is given.
 inline Option statement_timeout_option() {
     Option option = timeout_option();
-    option.documentation += " If it is given, statements that run longer are ended, too.";
+    option.documentation += " If given, it is also the statement timeout.";
     return option;
 }
 
 inline Option json_option() {
-    return {.name = "json", .documentation = "Print JSON, for programs."};
+    return {.name = "json", .documentation = "Print the output as JSON."};
 }
 
 /// The commands `topic`, `config`, `group` and `quota`.

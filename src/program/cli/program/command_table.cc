@@ -1,4 +1,4 @@
-// The commands, their options and examples; those of a family that needs space have a file.
+// The command table, with options and examples. Large command families have their own files.
 #include <algorithm>
 
 #include "cli/command.h"
@@ -19,117 +19,118 @@ std::vector<Option> config_options() {
                            .choices = std::string(key.choices)});
     }
     options.push_back({.name = "print-config",
-                       .documentation = "Print the configuration in effect, as TOML, and leave."});
+                       .documentation = "Print the effective configuration as TOML and exit."});
     return options;
 }
 
 Command serve_command() {
     return {
         .name = "serve",
-        .summary = "Run a node (also what `dlog` alone does)",
+        .summary = "Run a node (the default command)",
         .description =
-            "Runs a node until SIGTERM, SIGINT or SIGHUP; a second signal stops it at once.\n"
-            "Every setting is a flag, an environment variable (DLOG_ and the name in capitals, '_' "
-            "for '-')\nand a key of the TOML file given with --config ('.' for '-'; "
-            "docs/operations.md lists them).\nA flag wins over the environment, the environment "
-            "over the file.",
+            "Runs a node until SIGTERM, SIGINT or SIGHUP; a second signal stops it "
+            "immediately.\nEach setting can be a flag, an environment variable (DLOG_ plus the "
+            "name in uppercase, '_' for '-')\nor a key in the TOML file given with --config ('.' "
+            "for '-'; see docs/operations.md).\nFlags override the environment, which overrides "
+            "the file.",
         .options = config_options(),
-        .examples = {{"dlog --data-dir /var/lib/dlog", "A node on 127.0.0.1:9092"},
+        .examples = {{"dlog --data-dir /var/lib/dlog", "Listen on 127.0.0.1:9092"},
                      {"dlog serve --listen 0.0.0.0:9092 --advertise db1.example.org:9092",
-                      "A node that other machines can reach"},
+                      "Accept connections from other machines"},
                      {"DLOG_LOG_RETENTION_HOURS=24 dlog serve --config node.toml",
-                      "Settings from a file, one of them overridden"},
+                      "Load settings from a file, and override one"},
                      {"dlog serve --config node.toml --print-config",
-                      "The settings in effect, and where each comes from"}},
+                      "Show the effective settings and their sources"}},
     };
 }
 
 Command log_dump_command() {
     return {
         .name = "log dump",
-        .summary = "Print what is in a file of a log",
+        .summary = "Print the contents of log segment, index or checkpoint files",
         .description =
-            "Reads segments (.log, and .swap and .cleaned of a compaction), their indexes (.index, "
-            ".timeindex) and\ncheckpoints (log.checkpoint). It names the position of any damage, "
-            "and continues behind it if possible.",
+            "Reads segments (.log, and .swap and .cleaned from compaction), indexes (.index, "
+            ".timeindex) and\ncheckpoints (log.checkpoint). Reports the position of any corruption "
+            "and continues if possible.",
         .arguments = {{.name = "FILE", .documentation = "the file to print", .is_repeated = true}},
         .options = {{.name = "records",
                      .letter = 'r',
-                     .documentation = "Each record of a segment, not only its batches."},
-                    {.name = "values", .documentation = "Keys and values too (implies --records)."},
-                    {.name = "json", .documentation = "Print JSON objects, one a line."}},
+                     .documentation = "Print records as well as batches."},
+                    {.name = "values",
+                     .documentation = "Print keys and values (implies --records)."},
+                    {.name = "json", .documentation = "Print one JSON object per line."}},
         .examples =
             {{"dlog log dump data/topics/orders/0-1f2e3d4c/00000000000000000000.log --records",
-              "Batches and records of a segment"}},
+              "Print a segment's batches and records"}},
     };
 }
 
 Command log_check_command() {
     return {
         .name = "log check",
-        .summary = "Verify a data folder while its node is stopped",
+        .summary = "Check a stopped node's data directory for corruption",
         .description =
-            "Reads every segment, checks CRCs, the order of offsets, indexes and checkpoints, and "
-            "names file and\nposition of any damage. Where a compaction was interrupted it checks "
-            "what the next start will use.\nChanges nothing. Exit code 0 when all is well, 1 when "
-            "there is damage.",
-        .arguments = {{.name = "DIR", .documentation = "the data folder (--data-dir of the node)"}},
-        .options = {{.name = "quiet", .letter = 'q', .documentation = "Print only damage."},
+            "Checks the CRCs, offset order, indexes and checkpoints of every segment, and reports "
+            "the file and\nposition of any corruption. After an interrupted compaction, it checks "
+            "the files that the next\nstartup will use. The check is read-only. Exits with 1 if it "
+            "finds corruption.",
+        .arguments = {{.name = "DIR", .documentation = "the node's data directory"}},
+        .options = {{.name = "quiet", .letter = 'q', .documentation = "Print only corruption."},
                     json_option()},
-        .examples = {{"dlog log check ./data", "After a suspicious disk"}},
+        .examples = {{"dlog log check ./data", "Check a node after a disk error"}},
     };
 }
 
 Command alerts_check_command() {
     return {
         .name = "alerts check",
-        .summary = "Check files of alerting and recording rules",
+        .summary = "Validate alerting and recording rule files",
         .description =
-            "Reads the files as --alerts-rules does, and names the line of each mistake. It needs "
-            "no node.",
+            "Parses the files as --alerts-rules does and reports the line of each error. No node "
+            "is required.",
         .arguments = {{.name = "FILE",
-                       .documentation = "rules in Prometheus' format",
+                       .documentation = "a Prometheus rule file",
                        .is_repeated = true}},
-        .examples = {{"dlog alerts check rules.yml", "Before the file is given to a node"}},
+        .examples = {{"dlog alerts check rules.yml", "Validate a file before deploying it"}},
     };
 }
 
 Argument node_argument() {
-    return {.name = "NODE", .documentation = "the node's number"};
+    return {.name = "NODE", .documentation = "the node id"};
 }
 
 Command cluster_status_command() {
     return {
         .name = "cluster status",
-        .summary = "Show nodes, what each leads and holds, and missing replicas",
+        .summary = "Show node state, leader counts and under-replicated partitions",
         .options = {{.name = "wait",
-                     .documentation = "Wait until every node answers, and every partition has a "
+                     .documentation = "Wait until all nodes respond and every partition has a "
                                       "leader and all replicas in sync."},
                     json_option(),
                     bootstrap_option(),
                     timeout_option()},
-        .examples = {{"dlog cluster status", "A line for each node"},
-                     {"dlog cluster status --wait", "Before the next node is restarted"},
+        .examples = {{"dlog cluster status", "Show all nodes"},
+                     {"dlog cluster status --wait", "Wait between the steps of a rolling restart"},
                      {"dlog cluster status --json | jq .under_replicated",
-                      "0 when every partition has all its replicas"}},
+                      "Count under-replicated partitions"}},
     };
 }
 
 Option no_wait_option() {
-    return {.name = "no-wait", .documentation = "Return as soon as the move has begun."};
+    return {.name = "no-wait", .documentation = "Return once the reassignment has started."};
 }
 
 Command cluster_add_command() {
     return {
         .name = "cluster add",
-        .summary = "Move a fair share of the replicas to a new node",
+        .summary = "Rebalance replicas onto a new node",
         .description =
-            "Replicas move to the node, a few partitions at a time and without an interruption, "
-            "until it holds\nas many as the others do on average. New topics use the node also "
-            "without this command. It ends the\ndraining of a node.",
+            "Moves replicas to the node, a few partitions at a time and without downtime, until it "
+            "has the\naverage replica count. This also stops draining the node. New topics use a "
+            "new node even without\nthis command.",
         .arguments = {node_argument()},
         .options = {no_wait_option(), bootstrap_option(), timeout_option()},
-        .examples = {{"dlog cluster add 4", "After node 4 was started for the first time"}},
+        .examples = {{"dlog cluster add 4", "Run after starting node 4 for the first time"}},
     };
 }
 
@@ -138,147 +139,146 @@ Command cluster_drain_command() {
         .name = "cluster drain",
         .summary = "Move all replicas of a node to other nodes",
         .description =
-            "The node takes no new replicas, and its replicas move away, a few partitions at a "
-            "time and without an\ninterruption. A restart does not need this: a node that stops "
-            "hands its partitions over first.",
+            "The node gets no new replicas, and its replicas move to other nodes, a few partitions "
+            "at a time and\nwithout downtime. A restart needs no drain: a node transfers "
+            "leadership before it stops.",
         .arguments = {node_argument()},
         .options = {no_wait_option(), bootstrap_option(), timeout_option()},
-        .examples = {{"dlog cluster drain 3 && dlog cluster remove 3",
-                      "Before the machine of node 3 is given back"}},
+        .examples = {{"dlog cluster drain 3 && dlog cluster remove 3", "Decommission node 3"}},
     };
 }
 
 Command cluster_resume_command() {
     return {
         .name = "cluster resume",
-        .summary = "Let a node that was drained take replicas again",
+        .summary = "Allow replicas on a drained node again",
         .arguments = {node_argument()},
         .options = {bootstrap_option(), timeout_option()},
-        .examples = {{"dlog cluster resume 3", "Node 3 stays in the cluster"}},
+        .examples = {{"dlog cluster resume 3", "Keep node 3 in the cluster"}},
     };
 }
 
 Command cluster_remove_command() {
     return {
         .name = "cluster remove",
-        .summary = "Remove a node that holds no replicas from the cluster",
+        .summary = "Remove a drained node from the cluster",
         .arguments = {node_argument()},
         .options = {bootstrap_option(), timeout_option()},
-        .examples = {{"dlog cluster remove 3", "After it was drained and stopped"}},
+        .examples = {{"dlog cluster remove 3", "Run after draining and stopping node 3"}},
     };
 }
 
 Command cluster_upgrade_command() {
     return {
         .name = "cluster upgrade",
-        .summary = "Turn on what a new version brings, once all nodes run it",
+        .summary = "Enable a new version's features after a rolling upgrade",
         .options = {bootstrap_option(), timeout_option()},
-        .examples = {{"dlog cluster upgrade",
-                      "After every node was restarted with the new version"}},
+        .examples = {{"dlog cluster upgrade", "Run once all nodes are on the new version"}},
     };
 }
 
 Command cluster_balance_command() {
     return {
         .name = "cluster balance",
-        .summary = "Give every partition to its preferred leader now",
+        .summary = "Run a preferred leader election for all partitions",
         .options = {bootstrap_option(), timeout_option()},
-        .examples = {{"dlog cluster balance", "After nodes were restarted"}},
+        .examples = {{"dlog cluster balance", "Rebalance leaders after restarts"}},
     };
 }
 
 Command cluster_loss_command() {
     return {
         .name = "cluster loss",
-        .summary = "Show how likely data is lost when several nodes fail at once",
+        .summary = "Estimate the probability of data loss if several nodes fail",
         .options = {json_option(), bootstrap_option(), timeout_option()},
-        .examples = {{"dlog cluster loss", "For the placement as it is, and for a random one"}},
+        .examples = {{"dlog cluster loss", "Compare actual and random replica placement"}},
     };
 }
 
-Command cluster_rescue_command() {
+Command cluster_recover_command() {
     return {
-        .name = "cluster rescue",
-        .summary = "Go on with the replicas that are left when most are lost",
+        .name = "cluster recover",
+        .summary = "Run an unclean recovery of partitions that lost their quorum",
         .description =
-            "Partitions without a quorum get their best replica as the leader. Records that it "
-            "lacks are lost,\nalso acknowledged ones, so start the other nodes instead if you can. "
-            "The command shows what may\nbe lost, and asks first. If the cluster has no controller "
-            "any more, begin with --data-dir.",
+            "Makes the best surviving replica the leader of each partition without a quorum. "
+            "Records missing from\nthat replica are lost, even if acknowledged, so restart the "
+            "other nodes instead if you can. The\ncommand shows the possible loss and prompts for "
+            "confirmation. If the cluster has no controller,\nstart with --data-dir.",
         .arguments = {{.name = "TOPIC",
-                       .documentation = "Only these topics. By default all that need it.",
+                       .documentation = "the topics to recover; by default, all that need it",
                        .is_required = false,
                        .is_repeated = true}},
-        .options = {{.name = "data-dir",
-                     .value_name = "FOLDER",
-                     .documentation = "Make the stopped node with this data folder the only "
-                                      "controller of its cluster."},
-                    {.name = "dry-run", .documentation = "Show what may be lost; change nothing."},
-                    {.name = "yes", .letter = 'y', .documentation = "Do not ask."},
-                    json_option(),
-                    bootstrap_option(),
-                    timeout_option()},
-        .examples = {{"dlog cluster rescue --dry-run", "Which partitions need it, and their loss"},
-                     {"dlog cluster rescue orders", "One topic, after a question"},
-                     {"dlog cluster rescue --data-dir /var/lib/dlog",
-                      "Two of three nodes are lost, and this is the third"}},
+        .options =
+            {{.name = "data-dir",
+              .value_name = "DIR",
+              .documentation =
+                  "Make the stopped node with this data directory the cluster's only controller."},
+             {.name = "dry-run", .documentation = "Only show what may be lost."},
+             {.name = "yes", .letter = 'y', .documentation = "Skip confirmation."},
+             json_option(),
+             bootstrap_option(),
+             timeout_option()},
+        .examples = {{"dlog cluster recover --dry-run", "Show the possible data loss"},
+                     {"dlog cluster recover orders", "Recover one topic"},
+                     {"dlog cluster recover --data-dir /var/lib/dlog",
+                      "Recover the controller on the last surviving node"}},
     };
 }
 
 Command cluster_secret_command() {
     return {
         .name = "cluster secret",
-        .summary = "Print a new secret for the nodes of a cluster",
+        .summary = "Generate a shared secret for a cluster's nodes",
         .description =
-            "Nodes that know the same secret speak to each other, encrypted, and to nobody else. "
-            "Every node is started with --cluster-secret-file FILE.",
+            "Nodes use the secret to authenticate each other and encrypt their traffic. Start "
+            "every node with\n--cluster-secret-file FILE.",
         .examples = {{"(umask 077; dlog cluster secret > cluster.secret)",
-                      "A file that nobody else can read"}},
+                      "Write the secret to a private file"}},
     };
 }
 
 Command cluster_rotate_key_command() {
     return {
         .name = "cluster rotate-key",
-        .summary = "Sign for the logs of verified topics with another key",
+        .summary = "Rotate the signing key of verified topics",
         .description =
-            "The present key and the new one sign for each other: whoever trusts the old key goes "
-            "on without\ndoing anything. Old receipts hold for ever.",
+            "The old and new keys cross-sign each other, so verifiers that trust the old key need "
+            "no changes.\nExisting receipts remain valid.",
         .options = {bootstrap_option(), timeout_option()},
-        .examples = {{"dlog cluster rotate-key", "Once a year, or when somebody may have the key"}},
+        .examples = {{"dlog cluster rotate-key", "Rotate yearly, or if the key may have leaked"}},
     };
 }
 
 Command cluster_local_command() {
     return {
         .name = "cluster local",
-        .summary = "Run a cluster on this machine, to try it",
+        .summary = "Run a local test cluster",
         .description =
-            "Starts the nodes as processes of their own and stops them with it. Kill one "
-            "to see what happens.",
+            "Runs each node as a child process and stops them all on exit. Kill a node to test "
+            "failover.",
         .options = {{.name = "nodes",
                      .letter = 'n',
                      .value_name = "N",
-                     .documentation = "How many nodes.",
+                     .documentation = "The number of nodes.",
                      .default_value = "3"},
                     {.name = "port",
                      .value_name = "N",
-                     .documentation = "Where clients find the first node; the others follow.",
+                     .documentation = "The first node's Kafka port; the others use the next ports.",
                      .default_value = "9092"},
                     {.name = "data-dir",
                      .value_name = "PATH",
-                     .documentation = "The folder of the nodes' folders.",
+                     .documentation = "The parent of the nodes' data directories.",
                      .default_value = "./cluster"}},
-        .examples = {{"dlog cluster local", "Three nodes on 127.0.0.1:9092 to 9094"}},
+        .examples = {{"dlog cluster local", "Run three nodes on 127.0.0.1:9092 to 9094"}},
     };
 }
 
 Command completion_command() {
     return {
         .name = "completion",
-        .summary = "Print a completion script for a shell",
+        .summary = "Print a shell completion script",
         .arguments = {{.name = "SHELL", .documentation = "bash, zsh or fish"}},
-        .examples = {{"source <(dlog completion bash)", "For this shell"},
+        .examples = {{"source <(dlog completion bash)", "For the current bash session"},
                      {"dlog completion zsh > ~/.zfunc/_dlog", "For zsh, with ~/.zfunc in fpath"},
                      {"dlog completion fish > ~/.config/fish/completions/dlog.fish", "For fish"}},
     };
@@ -292,7 +292,7 @@ const std::vector<Command>& commands() {
         const std::vector<Command> nodes = {
             cluster_status_command(),  cluster_add_command(),        cluster_drain_command(),
             cluster_resume_command(),  cluster_remove_command(),     cluster_upgrade_command(),
-            cluster_balance_command(), cluster_loss_command(),       cluster_rescue_command(),
+            cluster_balance_command(), cluster_loss_command(),       cluster_recover_command(),
             cluster_secret_command(),  cluster_rotate_key_command(), cluster_local_command(),
             log_dump_command(),        log_check_command(),          alerts_check_command(),
             completion_command()};
@@ -317,6 +317,13 @@ const std::vector<Command>& commands() {
 }
 
 const Command* find_command(std::string_view name) {
+    constexpr std::pair<std::string_view, std::string_view> kAliases[] = {
+        {"cluster rescue", "cluster recover"},
+        {"mirror takeover", "mirror failover"},
+        {"mirror return", "mirror failback"}};
+    for (const auto& [alias, current] : kAliases) {
+        if (name == alias) name = current;
+    }
     for (const Command& command : commands()) {
         if (command.name == name) return &command;
     }

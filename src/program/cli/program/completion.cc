@@ -15,7 +15,7 @@ std::string first_word(const std::string& name) {
     return name.substr(0, name.find(' '));
 }
 
-/// The words that can follow `dlog`.
+/// Returns the top-level command names.
 std::vector<std::string> first_words() {
     std::vector<std::string> words;
     for (const Command& command : commands()) {
@@ -28,7 +28,7 @@ std::vector<std::string> first_words() {
     return words;
 }
 
-/// The words that can follow `dlog WORD`.
+/// Returns the subcommand names of `dlog WORD`.
 std::vector<std::string> second_words(const std::string& word) {
     std::vector<std::string> words;
     for (const Command& command : commands()) {
@@ -57,13 +57,14 @@ bool has_second_words(const Command& command) {
     return command.name.find(' ') != std::string::npos;
 }
 
-/// The shell's pattern for `$command`. In `dlog mirror --from`, the second word is an option.
+/// Returns the shell `case` pattern for a command. It allows an option as the second word, as in
+/// `dlog mirror --from`.
 std::string case_label(const Command& command) {
     const std::string label = "        '" + command.name + "'";
     return second_words(command.name).empty() ? label : label + "|'" + command.name + " -'*";
 }
 
-/// Cases on the value of `$command` for bash: what its options are, and what values they take.
+/// Returns the bash `case` branches that complete each command's options and their values.
 std::string bash_cases() {
     std::string out;
     for (const Command& command : commands()) {
@@ -88,12 +89,8 @@ std::string bash_script() {
         "        COMPREPLY=($(compgen -W '" +
         joined(first_words(), " ") +
         " --help --version' -- \"$current\")); return\n    fi\n    case \"$command\" in\n";
-    std::vector<std::string> families;
-    for (const Command& command : commands()) {
-        if (!has_second_words(command)) continue;
-        const std::string word = first_word(command.name);
-        if (std::find(families.begin(), families.end(), word) != families.end()) continue;
-        families.push_back(word);
+    for (const std::string& word : first_words()) {
+        if (second_words(word).empty()) continue;
         out += "        " + word + ")\n            if [ \"$COMP_CWORD\" -eq 2 ]; then\n" +
                "                COMPREPLY=($(compgen -W '" + joined(second_words(word), " ") +
                "' -- \"$current\")); return\n            fi\n" +
@@ -111,7 +108,7 @@ std::string bash_script() {
     return out;
 }
 
-/// Text inside single quotes of zsh's and fish's option descriptions.
+/// Escapes `text` for use in a single-quoted zsh or fish option description.
 std::string shell_escaped(std::string_view text, std::string_view special) {
     std::string out;
     for (const char c : text) {
@@ -147,12 +144,8 @@ std::string zsh_script() {
         "#compdef dlog\n_dlog() {\n    local command=\"$words[2]\"\n"
         "    if (( CURRENT == 2 )); then compadd -- " +
         joined(first_words(), " ") + " --help --version; return; fi\n    case \"$command\" in\n";
-    std::vector<std::string> families;
-    for (const Command& command : commands()) {
-        if (!has_second_words(command)) continue;
-        const std::string word = first_word(command.name);
-        if (std::find(families.begin(), families.end(), word) != families.end()) continue;
-        families.push_back(word);
+    for (const std::string& word : first_words()) {
+        if (second_words(word).empty()) continue;
         out += "        " + word + ") if (( CURRENT == 3 )); then compadd -- " +
                joined(second_words(word), " ") +
                "; return; fi; command=\"$command $words[3]\"; shift words; (( CURRENT-- )) ;;\n";

@@ -1,4 +1,4 @@
-// The program `dlog`.
+// The entry point of the `dlog` program.
 #include <csignal>
 #include <string>
 #include <vector>
@@ -10,7 +10,7 @@
 extern const char kDlogCommit[];
 
 int main(int argc, char** argv) {
-    // A reader that went away is an error of the write, not of the process.
+    // A closed pipe or socket must fail the write, not kill the process.
     std::signal(SIGPIPE, SIG_IGN);
     dlog::server::prepare_bundled_libraries();
     const std::vector<std::string> words(argv + 1, argv + argc);

@@ -33,8 +33,8 @@ std::string contents(const std::string& path) {
     return text.str();
 }
 
-/// A process of its own that runs one command. The test program itself never starts a thread, so
-/// that forking is safe.
+/// A child process that runs one command. The test program never starts a thread, so forking is
+/// safe.
 struct Process {
     Process(const CommandLine& words, const std::string& input, const std::string& output,
             const std::string& errors) {
@@ -51,7 +51,7 @@ struct Process {
         const int file = ::open(path.c_str(), flags, 0600);
         if (file < 0 || ::dup2(file, fd) < 0) ::_exit(99);
     }
-    /// The exit code, or 128 and the signal's number.
+    /// Returns the exit code, or 128 plus the signal number.
     int wait() {
         int status = 0;
         REQUIRE(::waitpid(pid, &status, 0) == pid);
@@ -74,27 +74,27 @@ struct CommandResult {
     std::string errors;
 };
 
-/// A folder of its own, a node in it, and commands that talk to it.
+/// A temporary directory, a node that runs in it, and helpers to run commands against the node.
 struct Fixture {
     Fixture() {
         char name[] = "/tmp/dlog-end-to-end-XXXXXX";
         REQUIRE(::mkdtemp(name) != nullptr);
-        folder = name;
+        dir = name;
     }
     ~Fixture() {
         node.reset();
-        fs::remove_all(folder);
+        fs::remove_all(dir);
     }
 
     void start(CommandLine more = {}) {
-        CommandLine words = {"serve",  "--data-dir",  folder + "/data", "--listen", "127.0.0.1:0",
-                             "--http", "127.0.0.1:0", "--postgres",     "off",      "--cores",
+        CommandLine words = {"serve",  "--data-dir",  dir + "/data", "--listen", "127.0.0.1:0",
+                             "--http", "127.0.0.1:0", "--postgres",  "off",      "--cores",
                              "2"};
         words.insert(words.end(), more.begin(), more.end());
-        fs::remove(folder + "/log");
-        node = std::make_unique<Process>(words, "/dev/null", folder + "/out", folder + "/log");
+        fs::remove(dir + "/log");
+        node = std::make_unique<Process>(words, "/dev/null", dir + "/out", dir + "/log");
         for (int i = 0; i < kTestDeadlineMs / 25; ++i) {
-            const std::string log = contents(folder + "/log");
+            const std::string log = contents(dir + "/log");
             const std::size_t ready = log.find("ready");
             if (ready != std::string::npos && log.find('\n', ready) != std::string::npos) {
                 const auto field = [&](const std::string& name) {
@@ -107,11 +107,11 @@ struct Fixture {
             }
             ::usleep(25'000);
         }
-        FAIL(contents(folder + "/log"));
+        FAIL(contents(dir + "/log"));
     }
 
     CommandResult command(CommandLine words, const std::string& input = "") {
-        const std::string prefix = folder + "/command";
+        const std::string prefix = dir + "/command";
         std::ofstream(prefix + ".in") << input;
         ::setenv("DLOG_BOOTSTRAP", address.c_str(), 1);
         Process process(words, prefix + ".in", prefix + ".out", prefix + ".err");
@@ -120,7 +120,7 @@ struct Fixture {
         return {exit_code, contents(prefix + ".out"), contents(prefix + ".err")};
     }
 
-    std::string folder;
+    std::string dir;
     std::string address;
     std::string http;
     std::unique_ptr<Process> node;
@@ -176,12 +176,12 @@ TEST_CASE("a node serves the commands, survives kill -9 and stops in order") {
 
     ::kill(fixture.node->pid, SIGTERM);
     CHECK(fixture.node->wait() == kOk);
-    outcome = fixture.command({"log", "check", fixture.folder + "/data"});
+    outcome = fixture.command({"log", "check", fixture.dir + "/data"});
     CHECK_MESSAGE(outcome.exit_code == kOk, outcome.output);
-    CHECK(outcome.output.find("all is well") != std::string::npos);
+    CHECK(outcome.output.find("no corruption") != std::string::npos);
     outcome = fixture.command({"topic", "list"});
     CHECK(outcome.exit_code == kUnreachable);
-    CHECK(outcome.errors.find("`dlog serve` starts one") != std::string::npos);
+    CHECK(outcome.errors.find("start one with `dlog serve`") != std::string::npos);
 }
 
 TEST_CASE("consume begins where it is told") {
@@ -202,7 +202,7 @@ TEST_CASE("consume begins where it is told") {
     CHECK(fixture.command({"consume", "log", "--from", "2100-01-01"}).output.empty());
     const CommandResult wrong = fixture.command({"consume", "log", "--from", "whenever"});
     CHECK(wrong.exit_code == kUsage);
-    CHECK(wrong.errors.find("cannot tell where to begin") != std::string::npos);
+    CHECK(wrong.errors.find("invalid start position") != std::string::npos);
     const CommandResult absent = fixture.command({"consume", "nothing"});
     CHECK(absent.exit_code == kFailed);
     CHECK(absent.errors.find("`dlog topic list`") != std::string::npos);
@@ -212,18 +212,18 @@ TEST_CASE("a second node on the same folder is refused and names the first one's
     Fixture fixture;
     fixture.start();
     const CommandResult second =
-        fixture.command({"serve", "--data-dir", fixture.folder + "/data", "--listen", "127.0.0.1:0",
+        fixture.command({"serve", "--data-dir", fixture.dir + "/data", "--listen", "127.0.0.1:0",
                          "--http", "off", "--postgres", "off"});
     CHECK(second.exit_code == kFailed);
     CHECK(second.errors.find("process " + std::to_string(fixture.node->pid)) != std::string::npos);
-    const CommandResult check = fixture.command({"log", "check", fixture.folder + "/data"});
+    const CommandResult check = fixture.command({"log", "check", fixture.dir + "/data"});
     CHECK(check.exit_code == kFailed);
     CHECK(check.errors.find(std::to_string(fixture.node->pid)) != std::string::npos);
 }
 
 TEST_CASE("a wrong configuration ends with exit code 2 before anything is done") {
     Fixture fixture;
-    const std::string file = fixture.folder + "/node.toml";
+    const std::string file = fixture.dir + "/node.toml";
     std::ofstream(file) << "[log]\nretention.hurs = 3\n";
     CommandResult outcome = fixture.command({"serve", "--config", file});
     CHECK(outcome.exit_code == kUsage);
@@ -381,7 +381,7 @@ TEST_CASE("a group's offsets are set, shown, moved and deleted") {
     CHECK(outcome.output.find("state=Empty") != std::string::npos);
     CHECK(outcome.output.find("orders  1          4          10   6    -") != std::string::npos);
 
-    // Each goes from where the one before it went; what lies outside the log is brought into it.
+    // Each reset starts from the previous result. Out-of-range offsets are clamped to the log.
     for (const auto& [option, value, target] :
          std::vector<std::tuple<std::string, std::string, std::string>>{
              {"--shift", "-3", "1"},
@@ -409,7 +409,7 @@ TEST_CASE("a group's offsets are set, shown, moved and deleted") {
 TEST_CASE("a profile leads a command to its cluster, and nobody else can read it") {
     Fixture fixture;
     fixture.start();
-    ::setenv("XDG_CONFIG_HOME", fixture.folder.c_str(), 1);
+    ::setenv("XDG_CONFIG_HOME", fixture.dir.c_str(), 1);
     const std::string address = std::exchange(fixture.address, "127.0.0.1:1");
     CommandResult outcome = fixture.command({"profile", "add", "prod", "--bootstrap", address});
     CHECK_MESSAGE(outcome.exit_code == kOk, outcome.errors);
@@ -417,7 +417,7 @@ TEST_CASE("a profile leads a command to its cluster, and nobody else can read it
     CHECK(fixture.command({"topic", "list", "--profile", "prod"}).exit_code == kOk);
     CHECK(fixture.command({"profile", "list"}).output.contains(address));
 
-    const std::string file = fixture.folder + "/dlog/ann.conf";
+    const std::string file = fixture.dir + "/dlog/ann.conf";
     ::setenv("DLOG_PASSWORD", "sesame", 1);
     CHECK(fixture.command({"profile", "add", "ann", "--user", "ann"}).exit_code == kOk);
     ::unsetenv("DLOG_PASSWORD");
@@ -440,7 +440,7 @@ TEST_CASE("a password is not taken from the command line") {
     const CommandResult outcome =
         fixture.command({"topic", "list", "-X", "sasl.username=ann", "-X", "sasl.password=sesame"});
     CHECK(outcome.exit_code == kUsage);
-    CHECK(outcome.errors.contains("can be seen by every user"));
+    CHECK(outcome.errors.contains("is visible to every user"));
     CHECK_FALSE(outcome.errors.contains("sesame"));
 }
 
@@ -504,7 +504,7 @@ TEST_CASE("quotas are set, listed and deleted by entity") {
     CHECK(outcome.exit_code == kFailed);
     CHECK(outcome.errors.find("client-id loader has no quota") != std::string::npos);
     outcome = fixture.command({"quota", "delete", "--user", "u"});
-    CHECK(outcome.exit_code == kFailed);  // Its client ids have one, it has none by itself.
+    CHECK(outcome.exit_code == kFailed);  // Only the user's client ids have quotas.
     outcome = fixture.command({"quota", "set", "--client-id", "c", "producer_byte_rate=0"});
     CHECK(outcome.exit_code == kFailed);
     CHECK(outcome.errors.find("must be greater than 0") != std::string::npos);
@@ -517,7 +517,7 @@ TEST_CASE("quotas are set, listed and deleted by entity") {
     for (const CommandLine& words : wrong) CHECK(fixture.command(words).exit_code == kUsage);
 }
 
-/// The number behind `"name":` in JSON text.
+/// Returns the number after `"name":` in JSON text.
 double number_in(const std::string& json, const std::string& name) {
     const std::size_t at = json.find('"' + name + "\":");
     REQUIRE_MESSAGE(at != std::string::npos, json);
@@ -598,7 +598,7 @@ TEST_CASE("records go in and out as JSON") {
     CHECK(fixture.command({"consume", "log", "--json", "--format", "%v"}).exit_code == kUsage);
     ::kill(fixture.node->pid, SIGTERM);
     CHECK(fixture.node->wait() == kOk);
-    outcome = fixture.command({"log", "check", "--json", fixture.folder + "/data"});
+    outcome = fixture.command({"log", "check", "--json", fixture.dir + "/data"});
     CHECK_MESSAGE(outcome.exit_code == kOk, outcome.output);
     CHECK(outcome.output.starts_with(R"({"damaged":false,)"));
 }
@@ -676,7 +676,7 @@ TEST_CASE("top counts what is written between two looks") {
     Fixture fixture;
     fixture.start();
     CHECK(fixture.command({"topic", "create", "orders"}).exit_code == kOk);
-    const std::string out = fixture.folder + "/top";
+    const std::string out = fixture.dir + "/top";
     ::setenv("DLOG_BOOTSTRAP", fixture.address.c_str(), 1);
     Process top({"top", "--json", "--interval", "0.02"}, "/dev/null", out, "/dev/null");
     for (int i = 0; i < kTestDeadlineMs / 25 && contents(out).find("orders") == std::string::npos;

@@ -1,4 +1,4 @@
-// The commands that ask and fill graphs.
+// Definitions of the commands that query and import graphs.
 #include "cli/program/command_parts.h"
 
 namespace dlog::cli {
@@ -6,71 +6,70 @@ namespace dlog::cli {
 std::vector<Command> graph_commands() {
     return {
         {.name = "cypher",
-         .summary = "Ask and change a graph, in openCypher",
-         .description = "CREATE GRAPH makes a graph, in SQL. Semicolons divide queries, each of "
-                        "which is one transaction.\nWithout --command and --file, they come from "
+         .summary = "Run openCypher queries",
+         .description = "Create the graph in SQL with CREATE GRAPH. Semicolons separate queries; "
+                        "each is one transaction.\nWithout --command or --file, reads from "
                         "standard input. See docs/graphs.md.",
          .options = {{.name = "graph",
                       .letter = 'g',
                       .value_name = "GRAPH",
-                      .documentation = "The graph that the queries are about."},
+                      .documentation = "The graph to query."},
                      {.name = "command",
                       .letter = 'c',
                       .value_name = "QUERY",
-                      .documentation = "Run this and end; may be given several times.",
+                      .documentation = "Run this query and exit. Repeatable.",
                       .is_repeated = true},
                      {.name = "file",
                       .letter = 'f',
                       .value_name = "FILE",
-                      .documentation = "Run the queries in this file and end.",
+                      .documentation = "Run the queries in this file and exit.",
                       .is_repeated = true},
                      {.name = "params",
                       .value_name = "JSON",
-                      .documentation = "Values for $name and so on, as a JSON object.",
+                      .documentation = "Query parameters such as $name, as a JSON object.",
                       .default_value = "{}"},
                      {.name = "format",
                       .value_name = "FORMAT",
-                      .documentation =
-                          "How rows are printed. With picture, the nodes and relationships "
-                          "in them are drawn as text, and with dot for Graphviz.",
+                      .documentation = "The output format. picture draws nodes and relationships "
+                                       "as text; dot is for Graphviz.",
                       .default_value = "table",
                       .choices = "table|expanded|csv|json|parquet|arrow|dot|picture"},
                      bootstrap_option(),
                      statement_timeout_option()},
          .examples = {{"dlog cypher -g social -c \"MATCH (u:User)-[:FOLLOWS]->(f) RETURN u.name, "
                        "f.name\"",
-                       "Who follows whom"},
+                       "List pairs of followers"},
                       {"dlog cypher -g social -c \"MATCH p = (:User)-[:FOLLOWS]->() RETURN p\" "
                        "--format picture",
-                       "A picture for the terminal"},
+                       "Draw the result in the terminal"},
                       {"dlog cypher -g social -c \"MATCH p = (:User)-[:FOLLOWS]->() RETURN p\" "
                        "--format dot | dot -Tsvg > social.svg",
-                       "A picture as a file"}}},
+                       "Render the result as SVG"}}},
         {.name = "graph import",
-         .summary = "Fill a graph from CSV files",
-         .description =
-             "The first row names the columns. Nodes have an id and perhaps labels; relationships "
-             "have from, to and\ntype, and name nodes by those ids. All other columns are "
-             "properties. To import the same files again\nwrites the same elements again.",
-         .arguments = {{.name = "GRAPH", .documentation = "the graph, made by CREATE GRAPH"}},
+         .summary = "Import CSV files into a graph",
+         .description = "The first row names the columns. Node files have id and optionally "
+                        "labels. Relationship files have\ntype, and from and to, which are node "
+                        "ids. All other columns are properties. Importing the same\nfiles again "
+                        "overwrites the same elements.",
+         .arguments = {{.name = "GRAPH", .documentation = "a graph created with CREATE GRAPH"}},
          .options = {{.name = "nodes",
                       .value_name = "FILE",
-                      .documentation = "A file of nodes; may be given several times.",
+                      .documentation = "A file of nodes. Repeatable.",
                       .is_repeated = true},
                      {.name = "edges",
                       .value_name = "FILE",
-                      .documentation = "A file of relationships; may be given several times.",
+                      .documentation = "A file of relationships. Repeatable.",
                       .is_repeated = true},
                      {.name = "label",
                       .value_name = "LABEL",
-                      .documentation = "The label of nodes for which the file has none."},
+                      .documentation = "The default node label."},
                      {.name = "type",
                       .value_name = "TYPE",
-                      .documentation = "The type of relationships for which the file has none."},
+                      .documentation = "The default relationship type."},
                      bootstrap_option(),
                      timeout_option()},
          .examples = {{"dlog graph import social --nodes users.csv --edges follows.csv",
-                       "Both at once"}}},
+                       "Import nodes and relationships"}}},
     };
 }
 

@@ -16,6 +16,32 @@ namespace {
 
 constexpr std::size_t kLineWidth = 100;
 
+/// The top-level commands, grouped by subject.
+constexpr std::pair<const char*, const char*> kSubjects[] = {
+    {"Nodes and clusters", "serve, cluster, config, log"},
+    {"Topics and records", "topic, produce, consume, group, txn"},
+    {"SQL", "sql, view, schema"},
+    {"Key-value, graph, RDF", "kv, table, cypher, graph, sparql, facts"},
+    {"Security", "user, acl, role, token, quota, whoami"},
+    {"Proofs and erasure", "prove, notarize, verify, audit, witness, forget"},
+    {"Disaster recovery", "backup, mirror"},
+    {"Monitoring", "top, alerts, bench"},
+    {"Client setup", "profile, completion"}};
+
+constexpr char kOverviewStart[] = R"(dlog: a log database for Kafka and PostgreSQL clients
+
+Usage: dlog COMMAND [options]
+
+)";
+constexpr char kOverviewEnd[] = R"(
+  dlog topic --help         lists the subcommands of a command
+  dlog topic create --help  shows options and examples
+  dlog help all             lists all commands with their summaries
+
+Exit codes: 0 success, 1 failure or corruption, 2 invalid usage or configuration,
+            3 no broker responded.
+)";
+
 std::string usage_line(const Command& command) {
     std::string line = "dlog " + command.name;
     for (const Argument& argument : command.arguments) {
@@ -33,8 +59,8 @@ std::string option_left_side(const Option& option) {
     return left;
 }
 
-/// `text` wrapped at the line width, its lines beginning at `indent`; the first continues where
-/// `out` stands.
+/// Appends `text`, wrapped at kLineWidth and indented by `indent`. `out` must already end at that
+/// column.
 void append_wrapped(std::string& out, std::string_view text, std::size_t indent) {
     std::size_t column = indent;
     while (!text.empty()) {
@@ -72,20 +98,19 @@ void append_option(std::string& out, const Option& option, std::size_t indent) {
 }  // namespace
 
 std::string program_help(std::string_view family) {
-    const std::string start = family.empty() ? "" : std::string(family) + " ";
-    std::string out = "dlog: a distributed log that Kafka clients can use\n\nUsage: dlog ";
-    out += family.empty() ? "[command]" : start + "COMMAND";
-    out += " [options]\n\nCommands:\n";
     std::vector<std::vector<std::string>> rows;
-    for (const Command& command : commands()) {
-        if (command.name.starts_with(start)) rows.push_back({command.name, command.summary});
+    if (family.empty()) {
+        for (const auto& [subject, names] : kSubjects) rows.push_back({subject, names});
+        return kOverviewStart + table_text(std::move(rows)) + kOverviewEnd;
     }
-    out += table_text(std::move(rows));
-    out +=
-        "\n`dlog help COMMAND` shows a command's options and examples.\n"
-        "Exit codes: 0 done, 1 failed or damage found, 2 wrong usage or configuration, 3 no broker "
-        "answered.\n";
-    return out;
+    const std::string start = family == kAllCommands ? "" : std::string(family) + " ";
+    for (const Command& command : commands()) {
+        if (command.name.starts_with(start) || command.name == family)
+            rows.push_back({command.name, command.summary});
+    }
+    return "Usage: dlog " + start + "COMMAND [options]\n\nCommands:\n" +
+           table_text(std::move(rows)) + "\n`dlog help " + start +
+           "COMMAND` shows a command's options and examples.\n";
 }
 
 std::string command_help(const Command& command) {

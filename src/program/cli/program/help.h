@@ -1,4 +1,4 @@
-/// Help and shell completion, made from the table of commands.
+/// Help text and shell completion, generated from the command table.
 #pragma once
 
 #include <optional>
@@ -9,12 +9,13 @@ namespace dlog::cli {
 
 struct Command;
 
-/// Help for the commands that begin with the word `family`; if it is empty, for all commands.
+/// Lists the commands whose first word is `family`, or all for `kAllCommands`. If `family` is
+/// empty, returns an overview by subject that fits on one screen.
 [[nodiscard]] std::string program_help(std::string_view family);
 [[nodiscard]] std::string command_help(const Command& command);
 [[nodiscard]] std::string version_text(std::string_view commit);
 
-/// The completion script for "bash", "zsh" or "fish"; nothing for another shell.
+/// Returns the completion script for "bash", "zsh" or "fish", and nullopt for other shells.
 [[nodiscard]] std::optional<std::string> completion_script(std::string_view shell);
 
 }  // namespace dlog::cli

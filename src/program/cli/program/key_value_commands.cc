@@ -1,4 +1,4 @@
-// The command that reads and changes keys.
+// Definitions of the `kv` commands.
 #include "cli/program/command_parts.h"
 
 namespace dlog::cli {
@@ -16,13 +16,13 @@ Argument key_argument() {
 Option at_option() {
     return {.name = "at",
             .value_name = "TIME",
-            .documentation = "As it was at this time, 2026-11-22T20:00:00Z, or so long ago, -1h."};
+            .documentation = "Read as of a time: 2026-11-22T20:00:00Z, or -1h for an hour ago."};
 }
 
 Option version_option() {
     return {.name = "if-version",
             .value_name = "N",
-            .documentation = "Only if the key still has this version, which --json shows."};
+            .documentation = "Write only if the key has this version (shown by --json)."};
 }
 
 }  // namespace
@@ -31,12 +31,12 @@ std::vector<Command> key_value_commands() {
     return {
         {.name = "kv get",
          .summary = "Print the values of keys",
-         .description = "Several keys are printed as lines of key, tab and value.",
+         .description = "With several keys, prints one tab-separated key and value per line.",
          .arguments = {table_argument(),
                        {.name = "KEY", .documentation = "the key as text", .is_repeated = true}},
          .options = {at_option(), json_option(), bootstrap_option(), timeout_option()},
-         .examples = {{"dlog kv get users 7", "What the key has now"},
-                      {"dlog kv get users 7 --at -1h", "What it had an hour ago"}}},
+         .examples = {{"dlog kv get users 7", "Read the current value"},
+                      {"dlog kv get users 7 --at -1h", "Read the value as of an hour ago"}}},
         {.name = "kv put",
          .summary = "Write a key's value",
          .description = "Prints the new version. If another client has changed the key, a write "
@@ -44,29 +44,30 @@ std::vector<Command> key_value_commands() {
          .arguments = {table_argument(),
                        key_argument(),
                        {.name = "VALUE",
-                        .documentation = "the value; a JSON object where the table has columns"}},
+                        .documentation = "the value; a JSON object if the table has columns"}},
          .options = {version_option(),
-                     {.name = "if-absent", .documentation = "Only if the key is not there."},
+                     {.name = "if-absent",
+                      .documentation = "Write only if the key does not exist."},
                      json_option(),
                      bootstrap_option(),
                      timeout_option()},
-         .examples = {{"dlog kv put users 7 '{\"name\":\"ann\"}'", "A new value"},
-                      {"dlog kv put locks leader node-1 --if-absent", "The first one gets it"}}},
+         .examples = {{"dlog kv put users 7 '{\"name\":\"ann\"}'", "Write a value"},
+                      {"dlog kv put locks leader node-1 --if-absent", "Acquire a lock"}}},
         {.name = "kv erase",
          .summary = "Delete a key",
          .description = "",
          .arguments = {table_argument(), key_argument()},
          .options = {version_option(), json_option(), bootstrap_option(), timeout_option()},
-         .examples = {{"dlog kv erase users 7", "It is not there any more"}}},
+         .examples = {{"dlog kv erase users 7", "Delete key 7"}}},
         {.name = "kv scan",
          .summary = "Print all keys and values, or those with a prefix",
-         .description = "Prints lines of key, tab and value, in the order of the keys.",
+         .description = "Prints one tab-separated key and value per line, in key order.",
          .arguments = {table_argument(),
                        {.name = "PREFIX",
-                        .documentation = "only keys that begin with this",
+                        .documentation = "the key prefix to match",
                         .is_required = false}},
          .options = {at_option(), json_option(), bootstrap_option(), timeout_option()},
-         .examples = {{"dlog kv scan settings web.", "All settings below web."}}},
+         .examples = {{"dlog kv scan settings web.", "List keys with the prefix web."}}},
         {.name = "kv watch",
          .summary = "Print a key's value now and whenever it changes",
          .description = "Runs until Ctrl-C.",
@@ -74,11 +75,11 @@ std::vector<Command> key_value_commands() {
          .options = {{.name = "count",
                       .letter = 'n',
                       .value_name = "N",
-                      .documentation = "Leave after so many values."},
+                      .documentation = "Exit after N values."},
                      json_option(),
                      bootstrap_option(),
                      timeout_option()},
-         .examples = {{"dlog kv watch settings web.colour", "Follow a setting"}}},
+         .examples = {{"dlog kv watch settings web.colour", "Watch a setting"}}},
     };
 }
 

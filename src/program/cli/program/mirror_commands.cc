@@ -1,4 +1,4 @@
-// `mirror`.
+// Definitions of the `mirror` commands.
 #include <initializer_list>
 #include <string>
 #include <utility>
@@ -18,132 +18,129 @@ Option repeated(std::string name, std::string value_name, std::string documentat
             .is_repeated = true};
 }
 
-/// The options of all four commands, with `more` in their midst.
-Options with_sites(std::initializer_list<Options> more) {
-    Options options = {
-        {.name = "from",
-         .value_name = "SITE",
-         .documentation =
-             "The source, where the records are: HOST:PORT, or the name of a profile."},
-        {.name = "to",
-         .value_name = "SITE",
-         .documentation = "The target, where they go: HOST:PORT, or the name of a profile."},
-        repeated("topics", "PATTERN",
-                 "Only topics whose whole name matches this regular expression; may be given "
-                 "several times. All but the internal ones without it."),
-        repeated("exclude", "PATTERN", "Not these topics; may be given several times.")};
+/// Returns the options common to all mirror commands, with `more` inserted in the middle.
+Options with_cluster_options(std::initializer_list<Options> more) {
+    Options options = {{.name = "from",
+                        .value_name = "CLUSTER",
+                        .documentation = "The source cluster: HOST:PORT or a profile name."},
+                       {.name = "to",
+                        .value_name = "CLUSTER",
+                        .documentation = "The target cluster: HOST:PORT or a profile name."},
+                       repeated("topics", "PATTERN",
+                                "Select topics whose full name matches this regular expression. "
+                                "Repeatable. Default: all but internal topics."),
+                       repeated("exclude", "PATTERN", "Exclude matching topics. Repeatable.")};
     for (const Options& some : more) options.insert(options.end(), some.begin(), some.end());
     options.push_back(repeated("from-setting", "NAME=VALUE",
-                               "A setting of the connection to the source by librdkafka's name, "
-                               "such as security.protocol or sasl.username."));
-    options.push_back(
-        repeated("to-setting", "NAME=VALUE", "A setting of the connection to the target."));
+                               "A source connection setting, by its librdkafka name, such as "
+                               "security.protocol or sasl.username."));
+    options.push_back(repeated("to-setting", "NAME=VALUE", "A target connection setting."));
     options.push_back(json_option());
     options.push_back(timeout_option());
     return options;
 }
 
 Options copy_options() {
-    return {repeated("groups", "PATTERN",
-                     "Copy the offsets of these consumer groups only; of all without it."),
-            repeated("exclude-groups", "PATTERN", "Not those of these groups."),
-            {.name = "trust-view-owners",
-             .documentation =
-                 "Copy live views with the owners that the source names. --users implies it."},
-            {.name = "users",
-             .documentation = "Copy users, access rules, roles, quotas and signing keys too."}};
+    return {
+        repeated("groups", "PATTERN", "Copy only these consumer groups' offsets. Default: all."),
+        repeated("exclude-groups", "PATTERN", "Exclude matching consumer groups."),
+        {.name = "trust-view-owners",
+         .documentation = "Copy live views with their owners on the source. Implied by --users."},
+        {.name = "users",
+         .documentation = "Also copy users, ACLs, roles, quotas and signing keys."}};
 }
 
 Options follow_options() {
-    return {{.name = "once", .documentation = "Copy what the source has now, and end."},
+    return {{.name = "once", .documentation = "Copy up to the source's current end and exit."},
             {.name = "interval-ms",
              .value_name = "N",
-             .documentation = "The pause between two looks at topics, settings and groups, and "
-                              "between two lines of progress. Records are copied as they come.",
+             .documentation = "The interval for polling topics, settings and groups, and for "
+                              "progress output. Records are copied continuously.",
              .default_value = "5000"},
             {.name = "http",
              .value_name = "HOST:PORT",
-             .documentation = "Serve /metrics for Prometheus here, without a sign-in."},
+             .documentation = "Serve Prometheus /metrics here, without authentication."},
             {.name = "quiet", .letter = 'q', .documentation = "Print no progress."}};
 }
 
 Command mirror_command() {
     return {
         .name = "mirror",
-        .summary = "Copy topics and groups' offsets to a second site, with the same offsets",
+        .summary = "Replicate topics and group offsets to another cluster, preserving offsets",
         .description =
-            "The source is DLog or Apache Kafka. The copies can be read, and refuse producers. The "
-            "mirror keeps no\nstate of its own: kill it and start it anywhere. See also `dlog "
-            "mirror status`, `dlog mirror takeover`\nand `dlog mirror return`.",
-        .options = with_sites({copy_options(), follow_options()}),
+            "The source is DLog or Apache Kafka. Mirror topics are read-only. The process is "
+            "stateless, so it can\nbe killed and restarted on any machine. See also `dlog mirror "
+            "status`, `dlog mirror failover` and\n`dlog mirror failback`.",
+        .options = with_cluster_options({copy_options(), follow_options()}),
         .examples = {{"dlog mirror --from east.example.org:9092 --to west.example.org:9092",
-                      "All topics, until it is stopped"},
+                      "Mirror all topics continuously"},
                      {"dlog mirror --from kafka --to west --topics 'orders.*' --once",
-                      "Some topics, between two profiles"}},
+                      "Copy matching topics once, using two profiles"}},
     };
 }
 
 Command mirror_status_command() {
     return {
         .name = "mirror status",
-        .summary = "Show how far the copies are behind their source",
+        .summary = "Show the replication lag of mirror topics",
         .description =
-            "Asks both sites, and compares the last records of each copy with the source. No "
-            "mirror has to run.\nExit code 1 if something cannot be copied.",
-        .options = with_sites({}),
-        .examples = {{"dlog mirror status --from east --to west", "A line for each topic"},
+            "Queries both clusters and compares the last records of each mirror topic with the "
+            "source. The mirror\nneed not be running. Exits with 1 if anything cannot be copied.",
+        .options = with_cluster_options({}),
+        .examples = {{"dlog mirror status --from east --to west", "Show the lag per topic"},
                      {"dlog mirror status --from east --to west --json | jq .lag",
-                      "The records that the copies lack"}},
+                      "Print the total lag in records"}},
     };
 }
 
-Command mirror_takeover_command() {
+Command mirror_failover_command() {
     const Options own = {
         {.name = "quiet-ms",
          .value_name = "N",
-         .documentation = "Apache Kafka cannot be fenced. Its topics must not grow for this long.",
+         .documentation =
+             "Apache Kafka cannot be fenced, so its topics must be idle for this long.",
          .default_value = "5000"},
         {.name = "force",
-         .documentation =
-             "Take over without the source, and without the records that only it has."},
-        {.name = "yes", .documentation = "With --force: do not ask."}};
+         .documentation = "Fail over without the source, losing unreplicated records."},
+        {.name = "yes", .documentation = "With --force, skip confirmation."}};
     return {
-        .name = "mirror takeover",
-        .summary = "Let the second site take over",
+        .name = "mirror failover",
+        .summary = "Fail over to the target cluster",
         .description =
-            "Stops the producers at the source, copies the last records and offsets, and opens the "
-            "copies for\nproducers. Nothing is lost. If it is interrupted, run it again.",
-        .options = with_sites({copy_options(), own}),
-        .examples = {{"dlog mirror takeover --from east --to west",
-                      "Clients go to west afterwards"},
-                     {"dlog mirror takeover --to west --force", "If east is gone"}},
+            "Fences producers on the source, copies the remaining records and offsets, and makes "
+            "the mirror\ntopics writable. No data is lost. If the command is interrupted, run it "
+            "again.",
+        .options = with_cluster_options({copy_options(), own}),
+        .examples = {{"dlog mirror failover --from east --to west",
+                      "Run a planned failover to west"},
+                     {"dlog mirror failover --to west --force", "Fail over after losing east"}},
     };
 }
 
-Command mirror_return_command() {
+Command mirror_failback_command() {
     const Options own = {
         {.name = "save",
-         .documentation = "If a topic has records that only the target has: save them in a topic "
-                          "beside it, delete it at the target, and copy it anew."}};
+         .documentation = "If a topic has records that exist only on the target, save them to a "
+                          "separate topic, then delete the topic there and copy it again."}};
     return {
-        .name = "mirror return",
-        .summary = "Let the old site follow the one that has taken over",
+        .name = "mirror failback",
+        .summary = "Mirror back to the former source cluster after a failover",
         .description =
-            "--from is the site that leads now. The topics at --to become copies, and go on from "
-            "where they are, as\nwith `dlog mirror`. If one has records that --from lacks, the "
-            "command counts them and changes nothing.",
-        .options = with_sites({own, copy_options(), follow_options()}),
-        .examples = {{"dlog mirror return --from west --to east", "When east is back"},
-                     {"dlog mirror return --from west --to east --save",
-                      "If both sites have taken records"}},
+            "--from is the active cluster. The topics on --to become mirror topics and resume from "
+            "their current\noffsets, as with `dlog mirror`. If a topic has records that --from "
+            "lacks, the command reports their\ncount and changes nothing.",
+        .options = with_cluster_options({own, copy_options(), follow_options()}),
+        .examples = {{"dlog mirror failback --from west --to east", "Resynchronize east from west"},
+                     {"dlog mirror failback --from west --to east --save",
+                      "Resynchronize after both clusters accepted writes"}},
     };
 }
 
 }  // namespace
 
 std::vector<Command> mirror_commands() {
-    return {mirror_command(), mirror_status_command(), mirror_takeover_command(),
-            mirror_return_command()};
+    return {mirror_command(), mirror_status_command(), mirror_failover_command(),
+            mirror_failback_command()};
 }
 
 }  // namespace dlog::cli

@@ -2,7 +2,9 @@
 
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <cstdio>
+#include <set>
 
 #include "cli/command.h"
 #include "cli/program/help.h"
@@ -25,8 +27,7 @@ std::string refused(const Words& words) {
     return invocation.error().message;
 }
 
-/// Whether `program` (a shell) finds the script's syntax right; true as well when the shell is not
-/// installed.
+/// Returns true if `shell` accepts the script's syntax, or if that shell is not installed.
 bool shell_accepts(const std::string& shell, const std::string& script) {
     if (std::system(("command -v " + shell + " >/dev/null 2>&1").c_str()) != 0) return true;
     std::FILE* pipe = ::popen((shell + " -n /dev/stdin").c_str(), "w");
@@ -96,7 +97,7 @@ TEST_CASE("errors name what was meant") {
     CHECK(refused({"--data-dri", "x"}) == "unknown option --data-dri; did you mean --data-dir?");
     CHECK(refused({"bench", "consume"}) == "`dlog bench consume` needs TOPIC: the topic to read");
     CHECK(refused({"bench", "consume", "a", "b"}) ==
-          "`dlog bench consume` does not know what to do with \"b\"");
+          "`dlog bench consume` got an unexpected argument \"b\"");
     CHECK(refused({"consume", "a", "--count"}) == "--count needs a value: --count N");
     CHECK(refused({"produce", "a", "--acks", "2"}) == "--acks must be one of 0|1|all, not \"2\"");
     CHECK(refused({"produce", "a", "--quiet=yes"}) == "--quiet takes no value");
@@ -126,8 +127,25 @@ TEST_CASE("every command has a summary, examples that parse, and help that names
             CHECK(help.find(option.name) != std::string::npos);
             CHECK(!option.documentation.empty());
         }
-        CHECK(program_help({}).find("\n  " + command.name + "  ") != std::string::npos);
+        CHECK(program_help(kAllCommands).contains("\n  " + command.name + "  "));
     }
+}
+
+TEST_CASE("the overview fits on one screen, and names every command under one subject") {
+    const std::string overview = program_help({});
+    CHECK(std::ranges::count(overview, '\n') < 24);
+    std::set<std::string> first_words;
+    for (const Command& command : commands())
+        first_words.insert(command.name.substr(0, command.name.find(' ')));
+    for (const std::string& word : first_words)
+        CHECK_MESSAGE(
+            (overview.contains(' ' + word + ',') || overview.contains(", " + word + '\n')), word);
+}
+
+TEST_CASE("a renamed command is still found by its earlier name") {
+    CHECK(parsed({"cluster", "rescue", "--dry-run"}).command->name == "cluster recover");
+    CHECK(parsed({"mirror", "takeover", "--to", "west"}).command->name == "mirror failover");
+    CHECK(parsed({"help", "mirror", "return"}).command->name == "mirror failback");
 }
 
 TEST_CASE("no command has two options of one name or letter") {

@@ -1,4 +1,4 @@
-// The commands that get and check receipts.
+// Definitions of the commands that get receipts and verify logs.
 #include "cli/program/command_parts.h"
 
 namespace dlog::cli {
@@ -9,142 +9,135 @@ Option keys_option() {
     return {.name = "keys",
             .value_name = "FILE",
             .documentation =
-                "All keys that the log has had, as a node tells them at "
-                "/v1/proofs/TOPIC/PARTITION/keys, from a source that you trust."};
+                "The log's key history, as served at /v1/proofs/TOPIC/PARTITION/keys, from a "
+                "trusted source."};
 }
 
 Command prove_command() {
     const Option output{.name = "output",
                         .letter = 'o',
                         .value_name = "FILE",
-                        .documentation = "Where the receipt goes."};
+                        .documentation = "Write the receipt to this file."};
     return {.name = "prove",
-            .summary = "Get the receipt of a record",
+            .summary = "Get a receipt (inclusion proof) for a record",
             .description =
-                "The topic has to be made with verification=true. A receipt proves that the "
-                "record is in the\nlog; `dlog verify` checks it without a node, for ever.",
+                "The topic must have been created with verification=true. A receipt proves that "
+                "the record is in the\nlog. It never expires, and `dlog verify` checks it offline.",
             .arguments = {{.name = "RECORD", .documentation = "TOPIC:PARTITION@OFFSET"}},
             .options = {output, bootstrap_option(), timeout_option()},
-            .examples = {{"dlog prove orders:0@17 -o order.receipt", "The receipt of a record"}}};
+            .examples = {{"dlog prove orders:0@17 -o order.receipt", "Save a record's receipt"}}};
 }
 
 Command notarize_command() {
-    return {
-        .name = "notarize",
-        .summary = "Prove that a file exists now",
-        .description =
-            "Writes the file's BLAKE3 hash to a verified topic and gets the receipt. The "
-            "file itself stays\nwhere it is.",
-        .arguments = {{.name = "FILE", .documentation = "any file"}},
-        .options = {{.name = "output",
-                     .letter = 'o',
-                     .value_name = "RECEIPT",
-                     .documentation = "Where the receipt goes; FILE.receipt if it is not given."},
-                    {.name = "topic",
-                     .value_name = "TOPIC",
-                     .documentation = "Where the hash goes. The topic is made if it is not there.",
-                     .default_value = "notary"},
-                    bootstrap_option(),
-                    timeout_option()},
-        .examples = {{"dlog notarize contract.pdf", "The receipt is contract.pdf.receipt"}}};
+    return {.name = "notarize",
+            .summary = "Get a receipt that proves a file exists now",
+            .description =
+                "Writes the file's BLAKE3 hash to a verified topic and gets a receipt. The file is "
+                "not uploaded.",
+            .arguments = {{.name = "FILE", .documentation = "the file to hash"}},
+            .options = {{.name = "output",
+                         .letter = 'o',
+                         .value_name = "RECEIPT",
+                         .documentation = "Write the receipt to this file. Default: FILE.receipt."},
+                        {.name = "topic",
+                         .value_name = "TOPIC",
+                         .documentation = "The topic for the hash. It is created if missing.",
+                         .default_value = "notary"},
+                        bootstrap_option(),
+                        timeout_option()},
+            .examples = {{"dlog notarize contract.pdf", "Write contract.pdf.receipt"}}};
 }
 
 Command verify_command() {
-    return {.name = "verify",
-            .summary = "Check a receipt, without a node",
-            .description =
-                "Exits with 0 if the receipt proves its record. With FILE, also that the "
-                "record has this\nfile's hash, or the file as its value.",
-            .arguments = {{.name = "RECEIPT", .documentation = "what prove or notarize wrote"},
-                          {.name = "FILE",
-                           .documentation = "what the receipt is to be about",
-                           .is_required = false}},
-            .options = {{.name = "key",
-                         .value_name = "KEY",
-                         .documentation =
-                             "The log's key, if you have it from elsewhere. Without it the "
-                             "one in the receipt counts, which anybody could have made. "
-                             "If you name keys of nodes too, more than half of these nodes must "
-                             "have countersigned.",
-                         .is_repeated = true},
-                        keys_option()},
-            .examples = {{"dlog verify contract.pdf.receipt contract.pdf", "Is it this file?"}}};
+    return {
+        .name = "verify",
+        .summary = "Verify a receipt offline",
+        .description =
+            "Exits with 0 if the receipt proves its record. With FILE, the record must also "
+            "contain the file's\nhash or contents.",
+        .arguments = {{.name = "RECEIPT", .documentation = "a receipt from prove or notarize"},
+                      {.name = "FILE",
+                       .documentation = "the file to check against the receipt",
+                       .is_required = false}},
+        .options = {{.name = "key",
+                     .value_name = "KEY",
+                     .documentation =
+                         "The log's trusted public key. The default is the key in the receipt, "
+                         "which anyone could have generated. If you also give node keys, a "
+                         "majority of those nodes must have countersigned.",
+                     .is_repeated = true},
+                    keys_option()},
+        .examples = {{"dlog verify contract.pdf.receipt contract.pdf", "Verify a notarized file"}}};
 }
 
 Command audit_command() {
     return {.name = "audit",
-            .summary = "Check from outside that a log has only grown",
+            .summary = "Verify independently that a log is append-only",
             .description =
-                "Remembers what the log has signed, and checks at each visit that it "
-                "continues that, that all\nnodes say the same, and that the records are "
-                "those that were signed. Exits with 1 if the log\nhas lied, with 3 if it "
-                "does not answer.",
+                "Stores the log's signed checkpoint. Each run checks that the log extends it, that "
+                "all nodes agree,\nand that the records match what was signed. Exits with 1 if "
+                "verification fails, or with 3 if the log\nis unreachable.",
             .arguments = {{.name = "LOG",
                            .documentation =
-                               "http://HOST:PORT/v1/proofs/TOPIC/PARTITION, of one node or "
-                               "several; or a folder with the files of a node that has stopped, a "
-                               "copy or a backup",
+                               "http://HOST:PORT/v1/proofs/TOPIC/PARTITION on one or more nodes; "
+                               "or a stopped node's data directory, a copy of it, or a backup",
                            .is_repeated = true}},
             .options = {{.name = "key",
                          .value_name = "KEY",
-                         .documentation =
-                             "The log's key, from a source that you trust. Without it the first "
-                             "one seen counts, and no other afterwards. Nodes' keys as for "
-                             "`dlog verify`.",
+                         .documentation = "The log's trusted public key. By default, the first key "
+                                          "seen is pinned. Node keys work as in `dlog verify`.",
                          .is_repeated = true},
                         keys_option(),
                         {.name = "state",
                          .value_name = "DIR",
-                         .documentation = "What the auditor remembers.",
+                         .documentation = "The auditor's state directory.",
                          .default_value = "audit"},
                         {.name = "receipt",
                          .value_name = "FILE",
-                         .documentation = "The receipt of a record that the folder must have too.",
+                         .documentation = "A receipt whose record must be in the directory.",
                          .is_repeated = true},
                         {.name = "records",
-                         .documentation = "Read and hash the records too.",
+                         .documentation = "Also read and hash the records.",
                          .is_on_by_default = true},
                         {.name = "again",
                          .value_name = "SHARE",
-                         .documentation = "Which records of earlier audits are read again: the "
-                                          "newest and an eighth of the others, or all.",
+                         .documentation = "Which audited records to reread: some (the newest and "
+                                          "an eighth of the rest) or all.",
                          .default_value = "some",
                          .choices = "some|all"},
                         json_option()},
             .examples = {
                 {"dlog audit http://127.0.0.1:9644/v1/proofs/orders/0",
-                 "Once a day, from another machine"},
-                {"dlog audit /backup/dlog --receipt order.receipt", "A backup, without a node"}}};
+                 "Run daily from another machine"},
+                {"dlog audit /backup/dlog --receipt order.receipt", "Audit a backup offline"}}};
 }
 
 Command witness_command() {
     return {.name = "witness",
-            .summary = "Sign the checkpoints of logs that only grow",
+            .summary = "Run a witness that cosigns log checkpoints",
             .description =
-                "A witness for clusters of others (c2sp.org/tlog-witness): their nodes name "
-                "it in proofs.witnesses.\nIt remembers the last checkpoint of each log, and "
-                "never signs one that does not continue it.",
+                "Implements c2sp.org/tlog-witness for clusters that list it in proofs.witnesses. "
+                "It stores each log's\nlast checkpoint and signs only checkpoints that extend it.",
             .options = {{.name = "listen",
                          .value_name = "HOST:PORT",
-                         .documentation = "Where it answers.",
+                         .documentation = "The address to listen on.",
                          .default_value = "127.0.0.1:9645"},
                         {.name = "key",
                          .value_name = "KEY",
-                         .documentation =
-                             "The key of a log, or of a cluster with all its logs, that it "
-                             "follows. It goes on to later keys by itself.",
+                         .documentation = "The public key of a log or cluster to witness. Key "
+                                          "rotations are followed automatically.",
                          .is_repeated = true},
                         keys_option(),
                         {.name = "name",
                          .value_name = "NAME",
-                         .documentation = "The name of its own key, when that is made at the first "
-                                          "start. Default: the address."},
+                         .documentation = "The name of the witness's key, which is generated at "
+                                          "first start. Default: the address."},
                         {.name = "state",
                          .value_name = "DIR",
-                         .documentation = "What it remembers, and its own key.",
+                         .documentation = "The directory for the witness's state and key.",
                          .default_value = "witness"}},
-            .examples = {
-                {"dlog witness --key \"$(cat payments.key)\"", "On a machine of somebody else"}}};
+            .examples = {{"dlog witness --key \"$(cat payments.key)\"",
+                          "Run on an independent party's machine"}}};
 }
 
 }  // namespace

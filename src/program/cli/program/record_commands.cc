@@ -1,18 +1,18 @@
-// Commands that write, read and measure.
+// Definitions of the commands that produce, consume, benchmark and monitor.
 #include "cli/program/command_parts.h"
 
 namespace dlog::cli {
 
 namespace {
 
-// How records are sent, for `produce`, `bench produce` and `bench e2e`.
+// Producer options shared by `produce`, `bench produce` and `bench e2e`.
 
 Option acks_option() {
     return {.name = "acks",
             .value_name = "0|1|all",
             .documentation =
-                "Which acknowledgement to wait for: none (0), that of the leader "
-                "(1), or that of enough replicas (all).",
+                "The acknowledgement to wait for: none (0), the leader (1), or a quorum of "
+                "replicas (all).",
             .default_value = "all",
             .choices = "0|1|all"};
 }
@@ -21,14 +21,14 @@ Option compression_option() {
     return {.name = "compression",
             .letter = 'z',
             .value_name = "CODEC",
-            .documentation = "none, gzip, snappy, lz4 or zstd.",
+            .documentation = "The compression codec.",
             .default_value = "none",
             .choices = "none|gzip|snappy|lz4|zstd"};
 }
 
 Option idempotent_option() {
     return {.name = "idempotent",
-            .documentation = "Number the batches so that a retry cannot write one twice.",
+            .documentation = "Use idempotent writes, so that retries cannot create duplicates.",
             .is_on_by_default = true};
 }
 
@@ -37,7 +37,7 @@ std::vector<Option> produce_options() {
         {.name = "key-separator",
          .letter = 'K',
          .value_name = "TEXT",
-         .documentation = "A line is KEY, this text, VALUE. Lines without it have no key."},
+         .documentation = "Split each line into key and value at TEXT. Other lines have no key."},
         {.name = "null-marker",
          .value_name = "TEXT",
          .documentation = "A key, value or header value that is exactly this text is written as "
@@ -45,21 +45,20 @@ std::vector<Option> produce_options() {
         {.name = "partition",
          .letter = 'p',
          .value_name = "N",
-         .documentation =
-             "Write to this partition. Otherwise the key decides, as in Kafka's Java client; "
-             "records without a key go to one partition for each batch."},
+         .documentation = "Write to this partition. By default, keys are partitioned as in Kafka's "
+                          "Java client, and each batch of keyless records goes to one partition."},
         {.name = "header",
          .letter = 'H',
          .value_name = "NAME=VALUE",
-         .documentation = "A header for every record; may be given several times.",
+         .documentation = "Add a header to every record. Repeatable.",
          .is_repeated = true},
         acks_option(),
         compression_option(),
         idempotent_option(),
         {.name = "transactional-id",
          .value_name = "ID",
-         .documentation = "Write in a transaction under this name: readers of committed "
-                          "records see all lines, or none if this command fails."},
+         .documentation = "Write in a transaction with this id. read_committed consumers see all "
+                          "records, or none if the command fails."},
         {.name = "transaction-records",
          .value_name = "N",
          .documentation = "Commit after every N records, not only at the end."},
@@ -71,8 +70,7 @@ std::vector<Option> produce_options() {
          .documentation = "Show progress even when standard error is not a terminal."},
         {.name = "quiet", .letter = 'q', .documentation = "Show neither progress nor the summary."},
         {.name = "json",
-         .documentation =
-             "Print at the end, as JSON, how many records were written and how many failed."},
+         .documentation = "Print the counts of written and failed records as JSON."},
         bootstrap_option(),
         timeout_option()};
 }
@@ -80,33 +78,32 @@ std::vector<Option> produce_options() {
 Command produce_command() {
     return {
         .name = "produce",
-        .summary = "Write lines of standard input or of files to a topic",
+        .summary = "Write records from standard input or files to a topic",
         .description =
-            "Each line becomes a record. On a terminal a progress line shows count and rate, "
-            "unless the records\nare typed there; Ctrl-D ends those.",
+            "Each line becomes a record. On a terminal, a progress line shows the count and rate "
+            "unless you are\ntyping the records. Press Ctrl-D to end typed input.",
         .arguments = {{.name = "TOPIC", .documentation = "the topic to write to"},
                       {.name = "FILE",
                        .documentation = "files to read instead of standard input",
                        .is_required = false,
                        .is_repeated = true}},
         .options = produce_options(),
-        .examples = {{"echo hello | dlog produce greetings", "One record"},
+        .examples = {{"echo hello | dlog produce greetings", "Write one record"},
                      {"dlog produce orders orders.txt --key-separator :",
-                      "A file of key:value lines"},
+                      "Write a file of key:value lines"},
                      {"echo 'ann:NULL' | dlog produce users -K : --null-marker NULL",
-                      "A tombstone: compaction removes what has the key ann"},
+                      "Write a tombstone for the key ann"},
                      {"dlog produce orders orders.txt --transactional-id import",
-                      "All lines of the file or none, for those who read committed records"},
-                     {"dlog produce logs -z zstd --acks 1 < app.log", "Compressed"}},
+                      "Write a file in one transaction"},
+                     {"dlog produce logs -z zstd --acks 1 < app.log", "Compress with zstd"}},
     };
 }
 
 std::vector<Option> consume_options() {
     return {{.name = "pattern",
              .value_name = "REGEX",
-             .documentation = "Read the topics whose whole names match this regular "
-                              "expression, instead of TOPIC. With --group new topics "
-                              "join in."},
+             .documentation = "Read topics whose full name matches this regular expression, "
+                              "instead of TOPIC. With --group, new topics are included."},
             {.name = "group",
              .letter = 'g',
              .value_name = "GROUP",
@@ -114,29 +111,27 @@ std::vector<Option> consume_options() {
             {.name = "from",
              .letter = 'f',
              .value_name = "WHERE",
-             .documentation = "beginning, end, end-N, an offset or a time. With --group only for "
-                              "partitions of which the group has committed nothing.",
+             .documentation = "beginning, end, end-N, an offset or a time. With --group, applies "
+                              "only to partitions without a committed offset.",
              .default_value = "beginning"},
             {.name = "partition",
              .letter = 'p',
              .value_name = "N",
-             .documentation = "Only this partition of the topic; may be given several "
-                              "times.",
+             .documentation = "Read only this partition. Repeatable.",
              .is_repeated = true},
             {.name = "isolation",
              .value_name = "LEVEL",
-             .documentation = "Which records of transactions to read: all "
-                              "(read_uncommitted), or only those of committed ones "
-                              "(read_committed), up to the first that is still open.",
+             .documentation = "The isolation level. read_committed skips aborted records and stops "
+                              "at the first open transaction.",
              .default_value = "read_uncommitted",
              .choices = "read_uncommitted|read_committed"},
             {.name = "format",
              .value_name = "TEXT",
-             .documentation = "How a record is printed.",
+             .documentation = "The output format of a record.",
              .default_value = "%v\\n"},
             {.name = "null-marker",
              .value_name = "TEXT",
-             .documentation = "Print this for a key or value that is null."},
+             .documentation = "Print this for a null key or value."},
             {.name = "follow",
              .letter = 'F',
              .documentation = "Wait for new records instead of stopping at the end."},
@@ -154,37 +149,31 @@ std::vector<Option> consume_options() {
 Command consume_command() {
     return {
         .name = "consume",
-        .summary = "Print the records of topics",
+        .summary = "Read records from topics",
         .description =
-            "Without --follow it stops where the topics ended when it began.\n"
-            "With --group it reads as a member of that consumer group: members share the "
-            "partitions, each goes on\nwhere the group has committed, and what was printed is "
-            "committed every second and at the end. Ctrl-C\nleaves the group.\n"
-            "--from says where to begin:\n"
-            "  beginning   the oldest record that is kept\n"
-            "  end         only what is written from now on (with --follow)\n"
-            "  end-N       the last N records of each partition\n"
-            "  N           offset N\n"
-            "  TIME        the first record at or after a time: 2026-11-22T20:00:00Z, 2026-11-22, "
-            "or\n"
-            "              relative to now: -90s, -15m, -1h, -7d\n"
-            "--format is text in which these stand for parts of the record:\n"
-            "  %t topic  %p partition  %o offset  %k key  %v value  %T timestamp in ms  %h "
-            "headers\n"
-            "  %K key's size  %V value's size  %% a percent sign  \\n \\t \\r \\0 \\\\ \\xNN",
+            "Without --follow, stops at the end offsets that the topics had when the command "
+            "started.\nWith --group, joins that consumer group and resumes from its committed "
+            "offsets. Offsets of printed\nrecords are committed every second and on exit. Ctrl-C "
+            "leaves the group.\n--from sets the start position:\n  beginning   the oldest retained "
+            "record\n  end         only new records (with --follow)\n  end-N       the last N "
+            "records of each partition\n  N           offset N\n  TIME        the first record at "
+            "or after a time: 2026-11-22T20:00:00Z, 2026-11-22, or\n              relative to now: "
+            "-90s, -15m, -1h, -7d\n--format supports these placeholders:\n  %t topic  %p partition "
+            " %o offset  %k key  %v value  %T timestamp in ms  %h headers\n  %K key size  %V value "
+            "size  %% a percent sign  \\n \\t \\r \\0 \\\\ \\xNN",
         .arguments = {{.name = "TOPIC",
                        .documentation = "the topics to read",
                        .is_required = false,
                        .is_repeated = true}},
         .options = consume_options(),
-        .examples = {{"dlog consume orders", "Everything that is there, then stop"},
-                     {"dlog consume orders --from end --follow", "What comes from now on"},
+        .examples = {{"dlog consume orders", "Read all existing records and exit"},
+                     {"dlog consume orders --from end --follow", "Read only new records"},
                      {"dlog consume orders payments --group billing --follow",
-                      "As one of the group's members; start it twice to share the partitions"},
+                      "Join a group; run it twice to share the partitions"},
                      {"dlog consume --pattern 'logs-.*' --from end-10",
-                      "The latest of many topics"},
+                      "Read the latest records of matching topics"},
                      {"dlog consume orders --from -1h --format '%T %p/%o %k=%v\\n'",
-                      "The last hour, with keys and places"}},
+                      "Read the last hour, with keys and offsets"}},
     };
 }
 
@@ -216,7 +205,7 @@ std::vector<Option> bench_sending(std::string size, std::string rate, std::strin
             compression_option(),
             {.name = "batch-size",
              .value_name = "BYTES",
-             .documentation = "A batch of this size is sent at once.",
+             .documentation = "Send a batch as soon as it reaches this size.",
              .default_value = "262144"},
             {.name = "linger-ms",
              .value_name = "N",
@@ -232,79 +221,80 @@ void append(std::vector<Option>& options, std::vector<Option> more) {
 Command bench_produce_command() {
     Command command{
         .name = "bench produce",
-        .summary = "Measure how fast records are written",
+        .summary = "Measure producer throughput and latency",
         .description =
-            "Writes the same records at every run. Each second, and at the end, it shows the "
-            "throughput and the\nlatency: the time from when a record was due until it was "
-            "acknowledged. MB are 10^6 bytes of keys and\nvalues.",
+            "Writes the same records on every run, and reports throughput and latency every second "
+            "and at the\nend. Latency runs from a record's scheduled send time to its "
+            "acknowledgement. One MB is 10^6 bytes\nof keys and values.",
         .arguments = {{.name = "TOPIC",
                        .documentation = "the topic to write to; created if it does not exist"}},
-        .options = {bench_records("1000000", "How many records to write.")},
-        .examples = {{"dlog bench produce load --size 100", "As fast as it goes"},
+        .options = {bench_records("1000000", "The number of records to write.")},
+        .examples = {{"dlog bench produce load --size 100", "Measure maximum throughput"},
                      {"dlog bench produce load -n 60000 --rate 1000 --linger-ms 0",
-                      "Latency at a thousand records a second"},
+                      "Measure latency at 1,000 records per second"},
                      {"dlog bench produce load -z zstd --compressible 50 --partitions 8 --json",
-                      "Compressed, to eight partitions, for a program"}}};
-    append(command.options,
-           bench_sending("1000", "Records a second; 0: as many as possible.", "5"));
-    append(command.options,
-           {{.name = "partitions",
-             .value_name = "N",
-             .documentation = "How many partitions the topic gets if it is created.",
-             .default_value = "1"},
-            {.name = "partition",
-             .letter = 'p',
-             .value_name = "N",
-             .documentation = "Write to this partition only."},
-            {.name = "key-count",
-             .value_name = "N",
-             .documentation = "How many different keys the records have; 0: no keys.",
-             .default_value = "0"},
-            {.name = "compressible",
-             .value_name = "PERCENT",
-             .documentation = "How much of each value repeats one byte; the rest is random.",
-             .default_value = "0"},
-            {.name = "seed",
-             .value_name = "N",
-             .documentation = "Seed of the random records.",
-             .default_value = "1"},
-            bench_quiet(),
-            json_option(),
-            bootstrap_option(),
-            timeout_option()});
+                      "Write compressed records to 8 partitions"}}};
+    append(command.options, bench_sending("1000", "Records per second; 0 is unlimited.", "5"));
+    append(
+        command.options,
+        {{.name = "partitions",
+          .value_name = "N",
+          .documentation = "The number of partitions, if the topic is created.",
+          .default_value = "1"},
+         {.name = "partition",
+          .letter = 'p',
+          .value_name = "N",
+          .documentation = "Write to this partition only."},
+         {.name = "key-count",
+          .value_name = "N",
+          .documentation = "The number of distinct keys; 0 for no keys.",
+          .default_value = "0"},
+         {.name = "compressible",
+          .value_name = "PERCENT",
+          .documentation = "The share of each value that is a repeated byte; the rest is random.",
+          .default_value = "0"},
+         {.name = "seed",
+          .value_name = "N",
+          .documentation = "The random seed for the records.",
+          .default_value = "1"},
+         bench_quiet(),
+         json_option(),
+         bootstrap_option(),
+         timeout_option()});
     return command;
 }
 
 Command bench_consume_command() {
     return {
         .name = "bench consume",
-        .summary = "Measure how fast records are read",
+        .summary = "Measure consumer throughput",
         .description =
-            "Reads a topic from its beginning up to the end that it has when the command starts, "
-            "checks every batch\nand counts the records. MB are 10^6 bytes of keys and values.",
+            "Reads a topic from the beginning to its current end, validates every batch and counts "
+            "the records.\nOne MB is 10^6 bytes of keys and values.",
         .arguments = {{.name = "TOPIC", .documentation = "the topic to read"}},
         .options = {bench_records("", "Stop after this many records."), bench_quiet(),
                     json_option(), bootstrap_option(), timeout_option()},
-        .examples = {{"dlog bench consume load", "Everything that is there"},
-                     {"dlog bench consume load -n 1000000 --json", "A million, for a program"}},
+        .examples = {{"dlog bench consume load", "Read the whole topic"},
+                     {"dlog bench consume load -n 1000000 --json", "Read a million records"}},
     };
 }
 
 Command bench_e2e_command() {
     Command command{
         .name = "bench e2e",
-        .summary = "Measure how long a record takes from producer to consumer",
+        .summary = "Measure end-to-end latency from producer to consumer",
         .description =
-            "Writes to one partition and reads from it in the same process. Without --rate it "
-            "sends a record as soon\nas the previous one has arrived. The latency is the time from "
-            "when a record was due until the consumer\nhas it.",
+            "Writes to and reads from one partition in the same process. Without --rate, each "
+            "record is sent when\nthe previous one arrives. Latency runs from a record's scheduled "
+            "send time to its delivery.",
         .arguments = {{.name = "TOPIC",
                        .documentation = "the topic to write to; created if it does not exist"}},
-        .options = {bench_records("10000", "How many records to send.")},
-        .examples = {{"dlog bench e2e latency", "One record at a time"},
+        .options = {bench_records("10000", "The number of records to send.")},
+        .examples = {{"dlog bench e2e latency", "Send one record at a time"},
                      {"dlog bench e2e latency --rate 1000 --acks 1 -n 60000",
-                      "A thousand a second for a minute"}}};
-    append(command.options, bench_sending("100", "Records a second; 0: one at a time.", "0"));
+                      "Send 1,000 records per second for a minute"}}};
+    append(command.options,
+           bench_sending("100", "Records per second; 0 sends one at a time.", "0"));
     append(command.options, {{.name = "partition",
                               .letter = 'p',
                               .value_name = "N",
@@ -320,62 +310,61 @@ Command bench_e2e_command() {
 Command forget_command() {
     return {
         .name = "forget",
-        .summary = "Make the values of a key unreadable for ever",
+        .summary = "Make a key's values permanently unreadable (crypto-shredding)",
         .description =
-            "Destroys the key by which these values are encrypted, on every node. The topic has to "
-            "be made with\nencryption=per-key. Its records stay, without their values: readers "
-            "find deletions. What is written\nwith the same key afterwards is readable.",
+            "Destroys the encryption key of these values on every node. The topic must have been "
+            "created with\nencryption=per-key. The records remain, and consumers read them as "
+            "tombstones. Values written later\nwith the same record key are readable.",
         .arguments = {{.name = "TOPIC", .documentation = "the topic"}},
         .options = {{.name = "key",
                      .letter = 'k',
                      .value_name = "KEY",
-                     .documentation = "The key of the records; may be given several times.",
+                     .documentation = "The record key. Repeatable.",
                      .is_repeated = true},
                     {.name = "keys-from",
                      .value_name = "FILE",
-                     .documentation = "A file of keys, one a line; - is standard input."},
+                     .documentation = "A file with one key per line; - is standard input."},
                     json_option(),
                     bootstrap_option(),
                     timeout_option()},
-        .examples = {{"dlog forget orders --key ann", "Ann wants to be forgotten"},
+        .examples = {{"dlog forget orders --key ann", "Erase Ann's data"},
                      {"dlog forget orders --keys-from gone.txt",
-                      "Many keys at once, which is faster"}},
+                      "Erase many keys in one run, which is faster"}},
     };
 }
 
 Command top_command() {
     return {
         .name = "top",
-        .summary = "Watch nodes, topics, groups and requests",
+        .summary = "Monitor nodes, topics, groups and requests",
         .description =
-            "On a terminal it is a live screen: q quits, ? shows the other keys. Elsewhere it "
-            "prints the tables anew\nat each look. Rates are those between two looks:\n  records/s "
-            " records written, by the ends of the logs\n  in/s       bytes written: a node's by "
-            "its metrics, a topic's by how its files grew\n  out/s      bytes read, by a node's "
-            "metrics\n  read/s     records that consumer groups committed\n  lag/s      how fast a "
-            "group falls behind (above 0) or catches up (below 0)\nFor in/s, out/s and cpu of "
-            "nodes, and for latencies of requests, give --http.",
+            "On a terminal, shows a live screen: q quits and ? lists the other keys. Otherwise, "
+            "prints the tables\nat each refresh. Rates are measured between two refreshes:\n  "
+            "records/s  records written, from log end offsets\n  in/s       bytes written, from a "
+            "node's metrics or the growth of a topic's files\n  out/s      bytes read, from a "
+            "node's metrics\n  read/s     records committed by consumer groups\n  lag/s      "
+            "change in consumer group lag; negative when the group is catching up\nThe in/s, out/s "
+            "and cpu columns of nodes, and request latencies, require --http.",
         .options = {{.name = "interval",
                      .letter = 'i',
                      .value_name = "SECONDS",
-                     .documentation = "The time between two looks.",
+                     .documentation = "The refresh interval.",
                      .default_value = "1"},
                     {.name = "iterations",
                      .letter = 'n',
                      .value_name = "N",
-                     .documentation = "Stop after this many looks; 0: never.",
+                     .documentation = "Exit after N refreshes; 0 is unlimited.",
                      .default_value = "0"},
                     {.name = "http",
                      .value_name = "[ID=]HOST:PORT",
-                     .documentation =
-                         "Where a node answers /metrics (--http of `dlog serve`); may be given "
-                         "several times, with the node's ID if there are several nodes.",
+                     .documentation = "A node's /metrics address (--http of `dlog serve`). With "
+                                      "several nodes, repeat it and give each node's ID.",
                      .is_repeated = true},
-                    {.name = "json", .documentation = "Print a JSON object at each look."},
+                    {.name = "json", .documentation = "Print a JSON object per refresh."},
                     bootstrap_option(),
                     timeout_option()},
-        .examples = {{"dlog top --http 127.0.0.1:9644", "Every second, until q"},
-                     {"dlog top -n 1 --json", "One look, as JSON"}},
+        .examples = {{"dlog top --http 127.0.0.1:9644", "Refresh every second"},
+                     {"dlog top -n 1 --json", "Print one JSON report"}},
     };
 }
 

@@ -117,26 +117,26 @@ int dump(const Invocation& invocation) {
 }
 
 int check(const Invocation& invocation) {
-    const std::string& folder = invocation.arguments.front();
-    const std::string owner = server::pid_of_running_node(folder);
+    const std::string& dir = invocation.arguments.front();
+    const std::string owner = server::pid_of_running_node(dir);
     if (!owner.empty()) {
-        return tell(kFailed, "a node (process " + owner + ") is using " + folder +
-                                 ": stop it before its files are checked");
+        return tell(kFailed, "a node (process " + owner + ") is using " + dir +
+                                 ": stop it before checking its files");
     }
-    const auto report = check_folder(folder);
+    const auto report = check_dir(dir);
     if (!report) return tell(kFailed, report.error());
     const bool is_quiet = invocation.is_on("quiet");
     const std::string text =
         invocation.is_on("json") ? check_json(*report, is_quiet) : check_text(*report, is_quiet);
     static_cast<void>(write_out(text));
-    return report->has_damage() ? kFailed : kOk;
+    return report->has_corruption() ? kFailed : kOk;
 }
 
 int completion(const Invocation& invocation) {
     const auto script = completion_script(invocation.arguments.front());
     if (!script) {
         return tell(kUsage, "no completion for \"" + invocation.arguments.front() +
-                                "\"; there is one for bash, zsh and fish");
+                                "\"; supported shells are bash, zsh and fish");
     }
     return write_out(*script) ? kOk : kFailed;
 }
@@ -168,7 +168,7 @@ constexpr CommandHandler kHandlers[] = {
     {"cluster upgrade", cluster_upgrade},
     {"cluster balance", cluster_balance},
     {"cluster loss", cluster_loss},
-    {"cluster rescue", cluster_rescue},
+    {"cluster recover", cluster_recover},
     {"cluster secret", cluster_secret},
     {"cluster rotate-key", rotate_key},
     {"witness", witness},
@@ -237,8 +237,8 @@ constexpr CommandHandler kHandlers[] = {
     {"backup prune", backup_prune},
     {"mirror", mirror_follow},
     {"mirror status", mirror_status},
-    {"mirror takeover", mirror_takeover},
-    {"mirror return", mirror_return},
+    {"mirror failover", mirror_failover},
+    {"mirror failback", mirror_failback},
     {"top", top},
     {"alerts check", alerts_check},
     {"log dump", dump},
@@ -257,7 +257,7 @@ int run(std::span<const std::string> words, std::string_view commit) {
         const UsageError& error = invocation.error();
         const std::string help =
             error.command == nullptr ? "dlog help" : "dlog help " + error.command->name;
-        return tell(kUsage, printable(error.message) + "\n  `" + help + "` says more");
+        return tell(kUsage, printable(error.message) + "\n  `" + help + "` shows the usage");
     }
     switch (invocation->kind) {
         case Invocation::Kind::kVersion:
@@ -275,7 +275,7 @@ int run(std::span<const std::string> words, std::string_view commit) {
     for (const CommandHandler& handler : kHandlers) {
         if (handler.command == invocation->command->name) return handler.run(*invocation);
     }
-    return tell(kFailed, "the command has no body");
+    return tell(kFailed, "internal error: the command has no handler");
 }
 
 }  // namespace dlog::cli

@@ -1,4 +1,4 @@
-// The commands that ask topics as tables, and that change their shape.
+// Definitions of the `sql` and `schema` commands.
 #include "cli/program/command_parts.h"
 
 namespace dlog::cli {
@@ -6,33 +6,33 @@ namespace dlog::cli {
 namespace {
 
 Argument schema_file() {
-    return {.name = "FILE", .documentation = "Two schemas and a mapping; see docs/migration.md."};
+    return {.name = "FILE", .documentation = "two schemas and a mapping; see docs/migration.md"};
 }
 
 Command schema_check_command() {
     return {.name = "schema check",
-            .summary = "Prove that an old schema lives on in a new one",
+            .summary = "Prove that a schema migration preserves the old schema",
             .description =
-                "Reads a file with two schemas and says of each equation of the old one whether it "
-                "holds in the new,\nand whether the old rows can be computed back. Needs no node.",
+                "Reads two schemas and reports whether each equation of the old schema holds in "
+                "the new one, and\nwhether the old rows can be reconstructed. No node is required.",
             .arguments = {schema_file()},
             .options = {json_option()},
-            .examples = {{"dlog schema check shop.schema", "Proves it, or names the line"}}};
+            .examples = {{"dlog schema check shop.schema", "Check a migration file"}}};
 }
 
 Command schema_migrate_command() {
     return {.name = "schema migrate",
-            .summary = "Make the tables of an old schema views of the new ones",
+            .summary = "Define an old schema's tables as views over the new tables",
             .description =
-                "Checks the file as `dlog schema check` does. Whoever asks for an old table in SQL "
-                "then gets its rows\nfrom the new ones.",
+                "Checks the file as `dlog schema check` does. SQL queries on an old table then "
+                "read from the new\ntables.",
             .arguments = {schema_file()},
             .options = {{.name = "print",
-                         .documentation = "Only print the statements that make the views in one "
-                                          "session. Needs no node."},
+                         .documentation = "Only print the statements that create the views in one "
+                                          "session. No node is required."},
                         bootstrap_option(),
                         timeout_option()},
-            .examples = {{"dlog schema migrate shop.schema", "The old tables are views now"}}};
+            .examples = {{"dlog schema migrate shop.schema", "Create the views"}}};
 }
 
 }  // namespace
@@ -42,38 +42,37 @@ std::vector<Command> sql_commands() {
         schema_check_command(),
         schema_migrate_command(),
         {.name = "sql",
-         .summary = "Ask topics as tables, in SQL",
-         .description =
-             "Without --command and --file, and on a terminal, it is a shell: statements end with "
-             "a semicolon,\nTab completes names, \\d lists topics, \\? shows the rest. Otherwise "
-             "statements come from standard\ninput. Any PostgreSQL client can ask as well: see "
-             "docs/sql.md.",
+         .summary = "Run SQL statements",
+         .description = "Without --command or --file, reads statements from standard input, or "
+                        "starts a shell on a terminal.\nIn the shell, statements end with a "
+                        "semicolon, Tab completes names, \\d lists topics and \\? shows\nhelp. "
+                        "PostgreSQL clients can also connect: see docs/sql.md.",
          .options = {{.name = "command",
                       .letter = 'c',
                       .value_name = "SQL",
-                      .documentation = "Run this and end; may be given several times.",
+                      .documentation = "Run this SQL and exit. Repeatable.",
                       .is_repeated = true},
                      {.name = "file",
                       .letter = 'f',
                       .value_name = "FILE",
-                      .documentation = "Run the statements in this file and end.",
+                      .documentation = "Run the statements in this file and exit.",
                       .is_repeated = true},
                      {.name = "format",
                       .value_name = "FORMAT",
-                      .documentation = "How rows are printed. With parquet and arrow, the rows of "
-                                       "the last statement are a file.",
+                      .documentation = "The output format. parquet and arrow output the last "
+                                       "statement's result as a file.",
                       .default_value = "table",
                       .choices = "table|expanded|csv|json|parquet|arrow"},
                      bootstrap_option(),
                      statement_timeout_option()},
-         .examples = {{"dlog sql", "The shell"},
-                      {"dlog sql -c \"SELECT count(*) FROM orders\"", "One question"},
+         .examples = {{"dlog sql", "Start the interactive shell"},
+                      {"dlog sql -c \"SELECT count(*) FROM orders\"", "Run one query"},
                       {"dlog sql -c \"FROM orders LIMIT 10\" --format json",
-                       "Rows for programs, an object a line"},
+                       "Print one JSON object per row"},
                       {"dlog sql -c \"FROM orders\" --format parquet > orders.parquet",
-                       "A file for pandas, Polars, Spark and others"},
+                       "Export for pandas, Polars or Spark"},
                       {"dlog sql -c \"COPY orders FROM 'orders.parquet'\"",
-                       "Import a file of this machine"}}},
+                       "Import a local file"}}},
         sparql_command(),
         facts_import_command(),
     };

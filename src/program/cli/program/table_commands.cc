@@ -1,4 +1,4 @@
-// The command that builds and reads table files.
+// Definitions of the commands that build and read table files.
 #include "cli/program/command_parts.h"
 
 namespace dlog::cli {
@@ -17,16 +17,16 @@ std::vector<Argument> keeper_arguments() {
 std::vector<Option> keeper_options() {
     return {{.name = "builder",
              .value_name = "NAME",
-             .documentation = "The kind of perfect hash function. A new file gets pthash, which "
-                              "answers fastest; recsplit is the smallest.",
+             .documentation = "The perfect hash algorithm. New files default to pthash, which has "
+                              "the fastest lookups; recsplit is the smallest.",
              .choices = "pthash|bbhash|recsplit|chd|bdz"},
             {.name = "secret",
              .value_name = "HEX",
-             .documentation = "Hash the keys with these 32 digits instead of random ones: builds "
-                              "of one topic at the same offsets then have the same checksum."},
+             .documentation = "Hash keys with this 32-digit secret instead of a random one, so "
+                              "that builds of a topic at the same offsets have the same checksum."},
             {.name = "threads",
              .value_name = "N",
-             .documentation = "Build with so many threads, instead of one for each core."},
+             .documentation = "The number of threads. Default: one per CPU core."},
             json_option(),
             bootstrap_option(),
             timeout_option()};
@@ -37,40 +37,40 @@ std::vector<Option> keeper_options() {
 std::vector<Command> table_commands() {
     return {
         {.name = "table build",
-         .summary = "Write the latest value of each key into a file that programs map",
-         .description = "The file appears when it is complete. Programs that read an earlier one "
-                        "go on with the new one.",
+         .summary = "Build a memory-mappable file with each key's latest value",
+         .description =
+             "The file is replaced atomically. Readers of the previous file switch to the new one.",
          .arguments = keeper_arguments(),
          .options = keeper_options(),
-         .examples = {{"dlog table build users users.tbl", "The topic as it is now"}}},
+         .examples = {{"dlog table build users users.tbl", "Snapshot a topic"}}},
         {.name = "table follow",
          .summary = "Keep a table file up to date",
-         .description = "Builds the file if it is missing, and adds each change of the topic. Runs "
-                        "until Ctrl-C.\nIf another process does that already, this one waits to "
-                        "take over.",
+         .description = "Builds the file if it is missing, then applies each change from the topic "
+                        "until Ctrl-C.\nIf another process is already updating the file, this one "
+                        "waits as a standby.",
          .arguments = keeper_arguments(),
          .options = keeper_options(),
-         .examples = {{"dlog table follow users users.tbl", "One for all programs of a machine"}}},
+         .examples = {{"dlog table follow users users.tbl", "Run once per machine"}}},
         {.name = "table get",
          .summary = "Print the values of keys from a table file",
-         .description = "Needs no node. Several keys are printed as lines of key, tab and "
-                        "value.\nPut -- before keys that begin with a dash.",
+         .description = "No node is required. With several keys, prints one tab-separated key and "
+                        "value per line.\nPut -- before keys that start with a dash.",
          .arguments = {file_argument(),
                        {.name = "KEY", .documentation = "the key as text", .is_repeated = true}},
          .options = {json_option()},
-         .examples = {{"dlog table get users.tbl 42", "One value"}}},
+         .examples = {{"dlog table get users.tbl 42", "Look up one key"}}},
         {.name = "table info",
-         .summary = "Show what a table file has, and how far it has followed its topic",
+         .summary = "Show a table file's statistics and topic offsets",
          .description = "",
          .arguments = {file_argument()},
          .options = {json_option()},
-         .examples = {{"dlog table info users.tbl", "Is it up to date?"}}},
+         .examples = {{"dlog table info users.tbl", "Check whether the file is current"}}},
         {.name = "table verify",
          .summary = "Check every byte of a table file",
-         .description = "Look-ups check only the bytes that they read.",
+         .description = "Lookups verify only the bytes that they read.",
          .arguments = {file_argument()},
          .options = {},
-         .examples = {{"dlog table verify users.tbl", "After it was copied"}}},
+         .examples = {{"dlog table verify users.tbl", "Verify a copied file"}}},
     };
 }
 

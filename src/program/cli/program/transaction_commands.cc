@@ -1,4 +1,4 @@
-// `txn`.
+// Definitions of the `txn` commands.
 #include "cli/program/command_parts.h"
 
 namespace dlog::cli {
@@ -11,56 +11,54 @@ Command txn_list_command() {
         .summary = "List transactional ids and the state of their last transaction",
         .options = {{.name = "state",
                      .value_name = "STATE",
-                     .documentation =
-                         "Only those in this state: Empty, Ongoing, PrepareCommit, PrepareAbort, "
-                         "CompleteCommit or CompleteAbort; may be given several times.",
+                     .documentation = "List only this state: Empty, Ongoing, PrepareCommit, "
+                                      "PrepareAbort, CompleteCommit or CompleteAbort. Repeatable.",
                      .is_repeated = true},
                     {.name = "producer-id",
                      .value_name = "N",
-                     .documentation =
-                         "Only that of the producer with this number; may be given several times.",
+                     .documentation = "List only this producer id. Repeatable.",
                      .is_repeated = true},
                     {.name = "open-for-ms",
                      .value_name = "N",
-                     .documentation = "Only transactions that are open for longer."},
+                     .documentation = "List only transactions open for longer than this."},
                     json_option(),
                     bootstrap_option(),
                     timeout_option()},
-        .examples = {{"dlog txn list", "All ids"},
+        .examples = {{"dlog txn list", "List all transactional ids"},
                      {"dlog txn list --state Ongoing --open-for-ms 60000",
-                      "Open for more than a minute"}},
+                      "List transactions open for over a minute"}},
     };
 }
 
 Command txn_describe_command() {
     return {
         .name = "txn describe",
-        .summary = "Show a transaction: its producer, its age, its partitions",
+        .summary = "Show a transaction's producer, age and partitions",
         .arguments = {{.name = "ID", .documentation = "transactional ids", .is_repeated = true}},
         .options = {json_option(), bootstrap_option(), timeout_option()},
-        .examples = {{"dlog txn describe billing", "What the producer called billing is doing"}},
+        .examples = {{"dlog txn describe billing", "Describe the transactional id billing"}},
     };
 }
 
 Command txn_find_hanging_command() {
     return {
         .name = "txn find-hanging",
-        .summary = "Find open transactions that nobody will end",
+        .summary = "Find hanging transactions",
         .description =
-            "Readers of committed records wait at such a transaction. It is open in a partition, "
-            "but its coordinator\nno longer knows of it. `dlog txn abort` ends it.",
+            "A hanging transaction is open in a partition but unknown to its coordinator, and "
+            "blocks\nread_committed consumers. Use `dlog txn abort` to end it.",
         .arguments = {{.name = "TOPIC",
-                       .documentation = "the topic to search; all without it",
+                       .documentation = "the topic to search; all by default",
                        .is_required = false}},
         .options = {{.name = "quiet-for-ms",
                      .value_name = "N",
-                     .documentation = "Only those that were not written to for so long. By default "
-                                      "that is the longest timeout that brokers allow.",
+                     .documentation = "List only transactions idle for this long. The default is "
+                                      "the brokers' maximum transaction timeout.",
                      .default_value = "900000"},
                     json_option(),
                     bootstrap_option(),
                     timeout_option()},
-        .examples = {{"dlog txn find-hanging orders", "When readers of orders do not move on"}},
+        .examples = {{"dlog txn find-hanging orders", "Run if consumers of orders are stuck"}},
     };
 }
 
@@ -69,27 +67,27 @@ Command txn_abort_command() {
         .name = "txn abort",
         .summary = "Abort a transaction",
         .description =
-            "By its transactional id: the producer of that name can write no more, and has to be "
-            "started anew.\nBy its place: for a transaction that hangs, without a word to its "
-            "producer.",
+            "With a transactional id, the producer is fenced and must be restarted.\nWith --topic, "
+            "--partition and --start-offset, a hanging transaction is aborted without notifying "
+            "its\nproducer.",
         .arguments = {{.name = "ID",
                        .documentation = "the transactional id",
                        .is_required = false}},
         .options = {{.name = "topic",
                      .value_name = "TOPIC",
-                     .documentation = "Where the transaction hangs."},
+                     .documentation = "The topic of the hanging transaction."},
                     {.name = "partition",
                      .letter = 'p',
                      .value_name = "N",
                      .documentation = "The partition of the topic."},
                     {.name = "start-offset",
                      .value_name = "N",
-                     .documentation = "The offset at which the transaction begins there."},
+                     .documentation = "The transaction's first offset in the partition."},
                     bootstrap_option(),
                     timeout_option()},
-        .examples = {{"dlog txn abort billing", "What the producer called billing has open"},
+        .examples = {{"dlog txn abort billing", "Abort billing's open transaction"},
                      {"dlog txn abort --topic orders --partition 0 --start-offset 4711",
-                      "One that `dlog txn find-hanging` showed"}},
+                      "Abort a hanging transaction"}},
     };
 }
 

@@ -1,4 +1,4 @@
-// The commands about views.
+// Definitions of the `view` commands.
 #include "cli/program/command_parts.h"
 
 namespace dlog::cli {
@@ -10,23 +10,23 @@ Command view_list_command() {
         .name = "view list",
         .summary = "List views and continuous queries, with their state and lag",
         .options = {json_option(), bootstrap_option(), timeout_option()},
-        .examples = {{"dlog view list", "A line for each"},
+        .examples = {{"dlog view list", "List all views"},
                      {"dlog view list --json | jq '.[] | select(.state == \"broken\")'",
-                      "Those that have stopped, and why"}},
+                      "List failed views and their errors"}},
     };
 }
 
 Command view_describe_command() {
     return {
         .name = "view describe",
-        .summary = "Show how a view is refreshed, how far behind it is, or why it has stopped",
+        .summary = "Show a view's refresh mode, lag and errors",
         .description =
-            "The lag counts the offsets of the inputs that the view has not read. It is up to two "
-            "seconds old.\nSQL creates and drops views: CREATE MATERIALIZED VIEW totals AS SELECT "
-            "...",
+            "The lag is the number of input offsets that the view has not read; it may be two "
+            "seconds stale.\nUse SQL to create and drop views: CREATE MATERIALIZED VIEW totals AS "
+            "SELECT ...",
         .arguments = {{.name = "NAME", .documentation = "a view or a continuous query"}},
         .options = {json_option(), bootstrap_option(), timeout_option()},
-        .examples = {{"dlog view describe totals", "The view called totals"}},
+        .examples = {{"dlog view describe totals", "Describe the view totals"}},
     };
 }
 

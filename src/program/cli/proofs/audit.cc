@@ -1,7 +1,6 @@
 #include "cli/proofs/audit.h"
 
 #include <algorithm>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -18,11 +17,11 @@
 #include "cli/proofs/state_files.h"
 #include "cli/proofs/trust.h"
 #include "cli/session.h"
+#include "http/client.h"
 #include "port/entropy.h"
 #include "port/net.h"
 #include "proof/keys.h"
 #include "reactor/reactor.h"
-#include "server/http_get.h"
 
 namespace dlog::cli {
 
@@ -31,12 +30,12 @@ namespace {
 constexpr Duration kTimeout = seconds(30);
 constexpr std::string_view kProofs = "/v1/proofs/";
 
-/// Where a node serves a log's proofs: "http://HOST:PORT/v1/proofs/TOPIC/PARTITION".
+/// The URL of a log's proofs on a node: "http://HOST:PORT/v1/proofs/TOPIC/PARTITION".
 struct LogAddress {
     port::Endpoint node;
     std::string path;  ///< ends with "/"
 
-    /// "TOPIC/PARTITION/"
+    /// Returns the end of the path, "TOPIC/PARTITION/".
     [[nodiscard]] std::string log() const {
         return path.substr(path.find(kProofs) + kProofs.size());
     }
@@ -46,7 +45,7 @@ AuditInput<LogAddress> parse_address(std::string_view text) {
     constexpr std::string_view kScheme = "http://";
     const auto refused = [&] {
         return unexpected(printable(text) +
-                          " is neither a folder that is there nor the address of a log, as in "
+                          " is neither an existing directory nor a log URL such as "
                           "http://HOST:PORT/v1/proofs/TOPIC/PARTITION");
     };
     if (!text.starts_with(kScheme)) return refused();
@@ -54,7 +53,7 @@ AuditInput<LogAddress> parse_address(std::string_view text) {
     const std::size_t slash = std::min(place.find('/'), place.size());
     LogAddress log{.path = std::string(place.substr(slash))};
     if (!port::parse_endpoint(place.substr(0, slash), log.node)) {
-        return unexpected("there is no HOST:PORT in " + printable(text));
+        return unexpected("missing HOST:PORT in " + printable(text));
     }
     if (!log.path.ends_with('/')) log.path += '/';
     if (!log.path.contains(kProofs)) return refused();
@@ -77,22 +76,25 @@ AuditInput<AuditPlan> audit_plan(const Invocation& invocation) {
         plan.nodes.push_back(std::move(node));
         if (plan.nodes.back().log() == plan.nodes.front().log()) continue;
         return unexpected(printable(text) +
-                          " is another log than the first one: several addresses name the nodes of "
-                          "one log, so audit each log by itself");
+                          " is a different log from the first: all URLs must name the same log, so "
+                          "audit each log separately");
     }
-    // The cluster's metadata holds secrets, so nodes tell only the hashes of its records.
+    // The cluster metadata contains secrets, so nodes serve only the hashes of its records.
     if (plan.nodes.front().path.ends_with("/__cluster_metadata/0/"))
         plan.reading.has_records = false;
     DLOG_TRY_ASSIGN(plan.trust, trust_of(invocation));
     return plan;
 }
 
-/// An auditor who brings no key believes the one that it sees first, and no other afterwards.
+/// Fetches the node's verification key. Without an explicit key, the auditor trusts the first key
+/// it sees and pins it (trust on first use).
 port::Task<AuditInput<proof::VerifierKey>> first_key(const Fetch* node) {
     auto text = co_await (*node)("key");
     if (!text) co_return unexpected(std::move(text).error());
     const auto key = proof::VerifierKey::parse(text->substr(0, text->find('\n')));
-    if (!key) co_return unexpected("the node tells no key: " + key.error().reason);
+    if (!key)
+        co_return unexpected("the node returned an invalid verification key: " +
+                             key.error().reason);
     co_return *key;
 }
 
@@ -100,7 +102,8 @@ port::Task<void> run_audit(const port::Ports* ports, AuditPlan* plan) {
     std::vector<Fetch> nodes;
     for (const LogAddress& node : plan->nodes) {
         nodes.emplace_back([ports, &node](std::string path) {
-            return server::http_get(ports, node.node, node.path + path, kTimeout);
+            return http::get_body(*ports, nullptr,
+                                  {.endpoint = node.node, .path = node.path + path}, kTimeout);
         });
     }
     if (plan->trust.logs.empty()) {
@@ -116,7 +119,7 @@ port::Task<void> run_audit(const port::Ports* ports, AuditPlan* plan) {
     plan->report = co_await audit_log(std::move(nodes), plan->trust, plan->reading, &plan->state);
 }
 
-/// Says "as signed" only of what was read at this visit.
+/// Summarizes the records verified. Only records read in this run are reported as verified.
 std::string text_of_reading(const AuditReport& report) {
     if (report.hashed + report.again == 0) return "No record was read";
     std::string text = std::to_string(report.hashed) + " new";
@@ -151,7 +154,7 @@ int print_audit_report(const AuditReport& report, bool is_json) {
 }  // namespace
 
 int audit(const Invocation& invocation) {
-    if (are_folders(invocation)) return audit_folders(invocation);
+    if (are_dirs(invocation)) return audit_dirs(invocation);
     auto plan = audit_plan(invocation);
     if (!plan) return tell(kUsage, plan.error());
     const StateFiles files(invocation.option("state"), plan->nodes.front().path);
@@ -175,13 +178,13 @@ int audit(const Invocation& invocation) {
     if (!plan->report) {
         AuditFailure failure = std::move(plan->report).error();
         if (failure.is_proven) {
-            // The log may look right at the next audit. This file still proves that it has lied.
-            const auto kept = files.keep_alarm(failure);
-            failure.text += kept ? "\n  what it has signed is in " + *kept : "\n  " + kept.error();
+            // Save the evidence, because the log may look consistent again at the next audit.
+            const auto kept = files.save_alarm(failure);
+            failure.text += kept ? "\n  the signed evidence is in " + *kept : "\n  " + kept.error();
         }
         return print_failure(failure, is_json);
     }
-    const auto saved = files.save(plan->state, key_under(plan->state.checkpoint, plan->trust));
+    const auto saved = files.save(plan->state, signing_key_of(plan->state.checkpoint, plan->trust));
     if (!saved) return tell(kFailed, saved.error());
     return print_audit_report(*plan->report, is_json);
 }

@@ -1,5 +1,5 @@
-/// `dlog audit`: checks from outside that a log has only grown, and that its records are those that
-/// were signed.
+/// `dlog audit` verifies externally that a log is append-only and that its records match the signed
+/// Merkle tree.
 #pragma once
 
 namespace dlog::cli {

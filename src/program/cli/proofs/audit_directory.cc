@@ -33,10 +33,10 @@ namespace {
 
 namespace fs = std::filesystem;
 
-/// The last parts of a log's origin, "TOPIC/PARTITION/ID", which are also those of its folder,
-/// "TOPIC/PARTITION-ID".
-std::string end_of_origin(const std::string& folder) {
-    const fs::path path = fs::absolute(folder).lexically_normal();
+/// Converts a directory name, "TOPIC/PARTITION-ID", to the end of the log's name in its signed
+/// checkpoints (its origin), "TOPIC/PARTITION/ID".
+std::string end_of_origin(const std::string& dir) {
+    const fs::path path = fs::absolute(dir).lexically_normal();
     const fs::path last = path.has_filename() ? path : path.parent_path();
     std::string name = last.filename();
     const std::size_t dash = name.find('-');
@@ -47,8 +47,8 @@ std::string end_of_origin(const std::string& folder) {
     return "/" + last.parent_path().filename().string() + "/" + name;
 }
 
-/// The folders of verified partitions at and below `folder`.
-AuditInput<std::vector<std::string>> partitions_in(const std::string& folder) {
+/// Finds the partition directories of verified topics in and under `dir`.
+AuditInput<std::vector<std::string>> partitions_in(const std::string& dir) {
     std::vector<std::string> found;
     const auto look = [&](const fs::path& path) {
         std::error_code error;
@@ -56,9 +56,9 @@ AuditInput<std::vector<std::string>> partitions_in(const std::string& folder) {
                               fs::exists(path / ledger::kSignedFile, error);
         if (has_tree) found.push_back(path.string());
     };
-    look(folder);
+    look(dir);
     std::error_code error;
-    fs::recursive_directory_iterator entry(folder, fs::directory_options::skip_permission_denied,
+    fs::recursive_directory_iterator entry(dir, fs::directory_options::skip_permission_denied,
                                            error);
     while (!error && entry != fs::recursive_directory_iterator()) {
         std::error_code ignored;
@@ -66,13 +66,13 @@ AuditInput<std::vector<std::string>> partitions_in(const std::string& folder) {
         entry.increment(error);
     }
     if (error) {
-        return unexpected("cannot read all of " + printable(folder) + ": " + error.message());
+        return unexpected("cannot read all of " + printable(dir) + ": " + error.message());
     }
     std::ranges::sort(found);
     return found;
 }
 
-/// A receipt that was checked.
+/// A verified receipt from the command line.
 struct GivenReceipt {
     std::string path;
     std::string origin;
@@ -104,7 +104,7 @@ AuditInput<GivenReceipt> read_receipt(const std::string& path, const proof::Trus
 /// The signed evidence that one partition is compared with.
 struct Known {
     std::string origin;
-    /// Leads from a trusted key of the log to later ones.
+    /// The key rotation chain from a trusted log key to its successors.
     std::optional<proof::KeyChain> chain;
     Evidence evidence;
 };
@@ -120,9 +120,9 @@ Audited<void> add_checkpoint(Known& known, const std::string& note, const proof:
     }
     const std::string& origin = opened->checkpoint.origin;
     if (!known.origin.empty() && known.origin != origin) {
-        return lied(source + " is of another log, " + printable(origin) + ", and not of " +
-                        printable(known.origin) + ": other files were put in their place",
-                    {note});
+        return tampered(source + " belongs to the log " + printable(origin) + ", not " +
+                            printable(known.origin) + ": the files were replaced",
+                        {note});
     }
     known.origin = origin;
     known.evidence.hashing = opened->checkpoint.hashing;
@@ -131,7 +131,7 @@ Audited<void> add_checkpoint(Known& known, const std::string& note, const proof:
     return {};
 }
 
-/// The path below which nodes serve the log's proofs, which names the auditor's files.
+/// Returns the URL path of the log's proofs, which is also used to name the audit state files.
 std::string path_of(std::string_view end_of_origin) {
     return "/v1/proofs" + std::string(end_of_origin.substr(0, end_of_origin.rfind('/') + 1));
 }
@@ -140,9 +140,9 @@ std::unexpected<AuditFailure> unclear(std::string text) {
     return std::unexpected(AuditFailure{.text = std::move(text)});
 }
 
-class FolderAudit {
+class DirectoryAudit {
   public:
-    explicit FolderAudit(const Invocation& invocation)
+    explicit DirectoryAudit(const Invocation& invocation)
         : is_json_(invocation.is_on("json")), state_(invocation.option("state")) {}
 
     AuditInput<void> prepare(const Invocation& invocation) {
@@ -154,35 +154,36 @@ class FolderAudit {
         return {};
     }
 
-    int run(const std::string& folder) {
-        const Audited<FileReport> report = audit(folder);
+    int run(const std::string& dir) {
+        const Audited<FileReport> report = audit(dir);
         if (!report) {
             AuditFailure failure = report.error();
-            failure.text = printable(folder) + ": " + failure.text;
+            failure.text = printable(dir) + ": " + failure.text;
             return print_failure(failure, is_json_);
         }
-        return print(folder, *report);
+        return print(dir, *report);
     }
 
-    /// Reports the receipts whose logs were in none of the folders.
+    /// Reports receipts whose logs were not found in any directory.
     int finish(int exit_code) const {
         for (const GivenReceipt& receipt : receipts_) {
             if (receipt.is_used) continue;
-            exit_code = tell(kFailed, "the receipt " + printable(receipt.path) + " is of the log " +
-                                          printable(receipt.origin) + ", which is not here");
+            exit_code =
+                tell(kFailed, "the receipt " + printable(receipt.path) + " belongs to the log " +
+                                  printable(receipt.origin) + ", which was not found");
         }
         return exit_code;
     }
 
   private:
-    Audited<FileReport> audit(const std::string& folder) {
+    Audited<FileReport> audit(const std::string& dir) {
         Known known;
-        const std::string end = end_of_origin(folder);
-        DLOG_TRY(add_signed_file(known, folder));
+        const std::string end = end_of_origin(dir);
+        DLOG_TRY(add_signed_file(known, dir));
         if (!known.origin.empty() && !end.empty() && !known.origin.ends_with(end)) {
-            return lied("these are the files of another log, " + printable(known.origin));
+            return tampered("the files belong to another log, " + printable(known.origin));
         }
-        // An origin begins with the cluster's id, which is in no folder's name.
+        // A log's signed name (origin) starts with the cluster id, which the directory name lacks.
         const std::size_t slash = std::min(known.origin.find('/'), known.origin.size());
         DLOG_TRY(add_state(known, known.origin.empty() ? end : known.origin.substr(slash)));
         for (GivenReceipt& receipt : receipts_) {
@@ -196,11 +197,11 @@ class FolderAudit {
         }
         if (known.evidence.trees.empty()) {
             return unclear(
-                "nothing that the log has signed is there to compare it with; --receipt names a "
-                "receipt, and --state an auditor's folder");
+                "no signed checkpoint to compare with; use --receipt with a receipt, or --state "
+                "with an audit state directory");
         }
         origin_ = known.origin;
-        auto leaves = StoredLeaves::open(folder, known.evidence.hashing);
+        auto leaves = StoredLeaves::open(dir, known.evidence.hashing);
         if (!leaves) return unclear(std::move(leaves).error());
         const auto now = [] {
             return Instant{std::chrono::steady_clock::now().time_since_epoch().count()};
@@ -208,26 +209,26 @@ class FolderAudit {
         Progress progress(isatty(STDERR_FILENO) != 0, now(), leaves->total_bytes());
         std::uint64_t records = 0;
         std::uint64_t bytes = 0;
-        auto report = audit_files(folder, *std::move(leaves), std::move(known.evidence),
+        auto report = audit_files(dir, *std::move(leaves), std::move(known.evidence),
                                   [&](std::uint64_t records_so_far, std::uint64_t bytes_so_far) {
                                       records = records_so_far;
                                       bytes = bytes_so_far;
                                       progress.update(now(), records, bytes);
                                   });
-        // This ends the line of the progress, also after a failure.
+        // Finish the progress line, even after a failure.
         progress.finish(now(), records, bytes);
         return report;
     }
 
-    Audited<void> add_signed_file(Known& known, const std::string& folder) {
-        const std::string path = folder + "/" + ledger::kSignedFile;
+    Audited<void> add_signed_file(Known& known, const std::string& dir) {
+        const std::string path = dir + "/" + ledger::kSignedFile;
         std::error_code error;
         if (!fs::exists(path, error) && !error) return {};
         const auto text = read_text(path);
         if (!text) return unclear(text.error());
         if (text->empty()) return {};
         const auto file = ledger::parse_signed_file(*text);
-        if (!file) return lied(printable(path) + " is damaged: " + file.error());
+        if (!file) return tampered(printable(path) + " is corrupt: " + file.error());
         proof::Trust trust = trust_;
         if (trust.logs.empty()) {
             for (const proof::VerifierKey& key : file->keys) {
@@ -255,32 +256,32 @@ class FolderAudit {
         return add_checkpoint(known, state->checkpoint, trust, "the last audit in " + state_);
     }
 
-    int print(const std::string& folder, const FileReport& report) const {
+    int print(const std::string& dir, const FileReport& report) const {
         std::string text;
         if (is_json_) {
-            std::vector<std::string> damaged;
-            for (const std::string& file : report.damaged_hashes) {
-                damaged.push_back(json_string(file));
+            std::vector<std::string> corrupt;
+            for (const std::string& file : report.corrupt_hashes) {
+                corrupt.push_back(json_string(file));
             }
             text = json_object({{"ok", "true"},
-                                {"folder", json_string(folder)},
+                                {"folder", json_string(dir)},
                                 {"log", json_string(origin_)},
                                 {"records", std::to_string(report.size)},
                                 {"signed", std::to_string(report.signed_size)},
                                 {"hashed", std::to_string(report.hashed)},
                                 {"deleted", std::to_string(report.deleted)},
                                 {"root", json_string(proof::text_of(report.root))},
-                                {"damaged_hashes", json_array(damaged)}});
+                                {"damaged_hashes", json_array(corrupt)}});
         } else {
             text = printable(origin_) + " has " + std::to_string(report.size) + " records here. " +
-                   std::to_string(report.signed_size) +
-                   " are covered by a signature, and are as signed";
+                   std::to_string(report.signed_size) + " are signed and verified";
             if (report.deleted > 0) {
-                text += "; of " + std::to_string(report.deleted) + " only the hashes are left";
+                text += "; " + std::to_string(report.deleted) +
+                        " were deleted, and only their hashes remain";
             }
             text += ".";
-            for (const std::string& file : report.damaged_hashes) {
-                text += "\n  " + file + " is damaged; a node makes it anew when it starts";
+            for (const std::string& file : report.corrupt_hashes) {
+                text += "\n  " + file + " is corrupt; the node rebuilds it at startup";
             }
         }
         return write_out(text + "\n") ? kOk : kFailed;
@@ -295,30 +296,31 @@ class FolderAudit {
 
 }  // namespace
 
-bool are_folders(const Invocation& invocation) {
+bool are_dirs(const Invocation& invocation) {
     std::error_code error;
     return fs::is_directory(invocation.arguments.front(), error);
 }
 
-int audit_folders(const Invocation& invocation) {
-    FolderAudit audit(invocation);
+int audit_dirs(const Invocation& invocation) {
+    DirectoryAudit audit(invocation);
     if (const auto prepared = audit.prepare(invocation); !prepared) {
         return tell(kFailed, prepared.error());
     }
     int exit_code = kOk;
     for (const std::string& argument : invocation.arguments) {
-        const auto folders = partitions_in(argument);
-        if (!folders) {
-            exit_code = tell(kFailed, folders.error());
+        const auto dirs = partitions_in(argument);
+        if (!dirs) {
+            exit_code = tell(kFailed, dirs.error());
             continue;
         }
-        if (folders->empty()) {
-            exit_code = tell(kFailed,
-                             "there is no partition of a verified topic in " + printable(argument));
+        if (dirs->empty()) {
+            exit_code =
+                tell(kFailed, "no partition of a verified topic found in " + printable(argument));
         }
-        for (const std::string& folder : *folders) {
-            const int result = audit.run(folder);
-            // A proven fault decides the exit code, even if other folders could not be checked.
+        for (const std::string& dir : *dirs) {
+            const int result = audit.run(dir);
+            // Proven tampering determines the exit code, even if other directories could not be
+            // checked.
             if (result == kFailed || exit_code == kOk) exit_code = result;
         }
     }

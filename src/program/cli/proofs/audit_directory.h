@@ -1,4 +1,4 @@
-/// `dlog audit FOLDER` checks the files of a stopped node, a copy or a backup.
+/// `dlog audit DIR` checks the files of a stopped node, a copy of them, or a backup.
 #pragma once
 
 #include <expected>
@@ -14,12 +14,12 @@ struct Invocation;
 template <class T>
 using AuditInput = std::expected<T, std::string>;
 
-/// True if the command's arguments are folders and no addresses.
-[[nodiscard]] bool are_folders(const Invocation& invocation);
+/// Whether the command's arguments are directories rather than URLs.
+[[nodiscard]] bool are_dirs(const Invocation& invocation);
 
-int audit_folders(const Invocation& invocation);
+int audit_dirs(const Invocation& invocation);
 
-/// Says why an audit failed, and returns the exit code.
+/// Prints why an audit failed, and returns the exit code.
 int print_failure(const AuditFailure& failure, bool is_json);
 
 }  // namespace dlog::cli

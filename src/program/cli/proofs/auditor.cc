@@ -8,7 +8,7 @@
 #include "base/text.h"
 #include "cli/proofs/old_records.h"
 #include "leaves/batch_leaves.h"
-#include "proof/growth.h"
+#include "proof/consistency_proof.h"
 #include "proof/tiles.h"
 
 namespace dlog::cli {
@@ -22,13 +22,13 @@ std::unexpected<AuditFailure> silent(std::string text) {
     return std::unexpected(AuditFailure{.is_proven = false, .text = std::move(text)});
 }
 
-/// A wrong signature or proof is the log's fault. A checkpoint without a signature proves nothing.
+/// An invalid signature or proof is evidence of tampering. An unsigned checkpoint proves nothing.
 std::unexpected<AuditFailure> proof_failure(const proof::Error& error, std::string text) {
-    if (error.fault == proof::Fault::kForged) return lied(error.reason, {std::move(text)});
+    if (error.fault == proof::Fault::kForged) return tampered(error.reason, {std::move(text)});
     return silent(error.reason);
 }
 
-/// A checkpoint that was signed, and its note.
+/// A verified checkpoint and its signed note.
 struct Seen {
     proof::Checkpoint checkpoint;
     std::string note;
@@ -40,7 +40,7 @@ Audited<Seen> open_signed_note(std::string note, const proof::Trust& trust) {
     return Seen{opened->checkpoint, std::move(note)};
 }
 
-/// The node has to show that its tree begins with that of `older`.
+/// Fetches and verifies a consistency proof that the node's tree extends `older`.
 Task<Audited<Seen>> follow_growth(const Fetch* node, Seen older, const proof::Trust* trust) {
     const auto text = co_await (*node)("growth/" + std::to_string(older.checkpoint.tree.size));
     if (!text) co_return silent(text.error());
@@ -49,23 +49,24 @@ Task<Audited<Seen>> follow_growth(const Fetch* node, Seen older, const proof::Tr
     const auto newer = proof::verify_growth(older.checkpoint, *growth, *trust);
     if (newer) co_return Seen{newer->checkpoint, growth->checkpoint};
     if (newer.error().fault != proof::Fault::kForged) co_return silent(newer.error().reason);
-    co_return lied("the log does not continue what it has signed before: " + newer.error().reason,
-                   {older.note, growth->checkpoint});
+    co_return tampered(
+        "the log is inconsistent with an earlier signed checkpoint: " + newer.error().reason,
+        {older.note, growth->checkpoint});
 }
 
-/// Checks a node's newest checkpoint against the one that is known. If the node lags behind, one of
-/// the nodes has to prove that the log has grown from its checkpoint to the known one.
+/// Checks a node's latest checkpoint against the known one. If the node lags, some node must
+/// provide a consistency proof from its checkpoint to the known one.
 Task<Audited<Seen>> compare(const std::vector<Fetch>* nodes, const Fetch* node, Seen known,
                             const proof::Trust* trust) {
     auto note = co_await (*node)("checkpoint");
     if (!note) co_return silent(std::move(note).error());
     DLOG_CO_TRY_ASSIGN(const Seen own, open_signed_note(*std::move(note), *trust));
     if (own.checkpoint.origin != known.checkpoint.origin) {
-        co_return lied("this is another log, " + printable(own.checkpoint.origin) +
-                           ", and not the one before, " + printable(known.checkpoint.origin) +
-                           ": its topic was deleted and made again, or another put in its place; "
-                           "another --state begins anew",
-                       {known.note, own.note});
+        co_return tampered(
+            "this is another log, " + printable(own.checkpoint.origin) +
+                ", not the previously audited " + printable(known.checkpoint.origin) +
+                ": its topic was recreated or replaced; use a new --state to start over",
+            {known.note, own.note});
     }
     if (own.checkpoint.tree.size >= known.checkpoint.tree.size) {
         co_return co_await follow_growth(node, known, trust);
@@ -75,20 +76,21 @@ Task<Audited<Seen>> compare(const std::vector<Fetch>* nodes, const Fetch* node, 
         if (!shown && shown.error().is_proven) co_return std::unexpected(shown.error());
         if (shown && shown->checkpoint.tree.size >= known.checkpoint.tree.size) co_return known;
     }
-    co_return lied("the log has shrunk, from " + std::to_string(known.checkpoint.tree.size) +
-                       " records to " + std::to_string(own.checkpoint.tree.size),
-                   {known.note, own.note});
+    co_return tampered("the log has shrunk, from " + std::to_string(known.checkpoint.tree.size) +
+                           " records to " + std::to_string(own.checkpoint.tree.size),
+                       {known.note, own.note});
 }
 
-/// Hashes of records that were deleted are taken from the tree, whose root is signed: those from
-/// `from` up to `end` that lie in one tile.
+/// Fetches the leaf hashes of deleted records from the signed tree. Hashes are served in fixed-size
+/// blocks (tiles), so this returns only the part of [from, end) that is in the first block.
 Task<Audited<std::vector<Hash>>> take_leaves(const Fetch* node, std::uint64_t from,
                                              std::uint64_t end, std::uint64_t size) {
     const std::uint64_t index = from / proof::kTileHashes;
     const proof::TileId tile{.index = index, .hashes = proof::tile_hashes(0, index, size)};
     const auto bytes = co_await (*node)(proof::path_of(tile));
     if (!bytes) co_return silent(bytes.error());
-    if (bytes->size() != tile.hashes * sizeof(Hash)) co_return lied("a tile has another size");
+    if (bytes->size() != tile.hashes * sizeof(Hash))
+        co_return tampered("a Merkle tile has the wrong size");
     const std::uint64_t first = from % proof::kTileHashes;
     const std::uint64_t count = std::min<std::uint64_t>(end - from, tile.hashes - first);
     co_return proof::hashes_in(
@@ -104,7 +106,7 @@ class RecordReader {
           start_(
               static_cast<std::uint64_t>(checkpoint.log_start_offset.value_or(Offset{0}).value)) {}
 
-    /// The leaves of the records from `from` on, at least one and none from `end` on.
+    /// Returns the leaf hashes of a non-empty prefix of the records in [from, end).
     Task<Audited<std::vector<Hash>>> next(std::uint64_t from, std::uint64_t end) {
         leaves::BatchLeaves found;
         if (from < start_) {
@@ -114,7 +116,7 @@ class RecordReader {
             if (!bytes) co_return silent(bytes.error());
             auto batches = leaves::hash_batches(
                 as_bytes(*bytes), Offset(static_cast<std::int64_t>(from)), hasher_, scratch_);
-            if (!batches) co_return lied("its records are damaged: " + batches.error());
+            if (!batches) co_return tampered("the log's records are corrupt: " + batches.error());
             found = *std::move(batches);
             found.leaves.resize(std::min<std::uint64_t>(found.leaves.size(), end - from));
             hashed_ += found.leaves.size();
@@ -126,7 +128,8 @@ class RecordReader {
             deleted_ += found.leaves.size();
         }
         if (found.leaves.empty()) {
-            co_return silent("the node has no records from offset " + std::to_string(from) + " on");
+            co_return silent("the node returned no records from offset " + std::to_string(from) +
+                             " onward");
         }
         co_return std::move(found.leaves);
     }
@@ -136,15 +139,15 @@ class RecordReader {
 
   private:
     const Fetch* node_;
-    std::uint64_t size_;   ///< of the tree
-    std::uint64_t start_;  ///< earlier leaves were deleted
+    std::uint64_t size_;   ///< tree size
+    std::uint64_t start_;  ///< log start offset; earlier records were deleted
     proof::LeafHasher hasher_;
     record::ReaderScratch scratch_;
     std::uint64_t hashed_ = 0;
     std::uint64_t deleted_ = 0;
 };
 
-/// Reads what is new in the log, up to the checkpoint, and compares the roots.
+/// Hashes the new records up to the checkpoint, and compares the result with the signed root.
 Task<Audited<void>> hash_records(const Fetch* node, Seen seen, proof::Frontier* hashed,
                                  AuditReport* report) {
     const proof::TreeHead& tree = seen.checkpoint.tree;
@@ -156,9 +159,10 @@ Task<Audited<void>> hash_records(const Fetch* node, Seen seen, proof::Frontier* 
         grown.append(found);
     }
     if (grown.size() == tree.size && grown.root() != tree.root) {
-        co_return lied("the records are not those that were signed: their root differs at " +
-                           std::to_string(tree.size) + " records",
-                       {seen.note});
+        co_return tampered(
+            "the records are not those that were signed: the Merkle root differs at " +
+                std::to_string(tree.size) + " records",
+            {seen.note});
     }
     *hashed = std::move(grown);
     report->hashed = reader.hashed();
@@ -166,8 +170,8 @@ Task<Audited<void>> hash_records(const Fetch* node, Seen seen, proof::Frontier* 
     co_return {};
 }
 
-/// Checks that the signed tree has the block with this root. The node's hashes lead from one to the
-/// other, or the log is not what was signed.
+/// Verifies that the signed tree contains the block of records with this root hash. The inclusion
+/// proof is built from hashes that the node serves.
 Task<Audited<void>> check_block(const Fetch* node, const Seen* seen, proof::LeafRange block,
                                 Hash root) {
     constexpr proof::Hashing kHashing = proof::Hashing::kBlake3;
@@ -183,13 +187,13 @@ Task<Audited<void>> check_block(const Fetch* node, const Seen* seen, proof::Leaf
     const auto proof = proof::make_proof(kHashing, nodes, block, tree.size);
     if (!proof) co_return silent(proof.error().reason);
     if (proof::verify_part(kHashing, block, root, tree, *proof)) co_return {};
-    co_return lied("records were changed after they had been read: those at the offsets " +
-                       std::to_string(block.begin) + " to " + std::to_string(block.end - 1) +
-                       " are not the ones that were signed",
-                   {seen->note});
+    co_return tampered("records changed since an earlier audit: offsets " +
+                           std::to_string(block.begin) + " to " + std::to_string(block.end - 1) +
+                           " do not match the signed checkpoint",
+                       {seen->note});
 }
 
-/// Returns how many records the block still has.
+/// Re-reads and verifies one block. Returns the number of its records that have not been deleted.
 Task<Audited<std::uint64_t>> read_again(const Fetch* node, const Seen* seen,
                                         proof::LeafRange block) {
     RecordReader reader(node, seen->checkpoint);
@@ -203,8 +207,8 @@ Task<Audited<std::uint64_t>> read_again(const Fetch* node, const Seen* seen,
     co_return reader.hashed();
 }
 
-/// Reads blocks of old records again: a change of one that was read before shows in no other way
-/// while the node's hashes are what they were. Returns how many records these were.
+/// Re-reads blocks of old records, which is the only way to detect a modified record while the node
+/// still serves the original hashes. Returns the number of records read.
 Task<Audited<std::uint64_t>> read_all_again(const Fetch* node, const Seen* seen,
                                             std::vector<proof::LeafRange> blocks) {
     std::uint64_t count = 0;
@@ -215,8 +219,8 @@ Task<Audited<std::uint64_t>> read_all_again(const Fetch* node, const Seen* seen,
     co_return count;
 }
 
-/// A node that has found a record changed itself says so. Its word alone proves nothing.
-Task<bool> tells_of_change(const Fetch* node) {
+/// Whether the node reports that it has detected a modified record. The report alone is not proof.
+Task<bool> reports_change(const Fetch* node) {
     const auto told = co_await (*node)("changed");
     co_return told && *told == "yes\n";
 }
@@ -253,11 +257,12 @@ Task<Audited<AuditReport>> audit_log(std::vector<Fetch> nodes, proof::Trust trus
     if (answering.empty()) co_return silent(report.silent.front());
     report.origin = known->checkpoint.origin;
     report.size = known->checkpoint.tree.size;
-    // The log of checkpoints is for other programs, which hash its entries.
+    // Skip the records of the cluster's log of checkpoints: it uses another hash function, and
+    // external tools verify its entries.
     if (reading.has_records && known->checkpoint.hashing == proof::Hashing::kBlake3) {
         const std::uint64_t old_size = state->hashed.size();
         for (const Fetch* const node : answering) {
-            if (!co_await tells_of_change(node)) continue;
+            if (!co_await reports_change(node)) continue;
             DLOG_CO_TRY(co_await read_all_again(node, &*known, all_old_blocks(old_size)));
         }
         std::uint8_t parts_left = state->parts_left;

@@ -1,4 +1,4 @@
-/// Follows one log from outside: believes its signatures and its hashes, and nothing else.
+/// Audits one log externally, relying only on its signatures and hashes.
 #pragma once
 
 #include <cstdint>
@@ -14,57 +14,60 @@
 
 namespace dlog::cli {
 
-/// The auditor saves this after each audit, and begins the next one with it.
+/// The state that is saved after each audit and loaded by the next.
 struct AuditState {
-    std::string checkpoint;  ///< the last signed note; empty before the first visit
-    /// The tree of the records that it has hashed itself.
+    std::string checkpoint;  ///< the last signed checkpoint; empty before the first audit
+    /// The subtree roots needed to extend the Merkle tree of the records that the auditor has
+    /// hashed itself.
     proof::Frontier hashed{proof::Hashing::kBlake3};
-    /// The parts of the old records that are still to be read again: see `choose_old_blocks`.
+    /// A bitmask of the groups of old records that remain to be re-read; see `choose_old_blocks`.
     std::uint8_t parts_left = 0;
 };
 
 /// Selects the records that an audit reads. It always reads signatures and hashes.
 struct AuditReading {
-    bool has_records = true;  ///< the records that it has not seen yet, and some old ones
+    bool has_records = true;  ///< read all new records and a sample of old ones
     bool has_all_old = false;
-    /// Random: decides which old records are read again.
+    /// A random number that selects the old records to re-read.
     std::uint64_t chance = 0;
 };
 
 struct AuditReport {
     std::string origin;
-    std::uint64_t size = 0;      ///< of the tree, in records
-    std::uint64_t old_size = 0;  ///< at the visit before
-    std::uint64_t hashed = 0;    ///< records that were read and hashed at this visit
-    std::uint64_t deleted = 0;   ///< that were not there any more, only their hashes
-    std::uint64_t again = 0;     ///< old records that were read and hashed once more
-    /// Nodes that did not answer, with the reason.
+    std::uint64_t size = 0;      ///< tree size, in records
+    std::uint64_t old_size = 0;  ///< tree size at the previous audit
+    std::uint64_t hashed = 0;    ///< new records read and hashed in this audit
+    std::uint64_t deleted = 0;   ///< deleted records, of which only the hashes remain
+    std::uint64_t again = 0;     ///< old records that were re-read and re-hashed
+    /// An error message for each node that did not respond.
     std::vector<std::string> silent;
 };
 
-/// Why an audit ended.
+/// The reason an audit failed.
 struct AuditFailure {
-    /// The log has lied. Otherwise it did not answer, or not as a log does.
+    /// True if tampering is proven. Otherwise the audit was inconclusive, for example after a
+    /// missing or malformed response.
     bool is_proven = false;
-    std::string text;  ///< a sentence without its full stop
-    /// The signed checkpoints that prove the lie.
+    std::string text;  ///< a message without a trailing period
+    /// The signed checkpoints that prove the tampering.
     std::vector<std::string> evidence = {};
 };
 template <class T>
 using Audited = std::expected<T, AuditFailure>;
 
-/// The failure of a log that has provably lied.
-[[nodiscard]] inline std::unexpected<AuditFailure> lied(std::string text,
-                                                        std::vector<std::string> evidence = {}) {
+/// Builds the failure for proven tampering.
+[[nodiscard]] inline std::unexpected<AuditFailure> tampered(
+    std::string text, std::vector<std::string> evidence = {}) {
     return std::unexpected(
         AuditFailure{.is_proven = true, .text = std::move(text), .evidence = std::move(evidence)});
 }
 
-/// Returns what a node serves below the log's address, "checkpoint" and so on, or why it does not.
+/// Fetches a path such as "checkpoint", relative to the log's URL on one node. Returns the body or
+/// an error.
 using Fetch = std::function<port::Task<std::expected<std::string, std::string>>(std::string path)>;
 
-/// Checks each node's newest checkpoint against `state`, and against the others', and then reads
-/// what `reading` says. `state` moves along, as far as all is well.
+/// Verifies that each node's latest checkpoint is consistent with `state` and with the other nodes,
+/// then verifies the records selected by `reading`. `state` advances only over what was verified.
 [[nodiscard]] port::Task<Audited<AuditReport>> audit_log(std::vector<Fetch> nodes,
                                                          proof::Trust trust, AuditReading reading,
                                                          AuditState* state);

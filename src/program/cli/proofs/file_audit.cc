@@ -1,14 +1,12 @@
 #include "cli/proofs/file_audit.h"
 
 #include <algorithm>
-#include <cstring>
 #include <optional>
 #include <set>
 #include <span>
 #include <utility>
 
 #include "base/result.h"
-#include "base/text.h"
 #include "ledger/tree_files.h"
 #include "proof/frontier.h"
 #include "proof/tiles.h"
@@ -21,20 +19,20 @@ using proof::Hash;
 
 constexpr std::uint64_t kEdgeBytesMax = 4096;
 
-/// Compares the files beside the log with what its records lead to.
+/// Compares the stored Merkle tree files with the hashes computed from the records.
 class HashCheck {
   public:
-    HashCheck(const std::string& folder, proof::Hashing hashing) : hashing_(hashing) {
+    HashCheck(const std::string& dir, proof::Hashing hashing) : hashing_(hashing) {
         for (std::uint8_t level = 0; level < proof::kTileLevels; ++level) {
-            levels_.emplace_back(folder + "/" + name_of(level));
+            levels_.emplace_back(dir + "/" + name_of(level));
         }
-        const auto bytes = read_whole(folder + "/edge.tree", kEdgeBytesMax);
+        const auto bytes = read_whole(dir + "/edge.tree", kEdgeBytesMax);
         if (!bytes) return;
         edge_ = ledger::decode_edge(*bytes);
-        if (!edge_) damaged_.insert("edge.tree");
+        if (!edge_) corrupt_.insert("edge.tree");
     }
 
-    /// `leaves` follow the first `size`, and complete `nodes`.
+    /// Checks `leaves`, which start at index `size`, and the interior `nodes` that they complete.
     void add(std::uint64_t size, std::span<const Hash> leaves,
              std::span<const proof::NewNode> nodes) {
         check(0, size, leaves);
@@ -44,19 +42,20 @@ class HashCheck {
         }
     }
 
-    /// Compares the edge with `head`, the tree of the records, if both have the same size.
+    /// Compares the root of the tree stored in edge.tree with the computed `head`, if both trees
+    /// have the same size.
     void check_edge(const proof::TreeHead& head) {
         if (edge_ && edge_->size() == head.size && edge_->root() != head.root) {
-            damaged_.insert("edge.tree");
+            corrupt_.insert("edge.tree");
         }
     }
     [[nodiscard]] std::optional<std::uint64_t> edge_size() const {
         return edge_ ? std::optional(edge_->size()) : std::nullopt;
     }
 
-    /// The first leaf that differs in leaves.tree.
+    /// Returns the index of the first mismatching leaf in leaves.tree.
     [[nodiscard]] std::optional<std::uint64_t> first_different() const { return first_different_; }
-    /// True if leaves.tree leads to this tree, though the records do not.
+    /// Whether the stored hashes in leaves.tree produce this tree head, regardless of the records.
     [[nodiscard]] bool has_tree(const proof::TreeHead& head) const {
         proof::Frontier tree(hashing_);
         while (tree.size() < head.size) {
@@ -68,8 +67,8 @@ class HashCheck {
         return tree.root() == head.root;
     }
 
-    [[nodiscard]] std::vector<std::string> damaged() const {
-        return {damaged_.begin(), damaged_.end()};
+    [[nodiscard]] std::vector<std::string> corrupt() const {
+        return {corrupt_.begin(), corrupt_.end()};
     }
 
   private:
@@ -77,7 +76,8 @@ class HashCheck {
         return level == 0 ? "leaves.tree" : "nodes-" + std::to_string(level) + ".tree";
     }
 
-    /// Compares only hashes before the edge. Later ones may never have been on stable storage.
+    /// Compares only the hashes within the tree size recorded in edge.tree. Later ones may never
+    /// have been fsynced.
     void check(std::uint8_t level, std::uint64_t first, std::span<const Hash> hashes) {
         const std::uint64_t size = edge_ ? edge_->size() : 0;
         const std::uint64_t end = size >> (level * proof::kTileHeight);
@@ -86,7 +86,7 @@ class HashCheck {
         const std::vector<Hash> stored = levels_[level].read(first, count);
         const auto wanted = hashes.first(count);
         if (std::ranges::equal(stored, wanted)) return;
-        damaged_.insert(name_of(level));
+        corrupt_.insert(name_of(level));
         if (level > 0 || first_different_) return;
         const auto at = std::ranges::mismatch(stored, wanted).in1 - stored.begin();
         first_different_ = first + static_cast<std::uint64_t>(at);
@@ -95,26 +95,24 @@ class HashCheck {
     proof::Hashing hashing_;
     std::vector<HashFile> levels_;
     std::optional<proof::Frontier> edge_;
-    std::set<std::string> damaged_;
+    std::set<std::string> corrupt_;
     std::optional<std::uint64_t> first_different_;
 };
 
 std::unexpected<AuditFailure> differs(const KnownTree& tree, const HashCheck& hashes) {
-    std::string text = "the records are not those that were signed: their root differs at " +
+    std::string text = "the records are not those that were signed: the Merkle root differs at " +
                        std::to_string(tree.head.size) + " records from that of " + tree.source;
     if (const auto first = hashes.first_different(); first && hashes.has_tree(tree.head)) {
-        text += "; the first that was changed is at offset " + std::to_string(*first);
+        text += "; the first modified record is at offset " + std::to_string(*first);
     }
-    return lied(std::move(text), {tree.note});
+    return tampered(std::move(text), {tree.note});
 }
 
-/// The tree as it grows, checked wherever something is known of it.
+/// Builds the Merkle tree incrementally, and checks it at every size for which there is evidence.
 class Comparison {
   public:
-    Comparison(const std::string& folder, Evidence evidence)
-        : hashes_(folder, evidence.hashing),
-          evidence_(std::move(evidence)),
-          tree_(evidence_.hashing) {
+    Comparison(const std::string& dir, Evidence evidence)
+        : hashes_(dir, evidence.hashing), evidence_(std::move(evidence)), tree_(evidence_.hashing) {
         std::ranges::sort(evidence_.trees, {},
                           [](const KnownTree& tree) { return tree.head.size; });
         std::ranges::sort(evidence_.records, {}, &KnownRecord::index);
@@ -142,23 +140,23 @@ class Comparison {
         return {};
     }
 
-    /// At the log's end.
+    /// Completes the comparison at the end of the log.
     Audited<FileReport> finish() {
         if (next_tree_ < evidence_.trees.size()) {
             const KnownTree& missing = evidence_.trees.back();
-            return lied("the log has " + std::to_string(tree_.size()) + " records, and had " +
-                            std::to_string(missing.head.size) + " when " + missing.source +
-                            " was signed: some are lost, or these files are from before that",
-                        {missing.note});
+            return tampered("the log has " + std::to_string(tree_.size()) + " records, but had " +
+                                std::to_string(missing.head.size) + " when " + missing.source +
+                                " was signed: records are lost, or these files are older",
+                            {missing.note});
         }
         FileReport report{.size = tree_.size(), .root = tree_.root()};
         if (!evidence_.trees.empty()) report.signed_size = evidence_.trees.back().head.size;
-        report.damaged_hashes = hashes_.damaged();
+        report.corrupt_hashes = hashes_.corrupt();
         return report;
     }
 
-    /// Compares the tree with those that were signed up to its size. This comes before the first
-    /// record too, since empty trees are signed.
+    /// Checks the signed tree heads up to the current size. Also called before the first record,
+    /// because empty trees are signed too.
     Audited<void> check_trees() {
         for (; next_tree_ < evidence_.trees.size(); ++next_tree_) {
             const KnownTree& tree = evidence_.trees[next_tree_];
@@ -174,8 +172,8 @@ class Comparison {
             const KnownRecord& record = evidence_.records[next_record_];
             if (record.index >= tree_.size() + leaves.size()) break;
             if (record.leaf == leaves[record.index - tree_.size()]) continue;
-            return lied("the record at offset " + std::to_string(record.index) +
-                        " is not the one that " + record.source + " proves");
+            return tampered("the record at offset " + std::to_string(record.index) +
+                            " does not match what " + record.source + " proves");
         }
         return {};
     }
@@ -189,9 +187,9 @@ class Comparison {
 
 }  // namespace
 
-Audited<FileReport> audit_files(const std::string& folder, StoredLeaves leaves, Evidence evidence,
+Audited<FileReport> audit_files(const std::string& dir, StoredLeaves leaves, Evidence evidence,
                                 const OnProgress& on_progress) {
-    Comparison comparison(folder, std::move(evidence));
+    Comparison comparison(dir, std::move(evidence));
     DLOG_TRY(comparison.check_trees());
     std::uint64_t hashed = 0;
     std::uint64_t deleted = 0;

@@ -1,4 +1,4 @@
-/// Compares the files of a partition with what its log has signed, without a node.
+/// Verifies a partition's files offline against the log's signed checkpoints.
 #pragma once
 
 #include <cstdint>
@@ -12,10 +12,10 @@
 
 namespace dlog::cli {
 
-/// Something signed that the records have to lead to.
+/// A signed tree head that the records must hash to.
 struct KnownTree {
     proof::TreeHead head;
-    std::string source;  ///< "the receipt x", for people
+    std::string source;  ///< for messages, such as "the receipt x"
     std::string note;    ///< the signed checkpoint
 };
 /// A record that a receipt proves.
@@ -27,25 +27,26 @@ struct KnownRecord {
 struct Evidence {
     std::vector<KnownTree> trees;
     std::vector<KnownRecord> records;
-    /// The hash function that the checkpoints name. The log of checkpoints has one of its own.
+    /// The hash function that the checkpoints name. It differs only for the cluster's log of
+    /// checkpoints.
     proof::Hashing hashing = proof::Hashing::kBlake3;
 };
 
 struct FileReport {
-    std::uint64_t size = 0;         ///< of the log, in records
-    std::uint64_t signed_size = 0;  ///< so many of them are covered by a signature
+    std::uint64_t size = 0;         ///< log size, in records
+    std::uint64_t signed_size = 0;  ///< records covered by a signature
     std::uint64_t hashed = 0;
-    std::uint64_t deleted = 0;  ///< only their hashes are left
-    proof::Hash root{};         ///< over all of them
-    /// Files beside the log that are not what the records lead to. A node makes them anew.
-    std::vector<std::string> damaged_hashes;
+    std::uint64_t deleted = 0;  ///< deleted records, of which only the hashes remain
+    proof::Hash root{};         ///< Merkle root of all records
+    /// Tree files that do not match the records. The node rebuilds them.
+    std::vector<std::string> corrupt_hashes;
 };
 
-/// Told now and then how many records, and bytes of their files, have been read.
+/// Called periodically with the number of records and file bytes read so far.
 using OnProgress = std::function<void(std::uint64_t records, std::uint64_t bytes)>;
 
-/// Hashes all records in `folder`. Fails with `is_proven` if they are not those of `evidence`.
-[[nodiscard]] Audited<FileReport> audit_files(const std::string& folder, StoredLeaves leaves,
+/// Hashes all records in `dir`. Fails with `is_proven` set if they do not match `evidence`.
+[[nodiscard]] Audited<FileReport> audit_files(const std::string& dir, StoredLeaves leaves,
                                               Evidence evidence, const OnProgress& on_progress);
 
 }  // namespace dlog::cli

@@ -17,8 +17,8 @@ using protocol::ErrorCode;
 
 namespace {
 
-/// Asks once, since a second request could make a second new key. It asks again only after
-/// kNotController: then no key was made.
+/// The request is not idempotent: a retry could create a second key. It is retried only after
+/// kNotController, when no key was created.
 Task<client::Result<protocol::RotateLogKeyResponse>> request_key_rotation(Session* session) {
     client::Cluster& cluster = session->cluster;
     const Instant deadline = session->deadline();
@@ -37,7 +37,7 @@ Task<int> rotate(Session& session) {
     const auto response = co_await request_key_rotation(&session);
     if (!response) co_return tell(response.error());
     if (response->error_code != ErrorCode::kNone) {
-        co_return tell(kFailed, response->error_message.value_or("the key was not changed"));
+        co_return tell(kFailed, response->error_message.value_or("the key was not rotated"));
     }
     static_cast<void>(write_out("The cluster signs with " + response->key + "\n"));
     co_return kOk;
@@ -59,11 +59,11 @@ Task<void> follow_keys(const std::vector<Fetch>* nodes, proof::Trust* trust) {
     }
 }
 
-proof::VerifierKey key_under(const std::string& checkpoint, const proof::Trust& trust) {
+proof::VerifierKey signing_key_of(const std::string& checkpoint, const proof::Trust& trust) {
     const auto opened = proof::open_checkpoint(checkpoint, trust);
     if (!opened) return trust.logs.front();
-    // A cluster's key keeps its own name. Under the log's name it would say nothing of another log
-    // that stands in this one's place.
+    // Return the cluster-wide key, not its form for this one log. That form could not verify the
+    // checkpoints of a log that replaces this one, so the replacement could not be proven.
     const auto has_signed = [&](const proof::VerifierKey& key) {
         const auto named = key.for_origin(opened->checkpoint.origin);
         return named && *named == opened->log_key;

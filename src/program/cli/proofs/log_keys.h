@@ -1,5 +1,5 @@
-/// The key that signs for a cluster's logs changes: `dlog cluster rotate-key`, and auditors who
-/// come to the new key by the old one.
+/// Rotation of the cluster's log signing key: `dlog cluster rotate-key`, and how auditors follow
+/// the chain from an old key to the new one.
 #pragma once
 
 #include <string>
@@ -16,13 +16,13 @@ struct Invocation;
 
 int rotate_key(const Invocation& invocation);
 
-/// Trusts the keys that have replaced a trusted one, as the nodes tell them. A node that tells none
-/// changes nothing.
+/// Fetches the key chain from each node, and trusts the successors of trusted keys. Nodes that
+/// return no valid chain are ignored.
 [[nodiscard]] port::Task<void> follow_keys(const std::vector<Fetch>* nodes, proof::Trust* trust);
 
-/// The trusted key that has signed the checkpoint: with it the next audit begins. A node that has
-/// not heard of the newest key signs with the one before.
-[[nodiscard]] proof::VerifierKey key_under(const std::string& checkpoint,
-                                           const proof::Trust& trust);
+/// Returns the trusted key that signed the checkpoint, to be pinned for the next audit. A node that
+/// has not yet seen the newest key signs with the previous one.
+[[nodiscard]] proof::VerifierKey signing_key_of(const std::string& checkpoint,
+                                                const proof::Trust& trust);
 
 }  // namespace dlog::cli

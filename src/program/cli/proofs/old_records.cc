@@ -7,7 +7,7 @@ namespace dlog::cli {
 
 namespace {
 
-/// Takes one of the parts that are left, all of them equally likely.
+/// Picks one of the remaining parts uniformly at random, and clears its bit.
 unsigned take_part(std::uint8_t& parts_left, std::uint64_t chance) {
     static_assert(kOldParts == 8 * sizeof(parts_left));
     if (parts_left == 0) parts_left = UINT8_MAX;

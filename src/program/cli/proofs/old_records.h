@@ -1,4 +1,5 @@
-/// Which records an auditor reads again that it has read before: nobody can know which they are.
+/// Randomly selects previously audited records to re-read, so that a node cannot predict the
+/// choice.
 #pragma once
 
 #include <cstdint>
@@ -8,15 +9,16 @@
 
 namespace dlog::cli {
 
-/// Old records are read in blocks of so many. Each is a subtree, so its root can be proven.
+/// The number of records per block. Each block is a Merkle subtree, so its root has an inclusion
+/// proof.
 inline constexpr std::uint64_t kBlockRecords = 65'536;
 
-/// The blocks are divided into parts. Each visit reads one part and the newest block, in rounds:
-/// any 15 visits in a row read every block.
+/// The blocks are divided into this many parts. Each audit reads one part and the newest block, and
+/// each round covers all parts, so any 15 consecutive audits read every block.
 inline constexpr unsigned kOldParts = 8;
 
-/// The blocks of the first `old_size` records that one visit reads. `parts_left` has a bit for each
-/// part that this round has not read yet; without any, a new round begins. `chance` is random.
+/// Returns the blocks of the first `old_size` records that this audit reads. `parts_left` has a bit
+/// for each part not yet read in this round; 0 starts a new round. `chance` is a random number.
 [[nodiscard]] std::vector<proof::LeafRange> choose_old_blocks(std::uint64_t old_size,
                                                               std::uint8_t& parts_left,
                                                               std::uint64_t chance);

@@ -21,7 +21,7 @@ TEST_CASE("any 15 visits in a row read every old record again, and each the newe
         visits.push_back(choose_old_blocks(kSize, parts_left, random.next()));
         const proof::LeafRange newest{.begin = 30 * kBlockRecords, .end = kSize};
         CHECK(visits.back().back() == newest);
-        // An eighth, and the newest.
+        // One eighth of the blocks, plus the newest block.
         CHECK(visits.back().size() <= 5);
         if (visits.size() < kRow) continue;
         std::set<proof::LeafRange> read;

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <charconv>
 #include <cstring>
 #include <expected>
 #include <filesystem>
@@ -14,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/parse_number.h"
 #include "base/result.h"
 #include "base/text.h"
 #include "cli/exit_code.h"
@@ -22,8 +22,8 @@
 #include "cli/read_text.h"
 #include "cli/session.h"
 #include "client/admin/admin.h"
-#include "client/proofs.h"
 #include "client/producer/single_record.h"
+#include "client/proofs.h"
 #include "proof/receipt.h"
 #include "sealing/sealed_value.h"
 
@@ -39,13 +39,11 @@ struct RecordPosition {
 
 template <class Number>
 bool read_number(std::string_view text, Number& number) {
-    const char* const end = text.data() + text.size();
-    const auto [stop, error] = std::from_chars(text.data(), end, number);
-    return error == std::errc() && stop == end && number >= 0;
+    return parse_into(text, number) && number >= 0;
 }
 
-/// TOPIC:PARTITION@OFFSET; without a partition it is 0.
-std::optional<RecordPosition> parse_place(std::string_view text) {
+/// Parses TOPIC:PARTITION@OFFSET. The partition defaults to 0.
+std::optional<RecordPosition> parse_position(std::string_view text) {
     const std::size_t at = text.rfind('@');
     if (at == std::string_view::npos) return std::nullopt;
     RecordPosition place;
@@ -72,7 +70,7 @@ std::expected<proof::Hash, std::string> hash_file(const std::string& path) {
     return hash.finish();
 }
 
-/// To standard output if there is no path.
+/// Writes the receipt to `path`, or to standard output if `path` is empty.
 int write_receipt(const std::string& path, const std::string& receipt) {
     if (path.empty()) return write_out(receipt) ? kOk : kFailed;
     std::ofstream file(path, std::ios::binary | std::ios::trunc);
@@ -89,7 +87,7 @@ port::Task<int> fetch_receipt(Session& session, RecordPosition place, std::strin
     co_return write_receipt(output, *receipt);
 }
 
-/// Makes the topic if it is not there, and refuses one that can prove nothing.
+/// Creates the notary topic if it does not exist. Rejects an existing topic without verification.
 port::Task<client::Result<void>> prepare_notary(Session& session, std::string topic) {
     DLOG_CO_TRY_ASSIGN(const bool is_new,
                        co_await client::make_notary(session.cluster, topic, session.deadline()));
@@ -105,13 +103,13 @@ port::Task<client::Result<void>> prepare_notary(Session& session, std::string to
     if (std::ranges::any_of(settings, is_verified)) co_return {};
     co_return unexpected(
         client::Error{.kind = client::ErrorKind::kRefused,
-                      .detail = "the topic " + topic + " is not made with verification=true"});
+                      .detail = "the topic " + topic + " was not created with verification=true"});
 }
 
-/// A file's hash, to be written down.
+/// A file hash to be notarized.
 struct FileHash {
     std::string topic;
-    std::string name;  ///< stays here
+    std::string name;  ///< never sent to the cluster
     proof::Hash hash{};
     std::string output;
 };
@@ -130,38 +128,38 @@ port::Task<int> write_file_hash(Session& session, FileHash file_hash) {
         session, {file_hash.topic, written->partition, written->offset}, file_hash.output);
     if (exit_code != kOk) {
         co_return tell(exit_code,
-                       "the hash is written: `dlog prove " + place + "` gets its receipt");
+                       "the hash was written: run `dlog prove " + place + "` to get its receipt");
     }
     static_cast<void>(write_out("The receipt is in " + printable(file_hash.output) + ": " +
                                 printable(file_hash.name) + " is " + place + ".\n"));
     co_return kOk;
 }
 
-/// The record's value is the file's hash, or the file itself.
+/// Whether the record's value is the file's hash or the file's contents.
 bool is_about(const proof::RecordFields& record, const proof::Hash& hash) {
     return record.value &&
            (proof::blake3(*record.value) == hash || std::ranges::equal(*record.value, hash));
 }
 
-/// A line with the record's value if that is a short text, or says that it is encrypted; else
-/// nothing.
+/// Returns a line that shows a short printable value, or notes that the value is encrypted.
+/// Otherwise returns an empty string.
 std::string shown_value(const proof::RecordFields& record) {
-    constexpr std::size_t kShownMost = 1000;
+    constexpr std::size_t kShownMax = 1000;
     if (const auto sealed = sealing::read_sealed_value(record.value.value_or(ByteView()))) {
         return "Its value is encrypted: the receipt proves the " +
                std::to_string(record.value->size()) + " bytes that the log holds.\n";
     }
     const std::string_view value = as_text(record.value.value_or(ByteView()));
-    const bool is_text = !value.empty() && value.size() <= kShownMost && printable(value) == value;
+    const bool is_text = !value.empty() && value.size() <= kShownMax && printable(value) == value;
     return is_text ? "Its value: " + std::string(value) + "\n" : std::string();
 }
 
 }  // namespace
 
 int prove(const Invocation& invocation) {
-    auto place = parse_place(invocation.arguments.front());
+    auto place = parse_position(invocation.arguments.front());
     if (!place) {
-        return tell(kUsage, "a record is written TOPIC:PARTITION@OFFSET, as in orders:3@1042");
+        return tell(kUsage, "specify the record as TOPIC:PARTITION@OFFSET, as in orders:3@1042");
     }
     return run_session(invocation, [&](Session& session) {
         return fetch_receipt(session, *std::move(place), invocation.option("output"));
@@ -177,14 +175,14 @@ int notarize(const Invocation& invocation) {
         output = path + ".receipt";
         if (std::filesystem::exists(output)) {
             return tell(kUsage, printable(output) +
-                                    " is there already: an earlier receipt?\n  --output names "
-                                    "another file, or replaces this one");
+                                    " already exists\n  use --output to name another file, or to "
+                                    "overwrite this one");
         }
     }
-    std::error_code error;  // There may be no such file yet.
+    std::error_code error;  // The output file may not exist yet.
     if (std::filesystem::equivalent(path, output, error)) {
         return tell(kUsage, "the receipt would replace " + printable(path) +
-                                " itself: --output has to name another file");
+                                " itself: use --output to name another file");
     }
     FileHash file_hash{.topic = invocation.option("topic"),
                        .name = path.substr(path.rfind('/') + 1),
@@ -207,7 +205,7 @@ int verify(const Invocation& invocation) {
     auto proven = proof::verify_receipt(*receipt, *trust);
     std::string value;
     if (!proven && has_file && proven.error().fault == proof::Fault::kMalformed) {
-        // The receipt may leave out a long value, which the file then is.
+        // A receipt may omit a large value. The file then supplies it.
         auto bytes = read_text(path);
         if (!bytes) return tell(kFailed, bytes.error());
         value = *std::move(bytes);
@@ -218,8 +216,7 @@ int verify(const Invocation& invocation) {
         const auto hash = hash_file(path);
         if (!hash) return tell(kFailed, hash.error());
         if (!is_about(proven->content.record, *hash)) {
-            return tell(kFailed,
-                        "NOT proven: the receipt is for something else than " + printable(path));
+            return tell(kFailed, "NOT proven: the receipt does not match " + printable(path));
         }
     }
     const std::string said = "Proven: " + proof::describe(*proven) + ".\n" +

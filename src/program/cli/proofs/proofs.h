@@ -1,4 +1,5 @@
-/// `dlog prove`, `dlog notarize` and `dlog verify`: receipts of records and files.
+/// `dlog prove`, `dlog notarize` and `dlog verify` obtain and verify receipts for records and
+/// files.
 #pragma once
 
 namespace dlog::cli {
@@ -7,7 +8,7 @@ struct Invocation;
 
 int prove(const Invocation& invocation);
 int notarize(const Invocation& invocation);
-/// Needs no node.
+/// Verifies a receipt offline.
 int verify(const Invocation& invocation);
 
 }  // namespace dlog::cli

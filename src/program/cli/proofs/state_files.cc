@@ -1,22 +1,19 @@
 #include "cli/proofs/state_files.h"
 
-#include <cerrno>
 #include <cstdint>
-#include <cstring>
 #include <filesystem>
-#include <fstream>
 #include <system_error>
 #include <utility>
 #include <vector>
 
 #include "base/result.h"
-#include "base/text.h"
 #include "cli/read_text.h"
+#include "files/new_file.h"
 #include "proof/lines.h"
 
 namespace dlog::cli {
 
-StateFiles::StateFiles(std::string folder, std::string_view path) : folder_(std::move(folder)) {
+StateFiles::StateFiles(std::string dir, std::string_view path) : dir_(std::move(dir)) {
     for (const char letter : path.substr(1)) name_ += letter == '/' ? '_' : letter;
 }
 
@@ -25,14 +22,14 @@ StateFiles::Read<AuditState> StateFiles::load() const {
     DLOG_TRY_ASSIGN(state.checkpoint, read(".checkpoint"));
     DLOG_TRY_ASSIGN(const std::string parts, read(".again"));
     const auto parts_left = proof::number_in(parts);
-    // A new round is as good.
+    // If the file is invalid, starting a new round is harmless.
     if (parts_left && *parts_left <= UINT8_MAX) {
         state.parts_left = static_cast<std::uint8_t>(*parts_left);
     }
     DLOG_TRY_ASSIGN(const std::string edge, read(".edge"));
     if (edge.empty()) return state;
     auto hashed = proof::Frontier::of_bytes(as_bytes(edge));
-    if (!hashed) return unexpected(path(".edge") + " is damaged: " + hashed.error().reason);
+    if (!hashed) return unexpected(path(".edge") + " is corrupt: " + hashed.error().reason);
     state.hashed = *std::move(hashed);
     return state;
 }
@@ -41,28 +38,28 @@ StateFiles::Read<std::optional<proof::VerifierKey>> StateFiles::key() const {
     DLOG_TRY_ASSIGN(const std::string text, read(".key"));
     if (text.empty()) return std::nullopt;
     const auto key = proof::VerifierKey::parse(text);
-    if (!key) return unexpected(path(".key") + " is damaged: " + key.error().reason);
+    if (!key) return unexpected(path(".key") + " is corrupt: " + key.error().reason);
     return *key;
 }
 
 StateFiles::Read<std::string> StateFiles::alarm() const {
     DLOG_TRY_ASSIGN(const std::string text, read(".alarm"));
     if (text.empty()) return text;
-    return "an earlier audit has found that " + text.substr(0, text.find('\n')) + "\n  remove " +
-           path(".alarm") + " to go on";
+    return "an earlier audit found that " + text.substr(0, text.find('\n')) + "\n  remove " +
+           path(".alarm") + " to continue";
 }
 
-StateFiles::Read<std::string> StateFiles::keep_alarm(const AuditFailure& failure) const {
+StateFiles::Read<std::string> StateFiles::save_alarm(const AuditFailure& failure) const {
     std::string text = failure.text + "\n";
     for (const std::string& signed_text : failure.evidence) text += "\n" + signed_text;
-    make_folder();
+    make_dir();
     DLOG_TRY(replace(".alarm", text));
     return path(".alarm");
 }
 
 StateFiles::Read<void> StateFiles::save(const AuditState& state,
                                         const proof::VerifierKey& key) const {
-    make_folder();
+    make_dir();
     const std::vector<std::uint8_t> edge = state.hashed.to_bytes();
     DLOG_TRY(replace(".key", key.text()));
     DLOG_TRY(replace(".edge", as_text(edge)));
@@ -70,13 +67,13 @@ StateFiles::Read<void> StateFiles::save(const AuditState& state,
     return replace(".checkpoint", state.checkpoint);
 }
 
-void StateFiles::make_folder() const {
-    std::error_code error;  // Writing will tell.
-    std::filesystem::create_directories(folder_, error);
+void StateFiles::make_dir() const {
+    std::error_code error;  // The following write reports any failure.
+    std::filesystem::create_directories(dir_, error);
 }
 
 std::string StateFiles::path(std::string_view kind) const {
-    return folder_ + "/" + name_ + std::string(kind);
+    return dir_ + "/" + name_ + std::string(kind);
 }
 
 StateFiles::Read<std::string> StateFiles::read(std::string_view kind) const {
@@ -87,14 +84,11 @@ StateFiles::Read<std::string> StateFiles::read(std::string_view kind) const {
 }
 
 StateFiles::Read<void> StateFiles::replace(std::string_view kind, std::string_view text) const {
-    const std::string target = path(kind);
-    std::ofstream file(target + ".tmp", std::ios::binary | std::ios::trunc);
-    file << text;
-    file.close();
-    std::error_code error;
-    if (file) std::filesystem::rename(target + ".tmp", target, error);
-    if (file && !error) return {};
-    return unexpected("cannot write " + printable(target) + ": " + std::strerror(errno));
+    // Without an fsync, a power loss could leave an empty file, which means "no earlier audit".
+    DLOG_TRY_ASSIGN(const auto file, files::NewFile::create(path(kind)));
+    DLOG_TRY(file->append(text));
+    DLOG_TRY(file->close());
+    return file->publish();
 }
 
 }  // namespace dlog::cli

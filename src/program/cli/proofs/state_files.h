@@ -1,4 +1,4 @@
-/// The files in the folder of --state, by which `dlog audit` remembers a log.
+/// The files in the --state directory, where `dlog audit` persists what it knows about a log.
 #pragma once
 
 #include <expected>
@@ -16,28 +16,28 @@ class StateFiles {
     template <class T>
     using Read = std::expected<T, std::string>;
 
-    /// `path` is where nodes serve the log's proofs: "/v1/proofs/TOPIC/PARTITION/".
-    StateFiles(std::string folder, std::string_view path);
+    /// `path` is the URL path of the log's proofs: "/v1/proofs/TOPIC/PARTITION/".
+    StateFiles(std::string dir, std::string_view path);
 
     [[nodiscard]] Read<AuditState> load() const;
-    /// Returns nothing if there was no audit yet.
+    /// Returns the pinned key, or nullopt before the first audit.
     [[nodiscard]] Read<std::optional<proof::VerifierKey>> key() const;
-    /// Returns the text of an alarm that an earlier audit has raised, or nothing. It stays until
-    /// somebody removes its file.
+    /// Returns the alarm raised by an earlier audit, or an empty string. An alarm persists until
+    /// its file is removed.
     [[nodiscard]] Read<std::string> alarm() const;
-    /// Writes the alarm into a file, and returns its path.
-    [[nodiscard]] Read<std::string> keep_alarm(const AuditFailure& failure) const;
+    /// Saves the alarm to a file, and returns its path.
+    [[nodiscard]] Read<std::string> save_alarm(const AuditFailure& failure) const;
     [[nodiscard]] Read<void> save(const AuditState& state, const proof::VerifierKey& key) const;
 
   private:
-    void make_folder() const;
+    void make_dir() const;
     [[nodiscard]] std::string path(std::string_view kind) const;
-    /// Empty if there is no such file. A file that cannot be read is an error: an auditor that
-    /// forgot what it has seen would trust the next node that it asks.
+    /// Returns an empty string if the file does not exist. An unreadable file is an error, because
+    /// an auditor that lost its state would trust the next node it contacts.
     [[nodiscard]] Read<std::string> read(std::string_view kind) const;
     [[nodiscard]] Read<void> replace(std::string_view kind, std::string_view text) const;
 
-    std::string folder_;
+    std::string dir_;
     std::string name_;
 };
 

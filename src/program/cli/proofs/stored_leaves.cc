@@ -1,7 +1,6 @@
 #include "cli/proofs/stored_leaves.h"
 
 #include <algorithm>
-#include <cstring>
 #include <filesystem>
 #include <map>
 #include <utility>
@@ -11,7 +10,7 @@
 #include "leaves/batch_leaves.h"
 #include "storage/checkpoint.h"
 #include "storage/segment.h"
-#include "storage/swap.h"
+#include "storage/swap_recovery.h"
 
 namespace dlog::cli {
 
@@ -22,26 +21,26 @@ namespace fs = std::filesystem;
 constexpr std::uint64_t kCheckpointBytesMax = 256 << 20;
 constexpr std::uint64_t kHashesPerPiece = 32'768;
 
-std::expected<std::vector<std::string>, std::string> names_in(const std::string& folder) {
+std::expected<std::vector<std::string>, std::string> names_in(const std::string& dir) {
     std::vector<std::string> names;
     std::error_code error;
-    fs::directory_iterator entry(folder, error);
+    fs::directory_iterator entry(dir, error);
     while (!error && entry != fs::directory_iterator()) {
         names.push_back(entry->path().filename());
         entry.increment(error);
     }
-    if (error) return unexpected("cannot read " + printable(folder) + ": " + error.message());
+    if (error) return unexpected("cannot read " + printable(dir) + ": " + error.message());
     std::ranges::sort(names);
     return names;
 }
 
 std::unexpected<AuditFailure> fault_from(Offset first, const std::string& what) {
-    return lied("the records from offset " + std::to_string(first.value) + " on " + what);
+    return tampered("the records from offset " + std::to_string(first.value) + " onward " + what);
 }
 
-std::optional<storage::LogImage> checkpoint_in(const std::string& folder) {
+std::optional<storage::LogImage> checkpoint_in(const std::string& dir) {
     const auto bytes =
-        read_whole(folder + "/" + std::string(storage::kCheckpointFileName), kCheckpointBytesMax);
+        read_whole(dir + "/" + std::string(storage::kCheckpointFileName), kCheckpointBytesMax);
     if (!bytes) return std::nullopt;
     auto image = storage::decode_checkpoint(*bytes);
     if (!image) return std::nullopt;
@@ -64,16 +63,16 @@ std::vector<proof::Hash> HashFile::read(std::uint64_t first, std::uint64_t count
     return hashes;
 }
 
-StoredLeaves::StoredLeaves(const std::string& folder, proof::Hashing hashing)
+StoredLeaves::StoredLeaves(const std::string& dir, proof::Hashing hashing)
     : hashing_(hashing),
-      hashes_(folder + "/leaves.tree"),
+      hashes_(dir + "/leaves.tree"),
       hasher_(std::make_unique<proof::LeafHasher>()) {}
 
-std::expected<StoredLeaves, std::string> StoredLeaves::open(const std::string& folder,
+std::expected<StoredLeaves, std::string> StoredLeaves::open(const std::string& dir,
                                                             proof::Hashing hashing) {
-    StoredLeaves leaves(folder, hashing);
-    DLOG_TRY_ASSIGN(const std::vector<std::string> names, names_in(folder));
-    const auto image = checkpoint_in(folder);
+    StoredLeaves leaves(dir, hashing);
+    DLOG_TRY_ASSIGN(const std::vector<std::string> names, names_in(dir));
+    const auto image = checkpoint_in(dir);
     const storage::SwapRepairs repairs =
         storage::plan_swap_repairs(names, image ? &*image : nullptr);
     std::map<Offset, std::string> segments;
@@ -88,9 +87,9 @@ std::expected<StoredLeaves, std::string> StoredLeaves::open(const std::string& f
         segments[repairs.finish->base_offset] =
             storage::swap_file_name(repairs.finish->base_offset, repairs.finish->end_offset);
     }
-    if (segments.empty()) return unexpected(printable(folder) + " has no segments of a log");
+    if (segments.empty()) return unexpected(printable(dir) + " contains no log segments");
     for (const auto& [base_offset, name] : segments) {
-        const std::string path = folder + "/" + name;
+        const std::string path = dir + "/" + name;
         std::error_code error;
         leaves.total_bytes_ += fs::file_size(path, error);
         leaves.segments_.push_back({.base_offset = base_offset, .path = path});
@@ -98,15 +97,15 @@ std::expected<StoredLeaves, std::string> StoredLeaves::open(const std::string& f
     return leaves;
 }
 
-/// Makes `batch_` the next one. Returns false at the log's end. Behind it, a crash may have left
-/// part of a batch that no producer was told is written.
+/// Advances `batch_`, and returns false at the end of the log. Ignores a torn tail, which a crash
+/// can leave and which was never acknowledged.
 Audited<bool> StoredLeaves::read_batch() {
     while (true) {
         if (reading_ == nullptr) {
             if (opened_ == segments_.size()) return false;
             const Segment& segment = segments_[opened_++];
             auto file = InputFile::open(segment.path);
-            // This proves nothing: the auditor may lack the permission.
+            // This is not evidence of tampering: the auditor may lack read permission.
             if (!file) return std::unexpected(AuditFailure{.text = std::move(file).error()});
             reading_ = std::make_unique<Reading>(*std::move(file), segment.base_offset);
         }
@@ -121,14 +120,14 @@ Audited<bool> StoredLeaves::read_batch() {
             batch_end_ = batch->header.next_offset();
             return true;
         }
-        const auto& damage = std::get<ScannedDamage>(*item);
-        const bool is_gap = damage.position == damage.end_position;
-        const bool is_torn_end = !damage.has_intact_after && opened_ == segments_.size();
+        const auto& corruption = std::get<ScannedCorruption>(*item);
+        const bool is_gap = corruption.position == corruption.end_position;
+        const bool is_torn_end = !corruption.has_intact_after && opened_ == segments_.size();
         if (is_gap || is_torn_end) continue;
-        return fault_from(damage.first_offset,
-                          "are damaged: " + printable(reading_->file.path()) + " at byte " +
-                              std::to_string(damage.position) + ", " +
-                              std::string(storage::damage_reason_text(damage.reason)));
+        return fault_from(corruption.first_offset,
+                          "are corrupt: " + printable(reading_->file.path()) + " at byte " +
+                              std::to_string(corruption.position) + ", " +
+                              std::string(storage::corruption_reason_text(corruption.reason)));
     }
 }
 
@@ -146,7 +145,7 @@ Audited<StoredLeaves::Piece> StoredLeaves::take_deleted(Offset end) {
 
 Audited<StoredLeaves::Piece> StoredLeaves::hash_batch() {
     auto found = leaves::hash_records(hashing_, batch_, next_, *hasher_, scratch_);
-    if (!found) return fault_from(next_, "are damaged: " + found.error());
+    if (!found) return fault_from(next_, "are corrupt: " + found.error());
     if (found->leaves.empty()) {
         const Offset end = found->gap_end == kNoOffset ? batch_end_ : found->gap_end;
         return take_deleted(end);

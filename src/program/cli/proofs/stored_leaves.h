@@ -1,4 +1,4 @@
-/// The leaves of a partition's records, read from its files while no node uses them.
+/// Computes the Merkle leaves of a partition's records from its files, while no node is using them.
 #pragma once
 
 #include <cstdint>
@@ -12,17 +12,16 @@
 #include "cli/files/segment_scan.h"
 #include "cli/proofs/auditor.h"
 #include "proof/leaf.h"
-#include "proof/tree.h"
 #include "record/reader.h"
 
 namespace dlog::cli {
 
-/// `leaves.tree`: the hashes as the node had them. Those of deleted records are only here.
+/// A file of stored hashes, such as `leaves.tree`, which is the only source for deleted records.
 class HashFile {
   public:
     explicit HashFile(const std::string& path);
 
-    /// The hashes of leaves from `first` on, `count` or as many as there are.
+    /// Reads up to `count` hashes starting at index `first`.
     [[nodiscard]] std::vector<proof::Hash> read(std::uint64_t first, std::uint64_t count) const;
 
   private:
@@ -31,18 +30,18 @@ class HashFile {
 
 class StoredLeaves {
   public:
-    /// The folder is a partition's. Files are chosen as the next start would, which ends a
-    /// compaction that was interrupted. The error is a sentence without a full stop.
-    [[nodiscard]] static std::expected<StoredLeaves, std::string> open(const std::string& folder,
+    /// Opens a partition directory. Selects segments as the next startup would after completing an
+    /// interrupted compaction. The error message has no trailing period.
+    [[nodiscard]] static std::expected<StoredLeaves, std::string> open(const std::string& dir,
                                                                        proof::Hashing hashing);
 
     struct Piece {
         std::vector<proof::Hash> leaves;
-        /// Only their hashes are left.
+        /// Whether the records were deleted, so that the hashes come from leaves.tree.
         bool are_deleted = false;
     };
-    /// The leaves that follow; none at the log's end. Fails with `is_proven` if records are
-    /// damaged.
+    /// Returns the next leaves, or none at the end of the log. Fails with `is_proven` set if
+    /// records are corrupt.
     [[nodiscard]] Audited<Piece> next();
 
     [[nodiscard]] std::uint64_t total_bytes() const { return total_bytes_; }
@@ -61,7 +60,7 @@ class StoredLeaves {
         SegmentScanner scanner;
     };
 
-    StoredLeaves(const std::string& folder, proof::Hashing hashing);
+    StoredLeaves(const std::string& dir, proof::Hashing hashing);
     [[nodiscard]] Audited<bool> read_batch();
     [[nodiscard]] Audited<Piece> take_deleted(Offset end);
     [[nodiscard]] Audited<Piece> hash_batch();
@@ -70,7 +69,7 @@ class StoredLeaves {
     std::vector<Segment> segments_;
     std::size_t opened_ = 0;  ///< the number of segments opened so far
     std::unique_ptr<Reading> reading_;
-    ByteView batch_;  ///< the batch whose records are hashed now
+    ByteView batch_;  ///< the batch currently being hashed
     Offset batch_end_;
     Offset next_;
     HashFile hashes_;

@@ -1,5 +1,4 @@
-/// The keys that --key names, and those in the file of --keys, as `dlog verify` and `dlog audit`
-/// take them.
+/// Loads the trusted keys from --key and --keys, for `dlog verify` and `dlog audit`.
 #pragma once
 
 #include <expected>
@@ -11,8 +10,8 @@ namespace dlog::cli {
 
 struct Invocation;
 
-/// More than half of the named witnesses have to have signed. Fails with a sentence without its
-/// full stop.
+/// The result requires signatures from a majority of the listed witnesses. The error message has no
+/// trailing period.
 [[nodiscard]] std::expected<proof::Trust, std::string> trust_of(const Invocation& invocation);
 
 }  // namespace dlog::cli

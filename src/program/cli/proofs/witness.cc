@@ -27,7 +27,7 @@ using port::Task;
 
 namespace {
 
-/// A checkpoint, and the 63 hashes that may come before it.
+/// Fits a checkpoint and a consistency proof of up to 63 hashes.
 constexpr std::size_t kRequestBytesMax = proof::kNoteBytesMax + 4096;
 
 class WitnessHandler final : public http::Handler {
@@ -46,15 +46,16 @@ class WitnessHandler final : public http::Handler {
 
 struct RunningWitness {
     port::Endpoint listen;
-    std::string folder;
+    std::string dir;
     std::string name;
     proof::Trust logs;
     std::optional<WitnessService> service = {};
     std::optional<http::Server> server = {};
-    std::string fault = {};  ///< Why it did not start.
+    std::string fault = {};  ///< The startup error, if any.
 };
 
-/// Holds `lock`: two witnesses with one memory would forget what the other has signed.
+/// Holds `lock`, because two witnesses sharing a state directory would overwrite each other's
+/// state.
 Task<void> accept_witness_clients(RunningWitness* running, port::ListenerPtr listener,
                                   port::FilePtr /*lock*/) {
     while (true) {
@@ -70,16 +71,16 @@ Task<void> accept_witness_clients(RunningWitness* running, port::ListenerPtr lis
 
 Task<std::expected<void, std::string>> start_witness(const port::Ports* ports,
                                                      RunningWitness* running) {
-    const auto made = co_await ports->disk.make_directories(running->folder);
-    auto lock = co_await ports->disk.lock(running->folder + "/lock");
+    const auto made = co_await ports->disk.make_directories(running->dir);
+    auto lock = co_await ports->disk.lock(running->dir + "/lock");
     if (!made || !lock) {
         const port::DiskError error = made ? lock.error() : made.error();
-        co_return unexpected(port::disk_failure("cannot use the folder", running->folder, error));
+        co_return unexpected(port::disk_failure("cannot use the directory", running->dir, error));
     }
     DLOG_CO_TRY_ASSIGN(
         proof::SignerKey key,
-        co_await ledger::read_or_draw_key(ports, running->folder + "/witness.key", running->name));
-    running->service.emplace(*ports, running->folder, std::move(key), running->logs);
+        co_await ledger::load_or_create_key(ports, running->dir + "/witness.key", running->name));
+    running->service.emplace(*ports, running->dir, std::move(key), running->logs);
     DLOG_CO_TRY(co_await running->service->open());
     running->server.emplace(*ports);
     auto listener = co_await ports->net.listen(running->listen);
@@ -103,14 +104,14 @@ int witness(const Invocation& invocation) {
     auto logs = trust_of(invocation);
     if (!logs) return tell(kUsage, logs.error());
     if (logs->logs.empty()) {
-        return tell(kUsage,
-                    "--key names a log to follow: a node tells its cluster's key at "
-                    "/v1/proofs/TOPIC/PARTITION/key");
+        return tell(
+            kUsage,
+            "--key is required: nodes serve their cluster's key at /v1/proofs/TOPIC/PARTITION/key");
     }
-    RunningWitness running{.folder = invocation.option("state"), .logs = *std::move(logs)};
+    RunningWitness running{.dir = invocation.option("state"), .logs = *std::move(logs)};
     const std::string listen = invocation.option("listen");
     if (!port::parse_endpoint(listen, running.listen)) {
-        return tell(kUsage, "--listen is HOST:PORT, not " + printable(listen));
+        return tell(kUsage, "--listen must be HOST:PORT, not " + printable(listen));
     }
     running.name = invocation.option("name");
     if (running.name.empty()) running.name = running.listen.text();
@@ -120,7 +121,7 @@ int witness(const Invocation& invocation) {
     reactor.run_and_wait(CoreId(0), [&](port::Ports& ports) { return start(&ports, &running); });
     if (running.fault.empty()) {
         static_cast<void>(write_out("The witness " + running.service->key().text() +
-                                    " answers at http://" + running.listen.text() + "\n"));
+                                    " listens at http://" + running.listen.text() + "\n"));
         reactor.wait();
     }
     reactor.stop();

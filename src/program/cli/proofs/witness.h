@@ -1,4 +1,4 @@
-/// `dlog witness`: signs the checkpoints of logs that only grow, for clusters of others.
+/// `dlog witness` cosigns the checkpoints of other clusters' append-only logs.
 #pragma once
 
 namespace dlog::cli {

@@ -1,9 +1,7 @@
 #include "cli/proofs/witness_service.h"
 
-#include <array>
 #include <cstdint>
 #include <utility>
-#include <vector>
 
 #include "base/buffer.h"
 #include "base/bytes.h"
@@ -18,35 +16,35 @@
 namespace dlog::cli {
 
 using port::Task;
-using proof::WitnessAnswer;
+using proof::WitnessResponse;
 
 namespace {
 
 constexpr std::string_view kKeysEnding = ".keys";
 constexpr std::string_view kCheckpointEnding = ".checkpoint";
 constexpr std::string_view kEvidenceEnding = ".conflict";
-/// Limits the number of files: with a cluster's key, one can sign for any number of logs.
-constexpr std::size_t kLogsMost = 100'000;
+/// Limits the number of files, because a cluster's key can sign for any number of logs.
+constexpr std::size_t kLogsMax = 100'000;
 
-/// Logs have names that no file may have.
+/// Hashes the log's name, which may not be a valid file name.
 std::string file_of(std::string_view log, std::string_view ending) {
     constexpr std::size_t kBytes = 16;
     const proof::Hash hash = proof::blake3(as_bytes(log));
     return hex(ByteView(hash).first(kBytes)) + std::string(ending);
 }
 
-WitnessAnswer broken(std::string_view what, port::DiskError error) {
+WitnessResponse broken(std::string_view what, port::DiskError error) {
     return {.status = 500,
             .body = "the witness cannot " + std::string(what) +
-                    " what it has signed: " + std::string(port::disk_error_name(error)) + "\n"};
+                    " its state: " + std::string(port::disk_error_name(error)) + "\n"};
 }
 
 }  // namespace
 
 Task<std::expected<void, std::string>> WitnessService::open() {
-    const auto names = co_await ports_.disk.list(folder_);
+    const auto names = co_await ports_.disk.list(dir_);
     if (!names) {
-        co_return unexpected("cannot read " + folder_ + ": " +
+        co_return unexpected("cannot read " + dir_ + ": " +
                              std::string(port::disk_error_name(names.error())));
     }
     for (const std::string& name : *names) {
@@ -55,7 +53,7 @@ Task<std::expected<void, std::string>> WitnessService::open() {
         const auto text = co_await read(name);
         const auto chain = proof::KeyChain::parse(text.value_or(""));
         if (!chain) {
-            co_return unexpected(folder_ + "/" + name + " is damaged: " + chain.error().reason);
+            co_return unexpected(dir_ + "/" + name + " is corrupt: " + chain.error().reason);
         }
         proof::trust_successors(logs_, *chain);
     }
@@ -66,9 +64,8 @@ Task<http::Response> WitnessService::answer(http::Request request) {
     while (is_answering_) co_await answered_.wait();
     is_answering_ = true;
     const std::string& path = request.head.path;
-    WitnessAnswer answer{
-        .status = 404,
-        .body = "There are add-checkpoint and add-keys, to be posted to, and key.\n"};
+    WitnessResponse answer{.status = 404,
+                           .body = "Endpoints: POST /add-checkpoint, POST /add-keys, GET /key.\n"};
     if (request.head.method == "POST" && path == "/add-checkpoint") {
         answer = co_await add_checkpoint(std::move(request.body));
     } else if (request.head.method == "POST" && path == "/add-keys") {
@@ -83,20 +80,20 @@ Task<http::Response> WitnessService::answer(http::Request request) {
                              .body = std::move(answer.body)};
 }
 
-Task<WitnessAnswer> WitnessService::add_checkpoint(std::string request) {
+Task<WitnessResponse> WitnessService::add_checkpoint(std::string request) {
     const auto origin = proof::find_origin(request);
     if (!origin) co_return origin.error();
     const std::string name = file_of(*origin, kCheckpointEnding);
     const auto latest = co_await read(name);
     if (!latest) co_return latest.error();
-    WitnessAnswer answer =
+    WitnessResponse answer =
         proof::answer_add_checkpoint(request, *latest, logs_, key_, ports_.clock.wall_now());
     if (!answer.other_checkpoint.empty()) {
-        co_await keep_evidence(*origin, *latest + "\n" + answer.other_checkpoint);
+        co_await save_evidence(*origin, *latest + "\n" + answer.other_checkpoint);
     }
     if (answer.signed_checkpoint.empty()) co_return answer;
-    if (latest->empty() && log_count_ >= kLogsMost) {
-        co_return WitnessAnswer{.status = 503, .body = "the witness follows too many logs\n"};
+    if (latest->empty() && log_count_ >= kLogsMax) {
+        co_return WitnessResponse{.status = 503, .body = "the witness follows too many logs\n"};
     }
     const auto kept = co_await keep(name, answer.signed_checkpoint);
     if (!kept) co_return kept.error();
@@ -104,44 +101,47 @@ Task<WitnessAnswer> WitnessService::add_checkpoint(std::string request) {
     co_return answer;
 }
 
-Task<void> WitnessService::keep_evidence(std::string origin, std::string text) {
+Task<void> WitnessService::save_evidence(std::string origin, std::string text) {
     const std::string name = file_of(origin, kEvidenceEnding);
-    // The first is as good as a later one, and whoever asks again and again writes no more.
+    // Keep only the first evidence. It is sufficient, and repeated requests then cause no more
+    // writes.
     if (const auto known = co_await read(name); !known || !known->empty()) co_return;
     const auto kept = co_await keep(name, std::move(text));
-    tell(kFailed, "the log " + origin + " may have shown two histories: " +
-                      (kept ? "both are in " + folder_ + "/" + name : kept.error().body));
+    tell(kFailed, "the log " + origin + " may have signed two conflicting checkpoints: " +
+                      (kept ? "both are in " + dir_ + "/" + name : kept.error().body));
 }
 
-/// A log goes over to the key that the one before vouches for.
-Task<WitnessAnswer> WitnessService::add_keys(std::string text) {
+/// Handles key rotation: trusts a log's new key if the previous key has signed it.
+Task<WitnessResponse> WitnessService::add_keys(std::string text) {
     const auto chain = proof::KeyChain::parse(text);
-    if (!chain) co_return WitnessAnswer{.status = 400, .body = chain.error().reason + "\n"};
+    if (!chain) co_return WitnessResponse{.status = 400, .body = chain.error().reason + "\n"};
     proof::Trust logs = logs_;
     proof::trust_successors(logs, *chain);
     if (logs.logs == logs_.logs) {
-        co_return WitnessAnswer{
-            .status = 403, .body = "no key of a log that is followed here leads to a new one\n"};
+        co_return WitnessResponse{
+            .status = 403,
+            .body = "the key chain adds no successor to the key of any followed log\n"};
     }
     const auto kept = co_await keep(file_of(chain->first().name(), kKeysEnding), std::move(text));
     if (!kept) co_return kept.error();
     logs_ = std::move(logs);
-    co_return WitnessAnswer{};
+    co_return WitnessResponse{};
 }
 
-Task<std::expected<std::string, WitnessAnswer>> WitnessService::read(std::string name) {
+Task<std::expected<std::string, WitnessResponse>> WitnessService::read(std::string name) {
     const auto file =
-        co_await port::read_file(ports_.disk, folder_ + "/" + name, proof::kNoteBytesMax);
+        co_await port::read_file(ports_.disk, dir_ + "/" + name, proof::kNoteBytesMax);
     if (file) co_return std::string(as_text(file->view()));
     if (file.error() == port::DiskError::kNotFound) co_return std::string();
     co_return unexpected(broken("read", file.error()));
 }
 
-Task<std::expected<void, WitnessAnswer>> WitnessService::keep(std::string name, std::string text) {
-    const auto kept = co_await port::replace_file(ports_.disk, folder_ + "/" + name,
+Task<std::expected<void, WitnessResponse>> WitnessService::keep(std::string name,
+                                                                std::string text) {
+    const auto kept = co_await port::replace_file(ports_.disk, dir_ + "/" + name,
                                                   Buffer::copy_of(as_bytes(text)));
     if (!kept) co_return unexpected(broken("keep", kept.error()));
-    co_return std::expected<void, WitnessAnswer>();
+    co_return std::expected<void, WitnessResponse>();
 }
 
 }  // namespace dlog::cli

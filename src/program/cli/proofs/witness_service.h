@@ -1,5 +1,5 @@
-/// A witness (c2sp.org/tlog-witness) with its memory: a folder that has the last checkpoint of each
-/// log that it has signed.
+/// A witness (c2sp.org/tlog-witness). Its state directory stores the last checkpoint that it
+/// cosigned for each log.
 #pragma once
 
 #include <cstddef>
@@ -18,42 +18,42 @@
 
 namespace dlog::cli {
 
-/// Belongs to one core.
+/// Owned by one core.
 class WitnessService {
   public:
-    /// `logs` are the keys of the logs to follow, as whoever runs the witness has named them.
-    /// `folder` is there.
-    WitnessService(const port::Ports& ports, std::string folder, proof::SignerKey key,
+    /// `logs` holds the keys of the logs to follow, as configured by the operator. `dir` must
+    /// exist.
+    WitnessService(const port::Ports& ports, std::string dir, proof::SignerKey key,
                    proof::Trust logs)
-        : ports_(ports), folder_(std::move(folder)), key_(std::move(key)), logs_(std::move(logs)) {}
+        : ports_(ports), dir_(std::move(dir)), key_(std::move(key)), logs_(std::move(logs)) {}
     WitnessService(const WitnessService&) = delete;
     WitnessService& operator=(const WitnessService&) = delete;
 
-    /// Goes on to the keys that the logs had last.
+    /// Loads the saved key chains, so that the logs' latest keys are trusted.
     [[nodiscard]] port::Task<std::expected<void, std::string>> open();
     [[nodiscard]] port::Task<http::Response> answer(http::Request request);
 
     [[nodiscard]] const proof::VerifierKey& key() const { return key_.verifier(); }
 
   private:
-    [[nodiscard]] port::Task<proof::WitnessAnswer> add_checkpoint(std::string request);
-    [[nodiscard]] port::Task<proof::WitnessAnswer> add_keys(std::string text);
-    /// Empty if there is no such file.
-    [[nodiscard]] port::Task<std::expected<std::string, proof::WitnessAnswer>> read(
+    [[nodiscard]] port::Task<proof::WitnessResponse> add_checkpoint(std::string request);
+    [[nodiscard]] port::Task<proof::WitnessResponse> add_keys(std::string text);
+    /// Returns an empty string if the file does not exist.
+    [[nodiscard]] port::Task<std::expected<std::string, proof::WitnessResponse>> read(
         std::string name);
-    /// Tells whoever runs the witness that a log may have shown two histories, and keeps what it
-    /// has signed of both.
-    [[nodiscard]] port::Task<void> keep_evidence(std::string origin, std::string text);
-    /// Writes the file, which is on stable storage when this returns.
-    [[nodiscard]] port::Task<std::expected<void, proof::WitnessAnswer>> keep(std::string name,
-                                                                             std::string text);
+    /// Warns the operator that a log may have forked, and saves both signed checkpoints as
+    /// evidence.
+    [[nodiscard]] port::Task<void> save_evidence(std::string origin, std::string text);
+    /// Replaces the file, which is durable when this returns.
+    [[nodiscard]] port::Task<std::expected<void, proof::WitnessResponse>> keep(std::string name,
+                                                                               std::string text);
 
     const port::Ports& ports_;
-    const std::string folder_;
+    const std::string dir_;
     const proof::SignerKey key_;
     proof::Trust logs_;
-    std::size_t log_count_ = 0;  ///< that it has signed for
-    /// One question is answered after the other: its state must not change meanwhile.
+    std::size_t log_count_ = 0;  ///< number of logs cosigned so far
+    /// Serializes requests, because the state must not change while one is being handled.
     bool is_answering_ = false;
     port::Notifier answered_;
 };

@@ -34,9 +34,9 @@ port::Task<client::Result<std::vector<std::string>>> topics_like(Session& sessio
                           .detail = "the pattern \"" + pattern + "\" takes too long to match"});
     }
     if (matching->empty()) {
-        co_return unexpected(
-            client::broker_error(protocol::ErrorCode::kUnknownTopicOrPartition,
-                                 "the pattern \"" + pattern + "\" matches no whole name"));
+        co_return unexpected(client::broker_error(
+            protocol::ErrorCode::kUnknownTopicOrPartition,
+            "the pattern \"" + pattern + "\" does not fully match any topic name"));
     }
     co_return *std::move(matching);
 }

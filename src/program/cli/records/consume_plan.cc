@@ -19,14 +19,14 @@ std::expected<void, std::string> plan_topics(const Invocation& invocation, Consu
     plan.pattern = invocation.option("pattern");
     plan.group = invocation.option("group");
     if (plan.topics.empty() == plan.pattern.empty()) {
-        return unexpected("say what to read: either topics, or --pattern REGEX");
+        return unexpected("specify either topics or --pattern REGEX");
     }
     if (invocation.is_given("group") && plan.group.empty()) {
         return unexpected("--group needs a name");
     }
     if (!plan.pattern.empty()) {
         const auto checked = pattern::check_pattern(plan.pattern);
-        if (!checked) return unexpected("--pattern cannot be used: " + checked.error());
+        if (!checked) return unexpected("invalid --pattern: " + checked.error());
     }
     for (const std::string& text : invocation.all("partition")) {
         DLOG_TRY_ASSIGN(const std::int64_t partition,
@@ -37,14 +37,13 @@ std::expected<void, std::string> plan_topics(const Invocation& invocation, Consu
     if (plan.topics.size() != 1) return unexpected("--partition needs exactly one topic");
     if (!plan.group.empty()) {
         return unexpected(
-            "--partition and --group exclude each other: a group shares out the "
-            "partitions by itself");
+            "--partition and --group are mutually exclusive: the group assigns partitions");
     }
     return {};
 }
 
-/// The begin of one partition within [first, last]. `at_time` is what ListOffsets said for --from
-/// TIME.
+/// Returns a partition's start offset within [first, last]. `at_time` is the ListOffsets result for
+/// --from TIME.
 Offset begin_of(const StartPoint& start, Offset first, Offset last, Offset at_time) {
     switch (start.kind) {
         case StartPoint::Kind::kBeginning:
@@ -61,7 +60,7 @@ Offset begin_of(const StartPoint& start, Offset first, Offset last, Offset at_ti
     DLOG_UNREACHABLE();
 }
 
-/// Says so when the offset asked for is not there: reading begins at the nearest one.
+/// Warns if the requested offset is out of range. Reading then starts at the nearest valid offset.
 void note_if_outside(const StartPoint& start, const std::string& topic,
                      const client::ListedOffset& first, const client::ListedOffset& last) {
     const Offset wanted{start.number};
@@ -70,7 +69,7 @@ void note_if_outside(const StartPoint& start, const std::string& topic,
     static_cast<void>(tell(kOk, client::partition_text(topic, first.partition) + " has offsets " +
                                     std::to_string(first.offset.value) + " up to, not including, " +
                                     std::to_string(last.offset.value) +
-                                    "; beginning at the nearest"));
+                                    "; starting at the nearest"));
 }
 
 }  // namespace
@@ -87,7 +86,7 @@ std::expected<ConsumePlan, std::string> plan_consume(const Invocation& invocatio
         plan.isolation = client::Isolation::kReadCommitted;
     }
     if (plan.is_json && invocation.is_given("format")) {
-        return unexpected<std::string>("--json and --format are two ways to print a record");
+        return unexpected<std::string>("--json and --format are mutually exclusive");
     }
     if (invocation.is_given("count")) {
         DLOG_TRY_ASSIGN(const std::int64_t count,
@@ -105,9 +104,7 @@ port::Task<client::Result<std::map<TopicPartition, PartitionRange>>> find_ranges
     const Instant deadline = session.deadline();
     if (partitions.empty()) {
         DLOG_CO_TRY_ASSIGN(const auto info, co_await cluster.topic(topic, false, deadline));
-        for (std::size_t i = 0; i < info->partitions.size(); ++i) {
-            partitions.push_back(static_cast<std::int32_t>(i));
-        }
+        partitions = info->partition_numbers();
     }
     const auto offsets_at = [&](Timestamp time) {
         return client::list_offsets(cluster, topic, partitions, time, deadline, plan->isolation);

@@ -1,4 +1,4 @@
-/// The options of `dlog consume`, and the offsets where reading a partition begins and ends.
+/// The options of `dlog consume`, and the offset range to read from each partition.
 #pragma once
 
 #include <cstdint>
@@ -40,12 +40,12 @@ using TopicPartition = std::pair<std::string, std::int32_t>;
 
 struct PartitionRange {
     Offset begin;
-    Offset end;  ///< The partition's end when it was asked. Not used with --follow.
+    Offset end;  ///< The end offset when the range was computed. Ignored with --follow.
     Offset first;
 };
 
-/// Finds where to read the partitions of one topic, by the plan's --from and --isolation. If
-/// `partitions` is empty, finds it for all.
+/// Computes the range to read from each partition of a topic, according to --from and --isolation.
+/// An empty `partitions` means all partitions.
 [[nodiscard]] port::Task<client::Result<std::map<TopicPartition, PartitionRange>>> find_ranges(
     Session& session, const ConsumePlan* plan, std::string topic,
     std::vector<std::int32_t> partitions);

@@ -23,9 +23,9 @@ namespace {
 struct ErasePlan {
     std::string topic;
     std::int32_t partition = 0;
-    /// The record whose key is to go; otherwise everything before an offset does.
+    /// The record whose key is erased. If not set, all records before `before` are erased.
     std::optional<Offset> record;
-    /// If not set, all records.
+    /// If not set, all records are erased.
     std::optional<Offset> before;
     bool is_json = false;
 };
@@ -33,7 +33,7 @@ struct ErasePlan {
 std::expected<ErasePlan, std::string> plan_erase(const Invocation& invocation) {
     ErasePlan plan{.topic = invocation.arguments.front(), .is_json = invocation.is_on("json")};
     if (invocation.is_given("before") == invocation.is_given("record")) {
-        return unexpected("say what to erase: either --before OFFSET|end or --record OFFSET");
+        return unexpected("specify either --before OFFSET|end or --record OFFSET");
     }
     DLOG_TRY_ASSIGN(const std::int64_t partition,
                     whole_number("partition", invocation.option("partition"), 0, INT32_MAX));
@@ -46,12 +46,12 @@ std::expected<ErasePlan, std::string> plan_erase(const Invocation& invocation) {
     return plan;
 }
 
-/// The key of one record; the error says why there is none to erase.
+/// Fetches the key of the record to erase. Fails if the record does not exist or has no key.
 port::Task<client::Result<std::vector<std::uint8_t>>> key_of(Session& session,
                                                              const ErasePlan* plan) {
     const std::string place = client::partition_text(plan->topic, plan->partition) + " offset " +
                               std::to_string(plan->record->value);
-    const auto refuse = [&](const std::string& why) {
+    const auto reject = [&](const std::string& why) {
         return unexpected(
             client::Error{.kind = client::ErrorKind::kBadRequest, .detail = place + " " + why});
     };
@@ -70,12 +70,12 @@ port::Task<client::Result<std::vector<std::uint8_t>>> key_of(Session& session,
                 const auto more = reader->next(record);
                 if (!more || !*more) break;
                 if (record.offset != *plan->record) continue;
-                if (!record.key) co_return refuse("has no key: only --before can erase it");
+                if (!record.key) co_return reject("has no key: only --before can erase it");
                 co_return std::vector<std::uint8_t>(record.key->begin(), record.key->end());
             }
         }
     }
-    co_return refuse("has no record");
+    co_return reject("has no record");
 }
 
 struct Failure final : client::DeliveryListener {

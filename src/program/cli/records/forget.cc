@@ -29,12 +29,12 @@ namespace {
 
 struct ForgetPlan {
     std::string topic;
-    /// Each once.
+    /// Without duplicates.
     std::vector<std::string> keys;
     bool is_json = false;
 };
 
-/// Shows on a terminal how far the command is.
+/// Prints progress if standard error is a terminal.
 void show_progress(std::size_t done, std::size_t total) {
     if (isatty(STDERR_FILENO) == 0 || done == total) return;
     std::fprintf(stderr, "%zu of %zu keys are forgotten\n", done, total);
@@ -45,7 +45,7 @@ int report_forget_failure(const client::Error& error, std::size_t done, std::siz
     const int exit_code = tell(error);
     if (total == 1) return exit_code;
     return tell(exit_code, "of " + std::to_string(total) + " keys only " + std::to_string(done) +
-                               " are forgotten for certain; run the command again for the others");
+                               " are confirmed forgotten; run the command again for the rest");
 }
 
 int print_forgotten(const ForgetPlan& plan, const std::vector<NodeId>& pending) {
@@ -57,14 +57,14 @@ int print_forgotten(const ForgetPlan& plan, const std::vector<NodeId>& pending) 
                    ? kOk
                    : kFailed;
     }
-    // The nodes keep no list of keys: one that was never written is forgotten as well.
-    std::string text = "Forgotten: nobody can read any value that " +
+    // Nodes keep no list of keys, so a key that was never written is also reported as forgotten.
+    std::string text = "Forgotten: any value that " +
                        (plan.keys.size() == 1 ? "\"" + printable(plan.keys.front()) + "\""
                                               : std::to_string(plan.keys.size()) + " keys") +
-                       " may have had in " + plan.topic + " so far.\n";
+                       " may have had in " + plan.topic + " so far is unreadable.\n";
     if (!pending.empty()) {
-        text += "Not yet on node " + joined(pending) +
-                ", which does not answer: it forgets them when it is back, before it serves the "
+        text += "Pending on node " + joined(pending) +
+                ", which is not responding: it forgets them when it returns, before serving the "
                 "topic.\n";
     }
     return write_out(text) ? kOk : kFailed;
@@ -85,10 +85,10 @@ port::Task<int> forget_all(Session& session, ForgetPlan plan) {
     }
     const auto table = co_await find_value_hashes(session, plan.topic);
     if (!table) {
-        // Forgetting needs no privilege to read, so the lack of one is only a warning.
+        // Forgetting does not require the read privilege, so a denial here is only a warning.
         const bool is_denied = table.error().code == protocol::ErrorCode::kTopicAuthorizationFailed;
         (void)tell(kFailed,
-                   "the constraint topics, if any, were not checked for hashes of the values");
+                   "could not check whether constraint topics still contain hashes of the values");
         if (!is_denied) co_return tell(table.error());
     } else if (!table->empty()) {
         co_return tell(kFailed, "the values are unreadable, but " + printable(*table) +
@@ -101,8 +101,8 @@ port::Task<int> forget_all(Session& session, ForgetPlan plan) {
     co_return print_forgotten(plan, {pending.begin(), pending.end()});
 }
 
-/// Adds the keys in the file, one a line. Leaves out empty lines and what editors add on Windows:
-/// with these, another key than the one that was meant would be forgotten, and nobody would notice.
+/// Reads keys from the file, one per line. Skips empty lines and strips a byte order mark and
+/// carriage returns, which would otherwise silently cause the wrong key to be forgotten.
 void add_keys(std::istream& file, std::vector<std::string>& keys) {
     bool is_first = true;
     for (std::string line; std::getline(file, line); is_first = false) {
@@ -123,9 +123,9 @@ int forget(const Invocation& invocation) {
         if (!file.eof()) return tell(kFailed, "cannot read " + printable(path));
         if (keys.empty()) return tell(kUsage, "there is no key in " + printable(path));
     }
-    if (keys.empty()) return tell(kUsage, "say whose values to forget: --key KEY");
-    // To forget a key twice costs the nodes memory for nothing.
-    sort_without_repeats(keys);
+    if (keys.empty()) return tell(kUsage, "specify the keys to forget: --key KEY");
+    // Forgetting a key twice would waste memory on the nodes.
+    sort_unique(keys);
     ForgetPlan plan{.topic = invocation.arguments.front(),
                     .keys = std::move(keys),
                     .is_json = invocation.is_on("json")};

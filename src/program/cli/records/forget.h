@@ -1,4 +1,4 @@
-/// `dlog forget`: makes the values of record keys unreadable for ever.
+/// `dlog forget` makes the values of record keys permanently unreadable (crypto-shredding).
 #pragma once
 
 namespace dlog::cli {

@@ -16,7 +16,8 @@ namespace {
 
 constexpr Duration kCommitInterval = seconds(1);
 
-/// The member and its partitions. The group calls it while `run` waits.
+/// A group member that reads its assigned partitions. The rebalance callbacks run while `run` is
+/// suspended.
 class GroupReader final : public client::GroupListener {
   public:
     GroupReader(Session& session, const ConsumePlan& plan)
@@ -26,7 +27,7 @@ class GroupReader final : public client::GroupListener {
           member_(session.cluster, {.group = plan.group, .instance_id = {}}, *this) {}
 
     port::Task<int> run();
-    /// Ends `run` in order.
+    /// Makes `run` shut down gracefully.
     void stop();
 
     port::Task<void> revoked(client::TopicPartitions partitions) override;
@@ -48,7 +49,7 @@ class GroupReader final : public client::GroupListener {
     Instant last_step_;
     Instant last_commit_;
     std::map<TopicPartition, Offset> committed_;
-    /// The group has said what is this member's, and has not begun to share out anew.
+    /// True if the member has its assignment and no rebalance is in progress.
     bool is_settled_ = false;
     bool is_stopping_ = false;
     std::optional<client::Error> failure_;
@@ -77,7 +78,8 @@ port::Task<int> GroupReader::run() {
         const auto stepped = co_await reader_.step();
         if (!stepped) failure_ = stepped.error();
         if (clock().now() - last_commit_ < kCommitInterval) continue;
-        // If this fails, the next commit repeats it, or another member has the partition already.
+        // Ignore a failure: the next commit retries it, or the partition has already been
+        // reassigned.
         static_cast<void>(co_await commit(reader_.printed()));
     }
     co_return co_await finish();
@@ -120,7 +122,7 @@ port::Task<client::Result<void>> GroupReader::commit(std::vector<client::Committ
 port::Task<void> GroupReader::revoked(client::TopicPartitions partitions) {
     is_settled_ = false;
     auto offsets = co_await reader_.remove(std::move(partitions));
-    // Were it refused, the next member would print these records again.
+    // If this commit is rejected, the next owner prints these records again.
     static_cast<void>(co_await commit(std::move(offsets)));
 }
 
@@ -141,8 +143,8 @@ void GroupReader::failed(client::Error error) {
     stop();
 }
 
-/// Each partition goes on where the group has committed; where it has not, or where that offset is
-/// gone, --from decides.
+/// Each partition resumes at the group's committed offset. If there is none, or it is out of range,
+/// --from applies.
 port::Task<client::Result<void>> GroupReader::add(const client::TopicPartitions* partitions) {
     if (partitions->empty()) co_return client::Result<void>();
     DLOG_CO_TRY_ASSIGN(

@@ -1,4 +1,4 @@
-/// `dlog consume --group`: reads as a member of a group.
+/// `dlog consume --group` reads as a member of a consumer group.
 #pragma once
 
 #include "cli/records/consume_plan.h"
@@ -6,8 +6,9 @@
 
 namespace dlog::cli {
 
-/// Joins the group, prints the records of its partitions, commits what was printed, and leaves.
-/// Ends like reading without a group, and also on a signal. Returns the exit code.
+/// Joins the group, prints records from the assigned partitions, commits the printed offsets, and
+/// leaves. Stops on the same conditions as a standalone consumer, or on a signal. Returns the exit
+/// code.
 [[nodiscard]] port::Task<int> read_in_group(Session& session, ConsumePlan plan);
 
 }  // namespace dlog::cli

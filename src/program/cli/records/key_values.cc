@@ -15,12 +15,12 @@
 #include "cli/session.h"
 #include "cli/start_point.h"
 #include "client/admin/admin.h"
+#include "client/compaction_strategy.h"
 #include "client/consumer/fetcher.h"
 #include "client/key_reader.h"
 #include "client/object_values.h"
 #include "client/producer/single_record.h"
 #include "client/sql_session.h"
-#include "client/compaction_strategy.h"
 #include "port/clock.h"
 #include "record/expectation.h"
 #include "record/reader.h"
@@ -36,20 +36,20 @@ struct KeyPlan {
     bool is_json = false;
 };
 
-/// Reads the time of `--at`, written as for `dlog consume --from`.
+/// Parses `--at`, which has the same time syntax as `dlog consume --from`.
 std::expected<void, std::string> read_time(const Session& session, const Invocation& invocation,
                                            KeyPlan& plan) {
     const std::string text = invocation.option("at");
     if (text.empty()) return {};
     const auto point = parse_start_point(text, session.ports.clock.wall_now());
     if (!point || point->kind != StartPoint::Kind::kTime) {
-        return unexpected("--at takes a time, 2026-11-22T20:00:00Z, or a span before now, -1h");
+        return unexpected("--at takes a timestamp (2026-11-22T20:00:00Z) or a relative time (-1h)");
     }
     plan.as_of = Timestamp{point->number};
     return {};
 }
 
-/// With its key where there may be several.
+/// Formats an entry. `has_key` adds the key to text output, for results with multiple keys.
 std::string line_of(const client::KeyEntry& entry, bool is_json, bool has_key) {
     if (!is_json) return (has_key ? entry.key + '\t' : "") + entry.value + '\n';
     return json_object({{"key", json_string(entry.key)},
@@ -71,7 +71,7 @@ port::Task<int> get_values(Session& session, KeyPlan plan) {
     if (entries->size() >= plan.keys.size()) co_return kOk;
     co_return tell(kFailed, plan.keys.size() == 1
                                 ? "there is no key \"" + printable(plan.keys.front()) + "\""
-                                : "some of the keys are not there");
+                                : "some of the keys were not found");
 }
 
 port::Task<int> scan(Session& session, KeyPlan plan) {
@@ -103,15 +103,15 @@ struct KeyWrite {
     std::string topic;
     std::string key;
     std::optional<std::string> value;
-    std::optional<std::string> expected;  ///< a version
+    std::optional<std::string> expected;  ///< the expected version
     bool is_json = false;
 };
 
-/// Rejects a write that does not fit the topic, and warns if the topic will not keep it.
+/// Rejects a write that is invalid for the topic, and warns if retention may delete the value.
 port::Task<client::Result<void>> check_value(Session* session, const KeyWrite* change) {
     const auto values =
         co_await client::describe_for_write(session->cluster, change->topic, session->deadline());
-    // The broker's own refusal is no obstacle: the write gets it too, with a better message.
+    // Ignore a broker error here: the write fails with the same error and a better message.
     if (!values && values.error().kind == client::ErrorKind::kBroker) co_return {};
     if (!values) co_return unexpected(values.error());
     DLOG_CO_TRY(client::check_key_write(change->topic, *values, change->value,
@@ -147,16 +147,16 @@ port::Task<int> write_key(Session& session, KeyWrite change) {
     co_return kOk;
 }
 
-/// Prints the changes of one key as they come.
+/// Prints the changes to one key as they arrive.
 class KeyWatch {
   public:
-    KeyWatch(Session& session, const KeyPlan& plan, std::int64_t count_most)
+    KeyWatch(Session& session, const KeyPlan& plan, std::int64_t count_max)
         : session_(session),
           plan_(plan),
-          left_(count_most),
+          left_(count_max),
           fetcher_(session.cluster, {.isolation = client::Isolation::kReadCommitted}) {}
 
-    /// First the entry as it is now.
+    /// Prints the current entry, then each change.
     static port::Task<int> run(KeyWatch* self) {
         self->session_.stop = [self] {
             self->left_ = 0;
@@ -191,7 +191,7 @@ class KeyWatch {
         for (std::int32_t i = 0; i < std::ssize(topic->partitions); ++i) {
             if (!only || i == *only) partitions.push_back(i);
         }
-        // First the place from which changes are read, so that none is missed.
+        // Get the end offsets before reading the current value, so that no change is missed.
         DLOG_CO_TRY_ASSIGN(const auto ends,
                            co_await client::list_offsets(session_.cluster, plan_.topic, partitions,
                                                          client::kLatestOffset, deadline,
@@ -264,7 +264,7 @@ int run_read(const Invocation& invocation, KeyLookup read) {
     });
 }
 
-/// Runs a change that may expect a version: `--if-version` or, for a new key, `--if-absent`.
+/// Runs a write, which is conditional with `--if-version` or, for a new key, `--if-absent`.
 int run_change(const Invocation& invocation, std::optional<std::string> value) {
     KeyWrite change{.topic = invocation.arguments.at(0),
                     .key = invocation.arguments.at(1),
@@ -277,7 +277,8 @@ int run_change(const Invocation& invocation, std::optional<std::string> value) {
         change.expected = std::to_string(*version);
     }
     if (change.value && invocation.is_on("if-absent")) {
-        if (change.expected) return tell(kUsage, "--if-version and --if-absent exclude each other");
+        if (change.expected)
+            return tell(kUsage, "--if-version and --if-absent are mutually exclusive");
         change.expected = std::to_string(kNoOffset.value);
     }
     return run_session(invocation,

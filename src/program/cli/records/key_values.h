@@ -1,4 +1,4 @@
-/// `dlog kv`: a compacted topic as keys and values.
+/// `dlog kv` uses a compacted topic as a key-value store.
 #pragma once
 
 namespace dlog::cli {

@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <cstring>
 
 #include "base/result.h"
 #include "cli/read_text.h"
@@ -16,7 +15,7 @@ namespace {
 
 constexpr std::size_t kChunkBytes = 256 << 10;
 
-/// Appends what one read gives; 0 at the end, below 0 for an error.
+/// Appends the result of one read() call. Returns 0 at end of file and a negative value on error.
 ssize_t append_from(int fd, std::string& buffer) {
     const std::size_t before = buffer.size();
     buffer.resize(before + kChunkBytes);
@@ -88,7 +87,8 @@ port::Task<std::expected<bool, std::string>> LineSource::read_more() {
             bytes_read_ += static_cast<std::uint64_t>(count);
             co_return true;
         }
-        // A file that does not end with a newline: its last line does not run into the next file.
+        // Terminate a file's last line, so that it is not joined with the first line of the next
+        // file.
         if (!buffer_.empty() && buffer_.back() != '\n' && next_file_ < files_.size())
             buffer_ += '\n';
         if (fd_ == STDIN_FILENO) fd_ = -1;

@@ -1,5 +1,5 @@
-/// Reads lines from standard input or from files. It reads on the pool, so that a slow pipe does
-/// not stop the loop.
+/// Reads lines from standard input or files. Reads run on the thread pool, so a slow pipe does not
+/// block the event loop.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +15,7 @@
 
 namespace dlog::cli {
 
-/// Belongs to one core.
+/// Owned by one core.
 class LineSource {
   public:
     static constexpr std::size_t kLineBytesMax = std::size_t{256} << 20;
@@ -27,16 +27,17 @@ class LineSource {
     LineSource& operator=(const LineSource&) = delete;
     ~LineSource();
 
-    /// Reads more. False if all input is read; the error names the file that cannot be read.
+    /// Reads the next chunk. Returns false at the end of all input. Errors name the unreadable
+    /// file.
     [[nodiscard]] port::Task<std::expected<bool, std::string>> read_more();
-    /// The next whole line without its newline, valid until `read_more`. Returns nothing if more
-    /// must be read. A last line without newline counts as a line.
+    /// Returns the next complete line without its newline, valid until `read_more`, or nullopt if
+    /// more input is needed. The last line need not end with a newline.
     [[nodiscard]] std::optional<std::string_view> next_line();
 
     [[nodiscard]] std::uint64_t bytes_read() const { return bytes_read_; }
     /// The total size of the files; 0 if unknown.
     [[nodiscard]] std::uint64_t total_bytes() const { return total_bytes_; }
-    /// Finds the sizes of the files; the error names the file that does not exist.
+    /// Computes the total size of the files. Fails if a file does not exist.
     [[nodiscard]] std::expected<void, std::string> measure();
 
   private:

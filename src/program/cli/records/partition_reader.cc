@@ -65,7 +65,7 @@ port::Task<client::Result<void>> PartitionReader::step() {
 port::Task<void> PartitionReader::print(const client::Fetched* fetched) {
     const TopicPartition partition{fetched->topic, fetched->partition};
     const auto place = places_.find(partition);
-    // While this was under way the partition may have been taken away, and given back.
+    // The partition may have been revoked and reassigned while the fetch was in flight.
     if (place == places_.end() || place->second.next != fetched->from) co_return;
     DLOG_ASSERT(!printing_);
     printing_ = partition;
@@ -78,7 +78,7 @@ port::Task<void> PartitionReader::print(const client::Fetched* fetched) {
     printed_.notify_all();
 }
 
-/// Finds where to continue after an error. If records were deleted unread, prints that.
+/// Finds the offset to resume at after a fetch error, and warns if unread records were deleted.
 port::Task<client::Result<Offset>> PartitionReader::go_on(const client::Fetched* fetched) {
     const Offset unread = fetched->next_offset;
     DLOG_CO_TRY_ASSIGN(const Offset next, co_await skip_deleted(session_, fetcher_, fetched));

@@ -1,4 +1,4 @@
-/// Reads partitions and prints their records. Partitions may be added and removed meanwhile.
+/// Reads partitions and prints their records. Partitions may be added and removed while reading.
 #pragma once
 
 #include <map>
@@ -9,15 +9,16 @@
 #include "cli/exit_code.h"
 #include "cli/records/consume_plan.h"
 #include "cli/records/record_printer.h"
+#include "client/admin/groups.h"
 #include "client/consumer/assignors.h"
 #include "client/consumer/fetcher.h"
-#include "client/admin/groups.h"
 #include "port/sync.h"
 #include "port/task.h"
 
 namespace dlog::cli {
 
-/// Belongs to one core. One `step` at a time; `co_await close()` before it is destroyed.
+/// Owned by one core. Only one `step` may run at a time. Call `co_await close()` before
+/// destruction.
 class PartitionReader {
   public:
     PartitionReader(Session& session, const ConsumePlan& plan)
@@ -27,23 +28,23 @@ class PartitionReader {
           printer_(session.ports.spawn, plan) {}
 
     void add(const TopicPartition& partition, const PartitionRange& range);
-    /// Removes partitions, once none of them is being printed, and returns up to which offsets they
-    /// were printed.
+    /// Waits until none of these partitions is being printed, removes them, and returns their
+    /// offsets to commit.
     [[nodiscard]] port::Task<std::vector<client::CommittedOffset>> remove(
         client::TopicPartitions partitions);
-    /// Up to which offset each partition was printed.
+    /// Returns the offset after the last printed record of each partition.
     [[nodiscard]] std::vector<client::CommittedOffset> printed() const;
 
-    /// Prints the first answer that a broker sends; it may be empty. If one partition fails, that
-    /// is reported and it is no longer read; the returned error is about all partitions.
+    /// Polls once and prints the first fetch response, which may be empty. A failing partition is
+    /// reported and unassigned. A returned error affects all partitions.
     [[nodiscard]] port::Task<client::Result<void>> step();
-    /// Makes a `step` that waits for brokers return.
+    /// Wakes up a `step` that is waiting for brokers.
     void interrupt() { fetcher_.interrupt(); }
     [[nodiscard]] port::Task<void> close() { return fetcher_.close(); }
 
-    /// Nothing more will be printed, whatever partitions are added.
+    /// Whether output has ended, even if more partitions are added.
     [[nodiscard]] bool is_full() const { return printer_.is_done(); }
-    /// True if a partition is not read to its end yet.
+    /// Whether any partition has not yet been read to its end.
     [[nodiscard]] bool has_work() const { return fetcher_.has_work(); }
     /// kOk, or the exit code of the last failure.
     [[nodiscard]] int exit_code() const { return exit_code_; }

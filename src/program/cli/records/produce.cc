@@ -33,7 +33,7 @@ struct ProducePlan {
     std::int32_t partition = -1;
     std::vector<std::pair<std::string, std::string>> headers;
     client::ProducerConfig producer;
-    std::int64_t transaction_records = 0;  ///< 0: all are one transaction
+    std::int64_t transaction_records = 0;  ///< 0 means a single transaction for all records
     bool shows_progress = false;
     bool is_json = false;
 
@@ -61,10 +61,10 @@ std::expected<void, std::string> plan_transactions(const Invocation& invocation,
         if (plan.transaction_records == 0 && !invocation.is_given("transaction-timeout-ms")) {
             return {};
         }
-        return unexpected<std::string>("transactions need a name: --transactional-id ID");
+        return unexpected<std::string>("transaction options require --transactional-id ID");
     }
     if (plan.producer.is_idempotent) return {};
-    return unexpected<std::string>("--transactional-id needs --acks all and numbered batches");
+    return unexpected<std::string>("--transactional-id requires --acks all and --idempotent");
 }
 
 std::expected<ProducePlan, std::string> plan_produce(const Invocation& invocation) {
@@ -89,14 +89,14 @@ std::expected<ProducePlan, std::string> plan_produce(const Invocation& invocatio
         invocation.is_on("idempotent") && plan.producer.acks == client::Acks::kAll;
     if (invocation.is_given("idempotent") && invocation.is_on("idempotent") &&
         !plan.producer.is_idempotent) {
-        return unexpected<std::string>("--idempotent needs --acks all");
+        return unexpected<std::string>("--idempotent requires --acks all");
     }
     const auto codec = codec::compression_named(invocation.option("compression"));
-    if (!codec) return unexpected<std::string>("--compression names no codec");
+    if (!codec) return unexpected<std::string>("unknown --compression codec");
     plan.producer.compression = *codec;
     DLOG_TRY(plan_transactions(invocation, plan));
     plan.is_json = invocation.is_on("json");
-    // While somebody types the records, a progress line would overwrite them.
+    // A progress line would overwrite records that the user is typing.
     const bool is_typed = plan.files.empty() && ::isatty(STDIN_FILENO) != 0;
     const bool is_seen = ::isatty(STDERR_FILENO) != 0 && !is_typed;
     plan.shows_progress = !invocation.is_on("quiet") && (invocation.is_on("progress") || is_seen);
@@ -108,7 +108,7 @@ struct KeyAndValue {
     std::optional<ByteView> value;
 };
 
-/// "key:value" split at the separator; no key without one.
+/// Splits "key:value" at the key separator. A line without the separator has a null key.
 KeyAndValue split(const ProducePlan& plan, std::string_view line) {
     const std::string_view separator = plan.key_separator;
     const std::size_t at = separator.empty() ? std::string_view::npos : line.find(separator);
@@ -139,7 +139,7 @@ port::Task<client::Result<void>> begin(Production* production) {
     co_return production->transactions().begin();
 }
 
-/// Counts a record that was sent, and commits when there are enough.
+/// Counts a sent record, and commits the transaction after --transaction-records records.
 port::Task<client::Result<void>> count_record(Production* production) {
     const std::int64_t enough = production->plan.transaction_records;
     if (enough == 0 || ++production->uncommitted_records < enough) co_return client::Result<void>();
@@ -148,25 +148,26 @@ port::Task<client::Result<void>> count_record(Production* production) {
     co_return production->transactions().begin();
 }
 
-/// Commits if everything went well, else aborts.
+/// Commits the transaction on success, and aborts it otherwise.
 port::Task<client::Result<void>> end(Production* production, client::Result<void> sent) {
     if (!production->plan.is_transactional()) co_return sent;
     client::Transactions& transactions = production->transactions();
     const Instant deadline = production->session.deadline();
     if (sent && production->is_going_well()) sent = co_await transactions.commit(deadline);
     if (sent && production->is_going_well()) co_return sent;
-    // Ignore its failure: it would hide the first one, and the broker aborts by itself later.
+    // Ignore an abort failure: it would mask the original error, and the broker aborts the
+    // transaction on timeout.
     const auto aborted = co_await transactions.abort(deadline);
     if (aborted) {
-        static_cast<void>(tell(kFailed,
-                               "the transaction was aborted: who reads committed records "
-                               "sees nothing of it"));
+        static_cast<void>(
+            tell(kFailed,
+                 "the transaction was aborted: read_committed consumers see none of its records"));
     }
     co_return sent;
 }
 
-/// Hands every line to the producer, until a file cannot be read or records fail. The error: a
-/// record could not be handed over.
+/// Sends every line, stopping early on a read or delivery failure. Returns an error if the producer
+/// rejects a record.
 port::Task<client::Result<void>> send_lines(Session& session, Production& production) {
     std::vector<record::RecordHeader> headers;
     for (const auto& [name, value] : production.plan.headers) {
@@ -221,8 +222,7 @@ port::Task<int> run_produce(Session& session, ProducePlan plan) {
     if (deliveries.failed > 0) {
         std::string text = std::to_string(deliveries.failed) + " records were not delivered";
         if (deliveries.unknown > 0) {
-            text += " (of " + std::to_string(deliveries.unknown) +
-                    " of them nobody knows whether they were written)";
+            text += " (" + std::to_string(deliveries.unknown) + " of them may have been written)";
         }
         text += ", " + std::to_string(deliveries.written) + " were";
         static_cast<void>(tell(kFailed, text));

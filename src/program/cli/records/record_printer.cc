@@ -33,8 +33,8 @@ port::Task<client::Result<Offset>> RecordPrinter::print(const client::Fetched* f
     co_return is_cut ? next : fetched->next_offset;
 }
 
-/// Appends records to the output until that is worth writing. False when nothing more is wanted of
-/// this batch. `next` is the offset behind the last record that was appended.
+/// Buffers formatted records until the buffer is full. Returns false when the batch is finished or
+/// a limit is reached. Sets `next` to the offset after the last buffered record.
 record::Result<bool> RecordPrinter::append(record::BatchReader& reader,
                                            const client::Fetched& fetched, Offset end,
                                            Offset& next) {
@@ -60,7 +60,7 @@ record::Result<bool> RecordPrinter::append(record::BatchReader& reader,
     return true;
 }
 
-/// False when nobody reads standard output any more.
+/// Returns false if standard output is closed.
 port::Task<bool> RecordPrinter::flush() {
     if (!out_.empty() && !is_closed_) {
         bool is_written = false;

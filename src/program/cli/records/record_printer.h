@@ -13,14 +13,14 @@
 
 namespace dlog::cli {
 
-/// Writes on the pool, so the loop can send heartbeats to a group while a pager reads slowly.
-/// Belongs to one core; one `print` at a time.
+/// Writes on the thread pool, so the event loop keeps sending group heartbeats while a pager reads
+/// slowly. Owned by one core. Only one `print` may run at a time.
 class RecordPrinter {
   public:
     RecordPrinter(port::Spawn& spawn, const ConsumePlan& plan) : spawn_(spawn), plan_(plan) {}
 
-    /// Prints the records below `end`, until --count is reached. Returns the offset after the last
-    /// one that was written to standard output. The error: records that cannot be read.
+    /// Prints the records before `end`, up to --count. Returns the offset after the last record
+    /// written to standard output, or an error if records cannot be decoded.
     [[nodiscard]] port::Task<client::Result<Offset>> print(const client::Fetched* fetched,
                                                            Offset end);
     /// True if --count is reached or standard output is closed.

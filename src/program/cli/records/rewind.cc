@@ -20,7 +20,6 @@
 #include "cli/prompt.h"
 #include "cli/records/rewinder.h"
 #include "cli/session.h"
-#include "cli/text.h"
 #include "port/clock.h"
 #include "port/spawn.h"
 #include "record/expectation.h"
@@ -30,13 +29,13 @@ namespace dlog::cli {
 namespace {
 
 constexpr std::size_t kKeysShownMax = 10;
-/// By KeyChange::Kind.
+/// Indexed by KeyChange::Kind.
 constexpr std::array<std::string_view, 3> kVerbs = {"restore ", "undelete", "delete  "};
 using Counts = std::array<std::size_t, kVerbs.size()>;
 
 std::expected<RewindPoint, std::string> read_point(const Invocation& invocation, Timestamp now) {
     if (invocation.is_given("to") == invocation.is_given("to-offset")) {
-        return unexpected("say how far to go back: either --to TIME or --to-offset OFFSET");
+        return unexpected("specify either --to TIME or --to-offset OFFSET");
     }
     RewindPoint point;
     if (invocation.is_given("partition")) {
@@ -50,7 +49,7 @@ std::expected<RewindPoint, std::string> read_point(const Invocation& invocation,
         return unexpected(utc_text(*point.time) + " is in the future: now it is " + utc_text(now));
     }
     if (invocation.arguments.size() > 1) {
-        return unexpected("an offset belongs to one topic; --to takes a time for several");
+        return unexpected("--to-offset applies to one topic; use --to for several");
     }
     DLOG_TRY_ASSIGN(const std::int64_t offset,
                     whole_number("to-offset", invocation.option("to-offset"), 0, INT64_MAX));
@@ -113,13 +112,13 @@ std::vector<std::string> rewind_warnings(const Rewind& rewind) {
         }
         if (topic.trusts_start) {
             warnings.push_back(topic.topic +
-                               " has lost its oldest records, by retention or TRUNCATE: a key to "
-                               "delete may be one whose old value was among them");
+                               " has lost its oldest records to retention or TRUNCATE: a key to "
+                               "delete may have had its old value among them");
         }
         if (topic.trusts_lag) {
             warnings.push_back(topic.topic +
-                               " has been compacted: if its min.compaction.lag.ms was raised since "
-                               "then, a key to delete may be one whose old value is gone");
+                               " has been compacted: if min.compaction.lag.ms was raised since "
+                               "then, a key to delete may have lost its old value");
         }
     }
     return warnings;
@@ -139,7 +138,7 @@ std::string json_of(const Rewind& rewind, bool is_written) {
            '\n';
 }
 
-/// Shows on a terminal how much has been read, once that has taken a second.
+/// Shows the number of bytes read on a terminal, starting after one second.
 class ReadProgress {
   public:
     explicit ReadProgress(const port::Clock& clock)
@@ -173,10 +172,11 @@ port::Task<int> write_changes(Session* session, Rewind* rewind, ReadProgress* pr
     session->stop = nullptr;
     progress->clear();
     if (written) co_return kOk;
-    co_return tell(report_rewind_failure(written.error()),
-                   rewind->is_in_doubt ? "all of the rewind or none of it is written; the same "
-                                         "command with --dry-run shows which"
-                                       : "nothing was changed");
+    co_return tell(
+        report_rewind_failure(written.error()),
+        rewind->is_in_doubt
+            ? "the rewind was either fully written or not at all; rerun with --dry-run to see which"
+            : "nothing was changed");
 }
 
 port::Task<int> run_rewind(Session* session, const Invocation* invocation,
@@ -206,7 +206,7 @@ port::Task<int> run_rewind(Session* session, const Invocation* invocation,
     for (const std::string& warning : rewind_warnings(rewind)) tell(kOk, "warning: " + warning);
     if (asks) {
         std::expected<void, std::string> agreed;
-        // On the pool, so that the loop still handles Ctrl-C.
+        // Prompt on the thread pool, so that the event loop still handles Ctrl-C.
         co_await session->ports.spawn.offload(
             [&] { agreed = confirm("Append " + plural(total, "record") + "?"); });
         if (!agreed) co_return tell(kFailed, agreed.error());
@@ -222,7 +222,8 @@ port::Task<int> run_rewind(Session* session, const Invocation* invocation,
 }  // namespace
 
 int topic_rewind(const Invocation& invocation) {
-    // A wrong command line is reported even if no broker answers.
+    // Validate the options before connecting, so that usage errors are reported even if no broker
+    // is reachable.
     if (const auto point = read_point(invocation, Timestamp{INT64_MAX}); !point) {
         return tell(kUsage, point.error());
     }
@@ -233,7 +234,7 @@ int topic_rewind(const Invocation& invocation) {
     return run_session(
         invocation,
         [&](Session& session) { return run_rewind(&session, &invocation, memory_bytes); },
-        /*stops_in_order=*/true);
+        /*stops_gracefully=*/true);
 }
 
 }  // namespace dlog::cli

@@ -17,10 +17,10 @@ namespace dlog::cli {
 
 namespace {
 
-/// A node of the hash table with its bucket, and a KeyChange.
+/// The approximate size of a hash table node, its bucket and a KeyChange.
 constexpr std::size_t kBytesPerKey = 200;
 
-/// The length comes first, so that different lists of fields never have the same bytes.
+/// Length-prefixes the field, so that different field lists never produce the same hash input.
 void append_field(proof::Blake3& hasher, std::optional<ByteView> field) {
     std::array<std::uint8_t, 8> length{};
     store_little_endian<std::uint64_t>(length.data(), field ? field->size() + 1 : 0);
@@ -35,7 +35,7 @@ std::string_view setting_of(const TopicSettings& settings, std::string_view name
 
 }  // namespace
 
-std::vector<record::RecordHeader> lasting_headers(const record::Record& record) {
+std::vector<record::RecordHeader> copyable_headers(const record::Record& record) {
     std::vector<record::RecordHeader> headers;
     for (record::RecordHeaders rest = record.headers; rest.count() > 0;) {
         const record::RecordHeader header = rest.next();
@@ -48,7 +48,7 @@ Fingerprint fingerprint_of(const record::Record& record) {
     if (!record.value) return std::nullopt;
     proof::Blake3 fields;
     append_field(fields, record.value);
-    for (const record::RecordHeader& header : lasting_headers(record)) {
+    for (const record::RecordHeader& header : copyable_headers(record)) {
         append_field(fields, header.key);
         append_field(fields, header.value);
     }
@@ -60,7 +60,7 @@ Fingerprint fingerprint_of(const record::Record& record) {
 
 void RewindPlan::add_later(const record::Record& record) {
     DLOG_ASSERT(record.offset >= cut_, record.offset, cut_);
-    if (!record.key) return;  // It was written before the topic was compacted.
+    if (!record.key) return;  // The record predates the topic's compact cleanup policy.
     Key& key = keys_[std::string(as_text(*record.key))];
     DLOG_ASSERT(key.earlier == kNoOffset, key.earlier);
     if (key.latest == kNoOffset) memory_bytes_ += kBytesPerKey + record.key->size();
@@ -85,8 +85,9 @@ void RewindPlan::add_gap(Offset first, Offset end) {
 
 HistoryLoss RewindPlan::loss(bool is_protected) const {
     if (log_start_ > Offset(0) && cut_ <= log_start_) return HistoryLoss::kRetention;
-    // Compaction that has stopped before the cut leaves the state there as it was. A gap after the
-    // cut shows that it has not stopped, whatever the setting says today.
+    // The state at the rewind point (the cut) survives only if compaction stopped before it. An
+    // offset gap after the cut shows that compaction went further, regardless of the current
+    // setting.
     if (has_earlier_gap_ && (has_later_gap_ || !is_protected)) return HistoryLoss::kCompaction;
     return HistoryLoss::kNone;
 }
@@ -115,35 +116,30 @@ std::vector<KeyChange> RewindPlan::take_changes() {
 std::optional<std::string> find_obstacle(const std::string& topic, const TopicSettings& settings) {
     const auto has = [&](std::string_view name) { return !setting_of(settings, name).empty(); };
     if (has("mirror.source")) {
-        return topic +
-               " is a copy of another log, and takes no other records\n  rewind the topic "
-               "that it is copied from";
+        return topic + " is a mirror topic and accepts no other writes\n  rewind its source topic";
     }
     if (has("view") || has(schema::kLiveQuerySetting)) {
         return topic +
-               " is a view, whose rows follow from its query\n  rewind the tables that it "
+               " is a view, whose rows are derived from its query\n  rewind the tables that it "
                "reads";
     }
     if (has(schema::kSequenceSetting)) {
         return topic +
-               " is a sequence, which would give the same numbers again\n  SQL's setval() "
-               "changes its next number";
+               " is a sequence and would return duplicate numbers\n  use SQL's setval() to change "
+               "its next value";
     }
-    if (topic.ends_with(schema::kCompanionEnding)) {
-        return topic +
-               " only makes transactions conflict, and has no state to restore\n  rewind "
-               "its table";
+    if (topic.ends_with(schema::kConflictTableEnding)) {
+        return topic + " is a conflict table and has no state to restore\n  rewind its base table";
     }
     if (parse_strategy(setting_of(settings, kStrategySetting), "", "") != CompactionStrategy()) {
         return topic +
-               " has a compaction.strategy, so an old record that is written again may lose\n  for "
-               "a topic that ends at that time, restore a backup";
+               " has a compaction.strategy, which may discard a rewritten old record\n  restore a "
+               "backup up to that time instead";
     }
     if (!setting_of(settings, "cleanup.policy").contains("compact")) {
         return topic +
-               " is not compacted, so its records do not replace each other by key\n  to "
-               "read it again from a time, use `dlog group reset`; for a topic that ends "
-               "there, restore a backup";
+               " is not compacted, so its records do not replace each other by key\n  use `dlog "
+               "group reset` to re-read it from a time, or restore a backup up to that time";
     }
     return std::nullopt;
 }
@@ -158,7 +154,7 @@ std::vector<std::string> related_tables(const std::string& topic, const TopicSet
             tables.push_back(constraint.table);
         }
     }
-    sort_without_repeats(tables);
+    sort_unique(tables);
     return tables;
 }
 

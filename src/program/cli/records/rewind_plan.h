@@ -1,4 +1,4 @@
-/// Decides which records set a keyed topic back to an earlier state. Pure.
+/// Computes the records that restore a keyed topic to an earlier state. Does no I/O.
 #pragma once
 
 #include <array>
@@ -16,44 +16,49 @@
 
 namespace dlog::cli {
 
-/// A hash of a record's value and headers, so that no value stays in memory. A deletion has none.
+/// A hash of a record's value and headers, so that values need not be kept in memory. Empty for a
+/// tombstone.
 using Fingerprint = std::optional<std::array<std::uint8_t, 16>>;
 [[nodiscard]] Fingerprint fingerprint_of(const record::Record& record);
 
-/// The record's headers without its expectation, which was about the log of that time.
-[[nodiscard]] std::vector<record::RecordHeader> lasting_headers(const record::Record& record);
+/// Returns the record's headers without the expected-version header, which applied only to the
+/// original write.
+[[nodiscard]] std::vector<record::RecordHeader> copyable_headers(const record::Record& record);
 
 struct KeyChange {
     enum class Kind : std::uint8_t { kRestore, kUndelete, kDelete };
     Kind kind = Kind::kRestore;
     std::string key;
-    Offset latest;  ///< The key's latest record, which the new one expects. It may be a deletion.
+    /// The key's latest record, possibly a tombstone. The new write is conditional on it.
+    Offset latest;
     Offset source;  ///< The record to write again; kNoOffset for kDelete.
     Fingerprint source_print;
 };
 
 enum class HistoryLoss : std::uint8_t { kNone, kCompaction, kRetention };
 
-/// The plan for one partition. The wanted state is that of the records in [`log_start`, `cut`). Add
-/// the committed records from `cut` on, then those before it, each in order.
+/// The rewind plan for one partition. The target state is defined by the records in [`log_start`,
+/// `cut`). First add the committed records from `cut` onward, then those before it, each in offset
+/// order.
 class RewindPlan {
   public:
     RewindPlan(Offset log_start, Offset cut) : log_start_(log_start), cut_(cut) {}
 
     void add_later(const record::Record& record);
     void add_earlier(const record::Record& record);
-    /// Notes that compaction has removed at least one record in [first, end). It must also be
-    /// called for records that were removed while others were added.
+    /// Records that compaction removed at least one record in [first, end). Must also be called for
+    /// records removed during the scan.
     void add_gap(Offset first, Offset end);
     [[nodiscard]] bool has_later_records() const { return !keys_.empty(); }
-    /// An estimate of the most that the plan and its changes take.
+    /// Estimates the peak memory use of the plan and its changes.
     [[nodiscard]] std::size_t memory_bytes() const { return memory_bytes_; }
     [[nodiscard]] bool has_earlier_gap() const { return has_earlier_gap_; }
 
-    /// Says why the wanted state may be gone. `is_protected` is true if min.compaction.lag.ms keeps
-    /// compaction away from all records after the cut.
+    /// Returns why the target state may be lost. `is_protected` means that min.compaction.lag.ms
+    /// protects all records after the cut from compaction.
     [[nodiscard]] HistoryLoss loss(bool is_protected) const;
-    /// One change for each key that differs: deletions first, the others by their sources.
+    /// Returns one change for each key that differs: deletions first, then the rest by source
+    /// offset.
     [[nodiscard]] std::vector<KeyChange> take_changes();
 
   private:
@@ -77,10 +82,10 @@ class RewindPlan {
 
 using TopicSettings = std::map<std::string, std::string, std::less<>>;
 
-/// Returns why a topic of this kind cannot be rewound, and what to do; nothing if it can.
+/// Returns the reason and a hint if this kind of topic cannot be rewound, otherwise nullopt.
 [[nodiscard]] std::optional<std::string> find_obstacle(const std::string& topic,
                                                        const TopicSettings& settings);
-/// The other tables that this one refers to, or that refer to it.
+/// Returns the other tables linked to this one by foreign keys, in either direction.
 [[nodiscard]] std::vector<std::string> related_tables(const std::string& topic,
                                                       const TopicSettings& settings);
 

@@ -1,20 +1,20 @@
 #include "cli/records/rewinder.h"
 
 #include <algorithm>
-#include <charconv>
 #include <numeric>
 #include <span>
 #include <utility>
 
 #include "base/assert.h"
+#include "base/parse_number.h"
 #include "base/result.h"
 #include "cli/deliveries.h"
 #include "client/admin/admin.h"
-#include "client/consumer/fetcher.h"
+#include "client/consumer/record_cursor.h"
 #include "client/partition_text.h"
 #include "client/producer/producer.h"
-#include "client/ranges.h"
 #include "client/producer/transactions.h"
+#include "client/ranges.h"
 #include "port/clock.h"
 #include "record/expectation.h"
 
@@ -25,22 +25,19 @@ using port::Task;
 
 namespace {
 
-constexpr Duration kOpenTransactionWaitMost = seconds(10);
+constexpr Duration kOpenTransactionWaitMax = seconds(10);
 /// The default of transaction.max.timeout.ms.
-constexpr Duration kTransactionMost = seconds(900);
-constexpr std::string_view kBackupHint = "`dlog backup restore` can bring back an older state";
+constexpr Duration kTransactionMax = seconds(900);
+constexpr std::string_view kBackupHint = "`dlog backup restore` can recover an older state";
 
-std::unexpected<client::Error> refuse(std::string text) {
+std::unexpected<client::Error> reject(std::string text) {
     return unexpected(
         client::Error{.kind = client::ErrorKind::kRefused, .detail = std::move(text)});
 }
 
 std::int64_t integer_setting(const TopicSettings& settings, std::string_view name) {
-    std::int64_t number = 0;
-    if (const auto found = settings.find(name); found != settings.end()) {
-        std::from_chars(found->second.data(), found->second.data() + found->second.size(), number);
-    }
-    return number;
+    const auto found = settings.find(name);
+    return found == settings.end() ? 0 : parse_prefix<std::int64_t>(found->second);
 }
 
 std::vector<std::int32_t> first_partitions(std::int32_t count) {
@@ -56,74 +53,23 @@ struct RewoundPartition {
     [[nodiscard]] std::string text() const { return client::partition_text(topic, partition); }
 };
 
-/// Fetches about a megabyte of committed records from `from` on, where the log has some. With
-/// `keeps_all_batches` it returns markers and aborted batches too.
+/// Fetches about a megabyte of committed records starting at `from`, which must be before the log
+/// end. With `keeps_all_batches`, also returns control batches and aborted batches.
 Task<Result<client::Fetched>> fetch(Rewind* rewind, const RewoundPartition* place, Offset from,
                                     bool keeps_all_batches = false) {
-    client::Cluster& cluster = rewind->cluster;
-    client::Fetcher fetcher(cluster, {.isolation = client::Isolation::kReadCommitted,
-                                      .keeps_all_batches = keeps_all_batches});
-    fetcher.assign(place->topic, place->partition, from);
-    const Instant deadline = cluster.default_deadline();
-    Result<std::vector<client::Fetched>> polled;
-    const auto has_news = [&] {
-        return !polled ||
-               (!polled->empty() && (polled->front().error || polled->front().next_offset > from));
-    };
-    while (!has_news() && cluster.ports().clock.now() < deadline) {
-        polled = co_await fetcher.poll(deadline);
-    }
-    co_await fetcher.close();
-    if (!has_news()) {
-        co_return unexpected(
-            client::Error{.kind = client::ErrorKind::kTimedOut, .detail = place->text()});
-    }
-    if (!polled) co_return unexpected(std::move(polled).error());
-    if (polled->front().error) co_return unexpected(*polled->front().error);
-    rewind->on_read(polled->front().frame.size());
-    co_return std::move(polled->front());
+    DLOG_CO_TRY_ASSIGN(client::Fetched fetched,
+                       co_await client::fetch_once(&rewind->cluster, place->topic, place->partition,
+                                                   from, keeps_all_batches));
+    rewind->on_read(fetched.frame.size());
+    co_return fetched;
 }
-
-/// Steps through the records of a fetch, from its offset on. A record is valid until the next call.
-class RecordCursor {
-  public:
-    explicit RecordCursor(const client::Fetched& fetched) : fetched_(fetched) {}
-
-    /// Null at the end.
-    [[nodiscard]] Result<const record::Record*> next() {
-        const record::Result<bool> has_record = advance();
-        if (has_record) return *has_record ? &record_ : nullptr;
-        return unexpected(
-            client::unreadable(fetched_.topic, fetched_.partition, has_record.error()));
-    }
-
-  private:
-    record::Result<bool> advance() {
-        while (true) {
-            if (!reader_) {
-                if (next_batch_ == fetched_.batches.size()) return false;
-                DLOG_TRY_ASSIGN(
-                    reader_, record::BatchReader::open(fetched_.batches[next_batch_++], scratch_));
-            }
-            DLOG_TRY_ASSIGN(const bool has_record, reader_->next(record_));
-            if (has_record && record_.offset >= fetched_.from) return true;
-            if (!has_record) reader_.reset();
-        }
-    }
-
-    const client::Fetched& fetched_;
-    std::size_t next_batch_ = 0;
-    record::ReaderScratch scratch_;
-    std::optional<record::BatchReader> reader_;
-    record::Record record_;
-};
 
 Task<Result<void>> read_records(Rewind* rewind, const RewoundPartition* place, Offset from,
                                 Offset end,
                                 std::function<Result<void>(const record::Record&)> take) {
     while (from < end) {
         DLOG_CO_TRY_ASSIGN(const client::Fetched fetched, co_await fetch(rewind, place, from));
-        for (RecordCursor cursor(fetched);;) {
+        for (client::RecordCursor cursor(fetched);;) {
             DLOG_CO_TRY_ASSIGN(const record::Record* const record, cursor.next());
             if (record == nullptr || record->offset >= end) break;
             DLOG_CO_TRY(take(*record));
@@ -133,7 +79,7 @@ Task<Result<void>> read_records(Rewind* rewind, const RewoundPartition* place, O
     co_return {};
 }
 
-/// Tells the plan of the first place in [from, end) where compaction has removed records.
+/// Reports the first compaction gap in [from, end) to the plan.
 Task<Result<void>> find_gap(Rewind* rewind, const RewoundPartition* place, Offset from, Offset end,
                             RewindPlan* plan) {
     while (from < end) {
@@ -141,7 +87,7 @@ Task<Result<void>> find_gap(Rewind* rewind, const RewoundPartition* place, Offse
                            co_await fetch(rewind, place, from, true));
         for (const ByteView batch : fetched.batches) {
             const auto header = record::read_batch_header(batch);
-            DLOG_ASSERT(header.has_value());  // The fetcher has checked it.
+            DLOG_ASSERT(header.has_value());  // The fetcher has already validated it.
             if (header->base_offset > from) {
                 plan->add_gap(from, header->base_offset);
                 co_return {};
@@ -157,7 +103,7 @@ Task<Result<void>> find_gap(Rewind* rewind, const RewoundPartition* place, Offse
     co_return {};
 }
 
-/// All rewinds that name the same topic first share it, so a new one fences the one before.
+/// Rewinds with the same first topic share this id, so a new rewind fences the previous one.
 std::string transactional_id_of(const Rewind& rewind) {
     return "dlog-rewind-" + rewind.topics.front().topic;
 }
@@ -174,8 +120,8 @@ Task<Result<void>> fence(client::Cluster* cluster, std::string transactional_id)
     co_return fenced;
 }
 
-/// The ranges of committed records, once they contain all that was written before the call. If a
-/// transaction is open, it first fences `fenced_id`, unless that is empty.
+/// Returns the committed offset ranges once they include everything written before the call. If a
+/// transaction is open, first fences `fenced_id`, unless it is empty.
 Task<Result<client::TopicRanges>> settled_ranges(client::Cluster* cluster, client::TopicSizes sizes,
                                                  std::string fenced_id) {
     std::map<std::string, std::vector<client::ListedOffset>> written;
@@ -185,7 +131,7 @@ Task<Result<client::TopicRanges>> settled_ranges(client::Cluster* cluster, clien
                                                client::kLatestOffset, cluster->default_deadline()));
     }
     const Instant give_up = std::min(cluster->default_deadline(),
-                                     cluster->ports().clock.now() + kOpenTransactionWaitMost);
+                                     cluster->ports().clock.now() + kOpenTransactionWaitMax);
     while (true) {
         DLOG_CO_TRY_ASSIGN(
             client::TopicRanges ranges,
@@ -204,14 +150,14 @@ Task<Result<client::TopicRanges>> settled_ranges(client::Cluster* cluster, clien
             continue;
         }
         if (!co_await cluster->wait(milliseconds(20), give_up)) {
-            co_return refuse("a transaction is open in " + open +
-                             ", and hides the records behind it\n  wait for its end; `dlog txn "
-                             "list` shows it, and `dlog txn abort` ends it");
+            co_return reject("a transaction is open in " + open +
+                             ", and hides later records\n  wait for it to finish, or use `dlog txn "
+                             "list` and `dlog txn abort`");
         }
     }
 }
 
-/// The offset of the first record at or after `time`, as SQL finds it; at most `end`.
+/// Returns the offset of the first record at or after `time_ms`, as SQL does, capped at `end`.
 Task<Result<Offset>> first_at(client::Cluster* cluster, const RewoundPartition* place,
                               std::int64_t time_ms, Offset end) {
     DLOG_CO_TRY_ASSIGN(const auto listed,
@@ -223,7 +169,7 @@ Task<Result<Offset>> first_at(client::Cluster* cluster, const RewoundPartition* 
     co_return offset == kNoOffset ? end : std::min(offset, end);
 }
 
-/// True if min.compaction.lag.ms has kept compaction from everything after the point until now.
+/// Whether min.compaction.lag.ms still protects all records after the rewind point from compaction.
 Task<Result<bool>> is_protected(client::Cluster* cluster, const RewoundPartition* place,
                                 RewindPoint point, std::int64_t lag_ms, Offset end) {
     if (lag_ms <= 0) co_return false;
@@ -240,13 +186,13 @@ std::string history_loss_text(HistoryLoss loss, const RewoundPartition& place, O
         loss == HistoryLoss::kRetention
             ? "its records before offset " + std::to_string(start.value) + " have been deleted\n  "
             : "it has been compacted\n  min.compaction.lag.ms (" + std::to_string(lag_ms) +
-                  ") says how long old values stay, but raising it brings nothing back\n  ";
-    return "the old values of " + place.text() + " may be gone: " + reason +
+                  ") sets how long old values are kept, but raising it restores nothing\n  ";
+    return "the old values of " + place.text() + " may be lost: " + reason +
            std::string(kBackupHint);
 }
 
 Task<Result<void>> plan_partition(Rewind* rewind, TopicRewind* topic,
-                                  const client::RangeAnswer* range, RewindPoint point) {
+                                  const client::RangeResponse* range, RewindPoint point) {
     client::Cluster* const cluster = &rewind->cluster;
     const RewoundPartition place{topic->topic, range->partition_index};
     const Offset start(range->first);
@@ -255,7 +201,7 @@ Task<Result<void>> plan_partition(Rewind* rewind, TopicRewind* topic,
     if (point.time) {
         DLOG_CO_TRY_ASSIGN(cut, co_await first_at(cluster, &place, point.time->ms + 1, end));
     } else if (cut > end) {
-        co_return refuse(place.text() + " ends at offset " + std::to_string(end.value));
+        co_return reject(place.text() + " ends at offset " + std::to_string(end.value));
     }
     cut = std::max(cut, start);
     if (cut > start) topic->had_records = true;
@@ -263,7 +209,7 @@ Task<Result<void>> plan_partition(Rewind* rewind, TopicRewind* topic,
     const auto add_later = [&](const record::Record& one) -> Result<void> {
         plan.add_later(one);
         if (plan.memory_bytes() <= rewind->memory_bytes_left) return {};
-        return refuse("too many keys have changed in " + place.text() +
+        return reject("too many keys have changed in " + place.text() +
                       "\n  raise --max-memory-mb, or rewind one --partition at a time");
     };
     const auto add_earlier = [&](const record::Record& one) -> Result<void> {
@@ -275,14 +221,14 @@ Task<Result<void>> plan_partition(Rewind* rewind, TopicRewind* topic,
     if (plan.has_later_records()) {
         DLOG_CO_TRY(co_await read_records(rewind, &place, start, cut, add_earlier));
     }
-    // These come last, so that they cover a compaction that has run during the reading.
+    // Check for gaps last, to also detect a compaction that ran during the reads.
     DLOG_CO_TRY(co_await find_gap(rewind, &place, start, cut, &plan));
     if (plan.has_earlier_gap()) DLOG_CO_TRY(co_await find_gap(rewind, &place, cut, end, &plan));
     const std::int64_t lag_ms = integer_setting(topic->settings, "min.compaction.lag.ms");
     DLOG_CO_TRY_ASSIGN(const bool is_kept,
                        co_await is_protected(cluster, &place, point, lag_ms, end));
     if (const HistoryLoss loss = plan.loss(is_kept); loss != HistoryLoss::kNone) {
-        co_return refuse(history_loss_text(loss, place, start, lag_ms));
+        co_return reject(history_loss_text(loss, place, start, lag_ms));
     }
     std::vector<KeyChange> changes = plan.take_changes();
     if (changes.empty()) co_return {};
@@ -299,22 +245,21 @@ Task<Result<std::int32_t>> add_rewind_topic(Rewind* rewind, std::string name, Re
     client::Cluster& cluster = rewind->cluster;
     DLOG_CO_TRY_ASSIGN(const client::TopicInfoPtr info,
                        co_await cluster.topic(name, false, cluster.default_deadline()));
-    if (info->is_internal) co_return refuse(name + " is internal: only the nodes write to it");
+    if (info->is_internal) co_return reject(name + " is internal: only the nodes write to it");
     DLOG_CO_TRY_ASSIGN(
         const auto settings,
         co_await client::describe_settings(cluster, {.name = name}, cluster.default_deadline()));
     TopicRewind& topic = rewind->topics.emplace_back(TopicRewind{.topic = name});
     for (const client::Setting& one : settings) topic.settings[one.name] = one.value.value_or("");
-    if (auto obstacle = find_obstacle(name, topic.settings)) co_return refuse(*std::move(obstacle));
+    if (auto obstacle = find_obstacle(name, topic.settings)) co_return reject(*std::move(obstacle));
     const auto count = static_cast<std::int32_t>(info->partitions.size());
     if (point.partition >= count) {
-        co_return refuse(name + " has no partition " + std::to_string(*point.partition));
+        co_return reject(name + " has no partition " + std::to_string(*point.partition));
     }
     if (!point.time && !point.partition && count > 1) {
-        co_return refuse(
-            name + " has " + std::to_string(count) +
-            " partitions, and an offset belongs to one\n  name it with --partition, or "
-            "give a time with --to");
+        co_return reject(name + " has " + std::to_string(count) +
+                         " partitions, and offsets are per partition\n  add --partition, or "
+                         "specify a time with --to");
     }
     co_return count;
 }
@@ -326,15 +271,15 @@ struct Writing {
     const Deliveries& deliveries;
 };
 
-/// `source` is null for a deletion.
+/// `source` is null for a tombstone.
 Task<Result<void>> send_change(const Writing* writing, const RewoundPartition* place,
                                const KeyChange* change, const record::Record* source) {
-    if (writing->rewind->is_stopped) co_return refuse("the rewind was interrupted");
+    if (writing->rewind->is_stopped) co_return reject("the rewind was interrupted");
     if (writing->deliveries.first_error) co_return unexpected(*writing->deliveries.first_error);
     std::vector<record::RecordHeader> headers;
-    if (source != nullptr) headers = lasting_headers(*source);
-    // The offset of a deletion is stricter than -1: it also notices `dlog forget`, which writes
-    // one.
+    if (source != nullptr) headers = copyable_headers(*source);
+    // Make the write conditional on the key's latest offset, even for a tombstone. Expecting -1
+    // (absent) would miss a concurrent `dlog forget`, which writes another tombstone.
     const std::string expected = std::to_string(change->latest.value);
     headers.push_back({as_bytes(record::kExpectHeader), as_bytes(expected)});
     co_return co_await writing->producer.send({.topic = place->topic,
@@ -344,7 +289,7 @@ Task<Result<void>> send_change(const Writing* writing, const RewoundPartition* p
                                                .headers = headers});
 }
 
-/// Reads the old values once more, and sends each as it comes.
+/// Sends the tombstones, then re-reads the old values and sends each as it is fetched.
 Task<Result<void>> send_changes(const Writing* writing, RewoundPartition place,
                                 std::span<const KeyChange> left) {
     for (; !left.empty() && left.front().source == kNoOffset; left = left.subspan(1)) {
@@ -353,7 +298,7 @@ Task<Result<void>> send_changes(const Writing* writing, RewoundPartition place,
     while (!left.empty()) {
         DLOG_CO_TRY_ASSIGN(const client::Fetched fetched,
                            co_await fetch(writing->rewind, &place, left.front().source));
-        for (RecordCursor cursor(fetched); !left.empty();) {
+        for (client::RecordCursor cursor(fetched); !left.empty();) {
             DLOG_CO_TRY_ASSIGN(const record::Record* const record, cursor.next());
             if (record == nullptr) break;
             if (record->offset != left.front().source) continue;
@@ -362,7 +307,7 @@ Task<Result<void>> send_changes(const Writing* writing, RewoundPartition place,
             left = left.subspan(1);
         }
         if (!left.empty() && left.front().source < fetched.next_offset) {
-            co_return refuse("the old value of the key \"" +
+            co_return reject("the old value of the key \"" +
                              record::short_key(as_bytes(left.front().key)) + "\" in " +
                              place.text() +
                              " has just been forgotten or compacted\n  run the command again");
@@ -379,7 +324,7 @@ Task<Result<void>> send_rewind_records(const Writing* writing) {
     }
     co_await writing->producer.flush();
     if (writing->deliveries.first_error) co_return unexpected(*writing->deliveries.first_error);
-    if (writing->rewind->is_stopped) co_return refuse("the rewind was interrupted");
+    if (writing->rewind->is_stopped) co_return reject("the rewind was interrupted");
     co_return {};
 }
 
@@ -394,25 +339,24 @@ Task<Result<void>> run_transaction(const Writing* writing) {
         writing->rewind->is_in_doubt = !committed;
         co_return committed;
     }
-    // If this fails too, the coordinator aborts the transaction when its time is up.
+    // If the abort also fails, the coordinator aborts the transaction on timeout.
     (void)co_await transactions.abort(cluster.default_deadline());
     const auto conflict = record::find_conflict(sent.error().detail);
     if (!conflict) co_return sent;
-    co_return refuse(
+    co_return reject(
         "another client has written the key \"" + conflict->key +
-        "\" meanwhile\n  stop the writers, or run the command again to undo that write "
-        "as well");
+        "\" concurrently\n  stop the writers, or run the command again to undo that write as well");
 }
 
 client::ProducerConfig rewind_producer_config(const Rewind& rewind) {
     client::ProducerConfig config{
-        // An old value may have fitted into max.message.bytes only because it was compressed.
+        // An old value may fit within max.message.bytes only when compressed.
         .compression = codec::Compression::kLz4,
         .delivery_timeout = rewind.cluster.config().request_timeout,
         .may_create_topics = false,
         .transactional_id = transactional_id_of(rewind),
-        // The topics' readers wait for so long if this process is killed.
-        .transaction_timeout = std::min(seconds(60) + rewind.planning_time * 10, kTransactionMost)};
+        // If this process is killed, read_committed consumers are blocked for this long.
+        .transaction_timeout = std::min(seconds(60) + rewind.planning_time * 10, kTransactionMax)};
     for (const TopicRewind& topic : rewind.topics) {
         const auto most =
             static_cast<std::size_t>(integer_setting(topic.settings, "max.message.bytes"));
@@ -436,7 +380,7 @@ Task<Result<void>> plan_rewind(Rewind* rewind, std::vector<std::string> topics, 
     DLOG_CO_TRY_ASSIGN(const client::TopicRanges ranges,
                        co_await settled_ranges(&rewind->cluster, std::move(sizes), fenced_id));
     for (TopicRewind& topic : rewind->topics) {
-        for (const client::RangeAnswer& range : ranges.at(topic.topic)) {
+        for (const client::RangeResponse& range : ranges.at(topic.topic)) {
             if (point.partition && point.partition != range.partition_index) continue;
             DLOG_CO_TRY(co_await plan_partition(rewind, &topic, &range, point));
         }
@@ -453,7 +397,8 @@ Task<Result<void>> write_rewind(Rewind* rewind) {
     const Result<void> written = co_await run_transaction(&writing);
     co_await producer.close();
     if (!written) co_return written;
-    // A commit is answered before the partitions know of it. The next statement must see it.
+    // A commit is acknowledged before its markers reach the partitions. Wait for them, so that the
+    // next statement sees the rewind.
     client::TopicSizes sizes;
     for (const TopicRewind& topic : rewind->topics) {
         if (!topic.partitions.empty()) sizes[topic.topic] = topic.partitions.back().partition + 1;

@@ -17,11 +17,12 @@
 
 namespace dlog::cli {
 
-/// The state to go back to: as SQL's AT (TIMESTAMP), or as AT (VERSION) in one partition.
+/// The point to rewind to: a time, like SQL's AT (TIMESTAMP), or an offset in one partition, like
+/// AT (VERSION).
 struct RewindPoint {
     std::optional<Timestamp> time;
     Offset offset = kNoOffset;
-    std::optional<std::int32_t> partition;  ///< May be left out if there is only one.
+    std::optional<std::int32_t> partition;  ///< Optional if the topic has one partition.
 };
 
 struct PartitionRewind {
@@ -32,30 +33,31 @@ struct PartitionRewind {
 struct TopicRewind {
     std::string topic;
     TopicSettings settings;
-    std::vector<PartitionRewind> partitions;  ///< Only those with changes.
-    /// True if only min.compaction.lag.ms says that the keys to delete had no values at that point.
+    std::vector<PartitionRewind> partitions;  ///< Only partitions with changes.
+    /// True if the plan relies on min.compaction.lag.ms to conclude that the keys to delete had no
+    /// value at the rewind point.
     bool trusts_lag = false;
-    /// True if a key to delete may have had a value before the log's start.
+    /// True if a key to delete may have had a value before the log start offset.
     bool trusts_start = false;
-    /// False if the point lies before the first record of each partition.
+    /// False if the rewind point precedes the first record of every partition.
     bool had_records = false;
 };
 
-/// The state of one rewind. Errors of the kind kRefused have a hint on a second line.
+/// The state of one rewind. kRefused errors have a hint on a second line.
 struct Rewind {
     client::Cluster& cluster;
-    /// Gets the size of each piece that is read.
+    /// Called with the size of each chunk read.
     std::function<void(std::size_t bytes)> on_read;
-    /// For the keys that have changed. Planning fails if they need more.
+    /// The remaining memory budget for changed keys. Planning fails if it is exceeded.
     std::size_t memory_bytes_left = 0;
-    /// If false, planning aborts the open transaction of an earlier rewind, which may have been
-    /// killed.
+    /// True for a dry run. Otherwise planning aborts any transaction that a killed rewind left
+    /// open.
     bool is_dry = false;
     std::vector<TopicRewind> topics = {};
     Duration planning_time = {};
-    /// Set it to abort the transaction. It has no effect on one that is committing.
+    /// Set this to abort the transaction. It has no effect once the commit has started.
     bool is_stopped = false;
-    /// True if writing has failed, and the transaction may have been committed all the same.
+    /// True if the write failed but the transaction may still have committed.
     bool is_in_doubt = false;
 };
 

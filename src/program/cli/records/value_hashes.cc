@@ -17,10 +17,11 @@
 namespace dlog::cli {
 namespace {
 
-/// The constraints to look for. Empty stands for all, including dropped ones.
+/// The constraints to search for. An empty set means all, including dropped ones.
 using ConstraintNames = std::set<std::string, std::less<>>;
 
-/// A key is a constraint's name, a space, and either a hash or "all" (session/conflict_table.cc).
+/// Whether a record key in the batch has a hash for one of these constraints. A key is a
+/// constraint's name, a space, and either a hash or "all" (session/conflict_table.cc).
 record::Result<bool> has_hashed_key(ByteView batch, const ConstraintNames& names) {
     record::ReaderScratch scratch;
     DLOG_TRY_ASSIGN(auto reader, record::BatchReader::open(batch, scratch));
@@ -59,7 +60,7 @@ port::Task<client::Result<bool>> has_value_hashes(Session& session, std::string 
     const client::TopicSizes sizes = {{topic, 1}};
     DLOG_CO_TRY_ASSIGN(const auto ranges, co_await client::list_written_ranges(
                                               session.cluster, sizes, session.deadline()));
-    const client::RangeAnswer& range = ranges.at(topic).at(0);
+    const client::RangeResponse& range = ranges.at(topic).at(0);
     if (range.first >= range.end) co_return false;
     client::Fetcher fetcher(session.cluster, {.wait_max = Duration()});
     fetcher.assign(topic, 0, Offset(range.first));
@@ -68,7 +69,8 @@ port::Task<client::Result<bool>> has_value_hashes(Session& session, std::string 
     co_return found;
 }
 
-/// Returns the constraints that involve the table's values, by the table that has their entries.
+/// Returns the constraints on the table's values, grouped by the table whose conflict table holds
+/// their entries.
 std::map<std::string, ConstraintNames> constraints_on(const std::string& table,
                                                       std::string_view setting) {
     std::map<std::string, ConstraintNames> found;
@@ -92,9 +94,9 @@ port::Task<client::Result<std::string>> find_value_hashes(Session& session, std:
         std::ranges::find(settings, schema::kConstraintsSetting, &client::Setting::name);
     if (setting == settings.end()) co_return std::string();
     for (const auto& [table, names] : constraints_on(topic, setting->value.value_or(""))) {
-        const std::string companion = table + std::string(schema::kCompanionEnding);
+        const std::string conflict_table = table + std::string(schema::kConflictTableEnding);
         DLOG_CO_TRY_ASSIGN(const bool is_found,
-                           co_await has_value_hashes(session, companion, names));
+                           co_await has_value_hashes(session, conflict_table, names));
         if (is_found) co_return table;
     }
     co_return std::string();

@@ -1,5 +1,6 @@
-/// Below feature level 10, constraint topics get hashes of an encrypted table's values as record
-/// keys. These are not encrypted, so `dlog forget` cannot make them unreadable.
+/// Below feature level 10, the topics that enforce a table's constraints (conflict tables) use
+/// hashes of its encrypted values as record keys. Keys are not encrypted, so `dlog forget` cannot
+/// make them unreadable.
 #pragma once
 
 #include <string>
@@ -8,7 +9,7 @@
 
 namespace dlog::cli {
 
-/// Returns a table whose constraint topic has such hashes of the topic's values, or an empty name.
+/// Returns a table whose conflict table has such hashes of the topic's values, or an empty string.
 [[nodiscard]] port::Task<client::Result<std::string>> find_value_hashes(Session& session,
                                                                         std::string topic);
 

@@ -27,15 +27,15 @@ Transfer failed_transfer(std::string message, std::string hint = {}) {
 }
 
 Transfer unknown_format(const std::string& path) {
-    return failed_transfer("the name " + path + " does not say the format",
+    return failed_transfer("cannot infer the format of " + path + " from its extension",
                            "Add (FORMAT parquet), (FORMAT csv, HEADER) or (FORMAT text).");
 }
 
-/// Leaves out hidden files, as `*.parquet` does.
-std::vector<std::string> parquet_files_in(const fs::path& folder) {
+/// Skips hidden files, as the glob `*.parquet` does.
+std::vector<std::string> parquet_files_in(const fs::path& dir) {
     std::vector<std::string> paths;
     std::error_code ignored;
-    for (const fs::directory_entry& entry : fs::directory_iterator(folder, ignored)) {
+    for (const fs::directory_entry& entry : fs::directory_iterator(dir, ignored)) {
         const fs::path& path = entry.path();
         if (path.extension() == ".parquet" && !path.filename().string().starts_with('.'))
             paths.push_back(path);
@@ -44,7 +44,7 @@ std::vector<std::string> parquet_files_in(const fs::path& folder) {
     return paths;
 }
 
-/// The files that a path, a folder or a pattern stands for, in the order of their names.
+/// Expands a file path, directory or glob pattern to a sorted list of files.
 std::vector<std::string> files_named(const std::string& path) {
     std::error_code ignored;
     if (fs::is_directory(path, ignored)) return parquet_files_in(path);
@@ -68,7 +68,7 @@ port::Task<client::Result<Transfer>> import_files(client::SqlSession* sql, FileS
     if (paths.empty()) {
         co_return failed_transfer(
             "found no file to read at " + copy.path,
-            "Name a file of this machine, a folder with *.parquet, or a pattern.");
+            "Specify a local file, a directory with *.parquet, or a glob pattern.");
     }
     std::vector<std::string> statements;
     for (const std::string& path : paths) {
@@ -97,7 +97,7 @@ port::Task<client::Result<Transfer>> export_file(Session* session, client::SqlSe
     auto statement = copy.for_node(fs::path(copy.path).extension().string());
     if (!statement) co_return unknown_format(copy.path);
     const auto file = files::NewFile::create(copy.path);
-    if (!file) co_return failed_transfer(file.error(), "Name a file in a folder of this machine.");
+    if (!file) co_return failed_transfer(file.error(), "Specify a file in a local directory.");
     DLOG_CO_TRY_ASSIGN(Transfer transfer,
                        co_await download(session, sql, *std::move(statement), file->get()));
     if (transfer.failure) co_return transfer;
@@ -106,14 +106,14 @@ port::Task<client::Result<Transfer>> export_file(Session* session, client::SqlSe
 }
 
 port::Task<client::Result<bool>> run_statement(Session* session, client::SqlSession* sql,
-                                               std::string text, AnswerStyle style) {
+                                               std::string text, ResultStyle style) {
     const auto copy = parse_file_statement(text);
     if (!copy) co_return co_await run_sql(sql, text, style);
     auto running = copy->is_import ? import_files(sql, *copy) : export_file(session, sql, *copy);
     DLOG_CO_TRY_ASSIGN(const Transfer transfer, co_await std::move(running));
     if (transfer.failure) {
         std::fputs(failure_text(*transfer.failure, text).c_str(), stderr);
-    } else if (style.is_for_people) {
+    } else if (style.is_human_readable) {
         static_cast<void>(write_out("COPY " + std::to_string(transfer.rows) + "\n"));
     }
     co_return !transfer.failure;
@@ -122,11 +122,12 @@ port::Task<client::Result<bool>> run_statement(Session* session, client::SqlSess
 }  // namespace
 
 port::Task<client::Result<bool>> run_sql_with_files(Session* session, client::SqlSession* sql,
-                                                    std::string text, AnswerStyle style) {
+                                                    std::string text, ResultStyle style) {
     const std::vector<std::string_view> statements = split_statements(text);
     const bool names_files = std::ranges::any_of(
         statements, [](std::string_view each) { return parse_file_statement(each).has_value(); });
-    // The statements of one query would be one transaction. A script has one for each, as in psql.
+    // Statements sent in one query would share a transaction. Send them separately, as psql does
+    // for a script.
     if (!names_files && statements.size() < 2) co_return co_await run_sql(sql, text, style);
     for (const std::string_view statement : statements) {
         DLOG_CO_TRY_ASSIGN(const bool is_good,

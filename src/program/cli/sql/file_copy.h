@@ -1,4 +1,4 @@
-/// COPY ... FROM 'file' and COPY ... TO 'file' with the files of this machine.
+/// Runs COPY ... FROM 'file' and COPY ... TO 'file' on client-side files.
 #pragma once
 
 #include <string>
@@ -8,11 +8,12 @@
 
 namespace dlog::cli {
 
-/// Like `run_sql`, but reads or writes the files that a COPY in `text` names. The path of an import
-/// may be a folder of Parquet files or a pattern; all its files are one transaction.
+/// Like `run_sql`, but reads or writes the local files that a COPY in `text` names. An import path
+/// may be a directory of Parquet files or a glob pattern; all its files are imported in one
+/// transaction.
 [[nodiscard]] port::Task<client::Result<bool>> run_sql_with_files(Session* session,
                                                                   client::SqlSession* sql,
                                                                   std::string text,
-                                                                  AnswerStyle style);
+                                                                  ResultStyle style);
 
 }  // namespace dlog::cli

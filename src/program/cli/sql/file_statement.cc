@@ -30,7 +30,7 @@ std::optional<std::string> FileStatement::for_node(std::string_view extension) c
     reader.take({"with"});
     if (reader.is_at_end()) {
         if (format.empty()) return std::nullopt;
-        // With MATCH, a file without a header is an error and does not lose its first row.
+        // With MATCH, a file without a header fails instead of silently losing its first row.
         const char* const header = format != "csv" ? "" : is_import ? ", HEADER MATCH" : ", HEADER";
         return start + "(FORMAT " + format + header + ")";
     }

@@ -36,15 +36,15 @@ namespace dlog::cli {
 namespace {
 
 constexpr std::size_t kFactChunkBytes = 1 << 20;
-/// A statement may be longer than a piece, but has to fit into memory.
-constexpr std::size_t kStatementBytesMost = 64 << 20;
+/// An RDF statement may span chunks, but must fit in memory.
+constexpr std::size_t kStatementBytesMax = 64 << 20;
 
-/// Blank nodes of two imports are never the same.
+/// Returns a random prefix, so that blank nodes from different imports never collide.
 std::string new_prefix(port::Entropy& entropy) {
     return "f" + hex(random_bytes<16>(entropy)) + "-";
 }
 
-/// The facts of one file, a piece at a time. Its calls wait for the disk.
+/// Reads the RDF triples of one file in chunks, with blocking I/O.
 class FactFile {
   public:
     FactFile(const std::string& name, port::Entropy& entropy)
@@ -52,7 +52,8 @@ class FactFile {
           reader_(new_prefix(entropy), "file://" + std::filesystem::absolute(name).string()),
           file_(name, std::ios::binary) {}
 
-    /// False behind the last fact; the error says what is wrong, and in which line.
+    /// Reads the next triples. Returns false at the end of the file. Syntax errors include the line
+    /// number.
     std::expected<bool, std::string> read(std::vector<sparql::Fact>& facts) {
         facts.clear();
         if (!file_.is_open()) return unexpected("cannot read " + name_);
@@ -62,7 +63,7 @@ class FactFile {
             file_.read(text_.data() + kept, static_cast<std::streamsize>(kFactChunkBytes));
             const auto count = static_cast<std::size_t>(file_.gcount());
             text_.resize(kept + count);
-            // A folder can be opened, but not read.
+            // Opening a directory succeeds, but reading it fails.
             if (file_.bad()) return unexpected("cannot read " + name_);
             if (bytes_read_ == 0 && text_.starts_with(kByteOrderMark)) {
                 text_.erase(0, kByteOrderMark.size());
@@ -74,14 +75,14 @@ class FactFile {
                 return unexpected(place_of(read.error().at) + ": " + read.error().message);
             }
             if (!is_utf8(std::string_view(text_).substr(0, *read))) {
-                return unexpected(place_of(0) + " or later: " + std::string(kNoUtf8));
+                return unexpected(place_of(0) + " or later: " + std::string(kInvalidUtf8));
             }
             lines_ +=
                 std::count(text_.begin(), text_.begin() + static_cast<std::ptrdiff_t>(*read), '\n');
             text_.erase(0, *read);
-            if (text_.size() > kStatementBytesMost) {
+            if (text_.size() > kStatementBytesMax) {
                 return unexpected(place_of(0) + ": this statement is longer than " +
-                                  std::to_string(kStatementBytesMost >> 20U) + " MiB");
+                                  std::to_string(kStatementBytesMax >> 20U) + " MiB");
             }
         }
         return !facts.empty();
@@ -89,7 +90,7 @@ class FactFile {
     [[nodiscard]] std::uint64_t bytes_read() const { return bytes_read_; }
 
   private:
-    /// The file and the line of this byte of `text_`.
+    /// Returns the file name and line number of byte `at` in `text_`.
     std::string place_of(std::size_t at) const {
         const auto lines =
             std::count(text_.begin(), text_.begin() + static_cast<std::ptrdiff_t>(at), '\n');
@@ -105,7 +106,7 @@ class FactFile {
     bool is_at_end_ = false;
 };
 
-/// Makes the table if it is not there, and returns the name that the server has for the caller.
+/// Creates the table if it does not exist, and returns the session's `current_user`.
 port::Task<client::Result<std::string>> prepare_table(Session* session, std::string table,
                                                       std::int64_t partitions) {
     DLOG_CO_TRY_ASSIGN(const auto sql,
@@ -137,7 +138,7 @@ struct FactImportPlan {
     bool shows_progress = false;
 };
 
-/// Sends the facts of a file. The error says what is wrong with the file, or with a record.
+/// Produces a record for each triple in the file. Fails on a read, parse or send error.
 port::Task<std::expected<void, std::string>> send_fact_file(
     Session* session, const FactImportPlan* plan, client::Producer* producer, FactFile* file,
     std::pair<std::string, std::string> about) {
@@ -199,7 +200,8 @@ int facts_import(const Invocation& invocation) {
                         .files = {invocation.arguments.begin() + 1, invocation.arguments.end()}};
     if (invocation.is_given("graph")) {
         const std::string graph = invocation.option("graph");
-        if (!sparql::is_iri_text(graph)) return tell(kUsage, "--graph is no IRI: " + graph);
+        if (!sparql::is_iri_text(graph))
+            return tell(kUsage, "--graph is not a valid IRI: " + graph);
         plan.graph = sparql::iri_term(graph);
     }
     const auto partitions =

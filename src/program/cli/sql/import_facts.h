@@ -1,4 +1,4 @@
-/// `dlog facts import`: RDF files to a table of facts.
+/// `dlog facts import` loads RDF files into a table of triples.
 #pragma once
 
 namespace dlog::cli {

@@ -22,7 +22,7 @@ namespace {
 
 constexpr std::size_t kWriteBytes = 64 << 10;
 
-// Numbers of `pg_type`.
+// Type OIDs from `pg_type`.
 constexpr std::int32_t kBool = 16;
 constexpr std::int32_t kNumbers[] = {20, 21, 23, 26, 700, 701, 1700};
 constexpr std::int32_t kJson[] = {114, 3802};
@@ -38,7 +38,7 @@ std::vector<rows::Column> result_columns(const client::SqlColumns& columns) {
     return all;
 }
 
-/// Like `printable`, but it keeps the ends of lines.
+/// Like `printable`, but preserves newlines.
 std::string printable_lines(std::string_view text) {
     std::string shown;
     while (!text.empty()) {
@@ -49,7 +49,7 @@ std::string printable_lines(std::string_view text) {
     return shown;
 }
 
-/// Standard output, or a pager before it.
+/// Buffered standard output, optionally piped through a pager.
 class Output {
   public:
     explicit Output(bool has_pager) : wants_pager_(has_pager) {}
@@ -97,10 +97,10 @@ class Output {
     std::FILE* pager_ = nullptr;
 };
 
-/// Prints the parts of an answer as they come.
-class Answer {
+/// Prints the messages of a query response as they arrive.
+class ResultPrinter {
   public:
-    Answer(std::string_view text, AnswerStyle style, RowWatcher watcher)
+    ResultPrinter(std::string_view text, ResultStyle style, RowWatcher watcher)
         : text_(text), style_(style), watcher_(std::move(watcher)), output_(style.has_pager) {}
 
     void take(const client::SqlColumns& columns) {
@@ -108,7 +108,8 @@ class Answer {
         is_plan_ = style_.format == rows::Format::kTable && columns.columns.size() == 2 &&
                    columns.columns[1].name == "explain_value";
         if (is_plan_) return;
-        printer_ = rows::make_printer(style_.format, result_columns(columns), style_.is_for_people);
+        printer_ =
+            rows::make_printer(style_.format, result_columns(columns), style_.is_human_readable);
     }
     void take(const client::SqlRow& row) {
         if (watcher_) watcher_(row);
@@ -121,7 +122,7 @@ class Answer {
         if (std::exchange(is_plan_, false)) return;
         if (printer_ != nullptr) {
             output_.add(std::exchange(printer_, nullptr)->end());
-        } else if (style_.is_for_people && !done.tag.empty()) {
+        } else if (style_.is_human_readable && !done.tag.empty()) {
             output_.add(done.tag + "\n");
         }
     }
@@ -136,7 +137,7 @@ class Answer {
     }
     void take(const client::SqlReady& /*ready*/) { output_.finish(); }
     void take(const client::SqlCancelKey& /*key*/) {}
-    /// Prints all that has come. Returns false if nobody reads it any more.
+    /// Flushes buffered output. Returns false if standard output is closed.
     [[nodiscard]] bool flush() {
         if (printer_ != nullptr) output_.add(printer_->flush());
         output_.flush();
@@ -146,17 +147,17 @@ class Answer {
 
   private:
     const std::string_view text_;
-    const AnswerStyle style_;
+    const ResultStyle style_;
     const RowWatcher watcher_;
     Output output_;
     std::unique_ptr<rows::Printer> printer_;
-    /// The answer is that of EXPLAIN: a drawing, which a table would put on one line.
+    /// Whether the result is an EXPLAIN plan, which table formatting would collapse onto one line.
     bool is_plan_ = false;
     bool is_good_ = true;
 };
 
-/// An explanation may have several lines. Those behind the first one are indented, so that none
-/// looks like a line of `dlog` itself.
+/// Formats a DETAIL or HINT. Continuation lines are indented, so that they cannot be mistaken for
+/// `dlog`'s own output.
 std::string explanation(std::string_view head, std::string_view text) {
     std::string shown;
     for (text = trim(text); !text.empty();) {
@@ -167,7 +168,7 @@ std::string explanation(std::string_view head, std::string_view text) {
     return shown;
 }
 
-/// Whether the answer may have no end, so that its rows are printed as they come.
+/// Whether the SQL has a SUBSCRIBE, whose unbounded result must be printed as it arrives.
 bool has_subscription(std::string_view text) {
     SqlLexer lexer(text);
     for (SqlToken token = lexer.next(); token.kind != SqlToken::Kind::kEnd; token = lexer.next()) {
@@ -179,13 +180,13 @@ bool has_subscription(std::string_view text) {
 }  // namespace
 
 port::Task<client::Result<bool>> run_sql(client::SqlSession* session, std::string text,
-                                         AnswerStyle style, RowWatcher watcher) {
+                                         ResultStyle style, RowWatcher watcher) {
     DLOG_CO_TRY(co_await session->ask(text));
     const bool is_endless = has_subscription(text);
     if (is_endless) style.has_pager = false;
-    Answer answer(text, style, std::move(watcher));
+    ResultPrinter answer(text, style, std::move(watcher));
     for (;;) {
-        // The broker ends the statement when this process ends.
+        // The broker cancels the statement when this process exits.
         if (is_endless && !session->has_input() && !answer.flush()) co_return true;
         DLOG_CO_TRY_ASSIGN(const client::SqlMessage message, co_await session->next());
         std::visit([&](const auto& part) { answer.take(part); }, message);

@@ -1,4 +1,4 @@
-/// Runs SQL text and prints the answers.
+/// Runs SQL statements and prints their results.
 #pragma once
 
 #include <functional>
@@ -13,31 +13,32 @@
 
 namespace dlog::cli {
 
-struct AnswerStyle {
+struct ResultStyle {
     rows::Format format = rows::Format::kTable;
-    /// Also prints a summary for people: the number of rows, or `CREATE TABLE`.
-    bool is_for_people = false;
-    /// Shows long answers one screen at a time.
+    /// Also prints a summary line: the row count, or a command tag such as `CREATE TABLE`.
+    bool is_human_readable = false;
+    /// Shows long results in a pager.
     bool has_pager = false;
-    /// Leaves rows out.
+    /// Suppresses the result rows.
     bool is_quiet = false;
 };
 
 using RowWatcher = std::function<void(const client::SqlRow&)>;
 
-/// Returns whether all statements of `text` succeeded, once the broker is ready for more. Prints
-/// failures to standard error. The returned error: the connection is lost. If there is a `watcher`,
-/// it sees each row, too.
+/// Runs `text` and waits until the broker is ready for the next query. Returns whether all
+/// statements succeeded, or an error if the connection is lost. Prints SQL errors to standard
+/// error, and passes each row to the optional `watcher`.
 [[nodiscard]] port::Task<client::Result<bool>> run_sql(client::SqlSession* session,
-                                                       std::string text, AnswerStyle style,
+                                                       std::string text, ResultStyle style,
                                                        RowWatcher watcher = {});
 
-/// Reads the whole answer to `session->ask` without printing it; `watcher` sees each row. Returns
-/// the last failure of a statement, if there is one. The returned error: the connection is lost.
+/// Reads the whole response to `session->ask` without printing it, and passes each row to
+/// `watcher`. Returns the last SQL error, if any. Fails only if the connection is lost.
 [[nodiscard]] port::Task<client::Result<std::optional<client::SqlFailure>>> read_rows(
     client::SqlSession* session, RowWatcher watcher);
 
-/// The failure as psql shows it: the message, the line with a mark at the error, detail and hint.
+/// Formats an error as psql does: the message, the SQL line with a caret at the error position, the
+/// detail and the hint.
 [[nodiscard]] std::string failure_text(const client::SqlFailure& failure, std::string_view text);
 
 }  // namespace dlog::cli

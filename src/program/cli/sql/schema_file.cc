@@ -1,7 +1,6 @@
 #include "cli/sql/schema_file.h"
 
 #include <algorithm>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -27,7 +26,7 @@ namespace {
 
 using migration::Verdict;
 
-/// The setting of a topic by which SQL shows a view in its place.
+/// The topic setting that makes SQL show a view instead of the topic.
 constexpr std::string_view kViewSetting = "view";
 
 struct Checked {
@@ -67,8 +66,8 @@ std::string migration_loss_text(const Checked& checked, const std::string& file)
     const std::string place = line == 0 ? "" : file + ":" + std::to_string(line) + ": ";
     switch (verdict) {
         case Verdict::kYes:
-            return "lossless: " + checked.migration.after.name + " can hold all that " +
-                   checked.migration.before.name + " can, and gives it back\n";
+            return "lossless: " + checked.migration.after.name + " can store all data that " +
+                   checked.migration.before.name + " can, and return it unchanged\n";
         case Verdict::kNo:
             return "not lossless: " + place + why + "\n";
         case Verdict::kUnknown:
@@ -84,7 +83,7 @@ std::string schema_report_text(const Checked& checked, const std::string& file) 
     }
     if (!checked.is_proven()) return text;
     const migration::Migration& migration = checked.migration;
-    text += migration.before.name + " lives on in " + migration.after.name + "\n";
+    text += migration.before.name + " is preserved in " + migration.after.name + "\n";
     return text + migration_loss_text(checked, file);
 }
 
@@ -116,8 +115,8 @@ port::Task<client::Result<std::uint64_t>> count_rows(client::SqlSession* sql, st
     co_return count;
 }
 
-/// Makes the views in this session only. This finds out whether the topics have the columns with
-/// their types, and whether each view has as many rows as the old table.
+/// Creates the views temporarily, to check that the topics have the expected columns and types, and
+/// that no view has fewer rows than the old table.
 port::Task<client::Result<bool>> try_views(client::SqlSession* sql,
                                            const std::vector<migration::View>* views) {
     for (const migration::View& view : *views) {
@@ -134,7 +133,7 @@ port::Task<client::Result<bool>> try_views(client::SqlSession* sql,
         if (!are_types_known) co_return false;
         if (!wrong_types.empty()) {
             static_cast<void>(
-                tell(kFailed, "nothing was changed: of " + view.name + ", " + wrong_types));
+                tell(kFailed, "nothing was changed: in " + view.name + ", " + wrong_types));
             co_return false;
         }
         DLOG_CO_TRY_ASSIGN(const std::uint64_t after, co_await count_rows(sql, view.name));
@@ -142,13 +141,14 @@ port::Task<client::Result<bool>> try_views(client::SqlSession* sql,
         static_cast<void>(tell(
             kFailed, "nothing was changed: " + view.name + " has " + std::to_string(before) +
                          " rows, and the view in its place would have " + std::to_string(after) +
-                         "\n  move them first, by INSERT INTO ... SELECT ... FROM " + view.name));
+                         "\n  move the rows first, with INSERT INTO ... SELECT ... FROM " +
+                         view.name));
         co_return false;
     }
     co_return true;
 }
 
-/// Gives a topic the view, and makes the topic if there is none.
+/// Stores the view in the topic's settings, creating the topic if necessary.
 port::Task<client::Result<void>> store_view(client::Cluster* cluster, const migration::View* view,
                                             Instant deadline) {
     std::vector<client::NewTopic> topics;
@@ -169,7 +169,7 @@ port::Task<client::Result<void>> store_view(client::Cluster* cluster, const migr
         std::move(changes), false, deadline);
 }
 
-/// Tells of rows that break an equation of the new schema. The views show them as they are.
+/// Reports rows that violate an equation of the new schema. The views still return them unchanged.
 port::Task<client::Result<void>> check_rows(client::SqlSession* sql,
                                             const std::vector<migration::RowCheck>* checks,
                                             const std::string* file) {
@@ -178,7 +178,7 @@ port::Task<client::Result<void>> check_rows(client::SqlSession* sql,
             const std::string count(row.values.at(0).value_or("0"));
             if (count == "0") return;
             static_cast<void>(write_out(*file + ":" + std::to_string(check.line) + ": " + count +
-                                        " rows break " + check.text + "\n"));
+                                        " rows violate " + check.text + "\n"));
         };
         DLOG_CO_TRY(co_await run_sql(sql, check.query, {.is_quiet = true}, tell_broken));
     }

@@ -1,4 +1,5 @@
-/// `dlog schema`: proves that an old schema lives on in a new one, and makes its tables views.
+/// `dlog schema` checks that a mapping from an old schema to a new one is valid, and replaces the
+/// old tables with views.
 #pragma once
 
 namespace dlog::cli {

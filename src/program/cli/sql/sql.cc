@@ -19,8 +19,8 @@
 #include "cli/parse.h"
 #include "cli/read_text.h"
 #include "cli/session.h"
-#include "cli/sql/results.h"
 #include "cli/sql/file_copy.h"
+#include "cli/sql/results.h"
 #include "client/sql_session.h"
 #include "port/clock.h"
 #include "port/spawn.h"
@@ -32,7 +32,7 @@ namespace dlog::cli {
 
 namespace {
 
-/// For a cluster of very many topics completion has some of them.
+/// Fetches names for tab completion. The limit truncates the list on very large clusters.
 constexpr std::string_view kNames =
     "SELECT table_name FROM information_schema.tables WHERE table_schema = 'public' UNION "
     "SELECT matviewname FROM pg_matviews UNION "
@@ -46,10 +46,10 @@ std::string history_file() {
     return home == nullptr ? "" : std::string(home) + "/.local/state/dlog/sql_history";
 }
 
-/// A person's shell.
+/// The interactive SQL shell.
 class Shell {
   public:
-    Shell(Session& session, client::SqlSession& sql, AnswerStyle style)
+    Shell(Session& session, client::SqlSession& sql, ResultStyle style)
         : session_(session),
           sql_(sql),
           style_(style),
@@ -57,7 +57,7 @@ class Shell {
 
     static port::Task<int> run(Shell* self) {
         self->session_.interrupt = [self] { self->interrupted(); };
-        static_cast<void>(write_out("\\? shows what there is beside SQL, \\q leaves.\n"));
+        static_cast<void>(write_out("Type \\? for help, \\q to quit.\n"));
         if (const auto known = co_await self->learn_names(); !known) co_return tell(known.error());
         while (!self->is_done_) {
             std::optional<shell::LineEditor::Line> line;
@@ -105,7 +105,7 @@ class Shell {
             std::printf("Time: %.3f ms\n", static_cast<double>(time.ns) / 1e6);
             std::fflush(stdout);
         }
-        // Names may be others now.
+        // CREATE, DROP and ALTER may have changed the names used for completion.
         const char first = statement.empty() ? ' ' : lower_ascii(statement.front());
         if (first == 'c' || first == 'd' || first == 'a') DLOG_CO_TRY(co_await learn_names());
         co_return {};
@@ -148,12 +148,12 @@ class Shell {
 
     port::Task<client::Result<void>> watch(double seconds) {
         if (last_.empty()) {
-            tell(kUsage, "\\watch runs the last statement again, and there is none yet");
+            tell(kUsage, "\\watch has no previous statement to repeat");
             co_return {};
         }
         is_watching_ = true;
-        const AnswerStyle style = std::exchange(
-            style_, {.format = style_.format, .is_for_people = true, .has_pager = false});
+        const ResultStyle style = std::exchange(
+            style_, {.format = style_.format, .is_human_readable = true, .has_pager = false});
         const Duration pause{static_cast<std::int64_t>(std::max(seconds, 0.1) * 1e9)};
         client::Result<void> result;
         while (is_watching_ && result) {
@@ -167,7 +167,7 @@ class Shell {
         co_return result;
     }
 
-    /// Ctrl-C while nobody types.
+    /// Handles Ctrl-C outside the prompt: stops \watch and cancels the running statement.
     void interrupted() {
         is_watching_ = false;
         if (is_asking_) session_.ports.spawn.spawn(cancel(&sql_, session_.deadline()));
@@ -184,7 +184,7 @@ class Shell {
         }));
         co_return {};
     }
-    /// While a line is read, nothing else touches the names.
+    /// Needs no lock, because nothing else accesses `names_` while a line is being read.
     std::vector<std::string> complete(std::string_view word) const {
         std::vector<std::string> found;
         for (const std::string& name : names_) {
@@ -196,7 +196,7 @@ class Shell {
 
     Session& session_;
     client::SqlSession& sql_;
-    AnswerStyle style_;
+    ResultStyle style_;
     shell::StatementReader reader_;
     std::set<std::string> names_;
     shell::LineEditor editor_;
@@ -208,14 +208,14 @@ class Shell {
 };
 
 struct SqlPlan {
-    /// Not set if a person is at the terminal.
+    /// Not set in interactive mode.
     std::optional<std::vector<std::string>> texts;
-    AnswerStyle style;
-    /// The answer is a file of this format: "parquet" or "arrow".
+    ResultStyle style;
+    /// The binary output format, "parquet" or "arrow". Empty for text output.
     std::string file_format;
 };
 
-/// Has the last statement of `texts` answer with a file, for which COPY has a format.
+/// Splits `texts` into statements, and wraps the last one in a COPY that outputs `format`.
 std::vector<std::string> with_file(const std::vector<std::string>& texts,
                                    const std::string& format) {
     std::vector<std::string> statements;
@@ -223,7 +223,7 @@ std::vector<std::string> with_file(const std::vector<std::string>& texts,
         for (const std::string_view statement : split_statements(text))
             statements.emplace_back(statement);
     }
-    // A comment at the end must not hide what follows.
+    // The newline keeps a trailing comment from swallowing the closing parenthesis.
     if (!statements.empty()) {
         statements.back() = "COPY (" + statements.back() + "\n) TO STDOUT (FORMAT " + format + ")";
     }
@@ -243,7 +243,7 @@ port::Task<int> run_sql_plan(Session& session, SqlPlan plan) {
         plan.style.is_quiet = true;
     }
     for (std::string& text : *plan.texts) {
-        // Of the shell's own commands, only those that run a statement make sense here.
+        // In non-interactive mode, only backslash commands that run a statement are supported.
         auto command = shell::parse_backslash(text);
         if (command && command->kind == shell::BackslashCommand::Kind::kAsk)
             text = std::move(command->text);
@@ -254,9 +254,9 @@ port::Task<int> run_sql_plan(Session& session, SqlPlan plan) {
     co_return kOk;
 }
 
-/// The query or update as a statement of SQL over the facts that the command names.
+/// Wraps a SPARQL query or update in a SQL statement on the --facts table.
 std::string in_sparql(const Invocation& invocation, const std::string& text) {
-    // A file is made of a SELECT; an update is a CALL.
+    // File output needs a SELECT for COPY. Otherwise use CALL, which also allows updates.
     const bool is_file = !rows::format_named(invocation.option("format"));
     std::string sql = is_file ? "FROM sparql(" : "CALL sparql(";
     sql += in_quotes(invocation.option("facts"), '\'') + ", " + in_quotes(text, '\'');
@@ -278,14 +278,14 @@ int run_texts(const Invocation& invocation, bool is_sparql) {
         plan.file_format = invocation.option("format");
         if (::isatty(STDOUT_FILENO) == 1) {
             return tell(kUsage, "--format " + plan.file_format +
-                                    " writes a file, not text: say where to, as in > rows." +
+                                    " is binary: redirect the output, as in > rows." +
                                     plan.file_format);
         }
     }
     auto texts = texts_of(invocation, !is_typed);
     if (!texts) return tell(kUsage, texts.error());
     const bool is_shell = texts->empty();
-    if (is_shell && is_sparql) return tell(kUsage, "say what to ask: -c \"SELECT ...\"");
+    if (is_shell && is_sparql) return tell(kUsage, "specify a query: -c \"SELECT ...\"");
     if (is_sparql) {
         for (std::string& text : *texts) text = in_sparql(invocation, text);
     }
@@ -293,7 +293,7 @@ int run_texts(const Invocation& invocation, bool is_sparql) {
     const bool is_table =
         plan.file_format.empty() &&
         (plan.style.format == rows::Format::kTable || plan.style.format == rows::Format::kExpanded);
-    plan.style.is_for_people = is_shell || is_table;
+    plan.style.is_human_readable = is_shell || is_table;
     plan.style.has_pager = is_shell;
     return run_session(
         invocation, [&](Session& session) { return run_sql_plan(session, std::move(plan)); },

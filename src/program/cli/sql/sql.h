@@ -6,7 +6,8 @@ namespace dlog::cli {
 struct Invocation;
 
 int sql(const Invocation& invocation);
-/// `dlog sparql`: runs queries and updates of a table of facts. It has no prompt.
+/// `dlog sparql` runs SPARQL queries and updates on a table of RDF triples. It has no interactive
+/// mode.
 int sparql(const Invocation& invocation);
 
 }  // namespace dlog::cli

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cstdio>
 #include <filesystem>
 #include <optional>
@@ -14,8 +13,10 @@
 #include <vector>
 
 #include "base/key_partition.h"
+#include "base/parse_number.h"
 #include "base/quotes.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "base/text.h"
 #include "cli/exit_code.h"
 #include "cli/parse.h"
@@ -38,20 +39,20 @@ constexpr std::array<std::string_view, 6> kRawColumns = {"partition", "offset", 
 
 struct ExportPlan {
     std::string topic;
-    fs::path folder;
+    fs::path dir;
     std::int64_t records_per_file = 0;
     /// The files of an earlier export, which this one replaces.
     std::set<fs::path> earlier;
 };
 
-/// One file.
+/// One output file and the query that produces it.
 struct Part {
     std::string name;
     std::string query;
 };
 
-/// The records of one partition.
-struct Stretch {
+/// The offset range and record count of one partition.
+struct OffsetSpan {
     std::int64_t partition = 0;
     std::int64_t first = 0;
     std::int64_t last = 0;
@@ -74,28 +75,28 @@ bool is_part_name(const std::string& name) {
            part_name(partition, offset) == name;
 }
 
-/// Returns the files of an earlier export. Fails if the folder has other Parquet files, which
-/// readers would take for a part of the table.
-std::expected<std::set<fs::path>, std::string> earlier_files(const fs::path& folder) {
+/// Returns the files of an earlier export. Fails if the directory has other Parquet files, which
+/// readers would treat as part of the table.
+std::expected<std::set<fs::path>, std::string> earlier_files(const fs::path& dir) {
     std::set<fs::path> paths;
     std::error_code failed;
-    for (const fs::directory_entry& entry : fs::directory_iterator(folder, failed)) {
+    for (const fs::directory_entry& entry : fs::directory_iterator(dir, failed)) {
         if (entry.path().extension() != ".parquet") continue;
         if (!is_part_name(entry.path().filename())) {
             return unexpected(entry.path().string() +
-                              " is not from an export, and readers would mix it with the topic"
-                              "\n  choose another folder, or move that file");
+                              " is not from an export, and readers would mix it with the topic\n  "
+                              "choose another directory, or move that file");
         }
         paths.insert(entry.path());
     }
     if (!failed || failed == std::errc::no_such_file_or_directory) return paths;
-    return unexpected("cannot use " + folder.string() + " as a folder: " + failed.message());
+    return unexpected("cannot use " + dir.string() + " as a directory: " + failed.message());
 }
 
-std::vector<Part> parts_of(const std::string& select, const std::vector<Stretch>& stretches,
+std::vector<Part> parts_of(const std::string& select, const std::vector<OffsetSpan>& stretches,
                            std::int64_t records_per_file) {
     std::vector<Part> parts;
-    for (const Stretch& stretch : stretches) {
+    for (const OffsetSpan& stretch : stretches) {
         // Compaction and transactions leave gaps between offsets.
         const std::int64_t files = (stretch.count - 1) / records_per_file + 1;
         const std::int64_t step = (stretch.last - stretch.first) / files + 1;
@@ -107,23 +108,21 @@ std::vector<Part> parts_of(const std::string& select, const std::vector<Stretch>
                                       std::to_string(std::min(first + step - 1, stretch.last))});
         }
     }
-    // A file without rows still tells readers the columns.
+    // Write an empty file, so that readers still get the schema.
     if (parts.empty()) parts.push_back({.name = part_name(0, 0), .query = select});
     return parts;
 }
 
 std::int64_t number_at(const client::SqlRow& row, std::size_t column) {
     const std::string_view text = column < row.values.size() ? row.values[column].value_or("") : "";
-    std::int64_t number = 0;
-    std::from_chars(text.data(), text.data() + text.size(), number);
-    return number;
+    return parse_prefix<std::int64_t>(text);
 }
 
 std::string misplaced_condition() {
     return "starts_with(coalesce(_error, ''), " + in_quotes(kWrongPartitionError, '\'') + ")";
 }
 
-/// One run of the command. A step that fails prints why and returns the exit code as its error.
+/// One run of the export. A failing step prints the error and returns the exit code.
 class Export {
   public:
     template <class T>
@@ -140,21 +139,20 @@ class Export {
         DLOG_CO_TRY_ASSIGN(const std::vector<Part> parts, co_await find_parts());
         part_count_ = parts.size();
         std::error_code failed;
-        fs::create_directories(plan_.folder, failed);
-        if (failed)
-            co_return fail("cannot make " + plan_.folder.string() + ": " + failed.message());
+        fs::create_directories(plan_.dir, failed);
+        if (failed) co_return fail("cannot create " + plan_.dir.string() + ": " + failed.message());
         for (const Part& part : parts) DLOG_CO_TRY(co_await write(part));
         DLOG_CO_TRY(publish());
         clear_progress();
         for (const std::string& omission : omissions_) tell(kOk, "left out " + omission);
         if (rows_ < record_count_) {
-            tell(kOk, "compaction removed " + counted(record_count_ - rows_, "record") +
+            tell(kOk, "compaction removed " + plural(record_count_ - rows_, "record") +
                           " before the export could read them");
         }
-        static_cast<void>(write_out(
-            printable("exported " + counted(rows_, "row") + " of " + plan_.topic + " to " +
-                      counted(files_.size(), "file") + " in " + plan_.folder.string()) +
-            "\n"));
+        static_cast<void>(
+            write_out(printable("exported " + plural(rows_, "row") + " of " + plan_.topic + " to " +
+                                plural(files_.size(), "file") + " in " + plan_.dir.string()) +
+                      "\n"));
         co_return {};
     }
 
@@ -168,10 +166,6 @@ class Export {
         std::vector<std::string> columns;
         std::optional<client::SqlFailure> failure;
     };
-
-    static std::string counted(std::uint64_t count, const std::string& noun) {
-        return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
-    }
 
     std::unexpected<int> fail(std::string_view text) const {
         clear_progress();
@@ -187,7 +181,8 @@ class Export {
         for (const std::string& more : {failure.detail, failure.hint}) {
             if (!more.empty()) text += "\n  " + more;
         }
-        if (failure.sqlstate == "42P01") text += "\n  `dlog topic list` shows the topics";
+        if (failure.sqlstate == sqlstate::kUndefinedTable)
+            text += "\n  `dlog topic list` shows the topics";
         return fail(text);
     }
 
@@ -222,19 +217,22 @@ class Export {
         }
     }
 
-    /// Opens the transaction in which all parts are read, so that they show one moment.
+    /// Plans the output files, and opens the transaction in which all are read, for a consistent
+    /// snapshot.
     Step<std::vector<Part>> find_parts() {
-        // A table with a PRIMARY KEY has no headers, and a view has no records.
+        // Probe for the record columns, which a table with a PRIMARY KEY or a view does not fully
+        // have.
         const std::string records = "SELECT " + std::string(kRecordColumns);
         DLOG_CO_TRY_ASSIGN(const Reply probe,
                            co_await ask(records + ", _value, _error" + from_ + " LIMIT 0"));
-        if (probe.failure && probe.failure->sqlstate != "42703") co_return fail(*probe.failure);
+        if (probe.failure && probe.failure->sqlstate != sqlstate::kUndefinedColumn)
+            co_return fail(*probe.failure);
         if (probe.failure) co_return co_await find_rows();
 
         DLOG_CO_TRY_ASSIGN(const Reply all,
                            co_await ask("BEGIN READ ONLY; SELECT *" + from_ + " LIMIT 0"));
         if (all.failure) co_return fail(*all.failure);
-        std::vector<Stretch> stretches;
+        std::vector<OffsetSpan> stretches;
         const RowWatcher keep = [&](const client::SqlRow& row) {
             stretches.push_back({.partition = number_at(row, 0),
                                  .first = number_at(row, 1),
@@ -259,7 +257,8 @@ class Export {
         Part part{.name = part_name(0, 0), .query = "SELECT *" + from_};
         DLOG_CO_TRY_ASSIGN(const Reply probe,
                            co_await ask("SELECT _error, _rest" + from_ + " LIMIT 0"));
-        if (probe.failure && probe.failure->sqlstate != "42703") co_return fail(*probe.failure);
+        if (probe.failure && probe.failure->sqlstate != sqlstate::kUndefinedColumn)
+            co_return fail(*probe.failure);
         if (probe.failure) co_return std::vector{part};
         DLOG_CO_TRY_ASSIGN(const Reply begun, co_await ask("BEGIN READ ONLY"));
         if (begun.failure) co_return fail(*begun.failure);
@@ -268,16 +267,17 @@ class Export {
         co_return std::vector{part};
     }
 
-    /// Fills `omissions_`. `undeclared` is the condition for a record with undeclared members.
+    /// Fills `omissions_`. `undeclared` is the SQL condition for a record with undeclared JSON
+    /// fields.
     Step<void> count_omissions(std::string undeclared) {
         const RowWatcher note = [this](const client::SqlRow& row) {
             const auto add = [&](std::size_t column, const char* before, const char* after) {
                 const auto count = static_cast<std::uint64_t>(number_at(row, column));
-                if (count > 0) omissions_.push_back(before + counted(count, "record") + after);
+                if (count > 0) omissions_.push_back(before + plural(count, "record") + after);
             };
             add(0, "", " in the wrong partition");
             add(1, "values of ", " that do not fit their columns: see _error in SQL");
-            add(2, "undeclared members of ", ": add columns for them");
+            add(2, "undeclared fields of ", ": add columns for them");
         };
         DLOG_CO_TRY_ASSIGN(
             const Reply reply,
@@ -291,7 +291,7 @@ class Export {
     }
 
     Step<void> write(Part part) {
-        auto file = files::NewFile::create(plan_.folder / part.name);
+        auto file = files::NewFile::create(plan_.dir / part.name);
         if (!file) co_return fail(file.error());
         const auto transfer = co_await download(
             &session_, &sql_, "COPY (" + part.query + ") TO STDOUT (FORMAT parquet)", file->get(),
@@ -327,9 +327,9 @@ class Export {
     std::optional<Instant> shown_at_;
     std::vector<std::string> omissions_;
     std::size_t part_count_ = 0;
-    /// At the export's moment; 0 for a table with a PRIMARY KEY or a view.
+    /// The record count in the export's snapshot; 0 for a table with a PRIMARY KEY or a view.
     std::uint64_t record_count_ = 0;
-    /// Complete, but hidden until all are.
+    /// Finished files, which stay hidden until the whole export is complete.
     std::vector<std::unique_ptr<files::NewFile>> files_;
     std::uint64_t rows_ = 0;
     std::uint64_t bytes_ = 0;
@@ -351,20 +351,20 @@ port::Task<int> run_export(Session& session, ExportPlan plan) {
 
 int topic_export(const Invocation& invocation) {
     const std::string& topic = invocation.arguments.at(0);
-    const std::string folder = invocation.option("to");
-    if (folder.empty()) return tell(kUsage, "say where the files go, as in --to " + topic + "/");
+    const std::string dir = invocation.option("to");
+    if (dir.empty()) return tell(kUsage, "specify the output directory, as in --to " + topic + "/");
     const auto records_per_file = whole_number(
         "records-per-file", invocation.option("records-per-file"), 1, 1'000'000'000'000);
     if (!records_per_file) return tell(kUsage, records_per_file.error());
-    auto earlier = earlier_files(folder);
+    auto earlier = earlier_files(dir);
     if (!earlier) return tell(kUsage, earlier.error());
     if (!earlier->empty() && !invocation.is_on("overwrite")) {
-        return tell(kUsage, folder +
-                                " has the files of an earlier export\n"
-                                "  --overwrite replaces them; or choose another folder");
+        return tell(kUsage, dir +
+                                " contains an earlier export\n  use --overwrite to replace it, or "
+                                "choose another directory");
     }
     ExportPlan plan{.topic = topic,
-                    .folder = folder,
+                    .dir = dir,
                     .records_per_file = *records_per_file,
                     .earlier = *std::move(earlier)};
     return run_session(

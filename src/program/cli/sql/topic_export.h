@@ -1,4 +1,4 @@
-/// `dlog topic export`: a topic as Parquet files on this machine.
+/// `dlog topic export` writes a topic to local Parquet files.
 #pragma once
 
 namespace dlog::cli {

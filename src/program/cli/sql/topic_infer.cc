@@ -6,7 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/json.h"
 #include "base/quotes.h"
 #include "base/result.h"
 #include "cli/exit_code.h"
@@ -23,8 +22,8 @@ namespace {
 
 constexpr std::string_view kSampleSize = "10000";
 
-/// Each member of the newest records' values, with the one type that fits it everywhere. Nested
-/// members stay JSON. Numbers get the first type that keeps all their digits.
+/// Builds a query that lists each JSON field of the newest records, with a type that fits all its
+/// values. Nested fields stay JSON. Numbers get the first type that preserves all their digits.
 std::string question(std::string_view topic) {
     return "WITH documents AS (SELECT TRY_CAST(_value AS JSONB) AS document FROM (SELECT _value "
            "FROM " +
@@ -95,7 +94,7 @@ port::Task<int> infer(Session& session, std::string topic, bool is_applied) {
     static_cast<void>(write_out(text + "\n"));
     if (!is_applied) {
         std::fputs(
-            "  --apply declares them, and so does `dlog topic alter TOPIC --config schema=…`\n",
+            "  declare them with --apply, or with `dlog topic alter TOPIC --config schema=…`\n",
             stderr);
         co_return kOk;
     }

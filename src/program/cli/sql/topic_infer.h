@@ -1,4 +1,4 @@
-/// `dlog topic infer`: finds the columns in a topic's records.
+/// `dlog topic infer` infers columns from a topic's records.
 #pragma once
 
 namespace dlog::cli {

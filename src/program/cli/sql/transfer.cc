@@ -17,7 +17,7 @@ void fail(Transfer& transfer, std::string message) {
     transfer.failure.emplace().message = std::move(message);
 }
 
-/// Keeps the count of "COPY 12", and the first failure.
+/// Records the row count from a command tag such as "COPY 12", and the first error.
 void note(Transfer& transfer, const client::SqlMessage& message) {
     if (const auto* const done = std::get_if<client::SqlDone>(&message)) {
         const std::string_view count = std::string_view(done->tag).substr(done->tag.rfind(' ') + 1);

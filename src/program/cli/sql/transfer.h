@@ -1,4 +1,4 @@
-/// Moves the bytes of one COPY between the node and a file of this machine.
+/// Streams the data of one COPY between the node and a local file.
 #pragma once
 
 #include <cstddef>
@@ -17,14 +17,15 @@ namespace dlog::cli {
 
 struct Transfer {
     std::uint64_t rows = 0;
-    /// The node's failure, or the file's.
+    /// A SQL error from the node, or a local file error.
     std::optional<client::SqlFailure> failure = {};
 };
 
-// Both return when the node is ready for more. The returned error: the connection is lost.
+// Both functions return once the node is ready for the next query. They return an error only if the
+// connection is lost.
 
-/// Runs a COPY ... TO STDOUT, and closes `file` if it succeeds. `watcher` is told the size of each
-/// piece.
+/// Runs a COPY ... TO STDOUT, and closes `file` on success. Calls `watcher` with the size of each
+/// chunk.
 [[nodiscard]] port::Task<client::Result<Transfer>> download(
     Session* session, client::SqlSession* sql, std::string statement, files::NewFile* file,
     std::function<void(std::size_t)> watcher = {});

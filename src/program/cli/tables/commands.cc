@@ -10,7 +10,6 @@
 #include <string>
 #include <thread>
 #include <utility>
-#include <vector>
 
 #include "base/decimal.h"
 #include "base/hex.h"
@@ -23,9 +22,8 @@
 #include "cli/progress.h"
 #include "cli/session.h"
 #include "cli/table.h"
-#include "cli/text.h"
-#include "mapped/refresher.h"
 #include "mapped/mapped_table.h"
+#include "mapped/refresher.h"
 #include "port/clock.h"
 
 namespace dlog::cli {
@@ -40,13 +38,13 @@ int report_table_failure(const mapped::Error& error) {
                                                      : tell(kFailed, error.text);
 }
 
-/// For the commands that only read a file.
-int tell_unreadable(const mapped::Error& error) {
+/// Reports an error for the commands that only read a table file.
+int report_unreadable(const mapped::Error& error) {
     if (error.kind == mapped::ErrorKind::kUnfit) return tell(kFailed, error.text);
-    return tell(kFailed, error.text + "\n  `dlog table build TOPIC FILE` makes a table file");
+    return tell(kFailed, error.text + "\n  `dlog table build TOPIC FILE` creates a table file");
 }
 
-/// All that `info` shows.
+/// The data that `dlog table info` prints.
 struct Summary {
     std::string topic;
     tablefile::Header header;
@@ -119,10 +117,10 @@ std::string summary_text(const Summary& summary) {
          {"lag", std::to_string(summary.progress.lag())}});
 }
 
-/// Tells the user what the keeper does.
-class Narrator final : public mapped::Listener {
+/// Prints the refresher's progress and warnings.
+class RefreshReporter final : public mapped::Listener {
   public:
-    Narrator(const port::Clock& clock, const mapped::KeeperConfig& config, bool is_json)
+    RefreshReporter(const port::Clock& clock, const mapped::RefresherConfig& config, bool is_json)
         : clock_(clock), topic_(config.topic), path_(config.path), is_json_(is_json) {}
 
     void read(std::uint64_t records, std::uint64_t bytes) override {
@@ -136,8 +134,7 @@ class Narrator final : public mapped::Listener {
         end_progress();
         if (spread_keys > 0) {
             say(plural(spread_keys, "key") +
-                " had records in several partitions: those with the "
-                "latest timestamps were taken");
+                " had records in several partitions: the latest timestamp was used");
         }
         const auto summary = summarize(path_);
         if (!summary) return say(summary.error().text);
@@ -153,7 +150,7 @@ class Narrator final : public mapped::Listener {
     }
 
     void lacks_settings() override {
-        say("cannot see the settings of topic " + topic_ +
+        say("cannot read the settings of topic " + topic_ +
             ", which should be compacted and not encrypted");
     }
 
@@ -174,10 +171,10 @@ class Narrator final : public mapped::Listener {
 
     void stands_by() override {
         has_begun_ = true;
-        say("another process keeps " + path_ + " up to date; this one takes over when that ends");
+        say("another process keeps " + path_ + " up to date; standing by until it exits");
     }
 
-    /// A failure at the start is most likely a mistake in the command.
+    /// Retry only after a successful start, since an initial failure is probably a usage error.
     bool failed(const mapped::Error& error) override {
         if (has_begun_) say(error.text + "\n  trying again");
         return has_begun_;
@@ -219,11 +216,11 @@ std::expected<hashing::Secret, std::string> read_secret(std::string_view text) {
     return load_little_endian<hashing::Secret>(bytes.data());
 }
 
-std::expected<mapped::KeeperConfig, std::string> read_config(const Invocation& invocation) {
-    mapped::KeeperConfig config{.topic = invocation.arguments.at(0),
-                                .path = invocation.arguments.at(1),
-                                .builder = hashing::builder_named(invocation.option("builder")),
-                                .threads = std::max(std::thread::hardware_concurrency(), 1U)};
+std::expected<mapped::RefresherConfig, std::string> read_config(const Invocation& invocation) {
+    mapped::RefresherConfig config{.topic = invocation.arguments.at(0),
+                                   .path = invocation.arguments.at(1),
+                                   .builder = hashing::builder_named(invocation.option("builder")),
+                                   .threads = std::max(std::thread::hardware_concurrency(), 1U)};
     if (invocation.is_given("secret")) {
         DLOG_TRY_ASSIGN(config.secret, read_secret(invocation.option("secret")));
     }
@@ -235,17 +232,17 @@ std::expected<mapped::KeeperConfig, std::string> read_config(const Invocation& i
     return config;
 }
 
-using Work = port::Task<mapped::Result<void>> (mapped::Keeper::*)();
+using Work = port::Task<mapped::Result<void>> (mapped::Refresher::*)();
 
-port::Task<int> keep(Session& session, mapped::KeeperConfig config, Work work, bool is_json) {
-    Narrator narrator(session.ports.clock, config, is_json);
-    mapped::Keeper keeper(session.cluster, std::move(config), narrator);
+port::Task<int> keep(Session& session, mapped::RefresherConfig config, Work work, bool is_json) {
+    RefreshReporter narrator(session.ports.clock, config, is_json);
+    mapped::Refresher keeper(session.cluster, std::move(config), narrator);
     const auto done = co_await (keeper.*work)();
     co_return done ? kOk : report_table_failure(done.error());
 }
 
-/// Signals simply end the process: a file is sound wherever its keeper stops.
-int run_keeper(const Invocation& invocation, Work work) {
+/// No graceful shutdown is needed: the file stays consistent wherever the refresher is killed.
+int run_refresher(const Invocation& invocation, Work work) {
     auto config = read_config(invocation);
     if (!config) return tell(kUsage, config.error());
     return run_session(invocation, [&](Session& session) {
@@ -253,7 +250,7 @@ int run_keeper(const Invocation& invocation, Work work) {
     });
 }
 
-/// Says what a sound file has.
+/// Verifies the file, and returns a summary of its contents.
 mapped::Result<std::string> check_all(const std::string& path) {
     DLOG_TRY_ASSIGN(mapped::MappedTable opened, mapped::MappedTable::open(path));
     DLOG_TRY_ASSIGN(mapped::MappedFile* const file, opened.current());
@@ -268,21 +265,21 @@ mapped::Result<std::string> check_all(const std::string& path) {
 }  // namespace
 
 int table_build(const Invocation& invocation) {
-    return run_keeper(invocation, &mapped::Keeper::build);
+    return run_refresher(invocation, &mapped::Refresher::build);
 }
 
 int table_follow(const Invocation& invocation) {
-    return run_keeper(invocation, &mapped::Keeper::follow);
+    return run_refresher(invocation, &mapped::Refresher::follow);
 }
 
 int table_get(const Invocation& invocation) {
     auto table = mapped::MappedTable::open(invocation.arguments.front());
-    if (!table) return tell_unreadable(table.error());
+    if (!table) return report_unreadable(table.error());
     const auto keys = std::span(invocation.arguments).subspan(1);
     int exit_code = kOk;
     for (const std::string& key : keys) {
         const auto value = table->get(key);
-        if (!value) return tell_unreadable(value.error());
+        if (!value) return report_unreadable(value.error());
         if (!*value) {
             exit_code = tell(kFailed, "there is no key \"" + printable(key) + "\"");
             continue;
@@ -298,7 +295,7 @@ int table_get(const Invocation& invocation) {
 
 int table_info(const Invocation& invocation) {
     const auto summary = summarize(invocation.arguments.front());
-    if (!summary) return tell_unreadable(summary.error());
+    if (!summary) return report_unreadable(summary.error());
     const bool is_json = invocation.is_on("json");
     return write_out(is_json ? table_summary_json(*summary) : summary_text(*summary)) ? kOk
                                                                                       : kFailed;
@@ -307,8 +304,8 @@ int table_info(const Invocation& invocation) {
 int table_verify(const Invocation& invocation) {
     const std::string& path = invocation.arguments.front();
     const auto content = check_all(path);
-    if (!content) return tell_unreadable(content.error());
-    return write_out(printable(path) + " is sound: " + *content + '\n') ? kOk : kFailed;
+    if (!content) return report_unreadable(content.error());
+    return write_out(printable(path) + " is valid: " + *content + '\n') ? kOk : kFailed;
 }
 
 }  // namespace dlog::cli

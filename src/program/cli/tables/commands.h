@@ -1,4 +1,4 @@
-/// `dlog table`: files of compacted topics that programs map.
+/// `dlog table` manages table files: memory-mappable snapshots of compacted topics.
 #pragma once
 
 namespace dlog::cli {

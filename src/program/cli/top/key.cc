@@ -1,6 +1,5 @@
 #include "cli/top/key.h"
 
-#include <algorithm>
 #include <optional>
 
 namespace dlog::cli {
@@ -8,7 +7,7 @@ namespace dlog::cli {
 namespace {
 
 constexpr char kEscapeByte = '\x1b';
-/// No sequence that a key sends is longer; what is goes as the noise that it is.
+/// No key sends a longer sequence, so longer ones are discarded as noise.
 constexpr std::size_t kSequenceMax = 32;
 
 std::optional<Key::Kind> named_by_letter(char final) {
@@ -40,8 +39,7 @@ std::optional<Key::Kind> named_by_number(std::string_view parameters) {
     return std::nullopt;
 }
 
-/// The length of the sequence at the start of `bytes`, which begin with an escape; 0 when more of
-/// it is to come.
+/// Returns the length of the escape sequence at the start of `bytes`, or 0 if it is incomplete.
 std::size_t sequence_length(std::string_view bytes) {
     if (bytes.size() < 2) return 0;
     if (bytes[1] == 'O') return bytes.size() < 3 ? 0 : 3;

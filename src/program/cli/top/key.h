@@ -25,7 +25,7 @@ struct Key {
         kEscape,
     };
     Kind kind = Kind::kCharacter;
-    char character = 0;  ///< printable ASCII, of kCharacter only
+    char character = 0;  ///< printable ASCII; set only for kCharacter
 
     bool operator==(const Key&) const = default;
 };
@@ -33,11 +33,11 @@ struct Key {
 /// Reads ECMA-48 control sequences as xterm sends them. Skips unknown ones.
 class KeyReader {
   public:
-    /// Returns the complete keys; the beginning of a key waits for its rest.
+    /// Returns the complete keys, and buffers an incomplete escape sequence.
     [[nodiscard]] std::vector<Key> read(std::string_view bytes);
-    /// True if an escape waits for the bytes that may follow it.
+    /// True if an incomplete escape sequence is buffered.
     [[nodiscard]] bool is_waiting() const { return !rest_.empty(); }
-    /// Call it if nothing followed for a while: a lone escape is the key Escape.
+    /// Flushes the buffer after an input timeout. A lone escape byte becomes the Escape key.
     [[nodiscard]] std::vector<Key> give_up();
 
   private:

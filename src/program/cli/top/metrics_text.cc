@@ -1,29 +1,26 @@
 #include "cli/top/metrics_text.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cmath>
 #include <optional>
 #include <utility>
 #include <vector>
 
+#include "base/parse_number.h"
+
 namespace dlog::cli {
 
 namespace {
 
-/// A number as the format writes it: decimal, +Inf, -Inf or NaN. Nothing for NaN too.
+/// Parses a decimal number, +Inf or -Inf. Returns nullopt for NaN and invalid input.
 std::optional<double> parse_number(std::string_view text) {
     if (text.starts_with('+')) text.remove_prefix(1);
-    double number = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-    if (error != std::errc() || end != text.data() + text.size() || std::isnan(number)) {
-        return std::nullopt;
-    }
-    return number;
+    const auto number = parse_as<double>(text);
+    return number && !std::isnan(*number) ? number : std::nullopt;
 }
 
-/// The values of the last label of the series that begin with `head`, such as `name{label="`; with
-/// those of the series.
+/// Returns the last label's value and the sample value of each series with the prefix `head`, such
+/// as `name{label="`.
 std::vector<std::pair<std::string, double>> labelled(const Metrics& metrics,
                                                      const std::string& head) {
     std::vector<std::pair<std::string, double>> found;
@@ -53,7 +50,7 @@ Metrics parse_metrics(std::string_view text) {
     while (!text.empty()) {
         const std::string_view line = text.substr(0, text.find('\n'));
         text.remove_prefix(std::min(line.size() + 1, text.size()));
-        // No label of ours holds a blank, and none of our samples has a time behind its value.
+        // DLog's labels contain no spaces, and its samples have no trailing timestamp.
         const std::size_t blank = line.rfind(' ');
         if (line.starts_with('#') || blank == std::string_view::npos || blank == 0) continue;
         const auto value = parse_number(line.substr(blank + 1));

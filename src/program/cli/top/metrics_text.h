@@ -1,4 +1,4 @@
-/// Parses a node's answer at /metrics: Prometheus' text format, version 0.0.4.
+/// Parses a node's /metrics response (Prometheus text format 0.0.4).
 #pragma once
 
 #include <map>
@@ -9,14 +9,14 @@
 
 namespace dlog::cli {
 
-/// The value of every series, by the text before the value: `dlog_connections`,
-/// `dlog_requests_total{api="Fetch"}`.
+/// Maps each series, such as `dlog_connections` or `dlog_requests_total{api="Fetch"}`, to its
+/// value.
 using Metrics = std::map<std::string, double, std::less<>>;
 
-/// Skips lines that are not samples, for example comments or the answer of another program.
+/// Skips lines that are not samples, such as comments or a non-Prometheus response.
 [[nodiscard]] Metrics parse_metrics(std::string_view text);
 
-/// Finds the counters of a node among its metrics. One that is missing is 0.
+/// Extracts a node's counters from its metrics. Missing counters are 0.
 [[nodiscard]] monitor::Counters counters_of(const Metrics& metrics);
 
 }  // namespace dlog::cli

@@ -1,15 +1,14 @@
 #include "cli/top/top.h"
 
-#include <charconv>
 #include <cstdint>
 #include <expected>
-#include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "base/parse_number.h"
 #include "base/result.h"
 #include "cli/bench_support.h"
 #include "cli/exit_code.h"
@@ -30,24 +29,22 @@ namespace dlog::cli {
 
 namespace {
 
-/// An escape that is nothing but the key of that name has nothing behind it for this long.
+/// An escape byte with no further input for this long is the Escape key.
 constexpr Duration kEscapeDelay = milliseconds(50);
 
 struct TopPlan {
-    std::string place;  ///< of the cluster, as it was given
+    std::string place;  ///< the bootstrap address, as given
     Duration interval;
-    std::int64_t iterations = 0;  ///< 0: without end
+    std::int64_t iterations = 0;  ///< 0 is unlimited
     bool is_json = false;
-    std::vector<HttpPlace> http;
+    std::vector<MetricsAddress> http;
 };
 
 std::expected<Duration, std::string> parse_interval(const std::string& text) {
     constexpr double kLeast = 0.01;
-    constexpr double kMost = 86'400;
+    constexpr double kMax = 86'400;
     double seconds = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), seconds);
-    const bool is_number = error == std::errc() && end == text.data() + text.size();
-    if (!is_number || !(seconds >= kLeast && seconds <= kMost)) {
+    if (!parse_into(text, seconds) || !(seconds >= kLeast && seconds <= kMax)) {
         return unexpected("--interval \"" + text +
                           "\" is not a number of seconds from 0.01 to 86400");
     }
@@ -59,19 +56,19 @@ std::expected<TopPlan, std::string> top_plan(const Invocation& invocation) {
     DLOG_TRY_ASSIGN(plan.interval, parse_interval(invocation.option("interval")));
     DLOG_TRY_ASSIGN(plan.iterations, number_of(invocation, "iterations", 0, INT64_MAX));
     for (const std::string& text : invocation.all("http")) {
-        DLOG_TRY_ASSIGN(HttpPlace place, parse_http_place(text));
+        DLOG_TRY_ASSIGN(MetricsAddress place, parse_metrics_address(text));
         plan.http.push_back(std::move(place));
     }
     return plan;
 }
 
-/// Tables or JSON to standard output; the first look that fails ends it.
+/// Prints tables or JSON to standard output, and stops at the first failed snapshot.
 port::Task<int> print_reports(Session& session, const TopPlan* plan) {
-    auto before = co_await take_look(session, plan->http);
+    auto before = co_await take_snapshot(session, plan->http);
     if (!before) co_return tell(before.error());
     for (std::int64_t i = 0; plan->iterations == 0 || i < plan->iterations; ++i) {
         co_await port::sleep_for(session.ports.clock, plan->interval);
-        auto now = co_await take_look(session, plan->http);
+        auto now = co_await take_snapshot(session, plan->http);
         if (!now) co_return tell(now.error());
         const monitor::Report report = compare(*before, *now);
         for (const std::string& complaint : report.complaints) {
@@ -85,10 +82,10 @@ port::Task<int> print_reports(Session& session, const TopPlan* plan) {
     co_return kOk;
 }
 
-/// A report, or why there is none.
+/// A report, or the error that prevented it.
 using News = std::expected<monitor::Report, std::string>;
 
-/// Passes news from the loop's thread to the terminal's thread.
+/// Passes reports from the event loop thread to the terminal thread.
 class Board {
   public:
     explicit Board(const Terminal& terminal) : terminal_(terminal) {}
@@ -98,13 +95,13 @@ class Board {
         news_ = std::move(news);
         terminal_.ring();
     }
-    /// Call it after the last news.
+    /// Call this after the last `post`.
     void finish() {
         const std::lock_guard lock(mutex_);
         is_finished_ = true;
         terminal_.ring();
     }
-    /// The newest, once.
+    /// Removes and returns the newest report, if any.
     [[nodiscard]] std::optional<News> take() {
         const std::lock_guard lock(mutex_);
         return std::exchange(news_, std::nullopt);
@@ -121,26 +118,26 @@ class Board {
     bool is_finished_ = false;
 };
 
-/// The looking that goes on while the screen is shown; belongs to the loop.
+/// The state of the polling task that runs while the screen is shown. Owned by the event loop.
 struct Looking {
     bool is_over = false;
     port::Notifier over;
     port::Gate gate;
 };
 
-/// A cluster that does not answer may come back: it is asked on. `hold` comes first so that it is
-/// dropped last.
-port::Task<void> keep_looking([[maybe_unused]] port::Gate::Hold hold, Session& session,
+/// Polls the cluster, and keeps retrying if it is unreachable. `hold` is the first parameter so
+/// that it is destroyed last.
+port::Task<void> poll_cluster([[maybe_unused]] port::Gate::Hold hold, Session& session,
                               const TopPlan* plan, Board* board, Looking* looking) {
-    std::optional<monitor::LookPtr> before;
+    std::optional<monitor::SnapshotPtr> before;
     std::int64_t shown = 0;
     while (!looking->is_over && (plan->iterations == 0 || shown < plan->iterations)) {
         const Instant next = session.ports.clock.now() + plan->interval;
-        auto now = co_await take_look(session, plan->http);
+        auto now = co_await take_snapshot(session, plan->http);
         if (!now) {
             board->post(unexpected(now.error().text()));
         } else {
-            // The first has nothing to be compared with but itself.
+            // The first snapshot is compared with itself and does not count as an iteration.
             shown += before ? 1 : 0;
             board->post(compare(before ? *before : *now, *now));
             before = *std::move(now);
@@ -152,7 +149,7 @@ port::Task<void> keep_looking([[maybe_unused]] port::Gate::Hold hold, Session& s
     board->finish();
 }
 
-/// Draws and obeys keys until the user leaves, or a signal asks for it, which is returned.
+/// Draws the screen and handles keys until exit. Returns the terminating signal, or 0.
 int watch(Terminal& terminal, Board& board, TopView& view) {
     KeyReader keys;
     terminal.enter();
@@ -181,8 +178,8 @@ port::Task<int> show(Session& session, const TopPlan* plan, Terminal* terminal, 
     Board board(*terminal);
     TopView view(plan->place, plan->interval);
     Looking looking;
-    session.ports.spawn.spawn(keep_looking(looking.gate.enter(), session, plan, &board, &looking));
-    // The terminal blocks; the loop does not.
+    session.ports.spawn.spawn(poll_cluster(looking.gate.enter(), session, plan, &board, &looking));
+    // Terminal I/O blocks, so it runs off the event loop.
     co_await session.ports.spawn.offload([&] {
         *ended_by = watch(*terminal, board, view);
         terminal->leave();
@@ -199,7 +196,7 @@ port::Task<int> show(Session& session, const TopPlan* plan, Terminal* terminal, 
 int top(const Invocation& invocation) {
     const auto plan = top_plan(invocation);
     if (!plan) return tell(kUsage, plan.error());
-    // Before any thread starts.
+    // The terminal must be opened before any thread starts.
     auto terminal = plan->is_json ? nullptr : Terminal::open();
     int ended_by = 0;
     const int exit_code = run_session(invocation, [&](Session& session) {

@@ -1,4 +1,4 @@
-/// `dlog top`: shows the activity of a cluster repeatedly; on a terminal as a screen with keys.
+/// `dlog top`: shows cluster activity periodically, as an interactive screen on a terminal.
 #pragma once
 
 namespace dlog::cli {

@@ -12,26 +12,26 @@
 #include "client/admin/admin.h"
 #include "client/admin/groups.h"
 #include "client/admin/overview.h"
+#include "http/client.h"
 #include "port/clock.h"
-#include "server/http_get.h"
 
 namespace dlog::cli {
 
 namespace {
 
-/// A node that is slower than this with its numbers is shown without them.
+/// A node whose /metrics response takes longer is shown without metrics.
 constexpr Duration kHttpTimeout = seconds(2);
 
-using monitor::Look;
-using Partitions = std::vector<monitor::PartitionLook>;
+using monitor::Snapshot;
+using Partitions = std::vector<monitor::PartitionSnapshot>;
 
-port::Task<Partitions> look_at_topics(Session& session, Look* look,
+port::Task<Partitions> collect_topics(Session& session, Snapshot* look,
                                       std::vector<client::TopicInfoPtr> topics) {
     const Instant deadline = session.deadline();
-    const auto first = co_await client::offsets_everywhere(session.cluster, topics,
-                                                           client::kEarliestOffset, deadline);
-    const auto end = co_await client::offsets_everywhere(session.cluster, topics,
-                                                         client::kLatestOffset, deadline);
+    const auto first = co_await client::list_cluster_offsets(session.cluster, topics,
+                                                             client::kEarliestOffset, deadline);
+    const auto end = co_await client::list_cluster_offsets(session.cluster, topics,
+                                                           client::kLatestOffset, deadline);
     const auto offset_in = [](const auto& offsets, const client::PartitionName& name) {
         const auto found = offsets.find(name);
         return found == offsets.end() ? kNoOffset : found->second;
@@ -55,7 +55,7 @@ port::Task<Partitions> look_at_topics(Session& session, Look* look,
 }
 
 void add_sizes(const client::StoredLogs& stored, const monitor::Topics& topics,
-               monitor::NodeLook& node, Partitions& partitions) {
+               monitor::NodeSnapshot& node, Partitions& partitions) {
     node.size_bytes = 0;
     node.free_bytes = stored.free_bytes;
     for (const auto& [name, size] : stored.sizes) {
@@ -69,9 +69,9 @@ void add_sizes(const client::StoredLogs& stored, const monitor::Topics& topics,
     }
 }
 
-port::Task<void> look_at_nodes(Session& session, Look* look, Partitions* partitions) {
+port::Task<void> collect_nodes(Session& session, Snapshot* look, Partitions* partitions) {
     for (const NodeId id : session.cluster.known_brokers()) {
-        monitor::NodeLook& node =
+        monitor::NodeSnapshot& node =
             look->nodes.emplace_back(id, session.cluster.address_of(id).text());
         const auto stored = co_await client::stored_logs(session.cluster, id, session.deadline());
         if (stored) {
@@ -83,19 +83,21 @@ port::Task<void> look_at_nodes(Session& session, Look* look, Partitions* partiti
     }
 }
 
-port::Task<void> look_at_metrics(Session& session, Look* look, std::vector<HttpPlace> places) {
-    for (const HttpPlace& place : places) {
+port::Task<void> collect_metrics(Session& session, Snapshot* look,
+                                 std::vector<MetricsAddress> places) {
+    for (const MetricsAddress& place : places) {
         if (!place.node && look->nodes.size() != 1) {
             look->complaints.push_back("--http " + place.endpoint.text() +
-                                       " of which node? Write --http ID=HOST:PORT");
+                                       " needs a node id: use --http ID=HOST:PORT");
             continue;
         }
-        const auto node = place.node
-                              ? std::ranges::find(look->nodes, *place.node, &monitor::NodeLook::id)
-                              : look->nodes.begin();
-        if (node == look->nodes.end()) continue;  // it is away
-        const auto text = co_await server::http_get(&session.ports, place.endpoint,
-                                                    "/metrics?topics=off", kHttpTimeout);
+        const auto node =
+            place.node ? std::ranges::find(look->nodes, *place.node, &monitor::NodeSnapshot::id)
+                       : look->nodes.begin();
+        if (node == look->nodes.end()) continue;  // the node is down
+        const auto text = co_await http::get_body(
+            session.ports, nullptr, {.endpoint = place.endpoint, .path = "/metrics?topics=off"},
+            kHttpTimeout);
         if (text) {
             node->counters = counters_of(parse_metrics(*text));
         } else {
@@ -104,30 +106,30 @@ port::Task<void> look_at_metrics(Session& session, Look* look, std::vector<HttpP
     }
 }
 
-port::Task<client::Result<monitor::GroupLook>> look_at_group(Session& session,
-                                                             const monitor::Topics* topics,
-                                                             std::string id) {
+port::Task<client::Result<monitor::GroupSnapshot>> collect_group(Session& session,
+                                                                 const monitor::Topics* topics,
+                                                                 std::string id) {
     const Instant deadline = session.deadline();
     DLOG_CO_TRY_ASSIGN(const auto group,
                        co_await client::describe_group(session.cluster, id, deadline));
     DLOG_CO_TRY_ASSIGN(const auto committed,
                        co_await client::committed_offsets(session.cluster, id, deadline));
-    monitor::GroupLook look{.id = id, .state = group.state, .members = group.members.size()};
+    monitor::GroupSnapshot look{.id = id, .state = group.state, .members = group.members.size()};
     for (const client::CommittedOffset& one : committed)
         look.add(*topics, one.topic, one.partition, one.offset);
     std::ranges::sort(look.commits);
     co_return look;
 }
 
-port::Task<std::vector<monitor::GroupLook>> look_at_groups(Session& session, Look* look) {
-    std::vector<monitor::GroupLook> all;
+port::Task<std::vector<monitor::GroupSnapshot>> collect_groups(Session& session, Snapshot* look) {
+    std::vector<monitor::GroupSnapshot> all;
     const auto groups = co_await client::list_groups(session.cluster, {}, session.deadline());
     if (!groups) {
         look->complaints.push_back("groups: " + groups.error().text());
         co_return all;
     }
     for (const client::GroupSummary& group : *groups) {
-        auto one = co_await look_at_group(session, look->topics.get(), group.id);
+        auto one = co_await collect_group(session, look->topics.get(), group.id);
         if (one) all.push_back(*std::move(one));
     }
     co_return all;
@@ -135,8 +137,8 @@ port::Task<std::vector<monitor::GroupLook>> look_at_groups(Session& session, Loo
 
 }  // namespace
 
-std::expected<HttpPlace, std::string> parse_http_place(std::string_view text) {
-    HttpPlace place;
+std::expected<MetricsAddress, std::string> parse_metrics_address(std::string_view text) {
+    MetricsAddress place;
     std::string_view address = text;
     if (const std::size_t equals = text.find('='); equals != std::string_view::npos) {
         DLOG_TRY_ASSIGN(const std::int64_t id,
@@ -151,18 +153,18 @@ std::expected<HttpPlace, std::string> parse_http_place(std::string_view text) {
     return place;
 }
 
-port::Task<client::Result<monitor::LookPtr>> take_look(Session& session,
-                                                       std::vector<HttpPlace> places) {
+port::Task<client::Result<monitor::SnapshotPtr>> take_snapshot(Session& session,
+                                                               std::vector<MetricsAddress> places) {
     DLOG_CO_TRY_ASSIGN(auto topics, co_await session.cluster.all_topics(session.deadline()));
     std::erase_if(topics, [](const client::TopicInfoPtr& topic) { return topic->is_internal; });
-    Look look{.at = session.ports.clock.now(), .wall = session.ports.clock.wall_now()};
-    Partitions partitions = co_await look_at_topics(session, &look, std::move(topics));
-    co_await look_at_nodes(session, &look, &partitions);
+    Snapshot look{.at = session.ports.clock.now(), .wall = session.ports.clock.wall_now()};
+    Partitions partitions = co_await collect_topics(session, &look, std::move(topics));
+    co_await collect_nodes(session, &look, &partitions);
     look.partitions = std::make_shared<const Partitions>(std::move(partitions));
-    co_await look_at_metrics(session, &look, std::move(places));
-    look.groups = std::make_shared<const std::vector<monitor::GroupLook>>(
-        co_await look_at_groups(session, &look));
-    co_return std::make_shared<const Look>(std::move(look));
+    co_await collect_metrics(session, &look, std::move(places));
+    look.groups = std::make_shared<const std::vector<monitor::GroupSnapshot>>(
+        co_await collect_groups(session, &look));
+    co_return std::make_shared<const Snapshot>(std::move(look));
 }
 
 }  // namespace dlog::cli

@@ -16,19 +16,20 @@ namespace dlog::cli {
 
 struct Session;
 
-/// The address at which a node answers HTTP.
-struct HttpPlace {
-    /// Not set for the cluster's only node.
+/// The address of a node's HTTP listener.
+struct MetricsAddress {
+    /// May be unset if the cluster has only one node.
     std::optional<NodeId> node;
     port::Endpoint endpoint;
 };
 
-/// Reads "HOST:PORT" or "ID=HOST:PORT". The error says what is wrong.
-[[nodiscard]] std::expected<HttpPlace, std::string> parse_http_place(std::string_view text);
+/// Parses "HOST:PORT" or "ID=HOST:PORT". Returns a usage error otherwise.
+[[nodiscard]] std::expected<MetricsAddress, std::string> parse_metrics_address(
+    std::string_view text);
 
-/// Leaves out parts that vanish or do not answer, and adds a complaint for each. Returns an error
-/// only if nothing is known of the cluster.
-[[nodiscard]] port::Task<client::Result<monitor::LookPtr>> take_look(Session& session,
-                                                                     std::vector<HttpPlace> places);
+/// Takes a snapshot of the cluster. Parts that disappear or do not respond are omitted with a
+/// warning. Fails only if the cluster metadata is unavailable.
+[[nodiscard]] port::Task<client::Result<monitor::SnapshotPtr>> take_snapshot(
+    Session& session, std::vector<MetricsAddress> places);
 
 }  // namespace dlog::cli

@@ -1,4 +1,4 @@
-/// Turns a report of `dlog top` into tables of text, for plain output and for the screen.
+/// Turns a `dlog top` report into text tables, for plain output and for the screen.
 #pragma once
 
 #include <cstddef>
@@ -14,25 +14,26 @@ struct Column {
     std::string_view title;
     /// The key that sorts by this column.
     char letter = 0;
-    /// Numbers are aligned to the right and sorted with the largest first.
+    /// Numeric columns are right-aligned and sorted in descending order.
     bool is_number = false;
 };
 
 struct Cell {
     std::string text;   ///< printable
-    double number = 0;  ///< by which columns of numbers are sorted
+    double number = 0;  ///< the sort key in numeric columns
 };
 
 struct Table {
-    std::string_view name;  ///< "topics"
+    std::string_view name;  ///< for example "topics"
     std::vector<Column> columns;
     std::vector<std::vector<Cell>> rows;
 };
 
-/// Nodes, topics, groups and requests, in this order. Requests have no rows without metrics.
+/// Returns the node, topic, group and request tables, in that order. The request table is empty
+/// without metrics.
 [[nodiscard]] std::vector<Table> tables_of(const monitor::Report& report);
 
-/// All tables that have rows, one below the other, with two blanks between columns.
+/// Formats all non-empty tables, with two spaces between columns.
 [[nodiscard]] std::string plain_text(const std::vector<Table>& tables);
 
 }  // namespace dlog::cli

@@ -12,7 +12,6 @@
 #include "cli/top/top_collect.h"
 #include "cli/top/top_tables.h"
 #include "cli/top/top_view.h"
-#include "server/http_get.h"
 
 namespace dlog::cli {
 namespace {
@@ -23,7 +22,7 @@ TEST_CASE("keys are read from what terminals send for them") {
     CHECK(keys.read("\x1b[A\x1bOB\x1b[5~\x1b[Z\t") ==
           std::vector{Key{Key::Kind::kUp}, Key{Key::Kind::kDown}, Key{Key::Kind::kPageUp},
                       Key{Key::Kind::kBackTab}, Key{Key::Kind::kTab}});
-    // A key that is unknown here, and letters of other alphabets, are nothing.
+    // Unknown keys and non-ASCII characters are ignored.
     CHECK(keys.read("\x1b[15~\xc3\xa9z") == std::vector{letter('z')});
     CHECK_FALSE(keys.is_waiting());
 }
@@ -37,7 +36,7 @@ TEST_CASE("a key that comes in two pieces is one key, an escape alone the key of
     CHECK(keys.read("\x1b").empty());
     CHECK(keys.give_up() == std::vector{Key{Key::Kind::kEscape}});
     CHECK_FALSE(keys.is_waiting());
-    // No end in sight: it is noise, and what follows is read.
+    // An overlong sequence is discarded, and the input after it is still read.
     CHECK(keys.read("\x1b[" + std::string(100, ';') + "x").back() == letter('x'));
     CHECK_FALSE(keys.is_waiting());
 }
@@ -72,26 +71,15 @@ TEST_CASE("a node's counters are found among its metrics") {
           std::vector<monitor::Bucket>{{2, 1}, {10, 8}, {infinity, 9}});
 }
 
-TEST_CASE("the body of an HTTP answer is taken when it is one") {
-    CHECK(*server::http_body("HTTP/1.1 200 OK\r\nA: b\r\n\r\nhello") == "hello");
-    CHECK(server::http_body("HTTP/1.1 404 Not Found\r\n\r\nno").error() ==
-          "answered 404 Not Found: no");
-    CHECK(server::http_body("\x15\x03\x01").error().find("does not speak HTTP") !=
-          std::string::npos);
-    CHECK_FALSE(server::http_body("HTTP/1.1 200 OK\r\n"));
-    CHECK_FALSE(server::http_body("HTTP/1.1\r\n\r\n"));
-    CHECK_FALSE(server::http_body(std::string(server::kHttpBytesMax + 1, 'x')));
-}
-
 TEST_CASE("where a node answers HTTP is an address, after the node's number if there are several") {
-    const auto one = parse_http_place("127.0.0.1:9644");
+    const auto one = parse_metrics_address("127.0.0.1:9644");
     REQUIRE(one);
     CHECK_FALSE(one->node);
     CHECK(one->endpoint.port == 9644);
-    CHECK(parse_http_place("3=host:80")->node == NodeId{3});
+    CHECK(parse_metrics_address("3=host:80")->node == NodeId{3});
     for (const char* wrong : {"", "host", "x=host:80", "-1=host:80", "1=", "host:0"}) {
         CAPTURE(wrong);
-        CHECK_FALSE(parse_http_place(wrong));
+        CHECK_FALSE(parse_metrics_address(wrong));
     }
 }
 

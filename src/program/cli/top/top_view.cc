@@ -19,7 +19,7 @@ namespace {
 using Style = ScreenLine::Style;
 
 constexpr std::size_t kHeadLines = 2;
-/// A table's head, and the blank line before it.
+/// A table's header and the blank line before it.
 constexpr std::size_t kTableLines = 2;
 constexpr std::size_t kPage = 10;
 constexpr std::size_t kNameColumnsMin = 8;
@@ -47,12 +47,12 @@ std::string fitted_cell(std::string_view text, std::size_t width, bool is_at_rig
     return is_at_right ? blanks + cell : cell + blanks;
 }
 
-/// How wide each column is. The first one with words gives way when they do not fit.
+/// Returns the column widths. The first text column shrinks if the table does not fit.
 std::vector<std::size_t> column_widths(const Table& table, std::size_t width) {
     std::vector<std::size_t> widths;
     std::size_t all = 0;
     for (std::size_t i = 0; i < table.columns.size(); ++i) {
-        std::size_t widest = table.columns[i].title.size() + 1;  // and the mark of the sorted one
+        std::size_t widest = table.columns[i].title.size() + 1;  // +1 for the sort mark
         for (const auto& row : table.rows) widest = std::max(widest, columns_of(row[i].text));
         widths.push_back(widest);
         all += kGap.size() + widest;
@@ -76,7 +76,8 @@ std::string screen_text(const std::vector<ScreenLine>& lines) {
     std::string out = "\x1b[H";
     for (std::size_t i = 0; i < lines.size(); ++i) {
         if (i > 0) out += "\r\n";
-        // The line is cleared first: behind its last column the cursor would stand on it.
+        // Clear the line before writing it. Clearing afterwards would erase the last column of a
+        // full line.
         out += "\x1b[K";
         out += style_text(lines[i].style);
         out += lines[i].text;
@@ -89,7 +90,7 @@ TopView::TopView(std::string place, Duration interval)
     : place_(printable(place)), interval_(interval) {
     tables_ = tables_of({});
     DLOG_ASSERT(tables_.size() == kTables, tables_.size());
-    // Nodes by their numbers; topics by what comes in, groups by lag, requests by rate.
+    // Default sort order: nodes by id, topics by incoming bytes, groups by lag, requests by rate.
     table_states_ = {TableState{}, TableState{4, true}, TableState{3, true}, TableState{1, true}};
 }
 
@@ -107,7 +108,7 @@ void TopView::fail(std::string_view why) {
     failure_ = printable(why);
 }
 
-/// Rows that are equal there stand in the order of their names.
+/// Sorts a table by its selected column, and breaks ties by name.
 void TopView::sort(std::size_t table) {
     const TableState& state = table_states_[table];
     const std::vector<Column>& columns = tables_[table].columns;
@@ -207,7 +208,7 @@ bool TopView::press_character(char character) {
     return true;
 }
 
-/// Sorts by the column. If it is the sorted one already, reverses the order.
+/// Sorts by the column, or reverses the order if the table is already sorted by it.
 void TopView::choose_column(std::size_t column) {
     TableState& state = table_states_[focus_];
     const bool is_same = state.column == column;
@@ -218,7 +219,7 @@ void TopView::choose_column(std::size_t column) {
     sort(focus_);
 }
 
-/// To the next table that has rows.
+/// Moves the focus to the next non-empty table.
 void TopView::move_focus(std::size_t step) {
     for (std::size_t i = 0; i < kTables; ++i) {
         focus_ = (focus_ + step) % kTables;
@@ -236,7 +237,7 @@ void TopView::scroll(std::ptrdiff_t rows) {
 
 std::string TopView::title() const {
     std::string text = "dlog top  " + place_;
-    if (!has_report_) return text + "  looking";
+    if (!has_report_) return text + "  loading";
     const std::string time = utc_text(report_.wall);
     text += "  " + time + "  " + plural(report_.nodes.size(), "node") + ", " +
             plural(report_.topics.size(), "topic") + ", " + plural(report_.groups.size(), "group") +
@@ -282,14 +283,14 @@ std::vector<ScreenLine> TopView::help() const {
     std::vector<ScreenLine> lines = {
         {"dlog top: keys", Style::kBold},
         {},
-        {"  q, Ctrl-C      leave"},
-        {"  p, blank       pause, and go on"},
-        {"  Tab            the next table; Shift-Tab: the one before"},
+        {"  q, Ctrl-C      quit"},
+        {"  p, Space       pause or resume"},
+        {"  Tab            next table; Shift-Tab: previous table"},
         {"  \u2190 \u2192            sort by the column to the left or right"},
-        {"  r              the other way round"},
+        {"  r              reverse the sort order"},
         {"  \u2191 \u2193, k j       scroll; Page Up, Page Down, Home and End too"},
         {},
-        {"  A column's letter sorts by it, and again the other way round:"},
+        {"  Press a column's letter to sort by it, and again to reverse:"},
     };
     for (const Table& table : tables_) {
         std::string text = "  " + fitted_cell(table.name, 10, false);
@@ -299,12 +300,12 @@ std::vector<ScreenLine> TopView::help() const {
         lines.push_back({std::move(text)});
     }
     lines.push_back({});
-    lines.push_back({"  Any key goes back."});
+    lines.push_back({"  Press any key to return."});
     return lines;
 }
 
-/// How many rows of each table there is room for: every table gets one after the other in turn, the
-/// one in focus two.
+/// Distributes the screen's rows among the tables round-robin. The focused table gets two rows per
+/// round.
 std::array<std::size_t, TopView::kTables> TopView::shared_rows(std::size_t height) const {
     std::array<std::size_t, kTables> rows{};
     std::size_t taken = kHeadLines + 1;

@@ -16,11 +16,11 @@ namespace dlog::cli {
 
 struct ScreenLine {
     enum class Style { kPlain, kBold, kHead, kDim };
-    std::string text;  ///< printable, no longer than the screen is wide
+    std::string text;  ///< printable, and at most the screen width
     Style style = Style::kPlain;
 };
 
-/// The control sequences (ECMA-48) that draw the lines over the previous screen.
+/// Returns the ECMA-48 control sequences that draw the lines over the previous screen.
 [[nodiscard]] std::string screen_text(const std::vector<ScreenLine>& lines);
 
 class TopView {
@@ -30,12 +30,12 @@ class TopView {
 
     /// Shows the report, unless the view is paused.
     void take(monitor::Report report);
-    /// Shows below the last report why there is no new one.
+    /// Shows an error below the last successful report.
     void fail(std::string_view why);
     /// Returns false if the key ends the program.
     [[nodiscard]] bool press(const Key& key);
 
-    /// At most `height` lines of at most `width` columns. No table stays scrolled beyond its end.
+    /// Renders at most `height` lines of at most `width` columns, and clamps scroll positions.
     [[nodiscard]] std::vector<ScreenLine> lines(std::size_t width, std::size_t height);
 
   private:

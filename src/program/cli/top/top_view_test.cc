@@ -13,7 +13,7 @@ namespace {
 
 using Style = ScreenLine::Style;
 
-/// Topics t0, t1, … of which the later are the larger and the earlier the busier.
+/// Builds a report with topics t0, t1, … in order of increasing size and decreasing traffic.
 monitor::Report sample_report(std::size_t topics, std::size_t groups) {
     monitor::Report report{.span = seconds(1), .wall = Timestamp{1'000'000'000'000}};
     report.nodes.push_back({.id = NodeId{1}, .address = "127.0.0.1:9092", .size_bytes = 1'500'000});
@@ -38,7 +38,7 @@ TopView view(std::size_t topics, std::size_t groups) {
     return view;
 }
 
-/// The first word of each line behind the head of the table that has `title`, up to its end.
+/// Returns the first word of each row of the table whose header contains `title`.
 std::vector<std::string> names_below(TopView& view, const std::string& title,
                                      std::size_t height = 40) {
     std::vector<std::string> names;
@@ -82,7 +82,7 @@ TEST_CASE("a screen has no line too many and none too long, whatever its size") 
 
 TEST_CASE("before the first report the screen says that it is looking") {
     TopView empty("here:9092", seconds(1));
-    CHECK(shows(empty, "looking"));
+    CHECK(shows(empty, "loading"));
     empty.fail("nobody there\x1b[2J");
     CHECK(shows(empty, "! nobody there\\x1b[2J"));
     empty.take(sample_report(1, 1));
@@ -93,19 +93,19 @@ TEST_CASE("before the first report the screen says that it is looking") {
 TEST_CASE("topics begin with the busiest, and keys sort by other columns") {
     TopView screen = view(3, 0);
     CHECK(names_below(screen, "topic") == Names{"t0", "t1", "t2"});
-    CHECK(screen.press(letter('s')));  // size, the largest first
+    CHECK(screen.press(letter('s')));  // by size, descending
     CHECK(names_below(screen, "topic") == Names{"t2", "t1", "t0"});
     CHECK(shows(screen, "size\u25bc"));
-    CHECK(screen.press(letter('s')));  // again: the smallest first
+    CHECK(screen.press(letter('s')));  // again: ascending
     CHECK(names_below(screen, "topic") == Names{"t0", "t1", "t2"});
     CHECK(shows(screen, "size\u25b2"));
-    CHECK(screen.press({Key::Kind::kRight}));  // around to the name
+    CHECK(screen.press({Key::Kind::kRight}));  // wraps around to the name
     CHECK(names_below(screen, "topic") == Names{"t0", "t1", "t2"});
     CHECK(screen.press(letter('r')));
     CHECK(names_below(screen, "topic") == Names{"t2", "t1", "t0"});
     CHECK(screen.press({Key::Kind::kLeft}));
     CHECK(shows(screen, "size\u25bc"));
-    // The order holds for what comes.
+    // The sort order persists across reports.
     screen.take(sample_report(4, 0));
     CHECK(names_below(screen, "topic") == Names{"t3", "t2", "t1", "t0"});
 }
@@ -117,7 +117,7 @@ TEST_CASE("Tab moves to the next table that has rows, and letters mean its colum
     CHECK(screen.press(letter('n')));
     CHECK(names_below(screen, "group") == Names{"g0", "g1"});
     CHECK(shows(screen, "> group"));
-    CHECK(screen.press({Key::Kind::kTab}));  // there are no requests: to the nodes
+    CHECK(screen.press({Key::Kind::kTab}));  // skips the empty request table
     CHECK(shows(screen, "> node"));
     CHECK(screen.press({Key::Kind::kBackTab}));
     CHECK(shows(screen, "> group"));
@@ -125,7 +125,8 @@ TEST_CASE("Tab moves to the next table that has rows, and letters mean its colum
 
 TEST_CASE("a table that is longer than its place is scrolled, and no further than its end") {
     TopView screen = view(30, 0);
-    // Nodes take 1 row and 2 lines; topics 2 lines; the title, sums and the bottom 3.
+    // Nodes use 1 row and 2 header lines, topics 2 header lines, and the title, totals and footer
+    // 3.
     const Names first = names_below(screen, "topic", 18);
     CHECK(first.size() == 10);
     CHECK(first.front() == "t0");
@@ -139,7 +140,7 @@ TEST_CASE("a table that is longer than its place is scrolled, and no further tha
     CHECK(names_below(screen, "topic", 18).back() == "t18");
     CHECK(screen.press({Key::Kind::kHome}));
     CHECK(names_below(screen, "topic", 18).front() == "t0");
-    // There is room for all of them.
+    // All rows fit on the screen.
     CHECK(screen.press({Key::Kind::kEnd}));
     CHECK(names_below(screen, "topic", 60).size() == 30);
 }
@@ -149,7 +150,7 @@ TEST_CASE("rows are shared so that every table shows some") {
     const std::size_t topics = names_below(screen, "topic", 31).size();
     const std::size_t groups = names_below(screen, "group", 31).size();
     CHECK(topics + groups == 21);
-    CHECK(topics > groups);  // in focus
+    CHECK(topics > groups);  // the focused table gets more rows
     CHECK(groups >= 7);
 }
 
@@ -168,10 +169,10 @@ TEST_CASE("while it pauses the screen stays, and goes on with the newest") {
 TEST_CASE("help shows the keys until one is pressed, and q leaves") {
     TopView screen = view(1, 1);
     CHECK(screen.press(letter('?')));
-    CHECK(shows(screen, "sorts by it"));
+    CHECK(shows(screen, "sort by it"));
     CHECK(shows(screen, "s size"));
     CHECK(screen.press({Key::Kind::kEscape}));
-    CHECK_FALSE(shows(screen, "sorts by it"));
+    CHECK_FALSE(shows(screen, "sort by it"));
     CHECK_FALSE(screen.press(letter('q')));
 }
 

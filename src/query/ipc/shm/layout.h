@@ -1,4 +1,4 @@
-/// Where everything lies in the memory that a node shares with a process of its SQL engine.
+/// The layout of the memory shared between a node and an SQL engine process.
 #pragma once
 
 #include <cstddef>
@@ -11,20 +11,22 @@
 
 namespace dlog::shm {
 
-/// A core reads at most so many bytes of a partition at a time.
+/// The size of a slot, which is a shared memory buffer for records. A core reads at most this many
+/// bytes from a partition at a time.
 constexpr std::size_t kSlotBytes = std::size_t{2} << 20;
-/// Enough for the scans that run at a time, each with a slot ahead. Without a free one, records go
-/// through the stream.
+/// The number of slots per core: enough for each concurrent scan to prefetch into one. If no slot
+/// is free, records are sent over the socket.
 constexpr std::size_t kSlotsOfCore = 16;
-/// The node's memory has so much for each core: its slots, and then its page.
+/// The size of each core's part of the node-written memory: its slots, followed by its `Page`.
 constexpr std::size_t kCoreBytes = kSlotBytes * kSlotsOfCore + sizeof(Page);
 
-/// Connections of a core that the engine can have at a time.
+/// The maximum number of sockets that one core can hand off to the engine at a time.
 constexpr std::size_t kNotesOfCore = 4096;
-/// The engine's memory has so much for each core.
+/// The size of each core's part of the engine-written memory.
 constexpr std::size_t kCoreNotesBytes = kNotesOfCore * sizeof(Note);
 
-/// `memory` is the node's, and `Bytes` are ByteView or MutableBytes.
+/// Returns a core's slots. `memory` is the shared memory that the node writes. `Bytes` is ByteView
+/// or MutableBytes.
 template <class Bytes>
 [[nodiscard]] Bytes slots_in(Bytes memory, std::size_t core) {
     return memory.subspan(core * kCoreBytes, kSlotBytes * kSlotsOfCore);
@@ -36,7 +38,7 @@ template <class Bytes>
     return *reinterpret_cast<Page*>(std::to_address(slots_in(memory, core).end()));
 }
 
-/// `memory` is the engine's.
+/// Returns a core's `Note` entries. `memory` is the shared memory that the engine writes.
 [[nodiscard]] inline std::span<Note> notes_in(MutableBytes memory, std::size_t core) {
     const MutableBytes part = memory.subspan(core * kCoreNotesBytes, kCoreNotesBytes);
     return {reinterpret_cast<Note*>(part.data()), kNotesOfCore};

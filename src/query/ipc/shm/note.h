@@ -1,4 +1,4 @@
-/// How far the engine has come with a client whose connection it has.
+/// Tracks the engine's write progress on a handed-off client socket.
 #pragma once
 
 #include <atomic>
@@ -6,19 +6,19 @@
 
 namespace dlog::shm {
 
-/// One thread of the engine writes it at a time. The node reads it when the engine has ended, to
-/// know what it may still tell the client. Every value is valid.
+/// Written by one engine thread at a time. The node reads it after the engine exits, to decide
+/// whether it can still send the client an error. Every bit pattern is valid.
 class Note {
   public:
     void clear() { value_ = 0; }
-    /// The client is about to get bytes.
+    /// Called before writing to the client.
     void begin_write() { value_ = value_ | 1U; }
-    /// The client has got them all. With `is_last`, they end an answer.
+    /// Called after a complete write. `is_last` means that the write finished a response.
     void end_write(bool is_last) { value_ = (value_ & ~1U) + (is_last ? 2 : 0); }
 
-    /// The client may have got a part of a message.
+    /// If true, the client may have received a partial message.
     [[nodiscard]] bool is_writing() const { return (value_ & 1U) != 0; }
-    /// Changes with each whole answer.
+    /// Incremented for each complete response.
     [[nodiscard]] std::uint32_t answer_count() const { return value_ >> 1U; }
 
   private:

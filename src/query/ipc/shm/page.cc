@@ -25,7 +25,7 @@ void Page::write(const Range& range) {
     for (std::size_t i = 0; i < words.size(); ++i) {
         place.words[i].store(words[i], std::memory_order_release);
     }
-    // A full barrier: the range is there before any producer gets its answer.
+    // A full barrier: the range must be visible before any producer is acknowledged.
     place.sequence.store(sequence + 2);
 }
 

@@ -1,4 +1,4 @@
-/// Shared memory in which a core shows its SQL engine where partitions end.
+/// Shared memory in which a core publishes partition end offsets to its SQL engine.
 #pragma once
 
 #include <array>
@@ -12,39 +12,40 @@
 
 namespace dlog::shm {
 
-/// The committed records of one partition.
+/// The committed offset range of one partition.
 struct Range {
     TopicId topic;
     std::int64_t first = 0;
     std::int64_t end = 0;
-    std::int64_t record_count = -1;  ///< -1 if only reading them can tell
-    std::int32_t epoch = 0;          ///< of the last record
+    std::int64_t record_count = -1;  ///< -1 if unknown without a scan
+    std::int32_t epoch = 0;          ///< leader epoch of the last record
     bool has_transactions = false;
     std::int16_t partition = 0;
-    /// From then on another node may lead the partition. By CLOCK_MONOTONIC.
+    /// Leader lease expiry (CLOCK_MONOTONIC). After it, another node may lead the partition.
     Instant until;
 
     bool operator==(const Range&) const = default;
 };
 
-/// Its core writes, and any thread of another process reads. Neither waits for the other.
+/// Written by the owning core and read by any thread of another process. Neither side blocks.
 class Page {
   public:
     static constexpr std::size_t kPlaces = 1024;
-    /// A partition has one place, which others may take from it.
+    /// Hashes a partition to its table entry. Colliding partitions overwrite each other.
     [[nodiscard]] static std::size_t place_of(TopicId topic, std::int32_t partition);
 
-    /// As `node::View::version`.
+    /// See `node::MetadataSnapshot::version`.
     void set_topics_version(std::int64_t version) { topics_version_ = version; }
     [[nodiscard]] std::int64_t topics_version() const { return topics_version_; }
 
     void write(const Range& range);
-    /// Returns nothing if the range is not there, is being written, or counts no more.
+    /// Returns nullopt if the range is absent, is being written, or has expired.
     [[nodiscard]] std::optional<Range> read(TopicId topic, std::int32_t partition,
                                             Instant now) const;
 
   private:
-    /// A sequence lock (Lameter, "Effective Synchronization on Linux/NUMA Systems", 2005).
+    /// One partition's entry, protected by a sequence lock (Lameter, "Effective Synchronization on
+    /// Linux/NUMA Systems", 2005).
     struct Place {
         std::atomic<std::uint64_t> sequence = 0;  ///< odd during a write
         std::array<std::atomic<std::uint64_t>, 7> words = {};
@@ -53,7 +54,7 @@ class Page {
 
     std::array<Place, kPlaces> places_ = {};
     std::atomic<std::int64_t> topics_version_ = 0;
-    /// The next core's memory begins at a line of the processor's cache.
+    /// Aligns the next core's memory to a cache line.
     [[maybe_unused]] std::array<std::uint64_t, 7> padding_ = {};
 };
 static_assert(sizeof(Page) % 64 == 0);

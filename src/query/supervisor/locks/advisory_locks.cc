@@ -5,6 +5,7 @@
 
 #include "base/result.h"
 #include "base/sorted.h"
+#include "base/sqlstate.h"
 #include "ipc/node_messages.h"
 #include "port/clock.h"
 #include "port/entropy.h"
@@ -17,38 +18,41 @@ using Standing = LockVotes::Standing;
 
 namespace {
 
-/// A session that waits notices an interrupt, or a claim that has ended, within this time.
+/// A waiting session notices an interrupt, or the expiry of another node's lock lease, within this
+/// time.
 constexpr Duration kLockPollInterval = milliseconds(50);
 constexpr Duration kRoundInterval = seconds(1);
-constexpr Duration kVoteMost = seconds(1);
-/// Two nodes that claim a lock at the same moment may both be refused, so each tries again.
-constexpr int kAttemptsLeast = 4;
-constexpr std::uint64_t kPauseMostMs = 30;
+constexpr Duration kVoteMax = seconds(1);
+/// Two nodes that claim a lock simultaneously may both be rejected, so each retries.
+constexpr int kAttemptsMin = 4;
+constexpr std::uint64_t kPauseMaxMs = 30;
 
-// A lock is given up at the end of a round, and its session then needs time to end.
-static_assert(LockVotes::kValid + kRoundInterval + kVoteMost + seconds(2) < LockVotes::kLease);
+// A node detects that it has lost a lock only at the end of a voting round. It must then terminate
+// the lock's session before the lease expires on the other nodes.
+static_assert(LockVotes::kValid + kRoundInterval + kVoteMax + seconds(2) < LockVotes::kLease);
 
 contract::Error too_many_locks() {
-    return {.sqlstate = "53200",  // as PostgreSQL, when its table of locks is full
+    return {.sqlstate = sqlstate::kOutOfMemory,  // as in PostgreSQL for a full lock table
             .message = "too many advisory locks",
-            .detail = "A session may hold " + std::to_string(LockTable::kOfSessionMost) +
-                      ", and all sessions of a user " + std::to_string(LockTable::kOfUserMost) +
+            .detail = "A session may hold " + std::to_string(LockTable::kOfSessionMax) +
+                      ", and all sessions of a user " + std::to_string(LockTable::kPerUserMax) +
                       "."};
 }
 
 contract::Error canceled() {
-    return {.sqlstate = "57014", .message = "canceling statement due to user request"};
+    return {.sqlstate = sqlstate::kQueryCanceled,
+            .message = "canceling statement due to user request"};
 }
 
 contract::Error no_majority() {
-    return {.sqlstate = "57P03",
-            .message = "too few nodes of the cluster answer to give an advisory lock",
-            .hint = "A lock needs all nodes, or a majority that has run for ten seconds."};
+    return {.sqlstate = sqlstate::kCannotConnectNow,
+            .message = "cannot acquire an advisory lock: too few cluster nodes responded",
+            .hint = "A lock needs all nodes, or a majority that has been up for ten seconds."};
 }
 
 }  // namespace
 
-AdvisoryLocks::AdvisoryLocks(node::Core& core, const InnerAccess& access, EndSession end_session)
+AdvisoryLocks::AdvisoryLocks(node::Core& core, const InternalAccess& access, EndSession end_session)
     : core_(core),
       access_(access),
       end_session_(std::move(end_session)),
@@ -57,19 +61,19 @@ AdvisoryLocks::AdvisoryLocks(node::Core& core, const InnerAccess& access, EndSes
 
 std::vector<NodeId> AdvisoryLocks::other_nodes() const {
     if (core_.shared.cluster == nullptr) return {};
-    // The first members of a cluster count before they have registered.
+    // The cluster's initial members count even before they have registered.
     std::vector<NodeId> nodes;
     for (const auto& [node, state] : core_.view->state().nodes()) nodes.push_back(node);
     if (nodes.size() < core_.shared.controllers.size()) {
         nodes.insert(nodes.end(), core_.shared.controllers.begin(), core_.shared.controllers.end());
     }
-    sort_without_repeats(nodes);
+    sort_unique(nodes);
     std::erase(nodes, core_.config.node_id);
     return nodes;
 }
 
 port::Task<contract::Result<bool>> AdvisoryLocks::await_turn(const LockRequest* request,
-                                                           Instant deadline) {
+                                                             Instant deadline) {
     port::Clock& clock = core_.ports.clock;
     const auto is_free = [&] {
         return table_.blockers(request->process, request->lock).empty() &&
@@ -81,10 +85,10 @@ port::Task<contract::Result<bool>> AdvisoryLocks::await_turn(const LockRequest* 
     contract::Result<bool> outcome = true;
     if (table_.is_deadlocked(request->process)) {
         outcome = std::unexpected(contract::Error{
-            .sqlstate = "40P01",
+            .sqlstate = sqlstate::kDeadlockDetected,
             .message = "deadlock detected",
             .detail =
-                "The session that has this advisory lock waits for one that this session has."});
+                "The holder of this advisory lock is waiting for a lock that this session holds."});
     }
     while (outcome.value_or(false) && !is_free()) {
         (void)co_await freed_.wait_until(clock,
@@ -112,7 +116,7 @@ port::Task<contract::Result<bool>> AdvisoryLocks::take(LockRequest request) {
                 outcome = std::unexpected(too_many_locks());
             }
         }
-        // Only now: its place in the queue has let it go before the others.
+        // Leave the wait queue only now, because the queue position gave the session its priority.
         table_.end_wait(request.process);
         if (!outcome.value_or(false) || core_.shared.cluster == nullptr) co_return outcome;
         if (votes_.standing(request.lock) != Standing::kWon) co_await await_round();
@@ -120,13 +124,13 @@ port::Task<contract::Result<bool>> AdvisoryLocks::take(LockRequest request) {
         if (standing == Standing::kWon) co_return true;
         (void)co_await release(request.process, request.lock, request.is_for_transaction);
         if (*request.is_interrupted) co_return std::unexpected(canceled());
-        if (attempt >= kAttemptsLeast && clock.now() >= deadline) {
+        if (attempt >= kAttemptsMin && clock.now() >= deadline) {
             if (standing == Standing::kUndecided) co_return std::unexpected(no_majority());
             co_return false;
         }
         const auto pause_ms =
-            static_cast<std::int64_t>(1 + core_.ports.entropy.next() % kPauseMostMs);
-        co_await port::sleep_for(clock, milliseconds(pause_ms * std::min(attempt, kAttemptsLeast)));
+            static_cast<std::int64_t>(1 + core_.ports.entropy.next() % kPauseMaxMs);
+        co_await port::sleep_for(clock, milliseconds(pause_ms * std::min(attempt, kAttemptsMin)));
     }
 }
 
@@ -169,7 +173,7 @@ port::Task<void> AdvisoryLocks::run_rounds() {
         }
         rounds_ended_ = rounds_begun_;
         rounds_changed_.notify_all();
-        sort_without_repeats(losers);
+        sort_unique(losers);
         for (const std::int32_t process : losers) co_await end_session_(process);
         while (rounds_wanted_ <= rounds_ended_ && !table_.is_empty() &&
                co_await rounds_changed_.wait_until(clock, next)) {
@@ -196,8 +200,8 @@ port::Task<void> AdvisoryLocks::run_round() {
 }
 
 port::Task<void> AdvisoryLocks::ask_vote(NodeId node, Buffer call, port::Gate::Hold /*hold*/) {
-    const auto answer = co_await access_.ask(core_.id(), node, std::move(call),
-                                             core_.ports.clock.now() + kVoteMost);
+    const auto answer =
+        co_await access_.ask(core_.id(), node, std::move(call), core_.ports.clock.now() + kVoteMax);
     if (!answer) co_return;
     auto vote = replicas::decode_body<ipc::LockVote>(answer->view());
     if (!vote) co_return;

@@ -1,4 +1,4 @@
-/// The advisory locks of all sessions of a node, whichever engine they are in.
+/// The advisory locks of all sessions on a node, across all engines.
 #pragma once
 
 #include <atomic>
@@ -12,9 +12,9 @@
 #include "base/buffer.h"
 #include "base/ids.h"
 #include "base/time.h"
-#include "ipc/messages/claims.h"
 #include "contract/error.h"
 #include "contract/node.h"
+#include "ipc/messages/claims.h"
 #include "node/core.h"
 #include "port/sync.h"
 #include "port/task.h"
@@ -33,44 +33,46 @@ struct LockRequest {
     std::shared_ptr<const std::atomic<bool>> is_interrupted;
 };
 
-/// Belongs to the first core. A session makes one call at a time. Nothing runs while no session has
-/// a lock.
+/// Belongs to the first core. Each session makes one call at a time. No background work runs while
+/// no locks are held.
 class AdvisoryLocks {
   public:
-    /// Ends the session with this process number, which has lost a lock.
+    /// Terminates the session with this process id after it has lost a lock.
     using EndSession = std::function<port::Task<void>(std::int32_t process)>;
 
-    /// `access` outlives it.
-    AdvisoryLocks(node::Core& core, const InnerAccess& access, EndSession end_session);
+    /// `access` must outlive this object.
+    AdvisoryLocks(node::Core& core, const InternalAccess& access, EndSession end_session);
     AdvisoryLocks(const AdvisoryLocks&) = delete;
     AdvisoryLocks& operator=(const AdvisoryLocks&) = delete;
 
-    /// Returns false if the lock was not free in time.
+    /// Returns false on timeout.
     [[nodiscard]] port::Task<contract::Result<bool>> take(LockRequest request);
-    /// These two return when the other nodes know of it. They are as in `LockTable`.
+    /// Both return after the other nodes have been notified. See `LockTable` for their semantics.
     [[nodiscard]] port::Task<bool> release(std::int32_t process, contract::Lock lock,
                                            bool is_for_transaction);
     [[nodiscard]] port::Task<void> release_all(std::int32_t process, bool is_for_transaction);
 
     [[nodiscard]] const LockTable& table() const { return table_; }
-    /// Answers another node. Returns nothing to refuse.
+    /// Handles the RPC in which another node requests or renews its advisory locks. Returns nullopt
+    /// to reject the RPC.
     [[nodiscard]] std::optional<Buffer> answer(const ipc::LockClaims& call);
-    /// Returns when nothing is under way. The sessions are gone.
+    /// Waits for background work to finish. All sessions must be closed.
     [[nodiscard]] port::Task<void> stop();
 
   private:
     [[nodiscard]] std::vector<NodeId> other_nodes() const;
-    /// Returns when the lock is free as far as this node knows, or false at the deadline.
+    /// Waits until the lock appears free on this node. Returns false at the deadline.
     [[nodiscard]] port::Task<contract::Result<bool>> await_turn(const LockRequest* request,
-                                                              Instant deadline);
-    /// Returns after a round that has begun after the call.
+                                                                Instant deadline);
+    /// Waits until the other nodes have voted on this node's locks, in a round of RPCs that starts
+    /// after this call.
     [[nodiscard]] port::Task<void> await_round();
     [[nodiscard]] port::Task<void> run_rounds();
     [[nodiscard]] port::Task<void> run_round();
     [[nodiscard]] port::Task<void> ask_vote(NodeId node, Buffer call, port::Gate::Hold hold);
 
     node::Core& core_;
-    const InnerAccess& access_;
+    const InternalAccess& access_;
     const EndSession end_session_;
     LockTable table_;
     port::Notifier freed_;

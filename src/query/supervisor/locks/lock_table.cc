@@ -19,10 +19,10 @@ std::vector<Lock> conflicts_of(const Lock& lock) {
 bool LockTable::has_room(std::int32_t process, const std::string& user, const Lock& lock) const {
     if (const auto session = sessions_.find(process); session != sessions_.end()) {
         if (session->second.locks.contains(lock)) return true;
-        if (session->second.locks.size() >= kOfSessionMost) return false;
+        if (session->second.locks.size() >= kOfSessionMax) return false;
     }
     const auto count = count_of_user_.find(user);
-    return count == count_of_user_.end() || count->second < kOfUserMost;
+    return count == count_of_user_.end() || count->second < kPerUserMax;
 }
 
 std::vector<std::int32_t> LockTable::holders(const Lock& lock) const {
@@ -38,7 +38,8 @@ std::vector<std::int32_t> LockTable::blockers(std::int32_t process, const Lock& 
             if (holder != process) found.push_back(holder);
         }
     }
-    // As in PostgreSQL, a session that has the key goes before the queue, which waits for it.
+    // As in PostgreSQL, a session that already holds a lock on this key skips the wait queue,
+    // because the queued sessions are waiting for that session.
     const auto session = sessions_.find(process);
     const auto has = [&](bool is_shared) {
         return session->second.locks.contains({lock.key, lock.is_pair, is_shared});
@@ -49,7 +50,7 @@ std::vector<std::int32_t> LockTable::blockers(std::int32_t process, const Lock& 
             if (std::ranges::count(conflicts, earlier.lock) > 0) found.push_back(earlier.process);
         }
     }
-    sort_without_repeats(found);
+    sort_unique(found);
     return found;
 }
 
@@ -101,12 +102,14 @@ void LockTable::release_all(std::int32_t process, bool is_for_transaction) {
 }
 
 void LockTable::begin_wait(std::int32_t process, const Lock& lock, std::int64_t now_ms) {
-    DLOG_ASSERT(std::ranges::count(waiting_, process, &contract::SessionLock::process) == 0, process);
+    DLOG_ASSERT(std::ranges::count(waiting_, process, &contract::SessionLock::process) == 0,
+                process);
     waiting_.push_back({.lock = lock, .process = process, .waits_since_ms = now_ms});
 }
 
 void LockTable::end_wait(std::int32_t process) {
-    std::erase_if(waiting_, [&](const contract::SessionLock& one) { return one.process == process; });
+    std::erase_if(waiting_,
+                  [&](const contract::SessionLock& one) { return one.process == process; });
 }
 
 bool LockTable::is_deadlocked(std::int32_t process) const {
@@ -134,10 +137,10 @@ std::vector<Lock> LockTable::held() const {
     return locks;
 }
 
-std::vector<contract::SessionLock> LockTable::list(std::size_t count_most) const {
+std::vector<contract::SessionLock> LockTable::list(std::size_t count_max) const {
     std::vector<contract::SessionLock> locks;
     for (const auto& [lock, holders] : holders_) {
-        if (locks.size() >= count_most) break;
+        if (locks.size() >= count_max) break;
         for (const std::int32_t process : holders)
             locks.push_back({.lock = lock, .process = process});
     }

@@ -58,7 +58,7 @@ TEST_CASE("a user who has taken all its locks leaves room for others") {
         for (; table.has_room(process, "ann", {.key = key}); ++key)
             table.take(process, "ann", {.key = key}, false);
     }
-    CHECK(table.held().size() == LockTable::kOfUserMost);
+    CHECK(table.held().size() == LockTable::kPerUserMax);
     CHECK(table.has_room(1, "ann", {.key = 0}));
     CHECK(table.has_room(10, "bob", {.key = -1}));
     table.release_all(1, false);
@@ -71,7 +71,7 @@ struct Voter {
     std::int64_t round = 0;
     LockTable table;
     LockVotes votes;
-    bool has_lock = false;  ///< Its session was told so.
+    bool has_lock = false;  ///< The lock was granted to its session.
 };
 
 TEST_CASE("no two nodes have a lock, whatever restarts and whichever calls are lost") {

@@ -43,7 +43,7 @@ bool LockVotes::is_claimed(const Lock& lock, Instant now) const {
 std::vector<Lock> LockVotes::begin_round(Instant now) {
     claimed_ = table_.held();
     round_start_ = now;
-    // The other nodes forget in this round what it does not claim.
+    // The other nodes drop every lock that this round does not claim.
     std::erase_if(
         won_, [&](const auto& won) { return !std::ranges::binary_search(claimed_, won.first); });
     return claimed_;
@@ -51,7 +51,7 @@ std::vector<Lock> LockVotes::begin_round(Instant now) {
 
 void LockVotes::end_round(std::span<const Vote> votes, std::size_t node_count) {
     DLOG_ASSERT(votes.size() < node_count, votes.size(), node_count);
-    refused_.clear();
+    rejected_.clear();
     for (std::size_t i = 0; i < claimed_.size(); ++i) {
         std::size_t accepted = 1;
         std::size_t by_mature = round_start_ - start_ >= kLease ? 1 : 0;
@@ -64,14 +64,14 @@ void LockVotes::end_round(std::span<const Vote> votes, std::size_t node_count) {
         if (accepted == node_count || counted > node_count / 2) {
             won_[claimed_[i]] = round_start_;
         } else if (accepted <= votes.size()) {
-            refused_.push_back(claimed_[i]);
+            rejected_.push_back(claimed_[i]);
         }
     }
 }
 
 LockVotes::Standing LockVotes::standing(const Lock& lock) const {
     if (won_.contains(lock)) return Standing::kWon;
-    return std::ranges::binary_search(refused_, lock) ? Standing::kRefused : Standing::kUndecided;
+    return std::ranges::binary_search(rejected_, lock) ? Standing::kRefused : Standing::kUndecided;
 }
 
 std::vector<Lock> LockVotes::take_lost(Instant now) {

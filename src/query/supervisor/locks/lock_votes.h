@@ -1,14 +1,15 @@
-/// How the nodes of a cluster keep their sessions from holding the same advisory lock.
+/// The lease protocol that keeps advisory locks mutually exclusive across a cluster.
 ///
-/// A node *claims* all locks of its sessions at every other node, in rounds: after each change, and
-/// every second. A node accepts a claim unless its own sessions or another node's claim conflict,
-/// and remembers it for kLease. A lock is *won* when a majority accepts it, so two nodes cannot
-/// both win it. It is *lost* if no majority has accepted it for kValid, well before anybody forgets
-/// it.
+/// 1. A node *claims* all its sessions' locks at every other node, in rounds: after each change,
+///    and once per second.
+/// 2. A node accepts a claim unless it conflicts with a local lock or another node's claim, and
+///    remembers it for kLease.
+/// 3. A lock is *won* when a majority accepts it, so two nodes cannot both win it.
+/// 4. It is *lost* if no majority has accepted it for kValid, well before any lease expires.
 ///
-/// A node forgets all claims when it restarts. So its vote for a new lock counts only when it is
-/// *mature*: it has run for kLease. But a lock that all nodes accept is won in any case, since the
-/// node that holds a lock refuses it itself.
+/// A restarted node has forgotten all claims, so its vote for a new lock counts only once it is
+/// *mature*: it has run for kLease. A lock that all nodes accept is always won, because a node that
+/// held the lock would reject the claim.
 #pragma once
 
 #include <cstddef>
@@ -26,54 +27,59 @@ namespace dlog::supervisor {
 
 struct Vote {
     bool is_mature = false;
-    std::vector<std::int32_t> refused = {};  ///< places in the claims, in order
+    std::vector<std::int32_t> refused = {};  ///< sorted indexes of the rejected claims
 };
 
-/// One node's part. It has no clock and sends nothing.
+/// One node's protocol state. It reads no clock and does no I/O.
 class LockVotes {
   public:
     static constexpr Duration kLease = seconds(10);
     static constexpr Duration kValid = seconds(5);
 
     enum class Standing : std::uint8_t {
-        kUndecided,  ///< Too few nodes have answered.
+        kUndecided,  ///< Too few nodes have responded.
         kRefused,
         kWon,
     };
 
-    /// `table` has the node's own locks, and outlives this.
+    /// `table` holds the node's own locks, and must outlive this object.
     LockVotes(const LockTable& table, Instant start) : table_(table), start_(start) {}
 
-    /// Votes on a round of the node whose process has drawn the number `run`. These claims replace
-    /// its earlier ones. Returns nothing if a later round has overtaken this one.
+    /// Accepts or rejects each lock that another node claims in one round. `run` is the random id
+    /// of that node's process. These claims replace its earlier ones. Returns nullopt if a later
+    /// round has already arrived.
     [[nodiscard]] std::optional<Vote> vote(std::int64_t run, std::int64_t round,
                                            std::span<const contract::Lock> claims, Instant now);
-    /// Whether another node's claim conflicts with the lock.
+    /// Whether another node has claimed a lock that conflicts with this one.
     [[nodiscard]] bool is_claimed(const contract::Lock& lock, Instant now) const;
 
-    /// Returns the claims of a round that begins. One round runs at a time.
+    /// Starts a voting round and returns the locks to claim at the other nodes. Only one round runs
+    /// at a time.
     [[nodiscard]] std::vector<contract::Lock> begin_round(Instant now);
-    /// `votes` are those of the other nodes that have answered; `node_count` includes this node.
+    /// `votes` come from the other nodes that responded. `node_count` includes this node.
     void end_round(std::span<const Vote> votes, std::size_t node_count);
     [[nodiscard]] Standing standing(const contract::Lock& lock) const;
-    /// Forgets and returns the locks that are lost. Their sessions have to end.
+    /// Removes and returns the locks that a majority of nodes no longer confirms. Their sessions
+    /// must be terminated.
     [[nodiscard]] std::vector<contract::Lock> take_lost(Instant now);
 
   private:
     struct Claims {
         std::int64_t round = 0;
         Instant end;
-        std::vector<contract::Lock> locks;  ///< in order
+        std::vector<contract::Lock> locks;  ///< sorted
     };
 
     const LockTable& table_;
     const Instant start_;
-    std::map<std::int64_t, Claims> others_;  ///< by their run
+    /// Other nodes' claims, keyed by the random id of their process.
+    std::map<std::int64_t, Claims> others_;
 
-    std::vector<contract::Lock> claimed_;  ///< in the latest round
+    std::vector<contract::Lock> claimed_;  ///< the locks claimed in the latest round
     Instant round_start_;
-    std::map<contract::Lock, Instant> won_;  ///< with the start of the last round that accepted it
-    std::vector<contract::Lock> refused_;    ///< in order
+    /// For each lock, the start time of the last round in which a majority accepted it.
+    std::map<contract::Lock, Instant> won_;
+    std::vector<contract::Lock> rejected_;  ///< sorted
 };
 
 }  // namespace dlog::supervisor

@@ -9,6 +9,7 @@
 #include "base/hex.h"
 #include "base/random_bytes.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "client/admin/access.h"
 #include "metadata/topic_config.h"
 #include "port/entropy.h"
@@ -24,21 +25,21 @@ using grants::Step;
 
 namespace {
 
-constexpr std::size_t kStagedMost = 10'000;
-constexpr std::size_t kStagedBytesMost = std::size_t{8} << 20;
+constexpr std::size_t kStagedMax = 10'000;
+constexpr std::size_t kStagedBytesMax = std::size_t{8} << 20;
 constexpr std::size_t kRulesOfRequest = 1000;
-/// The memory that a name takes beside its bytes, roughly.
+/// The approximate memory overhead per name.
 constexpr std::size_t kNameCost = 64;
 
 contract::Error not_administrator() {
-    return {.sqlstate = "42501",
+    return {.sqlstate = sqlstate::kInsufficientPrivilege,
             .message = "permission denied to change roles and privileges",
-            .detail = "It takes the right to alter the cluster, as `dlog acl add` does.",
-            .hint = "If you have got that right since this session began, connect again."};
+            .detail = "This requires ALTER on the cluster, as `dlog acl add` does.",
+            .hint = "If you were granted it after this session started, reconnect."};
 }
 
 contract::Error out_of_step() {
-    return {.message = "the SQL engine has named changes of rights that it has not made"};
+    return {.message = "the SQL engine referred to privilege changes that it did not stage"};
 }
 
 port::Task<client::Result<void>> change_rules(client::Cluster* cluster, const Step* step) {
@@ -103,15 +104,15 @@ port::Task<client::Result<void>> make(client::Cluster& cluster, const Step& step
 }  // namespace
 
 bool AccessCalls::may_at_cluster(Operation operation) const {
-    const Rights& rights = log_.rights();
-    return rights.may_at_cluster(operation) &&
-           Rights(log_.core(), rights.caller()).may_at_cluster(operation);
+    const Privileges& privileges = log_.privileges();
+    return privileges.may_at_cluster(operation) &&
+           Privileges(log_.core(), privileges.caller()).may_at_cluster(operation);
 }
 
 grants::Access AccessCalls::present_access() const {
     const node::Core& core = log_.core();
     grants::Access access{.policy = core.config.access,
-                          .caller = log_.rights().caller(),
+                          .caller = log_.privileges().caller(),
                           .rules = core.view->state().rules()};
     core.view->state().scram_users().visit_all([&](std::string_view name, const auto& /*secrets*/) {
         access.users.emplace_hint(access.users.end(), name);
@@ -138,26 +139,26 @@ std::vector<contract::Role> AccessCalls::roles() const {
     return grants::list_roles(present_access(), may_at_cluster(Operation::kDescribe));
 }
 
-Result<std::vector<contract::TableRights>> AccessCalls::grants() const {
+Result<std::vector<contract::TablePrivileges>> AccessCalls::grants() const {
     return grants::list_grants(present_access(), tables(true),
                                may_at_cluster(Operation::kDescribe));
 }
 
-Result<contract::UserRights> AccessCalls::rights_of(const std::string& role) const {
-    const Rights& own = log_.rights();
+Result<contract::UserPrivileges> AccessCalls::privileges_of(const std::string& role) const {
+    const Privileges& own = log_.privileges();
     if (!role.empty() && role != own.caller().principal.name) {
-        return grants::rights_of(present_access(), tables(true), role,
-                                 may_at_cluster(Operation::kDescribe));
+        return grants::privileges_of(present_access(), tables(true), role,
+                                     may_at_cluster(Operation::kDescribe));
     }
-    contract::UserRights rights{.may_create = own.may_create_some()};
+    contract::UserPrivileges privileges{.may_create = own.may_create_some()};
     for (const auto& [name, table] : tables(true)) {
-        rights.tables.push_back(
+        privileges.tables.push_back(
             {.table = name,
              .may_read = log_.may(Operation::kRead, name),
              .may_write = log_.may(Operation::kWrite, name),
              .may_empty = log_.may(table.is_keyed ? Operation::kWrite : Operation::kDelete, name)});
     }
-    return rights;
+    return privileges;
 }
 
 Result<std::vector<Step>> AccessCalls::plan_staged(grants::Access& access) const {
@@ -177,9 +178,9 @@ Result<std::vector<contract::Error>> AccessCalls::stage(const ipc::StageAccess& 
     DLOG_TRY_ASSIGN(auto statement, grants::parse_statement(as_text(question.text)));
     const auto earlier_count = static_cast<std::size_t>(question.earlier_count);
     if (!statement || earlier_count > staged_.size()) return std::unexpected(out_of_step());
-    // Before all else, so that no error tells a stranger which roles and tables exist.
+    // Authorize first, so that errors do not reveal which roles and tables exist.
     if (!may_at_cluster(Operation::kAlter)) {
-        access_.note_refusal(log_.core().id(), log_.rights().caller(), statement->tag);
+        access_.note_rejection(log_.core().id(), log_.privileges().caller(), statement->tag);
         return std::unexpected(not_administrator());
     }
     if (earlier_count < staged_.size() || !after_staged_) {
@@ -195,17 +196,16 @@ Result<std::vector<contract::Error>> AccessCalls::stage(const ipc::StageAccess& 
     if (question.seen_tables) {
         for (const std::string& name : *question.seen_tables) next.bytes += name.size() + kNameCost;
     }
-    if (staged_.size() == kStagedMost || bytes + next.bytes > kStagedBytesMost) {
-        return std::unexpected(contract::Error{
-            .sqlstate = "54000",
-            .message = "the transaction has too many changes of roles and privileges"});
+    if (staged_.size() == kStagedMax || bytes + next.bytes > kStagedBytesMax) {
+        return contract::fail(sqlstate::kProgramLimitExceeded,
+                              "too many role and privilege changes in one transaction");
     }
     if (question.seen_tables)
         next.seen.emplace(question.seen_tables->begin(), question.seen_tables->end());
     const grants::Tables all = tables(false);
     auto plan = plan_statement(next.statement, {all, next.seen}, *after_staged_);
     if (!plan) {
-        // The next statement may come much later.
+        // Drop the cached state, because it may be stale by the next statement.
         after_staged_.reset();
         return std::unexpected(std::move(plan).error());
     }
@@ -222,8 +222,8 @@ port::Task<Result<void>> AccessCalls::commit(std::int32_t count) {
     staged_.clear();
     if (!is_in_step) co_return std::unexpected(out_of_step());
     if (!steps) co_return std::unexpected(steps.error());
-    // No interrupt ends this client: a change that has begun is made to its end.
-    InnerClient client(log_.core(), access_, log_.rights().caller());
+    // This client ignores interrupts, so a change that has started runs to completion.
+    InternalClient client(log_.core(), access_, log_.privileges().caller());
     client::Result<void> done;
     std::size_t made = 0;
     for (; done && made < steps->size(); ++made)
@@ -231,7 +231,7 @@ port::Task<Result<void>> AccessCalls::commit(std::int32_t count) {
     co_await client.close();
     if (done) co_return {};
     contract::Error error = engine_error(done.error());
-    if (made > 1) error.detail = "Some of the changes of roles and privileges were made before.";
+    if (made > 1) error.detail = "Some role and privilege changes were already applied.";
     co_return std::unexpected(std::move(error));
 }
 

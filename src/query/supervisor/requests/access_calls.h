@@ -1,4 +1,4 @@
-/// Answers what one session asks about roles and rights, and makes its changes of them.
+/// Handles one session's role and privilege queries and changes.
 #pragma once
 
 #include <cstddef>
@@ -8,28 +8,29 @@
 #include <string>
 #include <vector>
 
-#include "ipc/messages/node.h"
 #include "contract/error.h"
 #include "contract/node.h"
 #include "grants/plan.h"
 #include "grants/roles.h"
 #include "grants/statement.h"
+#include "ipc/messages/node.h"
 #include "port/task.h"
 #include "supervisor/internal_client.h"
 #include "supervisor/requests/node_log.h"
 
 namespace dlog::supervisor {
 
-/// The functions are as in `contract::Node`. Changes are requests of a Kafka client in the user's
-/// name, so they need the same rights and leave the same audit. Belongs to its core.
+/// The methods mirror `contract::Node`. Changes are sent as Kafka requests on behalf of the user,
+/// so they require the same privileges and are audited identically. Belongs to its core.
 class AccessCalls {
   public:
-    /// Both outlive it.
-    AccessCalls(NodeLog& log, const InnerAccess& access) : log_(log), access_(access) {}
+    /// Both arguments must outlive this object.
+    AccessCalls(NodeLog& log, const InternalAccess& access) : log_(log), access_(access) {}
 
     [[nodiscard]] std::vector<contract::Role> roles() const;
-    [[nodiscard]] contract::Result<std::vector<contract::TableRights>> grants() const;
-    [[nodiscard]] contract::Result<contract::UserRights> rights_of(const std::string& role) const;
+    [[nodiscard]] contract::Result<std::vector<contract::TablePrivileges>> grants() const;
+    [[nodiscard]] contract::Result<contract::UserPrivileges> privileges_of(
+        const std::string& role) const;
     [[nodiscard]] contract::Result<std::vector<contract::Error>> stage(
         const ipc::StageAccess& question);
     [[nodiscard]] port::Task<contract::Result<void>> commit(std::int32_t count);
@@ -41,16 +42,17 @@ class AccessCalls {
         std::size_t bytes = 0;
     };
 
-    /// Whether the rules allow it now, and did when the session began.
+    /// Returns whether the ACLs allow the operation now, and also did when the session started.
     [[nodiscard]] bool may_at_cluster(access::Operation operation) const;
     [[nodiscard]] grants::Access present_access() const;
     [[nodiscard]] grants::Tables tables(bool is_only_known) const;
-    /// Plans all that is staged, from the present rules on, which become `access`.
+    /// Plans the transaction's uncommitted role and privilege statements against the current ACLs.
+    /// The resulting ACLs are left in `access`.
     [[nodiscard]] contract::Result<std::vector<grants::Step>> plan_staged(
         grants::Access& access) const;
 
     NodeLog& log_;
-    const InnerAccess& access_;
+    const InternalAccess& access_;
     std::vector<Staged> staged_;
     std::optional<grants::Access> after_staged_;
 };

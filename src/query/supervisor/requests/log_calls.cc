@@ -10,6 +10,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "ipc/log_messages.h"
 #include "supervisor/errors.h"
 #include "supervisor/requests/topic_identity.h"
@@ -18,20 +19,20 @@ namespace dlog::supervisor {
 
 namespace {
 
-/// An engine has no reason to ask for more at a time.
-constexpr std::uint64_t kCallsMost = 1000;
-constexpr std::size_t kReadersMost = 10'000;
-constexpr std::size_t kWritersMost = 100;
-constexpr std::size_t kCopiesMost = 100;
+/// Per-session limits that a well-behaved engine never reaches.
+constexpr std::uint64_t kCallsMax = 1000;
+constexpr std::size_t kReadersMax = 10'000;
+constexpr std::size_t kWritersMax = 100;
+constexpr std::size_t kCopiesMax = 100;
 
-/// Less than this is copied through the stream as cheaply.
-constexpr std::size_t kShownLeast = 16 << 10;
-/// Takes about 50 us.
+/// Below this size, the socket is as cheap as shared memory.
+constexpr std::size_t kShownMin = 16 << 10;
+/// The bytes copied between yields, which take about 50 us.
 constexpr std::size_t kCopyStep = 256 << 10;
 
-/// What an honest engine never asks.
+/// The error for a request that a well-behaved engine never sends.
 contract::Error nonsense() {
-    return {.message = "the SQL engine has asked what makes no sense"};
+    return {.message = "invalid request from the SQL engine"};
 }
 
 std::vector<client::SettingChange> changes_in(const ipc::AlterTopic& question) {
@@ -45,7 +46,7 @@ std::vector<client::SettingChange> changes_in(const ipc::AlterTopic& question) {
 
 }  // namespace
 
-LogCalls::LogCalls(node::Core& core, const InnerAccess& access, Rights rights,
+LogCalls::LogCalls(node::Core& core, const InternalAccess& access, Privileges privileges,
                    TransactionNames& names, EngineLink& link, RecordMemory& records,
                    std::int64_t session)
     : core_(core),
@@ -54,15 +55,15 @@ LogCalls::LogCalls(node::Core& core, const InnerAccess& access, Rights rights,
       link_(link),
       records_(records),
       session_(session),
-      log_(core, access, std::move(rights)) {}
+      log_(core, access, std::move(privileges)) {}
 
 bool LogCalls::ask(FromEngine question) {
-    if (calls_.is_closed() || calls_.held() >= kCallsMost) return calls_.is_closed();
-    core_.ports.spawn.spawn(answer_alone(this, std::move(question)));
+    if (calls_.is_closed() || calls_.held() >= kCallsMax) return calls_.is_closed();
+    core_.ports.spawn.spawn(serve_request(this, std::move(question)));
     return true;
 }
 
-port::Task<void> LogCalls::answer_alone(LogCalls* self, FromEngine question) {
+port::Task<void> LogCalls::serve_request(LogCalls* self, FromEngine question) {
     const port::Gate::Hold hold = self->calls_.enter();
     const std::int64_t call = question.address.call;
     const std::size_t size = question.bytes.size() + question.payload.size();
@@ -78,11 +79,11 @@ port::Task<void> LogCalls::answer(std::int64_t call, Message /*no question*/) {
     co_return;
 }
 
-void LogCalls::tell(std::int64_t call, const ipc::ToEngine& message,
-                    std::vector<Buffer> payload) {
+void LogCalls::tell(std::int64_t call, const ipc::ToEngine& message, std::vector<Buffer> payload) {
     const ipc::Address address{.session = session_, .call = call};
     if (link_.send(address, message, std::move(payload))) return;
-    fail(call, {.sqlstate = "54000", .message = "the log's answer has too long a field"});
+    fail(call, {.sqlstate = sqlstate::kProgramLimitExceeded,
+                .message = "a field in the node's response to the SQL engine is too long"});
 }
 
 void LogCalls::fail(std::int64_t call, const contract::Error& error) {
@@ -113,8 +114,8 @@ port::Task<void> LogCalls::answer(std::int64_t call, ipc::MayKnow question) {
 
 port::Task<void> LogCalls::answer(std::int64_t call, ipc::CheckPrivilege request) {
     ipc::Truth truth;
-    truth.is_true = log_.is_granted(request.user, static_cast<contract::Privilege>(request.privilege),
-                                    request.topic);
+    truth.is_true = log_.is_granted(
+        request.user, static_cast<contract::Privilege>(request.privilege), request.topic);
     tell(call, truth);
     co_return;
 }
@@ -143,14 +144,14 @@ port::Task<void> LogCalls::answer(std::int64_t call, ipc::CheckMark question) {
     tell(call, truth);
 }
 
-port::Task<void> LogCalls::answer(std::int64_t call, ipc::ReadOn question) {
+port::Task<void> LogCalls::answer(std::int64_t call, ipc::ReadNext question) {
     if (const auto allowed = log_.check_read(question.topic); !allowed) {
         co_return fail(call, allowed.error());
     }
     std::shared_ptr<RangeReader> reader;
     if (const auto known = readers_.find(question.cursor); known != readers_.end()) {
         reader = known->second;
-    } else if (question.partition >= 0 && question.first >= 0 && readers_.size() < kReadersMost) {
+    } else if (question.partition >= 0 && question.first >= 0 && readers_.size() < kReadersMax) {
         reader = std::make_shared<RangeReader>(log_.client(),
                                                RecordRange{.topic = question.topic,
                                                            .topic_id = question.topic_id,
@@ -169,11 +170,10 @@ port::Task<void> LogCalls::answer(std::int64_t call, ipc::ReadOn question) {
 }
 
 port::Task<std::vector<Buffer>> LogCalls::show(std::vector<Buffer> batches,
-                                               const RangeReader* reader,
-                                               ipc::Batches* message) {
+                                               const RangeReader* reader, ipc::Batches* message) {
     std::size_t size = 0;
     for (const Buffer& piece : batches) size += piece.size();
-    if (size < kShownLeast || size > shm::kSlotBytes || reader->is_secret()) co_return batches;
+    if (size < kShownMin || size > shm::kSlotBytes || reader->is_secret()) co_return batches;
     const auto slot = records_.take();
     if (!slot) co_return batches;
     std::uint8_t* to = records_.view(*slot).data();
@@ -183,7 +183,7 @@ port::Task<std::vector<Buffer>> LogCalls::show(std::vector<Buffer> batches,
             std::memcpy(to, rest.data(), count);
             to += count;
             rest = rest.subspan(count);
-            // Others on this core want to go on.
+            // Let other tasks on this core run.
             if (!rest.empty()) co_await port::yield(core_.ports.spawn);
         }
     }
@@ -205,7 +205,8 @@ port::Task<void> LogCalls::answer(std::int64_t call, ipc::CheckWrite question) {
 contract::Result<void> LogCalls::check_write(const ipc::WriteRecords& question) const {
     for (const auto& topic : question.topics) {
         DLOG_TRY(log_.check_write(topic.name));
-        // Offsets that the records expect would be those of other rows in a later topic.
+        // If the topic was recreated, the offsets that conditional writes expect would refer to
+        // different rows.
         if (!is_there(core_, topic.name, topic.id)) return std::unexpected(was_dropped(topic.name));
     }
     for (const auto& topic : question.unchanged) DLOG_TRY(log_.check_read(topic.name));
@@ -218,7 +219,7 @@ contract::Result<void> LogCalls::check_write(const ipc::WriteRecords& question) 
 
 port::Task<void> LogCalls::answer(std::int64_t call, ipc::WriteRecords question) {
     if (!writers_.contains(question.writer)) {
-        if (writers_.size() >= kWritersMost) co_return fail(call, nonsense());
+        if (writers_.size() >= kWritersMax) co_return fail(call, nonsense());
         writers_.emplace(question.writer, std::make_shared<Used<TopicWriter>>(
                                               std::make_unique<TopicWriter>(log_, names_)));
     }
@@ -234,7 +235,7 @@ port::Task<void> LogCalls::answer(std::int64_t call, ipc::WriteRecords question)
     } else {
         tell_done(call, done);
     }
-    // The engine asks no more of a writer that has committed.
+    // The engine sends no further requests for a writer after its commit.
     if (question.is_commit) {
         co_await used->object->close();
         writers_.erase(question.writer);
@@ -272,12 +273,12 @@ port::Task<void> LogCalls::answer(std::int64_t call, ipc::TruncateTopic question
 port::Task<void> LogCalls::answer(std::int64_t call, ipc::FindCopy question) {
     const bool may_have =
         log_.check_read(question.topic) && is_there(core_, question.topic, question.topic_id);
-    if (!may_have || copies_.size() >= kCopiesMost || copies_.contains(question.copy)) {
+    if (!may_have || copies_.size() >= kCopiesMax || copies_.contains(question.copy)) {
         co_return fail(call, nonsense());
     }
     const auto used = std::make_shared<Used<TableCopy>>(
         std::make_unique<TableCopy>(core_, access_,
-                                    WantedCopy{.rights = log_.rights().name(),
+                                    WantedCopy{.privileges = log_.privileges().name(),
                                                .topic = question.topic,
                                                .topic_id = question.topic_id,
                                                .version = question.version,

@@ -1,4 +1,4 @@
-/// Answers what one session of the SQL engine asks the log.
+/// Handles the log requests of one SQL engine session.
 #pragma once
 
 #include <cstdint>
@@ -10,54 +10,55 @@
 #include <vector>
 
 #include "base/buffer.h"
-#include "ipc/frame.h"
 #include "contract/error.h"
+#include "ipc/frame.h"
 #include "node/core.h"
 #include "port/sync.h"
 #include "port/task.h"
 #include "supervisor/engine_link.h"
 #include "supervisor/internal_client.h"
+#include "supervisor/privileges.h"
+#include "supervisor/record_memory.h"
 #include "supervisor/requests/node_log.h"
 #include "supervisor/requests/range_reader.h"
-#include "supervisor/record_memory.h"
-#include "supervisor/privileges.h"
-#include "supervisor/table_copies.h"
 #include "supervisor/requests/writer.h"
+#include "supervisor/table_copies.h"
 
 namespace dlog::supervisor {
 
-/// Everything is asked in the caller's name, whatever the engine says. Belongs to its core. `link`
-/// and `records` outlive it. `co_await close()` before it is destroyed.
+/// Every request runs as the session's caller, whatever the engine claims. Belongs to its core.
+/// `link` and `records` must outlive it. Call `co_await close()` before destroying it.
 class LogCalls {
   public:
-    /// The partition is negative if all were asked for.
+    /// `partition` is negative if all partitions were requested.
     using RangeListener = std::function<void(const std::string& topic, std::int32_t partition)>;
 
-    LogCalls(node::Core& core, const InnerAccess& access, Rights rights, TransactionNames& names,
-             EngineLink& link, RecordMemory& records, std::int64_t session);
+    LogCalls(node::Core& core, const InternalAccess& access, Privileges privileges,
+             TransactionNames& names, EngineLink& link, RecordMemory& records,
+             std::int64_t session);
     LogCalls(const LogCalls&) = delete;
     LogCalls& operator=(const LogCalls&) = delete;
 
-    /// Answers a question in its own time. Returns false if no honest engine asks so.
+    /// Handles a request asynchronously. Returns false if the engine violates the protocol.
     [[nodiscard]] bool ask(FromEngine question);
 
-    /// `listener` hears of each topic whose ranges the session has got.
+    /// `listener` is called for each topic whose offset ranges the session has fetched.
     void on_ranges(RangeListener listener) { on_ranges_ = std::move(listener); }
 
     [[nodiscard]] NodeLog& log() { return log_; }
     [[nodiscard]] std::int64_t topics_version() const { return log_.version(); }
-    [[nodiscard]] const Rights& rights() const { return log_.rights(); }
-    /// While this is set, what waits for the log fails soon. Commits go on.
+    [[nodiscard]] const Privileges& privileges() const { return log_.privileges(); }
+    /// While set, calls that wait for the log fail promptly. Commits continue.
     void set_interrupted(bool is_interrupted) { log_.set_interrupted(is_interrupted); }
-    /// Whether a commit is under way, whose end the engine does not know.
+    /// Returns whether a commit is in progress, so that the engine does not know its outcome yet.
     [[nodiscard]] bool is_committing() const { return commits_ > 0; }
-    /// Nothing waits for the log any more, since the node stops.
+    /// Cancels all waits for the log, because the node is stopping.
     void end();
-    /// Aborts what was not committed, and returns when nothing is under way.
+    /// Aborts uncommitted writes and waits for pending requests.
     [[nodiscard]] port::Task<void> close();
 
   private:
-    /// A writer or a copy, which has one question at a time.
+    /// An open record writer or table file transfer. It serves one request at a time.
     template <class T>
     struct Used {
         std::unique_ptr<T> object;
@@ -66,7 +67,7 @@ class LogCalls {
     template <class T>
     using ByNumber = std::map<std::int64_t, std::shared_ptr<Used<T>>>;
 
-    static port::Task<void> answer_alone(LogCalls* self, FromEngine question);
+    static port::Task<void> serve_request(LogCalls* self, FromEngine question);
 
     port::Task<void> answer(std::int64_t call, ipc::ListTopics question);
     port::Task<void> answer(std::int64_t call, ipc::FindTopic question);
@@ -75,7 +76,7 @@ class LogCalls {
     port::Task<void> answer(std::int64_t call, ipc::FindRanges question);
     port::Task<void> answer(std::int64_t call, ipc::FindOffsets question);
     port::Task<void> answer(std::int64_t call, ipc::CheckMark question);
-    port::Task<void> answer(std::int64_t call, ipc::ReadOn question);
+    port::Task<void> answer(std::int64_t call, ipc::ReadNext question);
     port::Task<void> answer(std::int64_t call, ipc::EndRead question);
     port::Task<void> answer(std::int64_t call, ipc::CheckWrite question);
     port::Task<void> answer(std::int64_t call, ipc::WriteRecords question);
@@ -88,22 +89,21 @@ class LogCalls {
     port::Task<void> answer(std::int64_t call, ipc::ReadCopy question);
     port::Task<void> answer(std::int64_t call, ipc::EndCopy question);
     port::Task<void> answer(std::int64_t call, ipc::Charge question);
-    /// For messages that ask nothing.
+    /// Rejects message types that are not log requests.
     template <class Message>
     port::Task<void> answer(std::int64_t call, Message message);
 
-    /// Copies the batches into a slot, if they may lie there and there is room. Returns them as
-    /// what the frame carries otherwise.
+    /// Copies the batches into a shared memory slot if that is allowed and one is free. Otherwise
+    /// returns them, to be sent as the frame payload.
     port::Task<std::vector<Buffer>> show(std::vector<Buffer> batches, const RangeReader* reader,
                                          ipc::Batches* message);
     [[nodiscard]] contract::Result<void> check_write(const ipc::WriteRecords& question) const;
-    void tell(std::int64_t call, const ipc::ToEngine& message,
-              std::vector<Buffer> payload = {});
+    void tell(std::int64_t call, const ipc::ToEngine& message, std::vector<Buffer> payload = {});
     void tell_done(std::int64_t call, const contract::Result<void>& result);
     void fail(std::int64_t call, const contract::Error& error);
 
     node::Core& core_;
-    const InnerAccess& access_;
+    const InternalAccess& access_;
     TransactionNames& names_;
     EngineLink& link_;
     RecordMemory& records_;

@@ -5,6 +5,7 @@
 #include <utility>
 #include <variant>
 
+#include "base/sqlstate.h"
 #include "ipc/log_messages.h"
 #include "metadata/topic_name.h"
 #include "supervisor/engine_lane.h"
@@ -21,63 +22,69 @@ bool is_one_of(const ipc::ToNode& message) {
 
 }  // namespace
 
-void KeeperCalls::offer(const Rights& rights) {
+void MaintenanceCalls::offer(const Privileges& privileges) {
     if (lane_.has_ended()) return;
-    if (calls_ && Rights(lane_.core(), calls_->rights().caller()).includes(calls_->rights()))
+    if (calls_ &&
+        Privileges(lane_.core(), calls_->privileges().caller()).includes(calls_->privileges()))
         return;
-    read_as(rights);
+    read_as(privileges);
 }
 
-void KeeperCalls::read_as(const Rights& rights) {
+void MaintenanceCalls::read_as(const Privileges& privileges) {
     node::Core& core = lane_.core();
     close();
     last_lost_cursor_ = last_cursor_;
     calls_ =
-        std::make_unique<LogCalls>(core, lane_.access(), rights, lane_.names(), lane_.questions(),
-                                   lane_.records(), ipc::kKeeperSession);
+        std::make_unique<LogCalls>(core, lane_.access(), privileges, lane_.names(),
+                                   lane_.questions(), lane_.records(), ipc::kMaintenanceSession);
     calls_->on_ranges([this](const std::string& topic, std::int32_t partition) {
         lane_.show_range(topic, partition);
     });
 }
 
-bool KeeperCalls::ask(FromEngine question) {
+bool MaintenanceCalls::ask(FromEngine question) {
     using namespace ipc;  // NOLINT(google-build-using-namespace): a list of its messages
-    if (!is_one_of<ListTopics, FindTopic, FindRanges, FindOffsets, CheckMark, ReadOn, EndRead,
+    if (!is_one_of<ListTopics, FindTopic, FindRanges, FindOffsets, CheckMark, ReadNext, EndRead,
                    FindCopy, ReadCopy, EndCopy>(question.message))
         return false;
-    const bool is_owner = calls_ && calls_->rights().caller().is_owner;
+    const bool is_owner = calls_ && calls_->privileges().caller().is_owner;
     if ((lane_.is_standing() || lane_.is_builder()) && !is_owner && !lane_.has_ended()) {
-        read_as(Rights(lane_.core(), {.is_owner = true}));
+        read_as(Privileges(lane_.core(), {.is_owner = true}));
     }
-    const std::optional<contract::Error> refusal = refusal_of(question.message);
-    if (!refusal) return calls_->ask(std::move(question));
+    const std::optional<contract::Error> rejection = rejection_of(question.message);
+    if (!rejection) return calls_->ask(std::move(question));
     if (question.address.call != 0) {
-        (void)lane_.questions().send(question.address, to_message(*refusal));
+        (void)lane_.questions().send(question.address, to_message(*rejection));
     }
     return true;
 }
 
-std::optional<contract::Error> KeeperCalls::refusal_of(const ipc::ToNode& message) {
-    if (!calls_) return contract::Error{.sqlstate = "57P03", .message = "no session has begun here"};
-    const auto* const read = std::get_if<ipc::ReadOn>(&message);
+std::optional<contract::Error> MaintenanceCalls::rejection_of(const ipc::ToNode& message) {
+    if (!calls_)
+        return contract::Error{.sqlstate = sqlstate::kCannotConnectNow,
+                               .message = "no session has started on this core"};
+    const auto* const read = std::get_if<ipc::ReadNext>(&message);
     if (read == nullptr) return std::nullopt;
-    // On a node without rules, the owner shares its engine with users who may not read the audit.
+    // On a node without ACLs, the owner shares its engine with users who may not read the audit
+    // log.
     if (metadata::is_for_super_users(read->topic)) return not_allowed("read", read->topic);
     last_cursor_ = std::max(last_cursor_, read->cursor);
     if (read->cursor > last_lost_cursor_) return std::nullopt;
-    // It would begin anew, and bring its records twice.
-    return contract::Error{.sqlstate = "57P01", .message = "the cursor's user has been replaced"};
+    // Reject the read, because reopening a cursor of the previous user would restart it and return
+    // duplicate records.
+    return contract::Error{.sqlstate = sqlstate::kAdminShutdown,
+                           .message = "the cursor's user has been replaced"};
 }
 
-void KeeperCalls::close() {
+void MaintenanceCalls::close() {
     if (calls_) lane_.core().ports.spawn.spawn(finish(std::move(calls_), lane_.enter()));
 }
 
-port::Task<void> KeeperCalls::finish(std::unique_ptr<LogCalls> calls,
-                                     port::Gate::Hold /*on the lane*/) {
+port::Task<void> MaintenanceCalls::finish(std::unique_ptr<LogCalls> calls,
+                                          port::Gate::Hold /*on the lane*/) {
     calls->end();
     co_await calls->close();
-    // The lane may go once the hold has.
+    // Destroy `calls` now, because the lane may be destroyed once the hold is released.
     calls.reset();
 }
 

@@ -1,5 +1,4 @@
-/// Answers what an engine asks the log between statements, to keep its tables and column
-/// files up to date.
+/// Handles an engine's background log requests, which keep its tables and column files up to date.
 #pragma once
 
 #include <cstdint>
@@ -9,37 +8,39 @@
 #include "port/sync.h"
 #include "port/task.h"
 #include "supervisor/engine_link.h"
-#include "supervisor/requests/log_calls.h"
 #include "supervisor/privileges.h"
+#include "supervisor/requests/log_calls.h"
 
 namespace dlog::supervisor {
 
 class EngineLane;
 
-/// It only reads, in the name of a user who has had a session on the lane: all of these have the
-/// same rights. The user's present rules and quotas hold. An engine that makes column files
-/// although nobody runs SQL reads as the node's owner. Belongs to the lane's core.
-class KeeperCalls {
+/// Read-only. Requests run as one of the users who have had a session on this engine connection
+/// (lane); they all have the same privileges. That user's current ACLs and quotas apply. An engine
+/// that builds column files without sessions reads as the node's owner. Belongs to the lane's core.
+class MaintenanceCalls {
   public:
-    explicit KeeperCalls(EngineLane& lane) : lane_(lane) {}
+    explicit MaintenanceCalls(EngineLane& lane) : lane_(lane) {}
 
-    /// A session has begun. Its user takes the place of one who has lost a right.
-    void offer(const Rights& rights);
-    /// As `LogCalls::ask`.
+    /// Called when a session starts. If the user that background reads run as has lost a privilege,
+    /// the new session's user takes over.
+    void offer(const Privileges& privileges);
+    /// See `LogCalls::ask`.
     [[nodiscard]] bool ask(FromEngine question);
-    /// The process has gone, or the user is replaced.
+    /// Called when the process exits or the user is replaced.
     void close();
 
   private:
-    void read_as(const Rights& rights);
-    /// Returns why the question is not passed on, if there is a reason.
-    [[nodiscard]] std::optional<contract::Error> refusal_of(const ipc::ToNode& message);
+    void read_as(const Privileges& privileges);
+    /// Returns an error if the request must not be forwarded.
+    [[nodiscard]] std::optional<contract::Error> rejection_of(const ipc::ToNode& message);
     static port::Task<void> finish(std::unique_ptr<LogCalls> calls, port::Gate::Hold hold);
 
     EngineLane& lane_;
     std::unique_ptr<LogCalls> calls_;
     std::int64_t last_cursor_ = 0;
-    /// The cursors up to this number belonged to an earlier user.
+    /// Cursors with ids up to this value were opened before the user was replaced, and are no
+    /// longer valid.
     std::int64_t last_lost_cursor_ = 0;
 };
 

@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "ipc/log_messages.h"
 #include "ipc/node_messages.h"
 #include "port/spawn.h"
@@ -18,17 +19,17 @@ namespace dlog::supervisor {
 
 namespace {
 
-constexpr std::size_t kListedLocksMost = 100'000;
+constexpr std::size_t kListedLocksMax = 100'000;
 
 template <class Message, class... Allowed>
 constexpr bool kIsOneOf = (std::is_same_v<Message, Allowed> || ...);
 
 template <class Message>
 constexpr bool kIsQuestion =
-    kIsOneOf<Message, ipc::TakeLock, ipc::ReleaseLock, ipc::ReleaseLocks,
-             ipc::ListLocks, ipc::ListSessions, ipc::SignalSession,
-             ipc::PrepareToNotify, ipc::SetListening, ipc::ListRoles,
-             ipc::ListGrants, ipc::ListRights, ipc::StageAccess, ipc::CommitAccess>;
+    kIsOneOf<Message, ipc::TakeLock, ipc::ReleaseLock, ipc::ReleaseLocks, ipc::ListLocks,
+             ipc::ListSessions, ipc::SignalSession, ipc::PrepareToNotify, ipc::SetListening,
+             ipc::ListRoles, ipc::ListGrants, ipc::ListPrivileges, ipc::StageAccess,
+             ipc::CommitAccess>;
 
 ipc::Truth truth(bool is_true) {
     ipc::Truth message;
@@ -52,21 +53,22 @@ bool NodeCalls::takes(const ipc::ToNode& question) {
 
 bool NodeCalls::ask(FromEngine question) {
     if (calls_.is_closed()) {
-        const contract::Error error{.sqlstate = "57P01", .message = "the session has ended"};
+        const contract::Error error{.sqlstate = sqlstate::kAdminShutdown,
+                                    .message = "the session has ended"};
         (void)lane_.questions().send(question.address, ipc::to_message(error));
         return true;
     }
     if (std::exchange(is_answering_, true)) return false;
-    lane_.core().ports.spawn.spawn(answer_alone(this, std::move(question)));
+    lane_.core().ports.spawn.spawn(serve_request(this, std::move(question)));
     return true;
 }
 
-port::Task<void> NodeCalls::answer_alone(NodeCalls* self, FromEngine question) {
+port::Task<void> NodeCalls::serve_request(NodeCalls* self, FromEngine question) {
     const port::Gate::Hold hold = self->calls_.enter();
     EngineLink& link = self->lane_.questions();
     const std::size_t size = question.bytes.size() + question.payload.size();
     link.hold(size);
-    const auto begin = [self]<class Message>(const Message& message) -> Answer {
+    const auto begin = [self]<class Message>(const Message& message) -> ReplyTask {
         if constexpr (kIsQuestion<Message>) return self->answer(message);
         std::unreachable();
     };
@@ -75,7 +77,8 @@ port::Task<void> NodeCalls::answer_alone(NodeCalls* self, FromEngine question) {
     self->is_answering_ = false;
     if (answer && link.send(question.address, *answer)) co_return;
     const contract::Error error =
-        answer ? contract::Error{.sqlstate = "54000", .message = "the node's answer is too long"}
+        answer ? contract::Error{.sqlstate = sqlstate::kProgramLimitExceeded,
+                                 .message = "the node's response to the SQL engine is too long"}
                : std::move(answer).error();
     (void)link.send(question.address, ipc::to_message(error));
 }
@@ -91,9 +94,9 @@ port::Task<void> NodeCalls::return_from_locks() {
     holds_locks_ = holds_locks;
 }
 
-NodeCalls::Answer NodeCalls::answer(ipc::TakeLock question) {
+NodeCalls::ReplyTask NodeCalls::answer(ipc::TakeLock question) {
     LockRequest request{.process = info_.process,
-                        .user = log_.rights().caller().principal.text(),
+                        .user = log_.privileges().caller().principal.text(),
                         .lock = ipc::lock_in(question),
                         .is_for_transaction = question.is_for_transaction,
                         .wait = milliseconds(std::max(question.wait_ms, 0)),
@@ -105,7 +108,7 @@ NodeCalls::Answer NodeCalls::answer(ipc::TakeLock question) {
     co_return truth(*is_taken);
 }
 
-NodeCalls::Answer NodeCalls::answer(ipc::ReleaseLock question) {
+NodeCalls::ReplyTask NodeCalls::answer(ipc::ReleaseLock question) {
     co_await go_to_locks();
     const bool had_lock =
         co_await lane_.services().locks().release(info_.process, ipc::lock_in(question), false);
@@ -113,34 +116,35 @@ NodeCalls::Answer NodeCalls::answer(ipc::ReleaseLock question) {
     co_return truth(had_lock);
 }
 
-NodeCalls::Answer NodeCalls::answer(ipc::ReleaseLocks question) {
+NodeCalls::ReplyTask NodeCalls::answer(ipc::ReleaseLocks question) {
     co_await go_to_locks();
     co_await lane_.services().locks().release_all(info_.process, question.is_for_transaction);
     co_await return_from_locks();
     co_return ipc::Done();
 }
 
-NodeCalls::Answer NodeCalls::answer(ipc::ListLocks /*question*/) {
+NodeCalls::ReplyTask NodeCalls::answer(ipc::ListLocks /*question*/) {
     co_await go_to_locks();
-    const auto locks = lane_.services().locks().table().list(kListedLocksMost);
+    const auto locks = lane_.services().locks().table().list(kListedLocksMax);
     co_await return_from_locks();
     co_return ipc::to_message(locks);
 }
 
-NodeCalls::Answer NodeCalls::answer(ipc::ListSessions question) {
+NodeCalls::ReplyTask NodeCalls::answer(ipc::ListSessions question) {
     if (question.is_only_own) co_return ipc::to_message(std::span(&info_, 1));
-    const auto sessions = co_await list_sessions(&lane_.services(), &lane_.core(), &log_.rights());
+    const auto sessions =
+        co_await list_sessions(&lane_.services(), &lane_.core(), &log_.privileges());
     co_return ipc::to_message(sessions);
 }
 
-NodeCalls::Answer NodeCalls::answer(ipc::SignalSession question) {
+NodeCalls::ReplyTask NodeCalls::answer(ipc::SignalSession question) {
     Signal signal{.process = question.process};
     if (question.is_termination) {
-        signal.end = {.sqlstate = "57P01",
+        signal.end = {.sqlstate = sqlstate::kAdminShutdown,
                       .message = "terminating connection due to administrator command"};
     }
     DLOG_CO_TRY_ASSIGN(const bool is_there,
-                       co_await signal_session(&lane_.services(), &lane_.core(), &log_.rights(),
+                       co_await signal_session(&lane_.services(), &lane_.core(), &log_.privileges(),
                                                std::move(signal)));
     co_return truth(is_there);
 }
@@ -153,7 +157,7 @@ port::Task<contract::Result<void>> NodeCalls::provide_topic(contract::Result<voi
         co_return allowed;
     }
     if (lane_.core().view->find(contract::kNotificationsTopic) != nullptr) co_return {};
-    const std::unique_ptr<InnerClient> client = log_.make_writing_client();
+    const std::unique_ptr<InternalClient> client = log_.make_writing_client();
     contract::Result<void> provided;
     {
         const EndAtInterrupt watch(*client);
@@ -163,21 +167,21 @@ port::Task<contract::Result<void>> NodeCalls::provide_topic(contract::Result<voi
     co_return provided;
 }
 
-NodeCalls::Answer NodeCalls::answer(ipc::PrepareToNotify /*question*/) {
+NodeCalls::ReplyTask NodeCalls::answer(ipc::PrepareToNotify /*question*/) {
     DLOG_CO_TRY(co_await provide_topic(log_.check_write(contract::kNotificationsTopic)));
     co_return ipc::Done();
 }
 
-NodeCalls::Answer NodeCalls::answer(ipc::SetListening question) {
+NodeCalls::ReplyTask NodeCalls::answer(ipc::SetListening question) {
     Notifications& notifications = lane_.services().notifications(lane_.core().id());
     if (!question.is_on) {
         if (listener_ != nullptr) notifications.unlisten(listener_, question.name);
         co_return ipc::Done();
     }
-    if (!on_notification_ || question.name.size() > contract::kChannelBytesMost ||
+    if (!on_notification_ || question.name.size() > contract::kChannelBytesMax ||
         question.name.contains('\0')) {
-        co_return std::unexpected(contract::Error{
-            .sqlstate = "22023", .message = "this session cannot listen to such a channel"});
+        co_return contract::fail(sqlstate::kInvalidParameterValue,
+                                 "invalid channel name, or this session cannot LISTEN");
     }
     DLOG_CO_TRY(co_await provide_topic(log_.check_read(contract::kNotificationsTopic)));
     if (listener_ == nullptr) {
@@ -188,21 +192,21 @@ NodeCalls::Answer NodeCalls::answer(ipc::SetListening question) {
     co_return ipc::Done();
 }
 
-NodeCalls::Answer NodeCalls::answer(ipc::ListRoles /*question*/) {
+NodeCalls::ReplyTask NodeCalls::answer(ipc::ListRoles /*question*/) {
     co_return ipc::to_message(access_.roles());
 }
 
-NodeCalls::Answer NodeCalls::answer(ipc::ListGrants /*question*/) {
+NodeCalls::ReplyTask NodeCalls::answer(ipc::ListGrants /*question*/) {
     DLOG_CO_TRY_ASSIGN(auto grants, access_.grants());
-    co_return ipc::to_message(contract::UserRights{.tables = std::move(grants)});
+    co_return ipc::to_message(contract::UserPrivileges{.tables = std::move(grants)});
 }
 
-NodeCalls::Answer NodeCalls::answer(ipc::ListRights question) {
-    DLOG_CO_TRY_ASSIGN(const auto rights, access_.rights_of(question.role));
-    co_return ipc::to_message(rights);
+NodeCalls::ReplyTask NodeCalls::answer(ipc::ListPrivileges question) {
+    DLOG_CO_TRY_ASSIGN(const auto privileges, access_.privileges_of(question.role));
+    co_return ipc::to_message(privileges);
 }
 
-NodeCalls::Answer NodeCalls::answer(ipc::StageAccess question) {
+NodeCalls::ReplyTask NodeCalls::answer(ipc::StageAccess question) {
     DLOG_CO_TRY_ASSIGN(const auto warnings, access_.stage(question));
     ipc::WarningList message;
     for (const contract::Error& one : warnings)
@@ -210,7 +214,7 @@ NodeCalls::Answer NodeCalls::answer(ipc::StageAccess question) {
     co_return message;
 }
 
-NodeCalls::Answer NodeCalls::answer(ipc::CommitAccess question) {
+NodeCalls::ReplyTask NodeCalls::answer(ipc::CommitAccess question) {
     is_committing_ = true;
     const contract::Result<void> done = co_await access_.commit(question.count);
     is_committing_ = false;

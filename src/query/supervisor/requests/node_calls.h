@@ -1,4 +1,4 @@
-/// Answers what one session of the SQL engine asks its node beside the log (contract/node.h).
+/// Handles one SQL engine session's requests that do not concern the log (contract/node.h).
 #pragma once
 
 #include <cstdint>
@@ -6,13 +6,13 @@
 #include <memory>
 
 #include "base/buffer.h"
-#include "ipc/frame.h"
 #include "contract/error.h"
 #include "contract/node.h"
+#include "ipc/frame.h"
 #include "port/sync.h"
 #include "port/task.h"
-#include "supervisor/requests/access_calls.h"
 #include "supervisor/engine_link.h"
+#include "supervisor/requests/access_calls.h"
 #include "supervisor/requests/node_log.h"
 
 namespace dlog::supervisor {
@@ -20,59 +20,59 @@ namespace dlog::supervisor {
 class EngineLane;
 struct Listener;
 
-/// Everything is decided by the session's user, whatever the engine says. Belongs to its core.
-/// `co_await close()` before it is destroyed.
+/// Every request is authorized as the session's user, whatever the engine claims. Belongs to its
+/// core. Call `co_await close()` before destroying it.
 class NodeCalls {
   public:
-    /// All references outlive it. `on_notification` is as `Listener::on_change`.
+    /// All references must outlive this object. For `on_notification`, see `Listener::on_change`.
     NodeCalls(EngineLane& lane, NodeLog& log, const contract::SessionInfo& info,
               std::function<void()> on_notification);
     NodeCalls(const NodeCalls&) = delete;
     NodeCalls& operator=(const NodeCalls&) = delete;
 
     [[nodiscard]] static bool takes(const ipc::ToNode& question);
-    /// Answers a question that it `takes` in its own time. Returns false if no honest engine asks
-    /// so.
+    /// Handles a request that `takes` accepts, asynchronously. Returns false on a protocol
+    /// violation.
     [[nodiscard]] bool ask(FromEngine question);
 
-    /// Whether changes of rights are being made, which no interrupt ends.
+    /// Returns whether privilege changes are being committed. They cannot be interrupted.
     [[nodiscard]] bool is_committing() const { return is_committing_; }
     [[nodiscard]] bool holds_locks() const { return holds_locks_; }
     [[nodiscard]] bool is_listening() const;
     [[nodiscard]] bool has_lost_notifications() const;
-    /// These two are as in `Notifications`.
+    /// See `Notifications` for these two methods.
     [[nodiscard]] port::Task<void> catch_up();
     [[nodiscard]] Buffer take_notifications();
 
-    /// Answers nothing more, and returns when nothing is under way. The session's statement has
+    /// Rejects new requests and waits for pending ones. The session's statement must already have
     /// been interrupted.
     [[nodiscard]] port::Task<void> close();
-    /// After `close`, and after all that the session has written.
+    /// Call it after `close`, once all of the session's writes have finished.
     [[nodiscard]] port::Task<void> release_locks();
 
   private:
-    using Answer = port::Task<contract::Result<ipc::ToEngine>>;
+    using ReplyTask = port::Task<contract::Result<ipc::ToEngine>>;
 
-    static port::Task<void> answer_alone(NodeCalls* self, FromEngine question);
+    static port::Task<void> serve_request(NodeCalls* self, FromEngine question);
 
-    Answer answer(ipc::TakeLock question);
-    Answer answer(ipc::ReleaseLock question);
-    Answer answer(ipc::ReleaseLocks question);
-    Answer answer(ipc::ListLocks question);
-    Answer answer(ipc::ListSessions question);
-    Answer answer(ipc::SignalSession question);
-    Answer answer(ipc::PrepareToNotify question);
-    Answer answer(ipc::SetListening question);
-    Answer answer(ipc::ListRoles question);
-    Answer answer(ipc::ListGrants question);
-    Answer answer(ipc::ListRights question);
-    Answer answer(ipc::StageAccess question);
-    Answer answer(ipc::CommitAccess question);
+    ReplyTask answer(ipc::TakeLock question);
+    ReplyTask answer(ipc::ReleaseLock question);
+    ReplyTask answer(ipc::ReleaseLocks question);
+    ReplyTask answer(ipc::ListLocks question);
+    ReplyTask answer(ipc::ListSessions question);
+    ReplyTask answer(ipc::SignalSession question);
+    ReplyTask answer(ipc::PrepareToNotify question);
+    ReplyTask answer(ipc::SetListening question);
+    ReplyTask answer(ipc::ListRoles question);
+    ReplyTask answer(ipc::ListGrants question);
+    ReplyTask answer(ipc::ListPrivileges question);
+    ReplyTask answer(ipc::StageAccess question);
+    ReplyTask answer(ipc::CommitAccess question);
 
-    /// The session's coroutine goes to the core of the locks, and comes back.
+    /// These move the coroutine to the core that owns the lock table, and back.
     [[nodiscard]] port::Hop go_to_locks() const;
     [[nodiscard]] port::Task<void> return_from_locks();
-    /// `allowed` says whether the user may do with the topic what it wants.
+    /// Creates the notifications topic if needed. `allowed` is the result of the user's ACL check.
     [[nodiscard]] port::Task<contract::Result<void>> provide_topic(contract::Result<void> allowed);
 
     EngineLane& lane_;

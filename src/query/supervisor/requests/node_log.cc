@@ -12,10 +12,11 @@
 #include "base/ascii.h"
 #include "base/bytes.h"
 #include "base/result.h"
+#include "base/sqlstate.h"
 #include "client/admin/admin.h"
 #include "client/admin/delete_records.h"
-#include "client/ranges.h"
 #include "client/admin/topic_check.h"
+#include "client/ranges.h"
 #include "contract/node.h"
 #include "contract/topic_name.h"
 #include "keyrings/keyrings.h"
@@ -44,7 +45,7 @@ using access::ResourceType;
 
 namespace {
 
-/// A statement that waits for its quota notices an interrupt within this time.
+/// A statement throttled by its quota notices an interrupt within this time.
 constexpr Duration kQuotaInterval = milliseconds(50);
 
 std::vector<std::int32_t> all_partitions(const node::TopicView& view) {
@@ -53,12 +54,13 @@ std::vector<std::int32_t> all_partitions(const node::TopicView& view) {
     return partitions;
 }
 
-/// `action` is what the user wanted to do with the topic.
+/// `action` is the verb for the permission error, such as "create".
 contract::Result<void> engine_result(client::Result<void> result, const std::string& action,
-                                   const std::string& topic) {
+                                     const std::string& topic) {
     if (result) return {};
     contract::Error error = engine_error(result.error());
-    return std::unexpected(error.sqlstate == "42501" ? not_allowed(action, topic) : error);
+    return std::unexpected(
+        error.sqlstate == sqlstate::kInsufficientPrivilege ? not_allowed(action, topic) : error);
 }
 
 std::optional<std::int32_t> take_number(std::map<std::string, std::string>& settings,
@@ -74,8 +76,8 @@ std::optional<std::int32_t> take_number(std::map<std::string, std::string>& sett
 bool NodeLog::may(Operation operation, std::string_view topic) const {
     const access::Rules& rules = core_.view->state().rules();
     const access::Policy& policy = core_.config.access;
-    const access::Caller& caller = rights_.caller();
-    return rights_.may(operation, topic) &&
+    const access::Caller& caller = privileges_.caller();
+    return privileges_.may(operation, topic) &&
            rules.may(policy, caller, operation, ResourceType::kTopic, topic);
 }
 
@@ -85,7 +87,7 @@ bool NodeLog::is_granted(std::string_view user, contract::Privilege privilege,
     if (user == schema::kUnknownAuthor) {
         return core_.view->state().rules().size() == 0 && core_.config.access.is_open_without_rules;
     }
-    const auto caller = user.empty() ? rights_.caller() : access::parse_caller(user);
+    const auto caller = user.empty() ? privileges_.caller() : access::parse_caller(user);
     if (!caller) return false;
     const auto allows = [&](Operation operation) {
         return may(Operation::kDescribe, topic) &&
@@ -102,8 +104,8 @@ bool NodeLog::is_granted(std::string_view user, contract::Privilege privilege,
         case contract::Privilege::kAlter:
             return allows(Operation::kAlterConfigs);
         case contract::Privilege::kSession: {
-            const Rights author(core_, *caller);
-            return author.may_at_cluster(Operation::kAlter) || author.oversees(rights_);
+            const Privileges author(core_, *caller);
+            return author.may_at_cluster(Operation::kAlter) || author.oversees(privileges_);
         }
     }
     return false;
@@ -112,16 +114,16 @@ bool NodeLog::is_granted(std::string_view user, contract::Privilege privilege,
 bool NodeLog::has_fetch_quota() const {
     const metadata::ClientQuotasPtr& quotas = core_.view->state().client_quotas();
     return quotas != nullptr &&
-           quotas->find(metadata::kConsumerByteRate, rights_.caller().principal.name,
+           quotas->find(metadata::kConsumerByteRate, privileges_.caller().principal.name,
                         std::string(kClientId));
 }
 
 contract::Result<void> NodeLog::check_not_new(Operation operation, const std::string& action,
-                                            std::string_view topic) const {
-    if (rights_.may(operation, topic)) return {};
-    if (!Rights(core_, rights_.caller()).may(operation, topic)) return {};
+                                              std::string_view topic) const {
+    if (privileges_.may(operation, topic)) return {};
+    if (!Privileges(core_, privileges_.caller()).may(operation, topic)) return {};
     contract::Error error = not_allowed(action, std::string(topic));
-    error.detail = "The rule that lets you " + action + " it is newer than this session.";
+    error.detail = "The ACL that lets you " + action + " it is newer than this session.";
     error.hint = "Connect again.";
     return std::unexpected(std::move(error));
 }
@@ -159,8 +161,8 @@ ipc::TopicList::TopicData NodeLog::describe(const node::TopicView& view) const {
         topic.live_owner = as_bytes(setting_of(view, schema::kLiveOwnerSetting));
         topic.live_inputs = as_bytes(setting_of(view, schema::kLiveInputsSetting));
         topic.live_error = as_bytes(setting_of(view, schema::kLiveErrorSetting));
-        topic.is_own = owner->principal == rights_.caller().principal &&
-                       owner->is_owner == rights_.caller().is_owner;
+        topic.is_own = owner->principal == privileges_.caller().principal &&
+                       owner->is_owner == privileges_.caller().is_owner;
     }
     if (view.config.encrypts_values) {
         topic.secrecy = core_.part<keyrings::Keyrings>().version_of(view.topic->id);
@@ -186,11 +188,12 @@ ipc::TopicList NodeLog::find_topic(std::string_view name) const {
     list.version = version();
     if (core_.view == nullptr) return list;
     list.is_metered = has_fetch_quota();
-    const node::View& now = *core_.view;
+    const node::MetadataSnapshot& now = *core_.view;
     const auto may_describe = [&](std::string_view topic) {
         return may(Operation::kDescribe, topic);
     };
-    // No topic of another case takes the place of one that is there, but hidden from the user.
+    // If the topic exists but is hidden from the user, do not fall back to one that differs in
+    // case.
     for (const std::string& exact : {std::string(name), lower_ascii(name)}) {
         if (now.find(std::string_view(exact)) == nullptr) continue;
         if (!may_describe(exact)) return list;
@@ -205,7 +208,7 @@ ipc::TopicList NodeLog::find_topic(std::string_view name) const {
 }
 
 bool NodeLog::may_know(std::string_view name) const {
-    // SQL finds topics by names in small letters too.
+    // SQL also resolves topics by their lowercase names.
     return core_.view == nullptr || may(Operation::kDescribe, name) ||
            may(Operation::kDescribe, lower_ascii(name));
 }
@@ -222,57 +225,59 @@ contract::Result<void> NodeLog::check_write(std::string_view topic) const {
     return std::unexpected(not_allowed("write to", std::string(topic)));
 }
 
-/// Kafka's DeleteTopics cannot be sent only to be checked. It has the last word all the same.
+/// DeleteTopics has no validate-only mode, so check locally. The real request still decides.
 contract::Result<void> NodeLog::check_drop(std::string_view topic) const {
     DLOG_TRY(check_not_new(Operation::kDelete, "delete", topic));
     const bool is_allowed =
-        core_.view != nullptr &&
-        (may(Operation::kDelete, topic) ||
-         core_.view->state().rules().may(core_.config.access, rights_.caller(), Operation::kDelete,
-                                         ResourceType::kCluster, access::kClusterName));
+        core_.view != nullptr && (may(Operation::kDelete, topic) ||
+                                  core_.view->state().rules().may(
+                                      core_.config.access, privileges_.caller(), Operation::kDelete,
+                                      ResourceType::kCluster, access::kClusterName));
     if (!is_allowed) return std::unexpected(not_allowed("delete", std::string(topic)));
     if (core_.config.delete_topic_enable) return {};
-    return std::unexpected(
-        contract::Error{.sqlstate = "55000", .message = "delete.topic.enable is false on this node"});
+    return contract::fail(sqlstate::kObjectNotInPrerequisiteState,
+                          "cannot drop topics: delete.topic.enable is false on this node");
 }
 
-InnerClient& NodeLog::client() {
+InternalClient& NodeLog::client() {
     if (client_ != nullptr && client_->is_ended()) ended_clients_.push_back(std::move(client_));
     if (client_ == nullptr) {
-        client_ = std::make_unique<InnerClient>(core_, access_, rights_.caller(), is_interrupted_);
+        client_ =
+            std::make_unique<InternalClient>(core_, access_, privileges_.caller(), is_interrupted_);
     }
     return *client_;
 }
 
 access::Caller NodeLog::writing_caller() const {
-    // Rights on topics were the user's to have; those on transactional ids are the node's.
-    access::Caller writer = rights_.caller();
+    // Topic ACLs were already checked for the user. Transactional ids need the node's privileges.
+    access::Caller writer = privileges_.caller();
     writer.is_owner = true;
     return writer;
 }
 
-std::unique_ptr<InnerClient> NodeLog::make_writing_client() {
-    return std::make_unique<InnerClient>(core_, access_, writing_caller(), is_interrupted_);
+std::unique_ptr<InternalClient> NodeLog::make_writing_client() {
+    return std::make_unique<InternalClient>(core_, access_, writing_caller(), is_interrupted_);
 }
 
-port::Task<std::pair<node::InnerAppended, node::InnerProducer>> NodeLog::append(
+port::Task<std::pair<node::InternalAppended, node::InternalProducer>> NodeLog::append(
     TopicId topic, std::int32_t partition, record::BatchBuilder records) {
     const access::Caller caller = writing_caller();
-    node::InnerAppend wanted{.caller = caller,
-                             .client_id = kClientId,
-                             .topic = topic,
-                             .partition = partition,
-                             .records = std::move(records),
-                             .producer = std::exchange(producer_, {})};
-    node::InnerAppended appended;
+    node::InternalAppend wanted{.caller = caller,
+                                .client_id = kClientId,
+                                .topic = topic,
+                                .partition = partition,
+                                .records = std::move(records),
+                                .producer = std::exchange(producer_, {})};
+    node::InternalAppended appended;
     if (!*is_interrupted_) appended = co_await access_.append(core_.id(), &wanted);
-    // A later epoch would fence the client that sends the batch again.
-    if (appended.outcome != node::InnerAppended::Outcome::kUndecided) producer_ = wanted.producer;
+    // Do not reuse the producer id after an append with an unknown outcome: a later epoch would
+    // fence the client that resends the batch.
+    if (appended.outcome != node::InternalAppended::Outcome::kUndecided)
+        producer_ = wanted.producer;
     co_return std::pair(std::move(appended), wanted.producer);
 }
 
-port::Task<contract::Result<ipc::TopicRanges>> NodeLog::find_ranges(
-    ipc::FindRanges question) {
+port::Task<contract::Result<ipc::TopicRanges>> NodeLog::find_ranges(ipc::FindRanges question) {
     const std::vector<std::string>& topics = question.topics;
     question.ids.resize(topics.size());
     client::TopicSizes sizes;
@@ -284,7 +289,7 @@ port::Task<contract::Result<ipc::TopicRanges>> NodeLog::find_ranges(
             co_return std::unexpected(was_dropped(topic));
         sizes[topic] = known->partition_count();
     }
-    InnerClient& client = this->client();
+    InternalClient& client = this->client();
     const port::Gate::Hold hold = client.users().enter();
     const EndAtInterrupt watch(client);
     const Instant deadline = client.cluster().default_deadline();
@@ -295,13 +300,13 @@ port::Task<contract::Result<ipc::TopicRanges>> NodeLog::find_ranges(
     if (!found) co_return std::unexpected(client.error_of(found.error()));
     ipc::TopicRanges ranges;
     for (std::size_t i = 0; i < topics.size(); ++i) {
-        // The client has just used these leaders, so it need not ask.
+        // The client has just used these leaders, so their metadata is cached.
         const auto led =
             co_await client.cluster().shape_of(topics[i], client.cluster().default_deadline());
         if (!led) co_return std::unexpected(client.error_of(led.error()));
         auto& partitions = ranges.emplace_back();
-        for (const client::RangeAnswer& range : found->at(topics[i])) {
-            // A leader of an earlier version names no id.
+        for (const client::RangeResponse& range : found->at(topics[i])) {
+            // A leader that runs an earlier version returns no topic id.
             if (!range.topic_id.is_zero() && id_text(range.topic_id) != question.ids[i]) {
                 co_return std::unexpected(was_dropped(topics[i]));
             }
@@ -325,7 +330,7 @@ port::Task<contract::Result<std::vector<std::int64_t>>> NodeLog::find_offsets(
     if (known == nullptr) co_return std::unexpected(no_such_topic(topic));
     std::vector<std::int64_t> offsets(static_cast<std::size_t>(known->partition_count()),
                                       std::numeric_limits<std::int64_t>::max());
-    InnerClient& client = this->client();
+    InternalClient& client = this->client();
     const port::Gate::Hold hold = client.users().enter();
     const EndAtInterrupt watch(client);
     const auto listed = co_await client::list_offsets(
@@ -341,7 +346,7 @@ port::Task<contract::Result<std::vector<std::int64_t>>> NodeLog::find_offsets(
 }
 
 port::Task<contract::Result<bool>> NodeLog::still_has(std::string topic, std::int32_t partition,
-                                                    contract::ReadMark read) {
+                                                      contract::ReadMark read) {
     DLOG_CO_TRY(check_read(topic));
     const node::TopicView* const known = core_.view->find(std::string_view(topic));
     if (known == nullptr || partition < 0 || partition >= known->partition_count()) {
@@ -349,7 +354,7 @@ port::Task<contract::Result<bool>> NodeLog::still_has(std::string topic, std::in
     }
     std::vector<LeaderEpoch> epochs(static_cast<std::size_t>(partition) + 1, kNoEpoch);
     epochs.back() = LeaderEpoch(read.epoch);
-    InnerClient& client = this->client();
+    InternalClient& client = this->client();
     const port::Gate::Hold hold = client.users().enter();
     const EndAtInterrupt watch(client);
     const auto found = co_await client::list_epoch_ends(
@@ -361,10 +366,10 @@ port::Task<contract::Result<bool>> NodeLog::still_has(std::string topic, std::in
 port::Task<void> NodeLog::charge(std::size_t bytes) {
     port::Clock& clock = core_.ports.clock;
     const auto book = [this](std::size_t booked) {
-        return access_.charge(core_.id(), rights_.caller(), booked);
+        return access_.charge(core_.id(), privileges_.caller(), booked);
     };
     const Instant end = clock.now() + book(bytes);
-    // The quota may be raised meanwhile.
+    // Recheck periodically, because the quota may be raised during the wait.
     while (!*is_interrupted_ && clock.now() < end && book(0) > Duration{}) {
         co_await port::sleep_for(clock, std::min(end - clock.now(), kQuotaInterval));
     }
@@ -384,7 +389,7 @@ port::Task<contract::Result<void>> NodeLog::create(ipc::CreateTopic wanted) {
         topic.configs.emplace_back(schema::kSetting, as_text(wanted.schema));
     }
     const std::string name = topic.name;
-    InnerClient& client = this->client();
+    InternalClient& client = this->client();
     const port::Gate::Hold hold = client.users().enter();
     if (wanted.is_check) {
         co_return engine_result(
@@ -402,7 +407,7 @@ port::Task<contract::Result<void>> NodeLog::create(ipc::CreateTopic wanted) {
 
 port::Task<contract::Result<void>> NodeLog::drop(std::string topic) {
     DLOG_CO_TRY(check_not_new(Operation::kDelete, "delete", topic));
-    InnerClient& client = this->client();
+    InternalClient& client = this->client();
     const port::Gate::Hold hold = client.users().enter();
     const auto deleted = co_await client::delete_topics(client.cluster(), {topic},
                                                         client.cluster().default_deadline());
@@ -411,10 +416,10 @@ port::Task<contract::Result<void>> NodeLog::drop(std::string topic) {
 }
 
 port::Task<contract::Result<void>> NodeLog::alter(std::string topic,
-                                                std::vector<client::SettingChange> changes,
-                                                bool is_check) {
+                                                  std::vector<client::SettingChange> changes,
+                                                  bool is_check) {
     DLOG_CO_TRY(check_not_new(Operation::kAlterConfigs, "change", topic));
-    InnerClient& client = this->client();
+    InternalClient& client = this->client();
     const port::Gate::Hold hold = client.users().enter();
     co_return engine_result(
         co_await client::alter_settings(
@@ -429,10 +434,10 @@ port::Task<contract::Result<void>> NodeLog::truncate(ipc::TruncateTopic wanted) 
     if (core_.view == nullptr || !may(Operation::kDelete, wanted.name)) {
         co_return std::unexpected(not_allowed(action, wanted.name));
     }
-    InnerClient& client = this->client();
+    InternalClient& client = this->client();
     const port::Gate::Hold hold = client.users().enter();
     for (std::size_t i = 0; i < wanted.ends.size(); ++i) {
-        // These offsets would be those of other records in a later topic.
+        // In a recreated topic, these offsets would refer to different records.
         if (!is_there(core_, wanted.name, wanted.id)) {
             co_return std::unexpected(was_dropped(wanted.name));
         }
@@ -440,10 +445,9 @@ port::Task<contract::Result<void>> NodeLog::truncate(ipc::TruncateTopic wanted) 
             client.cluster(), wanted.name, static_cast<std::int32_t>(i),
             Offset(std::max<std::int64_t>(wanted.ends[i], 0)), client.cluster().default_deadline());
         if (!done && done.error().code == protocol::ErrorCode::kPolicyViolation) {
-            co_return std::unexpected(
-                contract::Error{.sqlstate = "0A000",
-                              .message = "the records of \"" + wanted.name + "\" cannot be deleted",
-                              .hint = "The topic's cleanup.policy does not include delete."});
+            co_return contract::fail(sqlstate::kFeatureNotSupported,
+                                     "the records of \"" + wanted.name + "\" cannot be deleted",
+                                     "The topic's cleanup.policy does not include delete.");
         }
         DLOG_CO_TRY(engine_result(std::move(done), action, wanted.name));
     }

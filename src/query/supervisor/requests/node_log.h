@@ -1,4 +1,4 @@
-/// The log as one user of SQL sees it.
+/// One SQL user's access to the log.
 #pragma once
 
 #include <atomic>
@@ -11,11 +11,11 @@
 #include <vector>
 
 #include "access/rule.h"
-#include "ipc/log_messages.h"
-#include "ipc/messages/log.h"
 #include "client/admin/admin.h"
 #include "contract/error.h"
 #include "contract/read_mark.h"
+#include "ipc/log_messages.h"
+#include "ipc/messages/log.h"
 #include "node/metadata_snapshot.h"
 #include "port/task.h"
 #include "supervisor/internal_client.h"
@@ -23,36 +23,36 @@
 
 namespace dlog::supervisor {
 
-/// Asks the node for what it knows of topics, and all else as a Kafka client in the user's name.
-/// It allows what the rules allow now, and allowed when the session began: others share the engine
-/// by these `rights`. Belongs to its core. It outlives its tasks, and is closed before it is
-/// destroyed.
+/// Reads topic metadata from the node, and does everything else as a Kafka client on behalf of the
+/// user. An operation must be allowed both by the current ACLs and by those at session start,
+/// because the engine is shared by users with those `privileges`. Belongs to its core. It must
+/// outlive its tasks, and be closed before it is destroyed.
 class NodeLog {
   public:
-    NodeLog(node::Core& core, const InnerAccess& access, Rights rights)
-        : core_(core), access_(access), rights_(std::move(rights)) {}
+    NodeLog(node::Core& core, const InternalAccess& access, Privileges privileges)
+        : core_(core), access_(access), privileges_(std::move(privileges)) {}
     NodeLog(const NodeLog&) = delete;
     NodeLog& operator=(const NodeLog&) = delete;
 
-    /// Changes with everything that the node tells of topics, but for `secrecy`; 0 before it knows
-    /// any.
+    /// The version of the topic metadata. It changes with every topic field except `secrecy`, and
+    /// is 0 until the metadata is loaded.
     [[nodiscard]] std::int64_t version() const {
         return core_.view == nullptr ? 0 : static_cast<std::int64_t>(core_.view->version());
     }
-    /// The topics that the user may know of, in order of name. The message views the core's topics:
-    /// it is encoded before anything else runs.
+    /// Lists the topics that the user may describe, sorted by name. The message points into the
+    /// core's metadata, so it must be encoded before any other task runs.
     [[nodiscard]] ipc::TopicList list_topics() const;
-    /// As `contract::Log::find`. The message is as that of `list_topics`.
+    /// See `contract::Log::find`. The message has the same lifetime limit as in `list_topics`.
     [[nodiscard]] ipc::TopicList find_topic(std::string_view name) const;
-    /// Whether the user may know if there is a topic of this name.
+    /// Returns whether the user may learn whether a topic with this name exists.
     [[nodiscard]] bool may_know(std::string_view name) const;
-    /// As `contract::Log::is_granted`. False for topics that are hidden from the session.
+    /// See `contract::Log::is_granted`. Returns false for topics hidden from the session.
     [[nodiscard]] bool is_granted(std::string_view user, contract::Privilege privilege,
                                   std::string_view topic) const;
     [[nodiscard]] bool may(access::Operation operation, std::string_view topic) const;
-    [[nodiscard]] const Rights& rights() const { return rights_; }
+    [[nodiscard]] const Privileges& privileges() const { return privileges_; }
 
-    // The error: the user may not do it.
+    // These fail if the user lacks the privilege.
 
     [[nodiscard]] contract::Result<void> check_read(std::string_view topic) const;
     [[nodiscard]] contract::Result<void> check_write(std::string_view topic) const;
@@ -63,55 +63,56 @@ class NodeLog {
     [[nodiscard]] port::Task<contract::Result<std::vector<std::int64_t>>> find_offsets(
         std::string topic, std::int64_t timestamp_ms);
     [[nodiscard]] port::Task<contract::Result<bool>> still_has(std::string topic,
-                                                             std::int32_t partition,
-                                                             contract::ReadMark read);
-    /// As `contract::Log::charge`. An interrupt ends its wait.
+                                                               std::int32_t partition,
+                                                               contract::ReadMark read);
+    /// See `contract::Log::charge`. An interrupt cancels the wait.
     [[nodiscard]] port::Task<void> charge(std::size_t bytes);
     [[nodiscard]] port::Task<contract::Result<void>> create(ipc::CreateTopic wanted);
     [[nodiscard]] port::Task<contract::Result<void>> drop(std::string topic);
-    [[nodiscard]] port::Task<contract::Result<void>> alter(std::string topic,
-                                                         std::vector<client::SettingChange> changes,
-                                                         bool is_check);
+    [[nodiscard]] port::Task<contract::Result<void>> alter(
+        std::string topic, std::vector<client::SettingChange> changes, bool is_check);
     [[nodiscard]] port::Task<contract::Result<void>> truncate(ipc::TruncateTopic wanted);
 
-    /// The client for the user's questions. Another one replaces it after an interrupt.
-    [[nodiscard]] InnerClient& client();
+    /// Returns the Kafka client for the user's requests. It is replaced after an interrupt.
+    [[nodiscard]] InternalClient& client();
     /// A client that may write to all topics, and use the node's transactional ids.
-    [[nodiscard]] std::unique_ptr<InnerClient> make_writing_client();
-    /// Appends the records by a call, with the rights of such a client. After `kUndecided`, only
-    /// the caller has the producer that is returned with it.
-    [[nodiscard]] port::Task<std::pair<node::InnerAppended, node::InnerProducer>> append(
+    [[nodiscard]] std::unique_ptr<InternalClient> make_writing_client();
+    /// Appends the records without a Kafka client, with the privileges of `make_writing_client`. If
+    /// the outcome is unknown (`kUndecided`), the caller becomes the sole owner of the returned
+    /// producer id.
+    [[nodiscard]] port::Task<std::pair<node::InternalAppended, node::InternalProducer>> append(
         TopicId topic, std::int32_t partition, record::BatchBuilder records);
     [[nodiscard]] node::Core& core() const { return core_; }
 
-    /// While this is set, a statement that waits for the log fails soon.
+    /// While set, a statement that waits for the log fails promptly.
     void set_interrupted(bool is_interrupted) { *is_interrupted_ = is_interrupted; }
     [[nodiscard]] std::shared_ptr<const std::atomic<bool>> interruption() const {
         return is_interrupted_;
     }
-    /// Every call fails from now on.
+    /// Makes all further calls fail.
     void end();
-    /// Returns when nobody uses the clients any more.
+    /// Waits until the clients are no longer in use.
     [[nodiscard]] port::Task<void> close();
 
   private:
     [[nodiscard]] access::Caller writing_caller() const;
     [[nodiscard]] bool has_fetch_quota() const;
-    /// Refuses what only a rule allows that is newer than the session. `action` as in "read".
+    /// Fails if the operation is allowed only by an ACL created after the session started. `action`
+    /// is a verb for the error, such as "read".
     [[nodiscard]] contract::Result<void> check_not_new(access::Operation operation,
-                                                     const std::string& action,
-                                                     std::string_view topic) const;
+                                                       const std::string& action,
+                                                       std::string_view topic) const;
     [[nodiscard]] ipc::TopicList::TopicData describe(const node::TopicView& view) const;
 
     node::Core& core_;
-    const InnerAccess& access_;
-    const Rights rights_;
+    const InternalAccess& access_;
+    const Privileges privileges_;
     const std::shared_ptr<std::atomic<bool>> is_interrupted_ =
         std::make_shared<std::atomic<bool>>(false);
-    node::InnerProducer producer_;         ///< for the next call of `append`
-    std::unique_ptr<InnerClient> client_;  ///< made when first needed
-    /// The clients that an interrupt has ended. Cursors may still hold them.
-    std::vector<std::unique_ptr<InnerClient>> ended_clients_;
+    node::InternalProducer producer_;         ///< for the next call of `append`
+    std::unique_ptr<InternalClient> client_;  ///< created lazily
+    /// Clients shut down by an interrupt. Cursors may still refer to them.
+    std::vector<std::unique_ptr<InternalClient>> ended_clients_;
 };
 
 }  // namespace dlog::supervisor

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "base/sqlstate.h"
 #include "supervisor/requests/topic_identity.h"
 
 namespace dlog::supervisor {
@@ -13,8 +14,7 @@ namespace dlog::supervisor {
 namespace {
 
 constexpr std::int64_t kFetchBytes = 2 << 20;
-/// A fetch for a few offsets asks for so much for each. It gets a whole batch however large that
-/// is.
+/// The fetch size per offset for short ranges. A fetch always returns at least one whole batch.
 constexpr std::int64_t kRecordBytes = 16 << 10;
 
 std::int32_t fetch_bytes_for(const RecordRange& range) {
@@ -22,7 +22,7 @@ std::int32_t fetch_bytes_for(const RecordRange& range) {
     return static_cast<std::int32_t>(std::min(count, kFetchBytes / kRecordBytes) * kRecordBytes);
 }
 
-/// Batches that follow one another in the frame are one piece.
+/// Merges batches that are contiguous in the response frame into one buffer.
 std::vector<Buffer> pieces_of(const client::Fetched& fetched) {
     std::vector<Buffer> pieces;
     ByteView piece;
@@ -40,7 +40,7 @@ std::vector<Buffer> pieces_of(const client::Fetched& fetched) {
 
 }  // namespace
 
-RangeReader::RangeReader(InnerClient& client, RecordRange range)
+RangeReader::RangeReader(InternalClient& client, RecordRange range)
     : client_(client),
       range_(std::move(range)),
       fetcher_(client.cluster(), {.bytes_max = fetch_bytes_for(range_),
@@ -51,7 +51,7 @@ RangeReader::RangeReader(InnerClient& client, RecordRange range)
 }
 
 bool RangeReader::is_secret() const {
-    const node::ViewPtr& view = client_.core().view;
+    const node::MetadataPtr& view = client_.core().view;
     const node::TopicView* const topic =
         view == nullptr ? nullptr : view->find(std::string_view(range_.topic));
     return topic == nullptr || topic->config.encrypts_values;
@@ -68,7 +68,7 @@ port::Task<client::Result<BatchPiece>> RangeReader::fetch() {
                                                     .detail = "records of topic " + range_.topic});
         }
         if (!answers) co_return std::unexpected(std::move(answers).error());
-        // A later topic of this name has other records, and perhaps none to wait for.
+        // A recreated topic has different records, and may never reach the end of the range.
         if (!is_there(client_.core(), range_.topic, range_.topic_id)) {
             co_return std::unexpected(
                 client::broker_error(protocol::ErrorCode::kUnknownTopicOrPartition, range_.topic));
@@ -80,7 +80,7 @@ port::Task<client::Result<BatchPiece>> RangeReader::fetch() {
                                  .is_end = fetched.next_offset.value >= range_.end};
         }
         if (!fetched.error) continue;
-        // Retention has taken the front of the range since the statement began.
+        // Retention has deleted the start of the range since the statement began.
         const bool is_gone = fetched.error->code == protocol::ErrorCode::kOffsetOutOfRange &&
                              fetched.log_start_offset > fetched.from;
         if (!is_gone) co_return std::unexpected(*std::move(fetched.error));
@@ -91,8 +91,8 @@ port::Task<client::Result<BatchPiece>> RangeReader::fetch() {
 
 contract::Error RangeReader::error_of(const client::Error& error) const {
     contract::Error said = client_.error_of(error);
-    // The topic was there when the statement began.
-    if (said.sqlstate == "42P01") {
+    // The topic existed when the statement began.
+    if (said.sqlstate == sqlstate::kUndefinedTable) {
         said.message = "the topic \"" + range_.topic + "\" was deleted while it was read";
     }
     return said;
@@ -112,7 +112,7 @@ port::Task<void> RangeReader::close() {
     is_closing_ = true;
     co_await fetcher_.close();
     while (is_reading_) co_await has_read_.wait();
-    // The client may be closed from now on.
+    // Allow the client to be closed.
     hold_ = {};
 }
 

@@ -1,4 +1,4 @@
-/// Reads a range of a partition for the SQL engine.
+/// Reads an offset range of a partition for the SQL engine.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +14,7 @@
 
 namespace dlog::supervisor {
 
-/// The committed records from `first` on and before `end`, of the topic that has this id.
+/// The committed records in [first, end) of the topic with this id.
 struct RecordRange {
     std::string topic;
     std::string topic_id;
@@ -23,24 +23,24 @@ struct RecordRange {
     std::int64_t end = 0;
 };
 
-/// Whole batches, one after the other. The first ones may begin before the range.
+/// Consecutive complete batches. The first ones may start before the range.
 struct BatchPiece {
     std::vector<Buffer> batches;
     bool is_end = false;
 };
 
-/// Fetches from the partition's leader. Belongs to its core; `client` outlives it. `co_await
-/// close()` before it is destroyed.
+/// Fetches from the partition leader. Belongs to its core. `client` must outlive it. Call `co_await
+/// close()` before destroying it.
 class RangeReader {
   public:
-    RangeReader(InnerClient& client, RecordRange range);
+    RangeReader(InternalClient& client, RecordRange range);
     RangeReader(const RangeReader&) = delete;
     RangeReader& operator=(const RangeReader&) = delete;
 
-    /// Returns what follows the last piece. One call at a time.
+    /// Returns the next batches. Calls must not overlap.
     [[nodiscard]] port::Task<contract::Result<BatchPiece>> next();
     [[nodiscard]] bool is_reading() const { return is_reading_; }
-    /// The node stores the values encrypted, and forgets them when it is told to.
+    /// Returns whether the topic's values are stored encrypted and can be erased on request.
     [[nodiscard]] bool is_secret() const;
     [[nodiscard]] port::Task<void> close();
 
@@ -48,13 +48,13 @@ class RangeReader {
     [[nodiscard]] port::Task<client::Result<BatchPiece>> fetch();
     [[nodiscard]] contract::Error error_of(const client::Error& error) const;
 
-    InnerClient& client_;
+    InternalClient& client_;
     const RecordRange range_;
     client::Fetcher fetcher_;
     port::Gate::Hold hold_;
     port::Notifier has_read_;
     bool is_reading_ = false;
-    bool is_closing_ = false;  ///< The fetcher knows no position any more.
+    bool is_closing_ = false;  ///< The fetcher no longer has a position.
 };
 
 }  // namespace dlog::supervisor

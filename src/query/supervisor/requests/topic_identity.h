@@ -1,4 +1,4 @@
-/// Kafka's requests name topics. These tell whether a name still stands for the same topic.
+/// Kafka requests identify topics by name. This checks that a name still refers to the same topic.
 #pragma once
 
 #include <string>
@@ -10,7 +10,7 @@ namespace dlog::supervisor {
 
 using node::id_text;
 
-/// False once the topic was deleted, even if a later one has its name. For the core's thread.
+/// Returns false once the topic is deleted, even if it was recreated. Call it on the core's thread.
 [[nodiscard]] bool is_there(const node::Core& core, const std::string& name, const std::string& id);
 
 }  // namespace dlog::supervisor

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/sqlstate.h"
 #include "client/admin/admin.h"
 #include "supervisor/errors.h"
 #include "supervisor/requests/topic_identity.h"
@@ -25,7 +26,7 @@ std::int64_t count_in(const WrittenTopics& written, const std::string& topic,
 
 contract::Error has_changed(const std::string& topic) {
     return {
-        .sqlstate = "40001",
+        .sqlstate = sqlstate::kSerializationFailure,
         .message = "could not serialize access due to read/write dependencies among transactions",
         .detail = "Another transaction has written to " + topic + " since this one read it.",
         .hint = "Run the transaction again."};
@@ -33,9 +34,9 @@ contract::Error has_changed(const std::string& topic) {
 
 }  // namespace
 
-port::Task<contract::Result<void>> check_unchanged(InnerClient* client,
-                                                 const ipc::WriteRecords* message,
-                                                 const WrittenTopics* own) {
+port::Task<contract::Result<void>> check_unchanged(InternalClient* client,
+                                                   const ipc::WriteRecords* message,
+                                                   const WrittenTopics* own) {
     const node::Core& core = client->core();
     for (const auto& read : message->unchanged) {
         if (core.view == nullptr || !is_there(core, read.name, read.id)) {
@@ -49,7 +50,7 @@ port::Task<contract::Result<void>> check_unchanged(InnerClient* client,
             client->cluster().default_deadline(), client::Isolation::kReadUncommitted);
         if (!watermarks) co_return std::unexpected(client->error_of(watermarks.error()));
         for (const client::ListedOffset& now : *watermarks) {
-            // The topic may have got more partitions.
+            // The topic may have gained partitions.
             const auto index = static_cast<std::size_t>(now.partition);
             const std::int64_t end = index < read.ends.size() ? read.ends[index] : 0;
             if (now.offset.value - count_in(*own, read.name, now.partition) != end) {

@@ -1,20 +1,20 @@
-/// Checks at a commit that the topics which a transaction has read are still the same.
+/// Validates at commit that the topics a transaction has read are unchanged.
 #pragma once
 
-#include "ipc/messages/log.h"
 #include "contract/error.h"
+#include "ipc/messages/log.h"
 #include "port/task.h"
 #include "supervisor/internal_client.h"
-#include "supervisor/requests/visibility.h"
+#include "supervisor/requests/commit_visibility.h"
 
 namespace dlog::supervisor {
 
-/// Fails with 40001 if a topic of the message's `unchanged` has more offsets behind its ends than
-/// the records in `own` take. Records of open transactions count. So if two commits first write and
-/// then check, at least one of them sees the other (Tu et al., "Speedy Transactions in Multicore
-/// In-Memory Databases", §4.4).
-[[nodiscard]] port::Task<contract::Result<void>> check_unchanged(InnerClient* client,
-                                                               const ipc::WriteRecords* message,
-                                                               const WrittenTopics* own);
+/// Fails with 40001 if another writer has appended to a topic in `message->unchanged`, that is, if
+/// the topic has grown by more than the transaction's own records (`own`). Uncommitted records
+/// count too, so if two commits each write and then validate, at least one sees the other (Tu et
+/// al., "Speedy Transactions in Multicore In-Memory Databases", §4.4).
+[[nodiscard]] port::Task<contract::Result<void>> check_unchanged(InternalClient* client,
+                                                                 const ipc::WriteRecords* message,
+                                                                 const WrittenTopics* own);
 
 }  // namespace dlog::supervisor

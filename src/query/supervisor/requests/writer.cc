@@ -1,25 +1,25 @@
 #include "supervisor/requests/writer.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <system_error>
 #include <utility>
 #include <vector>
 
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "base/parse_number.h"
 #include "base/result.h"
-#include "ipc/log_messages.h"
+#include "base/sqlstate.h"
 #include "client/admin/admin.h"
+#include "client/admin/transaction_admin.h"
 #include "client/producer/partitioner.h"
 #include "client/producer/producer.h"
-#include "client/admin/transaction_admin.h"
 #include "client/producer/transactions.h"
+#include "ipc/log_messages.h"
 #include "metadata/copy_origin.h"
 #include "node/disk_reserve.h"
 #include "port/clock.h"
@@ -27,29 +27,29 @@
 #include "record/builder.h"
 #include "record/expectation.h"
 #include "supervisor/errors.h"
+#include "supervisor/requests/commit_visibility.h"
 #include "supervisor/requests/unchanged_topics.h"
-#include "supervisor/requests/visibility.h"
 
 namespace dlog::supervisor {
 
 namespace {
 
-/// A batch under Kafka's default for max.message.bytes.
-constexpr std::int32_t kBatchBytesMost = (1 << 20) - 4096;
-/// A batch waits for the flush, not for the time.
+/// Keeps a batch below Kafka's default max.message.bytes.
+constexpr std::int32_t kBatchBytesMax = (1 << 20) - 4096;
+/// Long enough that batches are sent on flush, not by the linger timer.
 constexpr Duration kLinger = seconds(60);
-/// The coordinator ends what a node that died has left open, after so long. Until then nobody reads
-/// the topics further, so a transaction whose records are all at hand gets less.
-constexpr Duration kTransactionMost = seconds(600);
-constexpr Duration kShortTransactionMost = seconds(60);
+/// The timeout after which the coordinator aborts a crashed node's transaction. Readers are blocked
+/// until then, so a transaction whose records are all available up front gets a shorter one.
+constexpr Duration kTransactionMax = seconds(600);
+constexpr Duration kShortTransactionMax = seconds(60);
 
 /// A commit continues this long after an interrupt or on a full disk, so that its outcome is
 /// usually known.
 constexpr Duration kCommitGrace = seconds(2);
 constexpr Duration kCommitPollInterval = milliseconds(100);
 
-/// More names than a node ever has in use at a time.
-constexpr std::uint32_t kNamesMost = 100'000;
+/// An upper bound on the number of transactional ids that a node uses at once.
+constexpr std::uint32_t kNamesMax = 100'000;
 
 std::optional<ByteView> view_of(const std::optional<protocol::Bytes>& bytes) {
     if (!bytes) return std::nullopt;
@@ -60,7 +60,7 @@ const std::string& topic_of(const ipc::WriteRecords& message, std::size_t record
     return message.topics[static_cast<std::size_t>(message.records[record].topic)].name;
 }
 
-/// By record; -1 for topics that are gone. Records without a key go to one partition together.
+/// Returns a partition per record, or -1 for a deleted topic. Keyless records share one partition.
 std::vector<std::int32_t> choose_partitions(const node::Core& core,
                                             const ipc::WriteRecords& message) {
     const auto chance = static_cast<std::int32_t>(core.ports.entropy.next() >> 33U);
@@ -83,8 +83,7 @@ std::vector<std::int32_t> choose_partitions(const node::Core& core,
     return partitions;
 }
 
-bool is_one_batch(const ipc::WriteRecords& message,
-                  const std::vector<std::int32_t>& partitions) {
+bool is_one_batch(const ipc::WriteRecords& message, const std::vector<std::int32_t>& partitions) {
     for (std::size_t i = 1; i < partitions.size(); ++i) {
         if (partitions[i] != partitions[0] || topic_of(message, i) != topic_of(message, 0)) {
             return false;
@@ -93,7 +92,7 @@ bool is_one_batch(const ipc::WriteRecords& message,
     return true;
 }
 
-/// Whether no other node can take over a partition that is written. Later messages of a
+/// Returns whether no written partition can fail over to another node. Later messages of a
 /// transaction may name other topics, but aborting a transaction is always safe.
 bool is_unreplicated(const node::Core& core, const ipc::WriteRecords& message) {
     if (core.view == nullptr) return false;
@@ -106,12 +105,12 @@ bool is_unreplicated(const node::Core& core, const ipc::WriteRecords& message) {
     });
 }
 
-/// Turns the records of a message into those of a producer.
+/// Converts the records of an IPC message to producer records.
 class RecordReader {
   public:
     explicit RecordReader(const ipc::WriteRecords& message) : message_(message) {}
 
-    /// The record lives until the next call.
+    /// The record is valid until the next call.
     client::ProducerRecord read(std::size_t index, std::int32_t partition) {
         const auto& record = message_.records[index];
         const auto& topic = message_.topics[static_cast<std::size_t>(record.topic)];
@@ -138,7 +137,7 @@ class RecordReader {
     std::string expected_;
 };
 
-/// Notes the topics whose rows the records change.
+/// Marks the topics whose table rows the records change.
 void note_tables(const ipc::WriteRecords& message, WrittenTopics& written) {
     for (const auto& record : message.records) {
         if (record.expected == ipc::kNoExpectation) continue;
@@ -149,15 +148,16 @@ void note_tables(const ipc::WriteRecords& message, WrittenTopics& written) {
     }
 }
 
-/// Returns nothing if a producer would make several batches of the records: it could not send
-/// this one again. Adds each record's timestamp to `timestamps_ms`.
+/// Builds one batch, and appends each record's timestamp to `timestamps_ms`. Returns nullopt if a
+/// Kafka producer would split these records into several batches, because a retry through the
+/// producer must send an identical batch.
 std::optional<record::BatchBuilder> gather(const ipc::WriteRecords& message, Timestamp now,
                                            std::vector<std::int64_t>& timestamps_ms) {
     record::BatchBuilder batch{record::BatchSpec()};
     RecordReader reader(message);
     for (std::size_t i = 0; i < message.records.size(); ++i) {
         const client::ProducerRecord record = reader.read(i, 0);
-        if (batch.size_bytes() + record.estimated_bytes() > kBatchBytesMost) return std::nullopt;
+        if (batch.size_bytes() + record.estimated_bytes() > kBatchBytesMax) return std::nullopt;
         const Timestamp timestamp = record.timestamp == kNoTimestamp ? now : record.timestamp;
         batch.append(timestamp, record.key, record.value, record.headers);
         timestamps_ms.push_back(timestamp.ms);
@@ -165,40 +165,40 @@ std::optional<record::BatchBuilder> gather(const ipc::WriteRecords& message, Tim
     return batch;
 }
 
-client::ProducerConfig config_of(std::string transactional_id, Duration transaction_most,
+client::ProducerConfig config_of(std::string transactional_id, Duration transaction_max,
                                  std::optional<client::ProducerIdentity> resumed) {
     return {.linger = transactional_id.empty() ? kLinger : milliseconds(5),
-            .batch_bytes_max = kBatchBytesMost,
+            .batch_bytes_max = kBatchBytesMax,
             .may_create_topics = false,
             .transactional_id = std::move(transactional_id),
-            .transaction_timeout = transaction_most,
+            .transaction_timeout = transaction_max,
             .resumed = resumed};
 }
 
 contract::Error interrupted_commit(bool is_aborted) {
     const std::string hint = "A partition does not accept writes: see dlog cluster status.";
     if (is_aborted) {
-        return {.sqlstate = "57014",
+        return {.sqlstate = sqlstate::kQueryCanceled,
                 .message = "canceling statement due to user request",
                 .hint = hint};
     }
-    return {.sqlstate = "08007",
+    return {.sqlstate = sqlstate::kTransactionResolutionUnknown,
             .message = "the commit was interrupted, and may still take effect",
             .hint = hint};
 }
 
 contract::Error not_visible() {
-    return {.sqlstate = "08007",
-            .message = "the transaction is committed, but nobody can read it yet",
-            .hint = "Its end has not reached all of its partitions: see dlog txn list."};
+    return {.sqlstate = sqlstate::kTransactionResolutionUnknown,
+            .message = "the transaction is committed, but not yet visible to readers",
+            .hint = "Its commit marker has not reached all partitions: see dlog txn list."};
 }
 
 }  // namespace
 
-/// A producer and what became of its records.
+/// A producer and the delivery results of its records.
 class TopicWriter::Sender final : public client::DeliveryListener {
   public:
-    Sender(InnerClient& client, const client::ProducerConfig& config)
+    Sender(InternalClient& client, const client::ProducerConfig& config)
         : client_(client),
           is_transactional_(!config.transactional_id.empty()),
           producer_(client.cluster(), config, *this) {
@@ -216,11 +216,12 @@ class TopicWriter::Sender final : public client::DeliveryListener {
         if (delivery.error == nullptr || failure_) return;
         failure_ = engine_error(*delivery.error);
         is_disk_full_ = is_disk_full_ || client::is_disk_full(*delivery.error);
-        if (delivery.is_unknown) failure_->sqlstate = "08007";  // transaction_resolution_unknown
+        if (delivery.is_unknown) failure_->sqlstate = sqlstate::kTransactionResolutionUnknown;
     }
 
     port::Task<contract::Result<void>> begin() {
-        // A coordinator that cannot write only reports that it is unavailable.
+        // Check for a full disk here, because a transaction coordinator that cannot write reports
+        // only that it is unavailable.
         node::Core& core = client_.core();
         if (core.shared.cluster == nullptr) {
             is_disk_full_ = co_await node::looks_full(&core.ports.disk, core.config.data_dir);
@@ -234,9 +235,9 @@ class TopicWriter::Sender final : public client::DeliveryListener {
         co_return {};
     }
 
-    /// `partitions` are those of the records; -1 leaves the choice to the producer.
+    /// `partitions` has one entry per record. -1 lets the producer choose.
     port::Task<contract::Result<void>> send(const ipc::WriteRecords* message,
-                                          const std::vector<std::int32_t>* partitions) {
+                                            const std::vector<std::int32_t>* partitions) {
         const EndAtInterrupt watch(client_);
         note_tables(*message, written_);
         for (const auto& topic : message->topics) {
@@ -259,7 +260,7 @@ class TopicWriter::Sender final : public client::DeliveryListener {
     }
 
     port::Task<contract::Result<void>> finish(const ipc::WriteRecords* message) {
-        // First of all, so that a wait for a leader does not use up the commit's time.
+        // Flush first, so that waiting for a leader does not consume the commit timeout.
         if (!co_await flush()) co_return std::unexpected(interrupted_commit(is_transactional_));
         if (failure_ && is_disk_full_) co_return std::unexpected(*failure_);
         if (!message->unchanged.empty()) {
@@ -269,16 +270,17 @@ class TopicWriter::Sender final : public client::DeliveryListener {
         }
         client::ProducerIdentity writer;
         if (is_transactional_) {
-            // The end of a transaction brings the next epoch (KIP-890).
+            // Ending a transaction bumps the producer epoch (KIP-890).
             const client::TransactionState& state = producer_.transactions().state();
             writer = state.identity();
             if (state.is_version_2()) ++writer.epoch.value;
             const auto done = co_await producer_.transactions().commit(coordinator_deadline());
             if (!done) {
                 contract::Error error = engine_error(done.error());
-                // The coordinator may have decided to commit, and will then see to it.
+                // The coordinator may already have decided to commit, and will then complete the
+                // commit.
                 if (state.phase() == client::TransactionState::Phase::kCommitting)
-                    error.sqlstate = "08007";
+                    error.sqlstate = sqlstate::kTransactionResolutionUnknown;
                 co_return std::unexpected(std::move(error));
             }
             is_open_ = false;
@@ -287,7 +289,7 @@ class TopicWriter::Sender final : public client::DeliveryListener {
         const bool is_keyed =
             std::ranges::any_of(written_, [](const auto& one) { return one.second.is_keyed; });
         if (!is_transactional_ && !is_keyed) co_return {};
-        // The coordinator answers before the partitions know (KIP-98).
+        // The coordinator responds before the partitions have the commit markers (KIP-98).
         const bool is_visible = co_await await_visible(&client_, &written_, writer);
         if (!is_visible && is_keyed) co_return std::unexpected(not_visible());
         co_return {};
@@ -295,7 +297,8 @@ class TopicWriter::Sender final : public client::DeliveryListener {
 
     port::Task<void> close() {
         if (is_transactional_ && is_open_) {
-            // If this fails, the next one of this name aborts it, or the coordinator after a while.
+            // If this fails, the next user of this id or the coordinator's timeout aborts the
+            // transaction.
             (void)co_await producer_.transactions().abort(coordinator_deadline());
         }
         co_await producer_.close();
@@ -328,7 +331,7 @@ class TopicWriter::Sender final : public client::DeliveryListener {
         co_return true;
     }
 
-    InnerClient& client_;
+    InternalClient& client_;
     const bool is_transactional_;
     client::Producer producer_;
     std::optional<contract::Error> failure_;
@@ -344,7 +347,7 @@ TopicWriter::~TopicWriter() {
     DLOG_ASSERT(client_ == nullptr);
 }
 
-InnerClient& TopicWriter::client() {
+InternalClient& TopicWriter::client() {
     if (client_ == nullptr) {
         client_ = log_.make_writing_client();
         if (is_ended_) client_->end();
@@ -353,8 +356,8 @@ InnerClient& TopicWriter::client() {
 }
 
 port::Task<contract::Result<bool>> TopicWriter::append(const ipc::WriteRecords* message,
-                                                     std::int32_t partition) {
-    using Outcome = node::InnerAppended::Outcome;
+                                                       std::int32_t partition) {
+    using Outcome = node::InternalAppended::Outcome;
     const node::Core& core = log_.core();
     if (core.view == nullptr) co_return false;
     const std::string& name = topic_of(*message, 0);
@@ -396,7 +399,8 @@ port::Task<contract::Result<void>> TopicWriter::write(const ipc::WriteRecords* m
     if (sender_ == nullptr) {
         const bool has_reads = !message->unchanged.empty();
         if (has_reads) {
-            // Records of a commit that cannot succeed would make other such commits fail.
+            // Check for conflicts before writing, because the records of a commit that is bound to
+            // fail would make other serializable commits fail too.
             const WrittenTopics none;
             DLOG_CO_TRY(co_await check_unchanged(&client(), message, &none));
             if (partitions.empty() && message->is_commit) co_return contract::Result<void>();
@@ -407,18 +411,18 @@ port::Task<contract::Result<void>> TopicWriter::write(const ipc::WriteRecords* m
             DLOG_CO_TRY_ASSIGN(const bool is_done, co_await append(message, partitions.front()));
             if (is_done) co_return contract::Result<void>();
         }
-        const bool is_short = !message->records.empty() &&
-                              message->records.front().expected != ipc::kNoExpectation;
+        const bool is_short =
+            !message->records.empty() && message->records.front().expected != ipc::kNoExpectation;
         if (is_transaction) name_ = names_.take();
         client::ProducerConfig config =
-            config_of(name_, is_short ? kShortTransactionMost : kTransactionMost, undecided_);
+            config_of(name_, is_short ? kShortTransactionMax : kTransactionMax, undecided_);
         config.fails_on_full_disk = is_unreplicated(log_.core(), *message);
         sender_ = std::make_unique<Sender>(client(), config);
         if (is_transaction) DLOG_CO_TRY(co_await sender_->begin());
     }
     contract::Result<void> sent = co_await sender_->send(message, &partitions);
-    // The call may have written what the producer has not even taken.
-    if (!sent && undecided_) sent.error().sqlstate = "08007";
+    // The direct append may have written the batch, even though the producer rejected it.
+    if (!sent && undecided_) sent.error().sqlstate = sqlstate::kTransactionResolutionUnknown;
     if (!sent || !message->is_commit) co_return sent;
     co_return co_await sender_->finish(message);
 }
@@ -446,34 +450,32 @@ void TransactionNames::give_back(std::string name) {
     const std::lock_guard lock(mutex_);
     DLOG_ASSERT(name.starts_with(prefix_), name);
     const bool was_in_use = free_.insert(std::move(name)).second;
-    // Two writers with one name would fence each other.
+    // Two writers with the same transactional id would fence each other.
     DLOG_ASSERT(was_in_use);
 }
 
-bool TransactionNames::take_left(std::string_view name) {
+bool TransactionNames::take_orphaned(std::string_view name) {
     if (!name.starts_with(prefix_)) return false;
-    const std::string_view digits = name.substr(prefix_.size());
     std::uint32_t number = 0;
-    const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), number);
-    if (error != std::errc() || end != digits.data() + digits.size()) return false;
+    if (!parse_into(name.substr(prefix_.size()), number)) return false;
     const std::lock_guard lock(mutex_);
-    // Names that this process has made end earlier transactions when they are used.
-    if (number <= made_ || number - made_ > kNamesMost) return false;
+    // Skip ids that this process has created: using an id aborts its earlier transaction.
+    if (number <= made_ || number - made_ > kNamesMax) return false;
     while (++made_ < number) free_.insert(prefix_ + std::to_string(made_));
     return true;
 }
 
-port::Task<void> end_left_transactions(InnerClient* client, TransactionNames* names) {
+port::Task<void> abort_orphaned_transactions(InternalClient* client, TransactionNames* names) {
     client::Cluster& cluster = client->cluster();
     const Instant deadline = cluster.default_deadline();
     client::Result<std::vector<client::TransactionSummary>> open;
-    // A coordinator that has just begun is still reading what there is.
+    // Retry, because a coordinator that has just started is still loading its state.
     do {
         open = co_await client::list_transactions(cluster, {.states = {"Ongoing"}}, deadline);
     } while (!open && co_await cluster.wait(milliseconds(100), deadline));
     if (!open) co_return;
     for (const client::TransactionSummary& one : *open) {
-        if (!names->take_left(one.id)) continue;
+        if (!names->take_orphaned(one.id)) continue;
         (void)co_await client::terminate_transaction(cluster, one.id, deadline);
         names->give_back(one.id);
     }

@@ -8,11 +8,11 @@
 #include <utility>
 
 #include "control/controller.h"
-#include "kafka/audited.h"
-#include "kafka/compute_pool.h"
-#include "kafka/handlers/access.h"
-#include "kafka/handlers/respond.h"
+#include "kafka/audit_events.h"
 #include "kafka/authorization.h"
+#include "kafka/compute_pool.h"
+#include "kafka/handlers/access_handlers.h"
+#include "kafka/handlers/respond.h"
 #include "node/core.h"
 #include "protocol/messages/create_acls.h"
 #include "protocol/messages/delete_acls.h"
@@ -26,18 +26,18 @@ using protocol::ErrorCode;
 
 constexpr ErrorCode kNoRight = ErrorCode::kClusterAuthorizationFailed;
 constexpr std::string_view kFirstRule =
-    "These are the first rules: from now on, what no rule allows is refused.";
+    "These are the first ACLs: from now on, operations that no ACL allows are denied.";
 constexpr std::string_view kLastRule =
-    "These were the last rules: from now on, everybody may do everything.";
+    "These were the last ACLs: from now on, all operations are allowed for everyone.";
 
-/// Whether everybody may do everything because there are no rules.
+/// Whether all operations are allowed because there are no ACLs.
 bool is_open(const node::Core& core) {
     return core.config.access.is_open_without_rules && core.view->state().rules().size() == 0;
 }
 
-std::optional<std::string> message_of(metadata::Refusal refusal) {
-    if (refusal.code == ErrorCode::kNone) return std::nullopt;
-    return std::move(refusal.message);
+std::optional<std::string> message_of(metadata::Rejection rejection) {
+    if (rejection.code == ErrorCode::kNone) return std::nullopt;
+    return std::move(rejection.message);
 }
 
 template <class Number>
@@ -45,7 +45,7 @@ std::int8_t number(Number value) {
     return static_cast<std::int8_t>(value);
 }
 
-/// Both requests name a filter's fields alike.
+/// DescribeAcls and DeleteAcls use the same field names for a filter.
 template <class Filter>
 metadata::DeleteAcls::Filter filter_in(Filter& asked) {
     return {.names = {.resource_name = std::move(asked.resource_name_filter),
@@ -85,7 +85,7 @@ port::Task<Response> handle_describe_acls(Request request) {
     auto body = decode_request<protocol::DescribeAclsRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     if (!may_use_cluster(request)) {
-        co_return refuse_all<protocol::DescribeAclsResponse>(request, kNoRight);
+        co_return reject_all<protocol::DescribeAclsResponse>(request, kNoRight);
     }
     protocol::DescribeAclsResponse response;
     metadata::DeleteAcls::Filter asked = filter_in(*body);
@@ -96,7 +96,7 @@ port::Task<Response> handle_describe_acls(Request request) {
         co_return respond(request, response);
     }
     constexpr std::size_t kOnLoopRulesMax = 4096;
-    const node::ViewPtr view = core.view;
+    const node::MetadataPtr view = core.view;
     const access::Rules& rules = view->state().rules();
     complete_response(request, response);
     Response encoded;
@@ -138,12 +138,12 @@ port::Task<Response> handle_create_acls(Request request) {
     }
     const bool was_open = is_open(core);
     auto reply = co_await control::change(core, std::move(wanted));
-    for (metadata::Refusal& refusal : reply) {
+    for (metadata::Rejection& rejection : reply) {
         auto& result = response.results.emplace_back();
-        result.error_code = refusal.code;
-        result.error_message = message_of(std::move(refusal));
+        result.error_code = rejection.code;
+        result.error_message = message_of(std::move(rejection));
     }
-    // Other clients than ours ignore the message of a success.
+    // Clients other than DLog's ignore the error message of a successful result.
     if (was_open && !is_open(core) && !response.results.front().error_message) {
         response.results.front().error_message = kFirstRule;
     }
@@ -166,8 +166,8 @@ port::Task<Response> handle_delete_acls(Request request) {
     const bool is_last = !was_open && is_open(core);
     for (metadata::DeletedAcls& deleted : reply) {
         auto& result = response.filter_results.emplace_back();
-        result.error_code = deleted.refusal.code;
-        result.error_message = message_of(std::move(deleted.refusal));
+        result.error_code = deleted.rejection.code;
+        result.error_message = message_of(std::move(deleted.rejection));
         if (result.error_code != ErrorCode::kNone) continue;
         if (is_last) result.error_message = kLastRule;
         for (access::Rule& rule : deleted.rules) {

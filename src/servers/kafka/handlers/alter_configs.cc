@@ -1,11 +1,11 @@
-/// AlterConfigs and IncrementalAlterConfigs: requests to the controller and back.
+/// AlterConfigs and IncrementalAlterConfigs, which the controller executes.
 #include <utility>
 
 #include "control/controller.h"
-#include "kafka/audited.h"
+#include "kafka/audit_events.h"
+#include "kafka/authorization.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
-#include "kafka/authorization.h"
 #include "node/core.h"
 #include "protocol/messages/alter_configs.h"
 #include "protocol/messages/incremental_alter_configs.h"
@@ -26,7 +26,7 @@ metadata::ConfigOperation operation_of(
     return static_cast<metadata::ConfigOperation>(config.config_operation);
 }
 
-/// Both requests have the same shape but for the operation, and both responses the same.
+/// The two requests differ only in the operation field, and their responses have the same shape.
 template <class Body>
 port::Task<Response> handle(Request request, bool replaces_all) {
     node::Core& core = *request.core;

@@ -1,8 +1,8 @@
-/// AlterReplicaLogDirs: a node has one folder, so that every replica is where it can be (KIP-113).
+/// AlterReplicaLogDirs (KIP-113). A node has one log directory, so no replica is ever moved.
 #include "protocol/messages/alter_replica_log_dirs.h"
+#include "kafka/authorization.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
-#include "kafka/authorization.h"
 #include "node/core.h"
 
 namespace dlog::kafka {
@@ -11,10 +11,10 @@ namespace {
 
 using protocol::ErrorCode;
 
-ErrorCode outcome(const Request& request, const std::string& folder, const node::TopicView* topic,
+ErrorCode outcome(const Request& request, const std::string& dir, const node::TopicView* topic,
                   std::int32_t partition) {
     if (!may_use_cluster(request)) return ErrorCode::kClusterAuthorizationFailed;
-    if (folder != request.core->config.data_dir) return ErrorCode::kLogDirNotFound;
+    if (dir != request.core->config.data_dir) return ErrorCode::kLogDirNotFound;
     if (topic == nullptr || !topic->has(partition)) return ErrorCode::kUnknownTopicOrPartition;
     return topic->is_held(partition) ? ErrorCode::kNone : ErrorCode::kReplicaNotAvailable;
 }
@@ -26,15 +26,15 @@ port::Task<Response> handle_alter_replica_log_dirs(Request request) {
     const auto body = decode_request<protocol::AlterReplicaLogDirsRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     protocol::AlterReplicaLogDirsResponse response;
-    for (const auto& folder : body->dirs) {
-        for (const auto& asked : folder.topics) {
+    for (const auto& dir : body->dirs) {
+        for (const auto& asked : dir.topics) {
             const node::TopicView* const topic = core.view->find(asked.name);
             auto& answer = response.results.emplace_back();
             answer.topic_name = asked.name;
             for (const std::int32_t partition : asked.partitions) {
                 answer.partitions.push_back(
                     {.partition_index = partition,
-                     .error_code = outcome(request, folder.path, topic, partition)});
+                     .error_code = outcome(request, dir.path, topic, partition)});
             }
         }
     }

@@ -1,7 +1,8 @@
-/// ApiVersions: the table of what is served. A version that is not known is answered in version 0
+/// ApiVersions: lists the supported APIs. An unsupported request version gets a version 0 response
 /// (KIP-511).
 #include <algorithm>
 
+#include "base/ascii.h"
 #include "kafka/api_table.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
@@ -15,16 +16,14 @@ namespace {
 
 using protocol::ErrorCode;
 
-/// KIP-511: what a client may call itself.
+/// Validates a client's software name or version (KIP-511).
 bool is_software_name(std::string_view text) {
-    const auto is_plain = [](char c) {
-        return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
-    };
-    return !text.empty() && is_plain(text.front()) && is_plain(text.back()) &&
-           std::ranges::all_of(text, [&](char c) { return is_plain(c) || c == '-' || c == '.'; });
+    return !text.empty() && is_alphanumeric(text.front()) && is_alphanumeric(text.back()) &&
+           std::ranges::all_of(text,
+                               [&](char c) { return is_alphanumeric(c) || c == '-' || c == '.'; });
 }
 
-/// The features that this node understands, and those that the cluster uses (KIP-584).
+/// Adds the features that this node supports and those that the cluster has finalized (KIP-584).
 void add_features(const node::Core& core, protocol::ApiVersionsResponse& body) {
     const std::string name(metadata::kFeatureName);
     body.supported_features.push_back({.name = name,
@@ -38,15 +37,15 @@ void add_features(const node::Core& core, protocol::ApiVersionsResponse& body) {
     body.finalized_features_epoch = level;
     body.finalized_features.push_back(
         {.name = name, .max_version_level = level, .min_version_level = level});
-    // KIP-584: a feature at level 0 is not in use, and not told.
+    // KIP-584: a feature at level 0 is not in use and is not reported.
     const std::int16_t version = metadata::transaction_version(level);
     if (version == 0) return;
     body.finalized_features.push_back(
         {.name = transactions, .max_version_level = version, .min_version_level = version});
 }
 
-/// DLog's own APIs begin here. Only its own clients hear of them: others need not know what to make
-/// of such a key.
+/// The first key of DLog's extension APIs. They are advertised only to DLog clients, because other
+/// clients may not handle unknown keys.
 constexpr std::int16_t kFirstOwnKey = 116;
 constexpr std::string_view kOwnSoftware = "dlog";
 
@@ -75,7 +74,8 @@ port::Task<Response> handle_api_versions(Request request) {
                                      .max_version = api.version_max});
         }
         add_features(*request.core, body);
-        // KAFKA-17011: Java clients that ask in an older version fail on a range that begins at 0.
+        // KAFKA-17011: Java clients that use an older request version fail on a range that begins
+        // at 0.
         if (request.version < 4)
             std::erase_if(body.supported_features,
                           [](const auto& feature) { return feature.min_version == 0; });

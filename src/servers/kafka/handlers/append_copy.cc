@@ -1,15 +1,14 @@
-/// AppendCopy: appends batches of another log to a topic with `mirror.source`, at the offsets that
-/// they have there.
+/// AppendCopy: appends batches of another log to a topic with `mirror.source`, preserving their
+/// offsets.
 #include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "base/assert.h"
 #include "base/result.h"
 #include "kafka/gateway.h"
 #include "kafka/handlers/handlers.h"
-#include "kafka/handlers/owners.h"
+#include "kafka/handlers/partition_routing.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/live_topics.h"
 #include "kafka/loop_budget.h"
@@ -30,22 +29,22 @@ using protocol::AppendCopyRequest;
 using protocol::AppendCopyResponse;
 using protocol::ErrorCode;
 
-/// The bytes of records that are checked in one turn of the core's loop.
+/// The number of record bytes that are validated per event loop iteration.
 constexpr std::size_t kTurnBytes = 512 << 10;
-constexpr Duration kWaitMost = seconds(60);
+constexpr Duration kWaitMax = seconds(60);
 /// A segment spans at most this many offsets, so a wide range creates files even without records.
 constexpr std::int64_t kSegmentOffsets = std::int64_t{1} << 31;
 /// A segment has three files of at least one block each.
 constexpr std::size_t kEmptySegmentBytes = 3 * 4096;
 
 struct CopyPart {
-    using Answer = AppendCopyResponse::CopyPartitionResponse;
+    using ResponseType = AppendCopyResponse::CopyPartitionResponse;
 
     TopicId topic_id;
     CoreId owner;
     const AppendCopyRequest::CopyPartition* asked = nullptr;
-    Answer* answer = nullptr;
-    /// Set between the append and its commit, on the owner's core.
+    ResponseType* answer = nullptr;
+    /// The partition; set between the append and its commit. Used only on the core that owns it.
     partition::PartitionPtr log = {};
     partition::Admitted admitted = {};
 };
@@ -59,13 +58,13 @@ void reject_copy(CopyPart& part, ErrorCode code, std::string_view message) {
 void reject_copy(CopyPart& part, partition::Error error) {
     if (error == partition::Error::kReadOnly) {
         return reject_copy(part, ErrorCode::kPolicyViolation,
-                           "The topic is no copy of this source.");
+                           "The topic's mirror.source does not match this source.");
     }
     reject_copy(part, node::error_code_of(error), partition::error_name(error));
 }
 
-/// A copy may hold markers of transactions, and records that the topic's own rules would refuse. So
-/// it takes more than the right to write.
+/// Copied batches may contain transaction markers and records that the topic's validation would
+/// reject, so the Write privilege alone is not enough.
 ErrorCode check_access(const Request& request, const node::TopicView& topic,
                        const AppendCopyRequest::CopyPartition& asked) {
     const auto may_do = [&](Operation operation) {
@@ -85,10 +84,10 @@ std::size_t limit_new_segments(std::vector<CopyPart>& parts) {
     std::erase_if(parts, [&total](CopyPart& part) {
         const std::int64_t from = part.asked->from;
         const std::int64_t to = part.asked->to;
-        // These append nothing.
-        if (from < 0 || to < from || to - from > record::kCopiedOffsetsMost) return false;
+        // Invalid ranges append nothing, so they create no segments.
+        if (from < 0 || to < from || to - from > record::kCopiedOffsetsMax) return false;
         const std::int64_t segments = (to - from) / kSegmentOffsets;
-        if (total + segments <= record::kCopiedOffsetsMost / kSegmentOffsets) {
+        if (total + segments <= record::kCopiedOffsetsMax / kSegmentOffsets) {
             total += segments;
             return false;
         }
@@ -162,7 +161,7 @@ void count(node::Core& owner, TopicId topic, const record::BatchRun& run) {
     owner.part<TopicTraffic>().add(topic, {.records_in = records, .bytes_in = bytes});
 }
 
-/// On the partition's core. It does not wait for the commit.
+/// Runs on the partition's core. Does not wait for the commit.
 port::Task<void> append_copied_batches(node::Core* owner, CopyPart* part, Request* request) {
     const bool only_asks = part->asked->from < 0;
     record::Result<record::BatchRun> run;
@@ -172,7 +171,8 @@ port::Task<void> append_copied_batches(node::Core* owner, CopyPart* part, Reques
         co_return reject_copy(*part, node::error_code_of(run.error()),
                               record::error_text(run.error()));
     }
-    // From here on nothing waits, so the end that is compared is the end that is appended to.
+    // Nothing suspends from here on, so the log end offset cannot change between the check and the
+    // append.
     const auto log = owner->shard.find(part->topic_id, PartitionId(part->asked->partition_index));
     const node::TopicView* const topic =
         owner->view == nullptr ? nullptr : owner->view->find(part->topic_id);
@@ -210,7 +210,7 @@ port::Task<partition::Result<void>> settle(partition::Partition* log, const Copy
     co_return co_await log->start_committed(start, deadline);
 }
 
-/// On the partition's core.
+/// Runs on the partition's core.
 port::Task<void> await_commit(CopyPart* part, Instant deadline) {
     const partition::PartitionPtr log = std::move(part->log);
     if (log == nullptr) co_return;
@@ -226,7 +226,7 @@ port::Task<Response> handle_append_copy(Request request) {
     node::Core& core = *request.core;
     const auto body = decode_request<AppendCopyRequest>(request);
     if (!body) co_return undecodable(request, body.error());
-    // A mirror sends many of these a second, so the audit gets only those that the rules forbid.
+    // A mirror sends many of these per second, so only denied requests are audited.
     note_dry_run(request, true);
     AppendCopyResponse response;
     NamedPartitions named;
@@ -248,8 +248,8 @@ port::Task<Response> handle_append_copy(Request request) {
     std::vector<CopyPart> parts = resolve_partitions<CopyPart>(*body, response, find, check);
     request.quota->extra_written_bytes = limit_new_segments(parts) * kEmptySegmentBytes;
     const Instant deadline =
-        core.ports.clock.now() + std::min(milliseconds(std::max(0, body->timeout_ms)), kWaitMost);
-    // All partitions append before any waits, so that they share their syncs.
+        core.ports.clock.now() + std::min(milliseconds(std::max(0, body->timeout_ms)), kWaitMax);
+    // Append to all partitions before waiting for any, so that they share fsyncs.
     co_await visit_owners(&core, &parts, [&request](node::Core* owner, CopyPart* part) {
         return append_copied_batches(owner, part, &request);
     });

@@ -1,5 +1,5 @@
-/// AppendLeaves: gives the copy of a verified partition the leaves of records that its source had
-/// deleted.
+/// AppendLeaves: adds Merkle leaf hashes to a mirrored or restored partition with
+/// `verification=true`. They stand in for records that the source had already deleted.
 #include "protocol/messages/append_leaves.h"
 
 #include <algorithm>
@@ -7,10 +7,10 @@
 #include <utility>
 
 #include "base/result.h"
+#include "kafka/authorization.h"
 #include "kafka/handlers/copy_handlers.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/partition_leaders.h"
-#include "kafka/authorization.h"
 #include "ledger/ledgers.h"
 #include "metadata/mirror_source.h"
 #include "node/core.h"
@@ -25,14 +25,14 @@ using protocol::AppendLeavesRequest;
 using protocol::AppendLeavesResponse;
 using protocol::ErrorCode;
 
-AppendLeavesResponse refusal(ErrorCode code, std::string message) {
+AppendLeavesResponse rejection(ErrorCode code, std::string message) {
     AppendLeavesResponse response;
     response.error_code = code;
     if (!message.empty()) response.error_message = std::move(message);
     return response;
 }
 
-/// It takes the rights that AppendCopy takes.
+/// Requires the same privileges as AppendCopy.
 ErrorCode check_leaves_request(const Request& request, const NamedTopic& named,
                                const AppendLeavesRequest& asked) {
     if (const ErrorCode code = named.error_of(asked.partition); code != ErrorCode::kNone)
@@ -46,7 +46,7 @@ ErrorCode check_leaves_request(const Request& request, const NamedTopic& named,
                                                     : ErrorCode::kNone;
 }
 
-/// On the partition's core. The response views `head`.
+/// Runs on the partition's core. The response points into `head`.
 port::Task<AppendLeavesResponse> append_to_ledger(node::Core& owner, TopicId topic,
                                                   const AppendLeavesRequest* asked,
                                                   proof::TreeHead* head) {
@@ -55,25 +55,26 @@ port::Task<AppendLeavesResponse> append_to_ledger(node::Core& owner, TopicId top
         owner.ports.clock.now() +
         std::min(milliseconds(std::max(asked->timeout_ms, 0)), kRequestTimeoutMax);
     const auto log = co_await find_latest(owner, topic, partition);
-    if (!log) co_return refusal(log.error(), "");
+    if (!log) co_return rejection(log.error(), "");
     const ledger::LedgerPtr ledger = owner.part<ledger::Ledgers>().find(topic, partition);
-    if (ledger == nullptr) co_return refusal(ErrorCode::kNotLeaderOrFollower, "");
-    if (asked->leaves.size() > leaves::DeletedLeaves::kBytesMost) {
-        co_return refusal(ErrorCode::kMessageTooLarge, "The leaves have more than 4 MiB.");
+    if (ledger == nullptr) co_return rejection(ErrorCode::kNotLeaderOrFollower, "");
+    if (asked->leaves.size() > leaves::DeletedLeaves::kBytesMax) {
+        co_return rejection(ErrorCode::kMessageTooLarge,
+                            "The Merkle leaves in the request exceed 4 MiB.");
     }
     auto offered = leaves::DeletedLeaves::parse(Buffer::copy_of(asked->leaves));
     if (!offered) {
-        co_return refusal(ErrorCode::kInvalidRequest,
-                          "The leaves are damaged: " + offered.error() + ".");
+        co_return rejection(ErrorCode::kInvalidRequest,
+                            "The Merkle leaves are corrupt: " + offered.error() + ".");
     }
     ledger->offer(*std::move(offered));
     const Offset end = (*log)->high_watermark();
     auto done = co_await ledger->reach_or_await(end, deadline);
     *head = ledger->head();
     if (done && asked->waits_for_replicas && std::cmp_greater_equal(head->size, end.value)) {
-        done = co_await ledger->keep_on_most(*head, deadline);
+        done = co_await ledger->keep_on_majority(*head, deadline);
     }
-    if (!done) co_return refusal(ErrorCode::kRequestTimedOut, done.error());
+    if (!done) co_return rejection(ErrorCode::kRequestTimedOut, done.error());
     AppendLeavesResponse response;
     response.end = end.value;
     response.size = static_cast<std::int64_t>(head->size);
@@ -88,10 +89,11 @@ port::Task<Response> handle_append_leaves(Request request) {
     const auto body = decode_request<AppendLeavesRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     const NamedTopic named = find_topic(request, *core.view, body->topic);
-    AppendLeavesResponse response = refusal(check_leaves_request(request, named, *body), "");
+    AppendLeavesResponse response = rejection(check_leaves_request(request, named, *body), "");
     if (response.error_code != ErrorCode::kNone) co_return respond(request, response);
     if (!named.topic->config.verification) {
-        response = refusal(ErrorCode::kInvalidRequest, "The topic is not verified.");
+        response = rejection(ErrorCode::kInvalidRequest,
+                             "The topic was not created with verification=true.");
         co_return respond(request, response);
     }
     const TopicId topic = named.topic->topic->id;

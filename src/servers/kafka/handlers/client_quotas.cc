@@ -3,10 +3,10 @@
 #include <vector>
 
 #include "control/controller.h"
-#include "kafka/audited.h"
+#include "kafka/audit_events.h"
+#include "kafka/authorization.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
-#include "kafka/authorization.h"
 #include "metadata/client_quotas.h"
 #include "node/core.h"
 #include "node/peer_address.h"
@@ -19,7 +19,6 @@ namespace {
 
 using protocol::AlterClientQuotasRequest;
 using protocol::AlterClientQuotasResponse;
-using protocol::DescribeClientQuotasRequest;
 using protocol::DescribeClientQuotasResponse;
 using protocol::ErrorCode;
 
@@ -49,7 +48,7 @@ metadata::QuotaAlteration alteration(AlterClientQuotasRequest::EntryData& asked)
     return alteration;
 }
 
-/// Writes an address in the one form in which connections are looked up; false when it is none.
+/// Converts IP addresses to the canonical form used for lookups. Returns false if one is invalid.
 bool has_valid_address(metadata::QuotaAlteration& alteration) {
     for (auto& [type, name] : alteration.entity) {
         if (type != kAddressType || !name || name->empty()) continue;
@@ -61,10 +60,10 @@ bool has_valid_address(metadata::QuotaAlteration& alteration) {
 }
 
 void add_answer(AlterClientQuotasResponse& response, const metadata::NamedEntity& entity,
-                metadata::Refusal refusal) {
+                metadata::Rejection rejection) {
     auto& answer = response.entries.emplace_back();
-    answer.error_code = refusal.code;
-    if (refusal.code != ErrorCode::kNone) answer.error_message = std::move(refusal.message);
+    answer.error_code = rejection.code;
+    if (rejection.code != ErrorCode::kNone) answer.error_message = std::move(rejection.message);
     for (const auto& [type, name] : entity) {
         answer.entity.push_back({.entity_type = type, .entity_name = name});
     }
@@ -74,13 +73,13 @@ void add_answer(AlterClientQuotasResponse& response, const metadata::NamedEntity
 
 port::Task<Response> handle_describe_client_quotas(Request request) {
     node::Core& core = *request.core;
-    auto body = decode_request<DescribeClientQuotasRequest>(request);
+    auto body = decode_request<protocol::DescribeClientQuotasRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     if (!may_use_cluster(request)) {
-        DescribeClientQuotasResponse refusal;
-        refusal.error_code = ErrorCode::kClusterAuthorizationFailed;
-        refusal.entries.reset();
-        co_return respond(request, refusal);
+        DescribeClientQuotasResponse rejection;
+        rejection.error_code = ErrorCode::kClusterAuthorizationFailed;
+        rejection.entries.reset();
+        co_return respond(request, rejection);
     }
     std::vector<metadata::QuotaCondition> conditions;
     for (auto& component : body->components) {
@@ -125,12 +124,11 @@ port::Task<Response> handle_alter_client_quotas(Request request) {
         } else {
             add_answer(response, asked.entity,
                        {ErrorCode::kInvalidRequest,
-                        "An ip entity is named by an IPv4 or IPv6 "
-                        "address, such as 192.0.2.10."});
+                        "An ip entity must be an IPv4 or IPv6 address, such as 192.0.2.10."});
         }
     }
     auto reply = co_await control::change(core, std::move(wanted));
-    for (auto& [entity, refusal] : reply) add_answer(response, entity, std::move(refusal));
+    for (auto& [entity, rejection] : reply) add_answer(response, entity, std::move(rejection));
     co_return respond(request, response);
 }
 

@@ -17,14 +17,14 @@ namespace {
 struct Counted {
     protocol::ListRangesResponse::RangesPartitionResponse* answer = nullptr;
     /// The offsets of each file. Files of different engines may overlap.
-    std::vector<columnar::Stretch> stretches = {};
+    std::vector<columnar::OffsetSpan> stretches = {};
 };
 
-/// Counts the offsets of `log` that are in any of the stretches.
-std::int64_t count_covered(std::vector<columnar::Stretch> stretches, columnar::Stretch log) {
-    std::ranges::sort(stretches, {}, &columnar::Stretch::first);
+/// Counts the offsets of `log` that are in at least one of the given offset ranges.
+std::int64_t count_covered(std::vector<columnar::OffsetSpan> stretches, columnar::OffsetSpan log) {
+    std::ranges::sort(stretches, {}, &columnar::OffsetSpan::first);
     std::int64_t count = 0;
-    for (const columnar::Stretch stretch : stretches) {
+    for (const columnar::OffsetSpan stretch : stretches) {
         count += stretch.within(log).size();
         log.first = std::max(log.first, stretch.end);
     }
@@ -43,14 +43,14 @@ port::Task<void> count_column_files(node::Core* core, protocol::ListRangesRespon
     }
     if (partitions.empty()) co_return;
     port::Disk& disk = core->ports.disk;
-    const auto folders = co_await node::list_column_folders(&disk, core->config.data_dir);
-    for (const node::ColumnFolder& folder : folders) {
-        for (const std::string& text : folder.names) {
+    const auto dirs = co_await node::list_column_dirs(&disk, core->config.data_dir);
+    for (const node::ColumnDirectory& dir : dirs) {
+        for (const std::string& text : dir.names) {
             const auto name = columnar::parse_file_name(text);
             if (!name) continue;
             const auto found = partitions.find({name->topic_id, name->partition});
             if (found == partitions.end()) continue;
-            const auto file = co_await disk.stat_path(folder.path + "/" + text);
+            const auto file = co_await disk.stat_path(dir.path + "/" + text);
             if (!file) continue;
             ++found->second.answer->column_files;
             found->second.answer->column_bytes += static_cast<std::int64_t>(file->size_bytes);

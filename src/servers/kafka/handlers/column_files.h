@@ -7,7 +7,8 @@
 
 namespace dlog::kafka {
 
-/// Adds the files of all engines to the partitions that `response` has a range for.
+/// Adds the column file counts of all engines to each partition for which `response` has an offset
+/// range.
 [[nodiscard]] port::Task<void> count_column_files(node::Core* core,
                                                   protocol::ListRangesResponse* response);
 

@@ -1,4 +1,4 @@
-/// The handlers of the APIs that move secrets and leaves to backups and to other clusters.
+/// The handlers of the APIs that copy secrets and Merkle leaves to backups and other clusters.
 #pragma once
 
 #include "kafka/request.h"

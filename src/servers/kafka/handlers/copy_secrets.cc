@@ -1,18 +1,18 @@
 /// ExportSecrets, ImportSecrets and CopyKeyring: credentials and keys for backups and mirrors. No
-/// rule gives the right to them, because whoever has them keeps them when the rule is gone.
+/// ACL grants access to them, because deleting the ACL would not revoke the copied secrets.
 #include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "control/controller.h"
+#include "kafka/authorization.h"
 #include "kafka/handlers/copy_handlers.h"
 #include "kafka/handlers/respond.h"
-#include "kafka/authorization.h"
 #include "keyrings/keyrings.h"
 #include "ledger/key_transfer.h"
-#include "metadata/mirror_source.h"
 #include "metadata/imported_secrets.h"
+#include "metadata/mirror_source.h"
 #include "node/core.h"
 #include "node/cross_core.h"
 #include "port/clock.h"
@@ -24,7 +24,7 @@ namespace dlog::kafka {
 
 namespace {
 
-using metadata::Refusal;
+using metadata::Rejection;
 using protocol::CopyKeyringRequest;
 using protocol::CopyKeyringResponse;
 using protocol::ErrorCode;
@@ -33,7 +33,7 @@ using protocol::ImportSecretsRequest;
 using protocol::ImportSecretsResponse;
 
 /// All changes of a request are one batch of the metadata log.
-constexpr std::size_t kCredentialsMost = 1'000;
+constexpr std::size_t kCredentialsMax = 1'000;
 
 template <class Message>
 Response reject_secrets_request(const Request& request, ErrorCode code, std::string text) {
@@ -44,7 +44,7 @@ Response reject_secrets_request(const Request& request, ErrorCode code, std::str
 }
 
 template <class Message>
-Response refuse_other_users(const Request& request) {
+Response reject_other_users(const Request& request) {
     return reject_secrets_request<Message>(request, ErrorCode::kClusterAuthorizationFailed,
                                            "Only super users may copy credentials and keys.");
 }
@@ -67,7 +67,7 @@ bool differ_in_user(const metadata::State& one, const metadata::State& other,
     return first == nullptr || second == nullptr ? first != second : *first != *second;
 }
 
-/// The number of keys that the cluster has had. An empty id means this cluster.
+/// The number of signing keys that the cluster has had. An empty id means this cluster.
 std::size_t key_count(const metadata::State& state, const std::string& cluster_id) {
     if (cluster_id.empty()) {
         return 1 + (state.log_keys() == nullptr ? 0 : state.log_keys()->notes.size());
@@ -77,14 +77,14 @@ std::size_t key_count(const metadata::State& state, const std::string& cluster_i
 }
 
 ImportSecretsResponse results_of(const metadata::ImportSecrets& secrets,
-                                 const std::vector<Refusal>& refusals,
+                                 const std::vector<Rejection>& rejections,
                                  const metadata::State& before, const metadata::State& after) {
     ImportSecretsResponse response;
-    for (std::size_t i = 0; i < refusals.size(); ++i) {
+    for (std::size_t i = 0; i < rejections.size(); ++i) {
         auto& result = response.results.emplace_back();
-        result.error_code = refusals[i].code;
-        if (refusals[i].code != ErrorCode::kNone) {
-            result.error_message = refusals[i].message;
+        result.error_code = rejections[i].code;
+        if (rejections[i].code != ErrorCode::kNone) {
+            result.error_message = rejections[i].message;
         } else if (i < secrets.credentials.size()) {
             result.is_changed = differ_in_user(before, after, secrets.credentials[i].user);
         } else {
@@ -95,7 +95,7 @@ ImportSecretsResponse results_of(const metadata::ImportSecrets& secrets,
     return response;
 }
 
-/// On the controller's core.
+/// Runs on the controller's core.
 port::Task<keyrings::CopiedKeyring> copy_keyring(node::Core& home, TopicId topic,
                                                  const CopyKeyringRequest& asked) {
     keyrings::KeyringStore& store = home.part<keyrings::Keyrings>().store();
@@ -112,7 +112,7 @@ port::Task<Response> handle_export_secrets(Request request) {
     const auto body = decode_request<protocol::ExportSecretsRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     note_subject(request, "cluster:" + std::string(access::kClusterName));
-    if (!is_super(request)) co_return refuse_other_users<ExportSecretsResponse>(request);
+    if (!is_super(request)) co_return reject_other_users<ExportSecretsResponse>(request);
     const auto keys = ledger::export_keys(*request.core);
     if (!keys) {
         co_return reject_secrets_request<ExportSecretsResponse>(
@@ -142,11 +142,11 @@ port::Task<Response> handle_import_secrets(Request request) {
     node::Core& core = *request.core;
     const auto body = decode_request<ImportSecretsRequest>(request);
     if (!body) co_return undecodable(request, body.error());
-    if (!is_super(request)) co_return refuse_other_users<ImportSecretsResponse>(request);
-    if (body->credentials.size() > kCredentialsMost || body->keys.size() > 1) {
+    if (!is_super(request)) co_return reject_other_users<ImportSecretsResponse>(request);
+    if (body->credentials.size() > kCredentialsMax || body->keys.size() > 1) {
         co_return reject_secrets_request<ImportSecretsResponse>(
             request, ErrorCode::kInvalidRequest,
-            "A request has at most one key and " + std::to_string(kCredentialsMost) +
+            "A request may contain at most one key and " + std::to_string(kCredentialsMax) +
                 " credentials.");
     }
     metadata::ImportSecrets secrets;
@@ -158,15 +158,15 @@ port::Task<Response> handle_import_secrets(Request request) {
         auto key = ledger::check_imported_key(core, as_text(one.chain), one.private_key);
         if (!key) {
             co_return reject_secrets_request<ImportSecretsResponse>(
-                request, ErrorCode::kInvalidRequest, "The key is refused: " + key.error() + ".");
+                request, ErrorCode::kInvalidRequest, "The key was rejected: " + key.error() + ".");
         }
         note_subject(request, "key:" + key->key.first_key);
         secrets.keys.push_back(*std::move(key));
     }
-    const node::ViewPtr before = core.view;
-    const std::vector<Refusal> refusals = co_await control::change(core, secrets);
-    auto response = results_of(secrets, refusals, before->state(), core.view->state());
-    // A mirror repeats its imports. Those that change nothing are not worth an entry in the audit.
+    const node::MetadataPtr before = core.view;
+    const std::vector<Rejection> rejections = co_await control::change(core, secrets);
+    auto response = results_of(secrets, rejections, before->state(), core.view->state());
+    // A mirror repeats its imports, so imports that change nothing are not audited.
     note_dry_run(request, std::ranges::all_of(response.results, [](const auto& result) {
                      return result.error_code == ErrorCode::kNone && !result.is_changed;
                  }));
@@ -180,20 +180,22 @@ port::Task<Response> handle_copy_keyring(Request request) {
     const bool is_import = !body->keyring.empty();
     note_subject(request, "topic:" + body->topic);
     note_subject(request, is_import ? "keyring:import" : "keyring:export");
-    if (!is_super(request)) co_return refuse_other_users<CopyKeyringResponse>(request);
+    if (!is_super(request)) co_return reject_other_users<CopyKeyringResponse>(request);
     const node::TopicView* const topic = core.view->find(body->topic);
     if (topic == nullptr) {
-        co_return refuse_all<CopyKeyringResponse>(request, ErrorCode::kUnknownTopicOrPartition);
+        co_return reject_all<CopyKeyringResponse>(request, ErrorCode::kUnknownTopicOrPartition);
     }
     if (!topic->config.encrypts_values) {
         co_return reject_secrets_request<CopyKeyringResponse>(
             request, ErrorCode::kInvalidRequest, "The topic's values are not encrypted.");
     }
-    // A merge destroys keys at once. That is safe only while no node encrypts with them.
+    // Merging an imported keyring destroys keys immediately, which is safe only while no node
+    // encrypts with them.
     const std::string_view source = metadata::mirror_source_of(topic->topic->configs);
     if (is_import && (source.empty() || source != body->source)) {
         co_return reject_secrets_request<CopyKeyringResponse>(
-            request, ErrorCode::kPolicyViolation, "The topic is no copy of this source.");
+            request, ErrorCode::kPolicyViolation,
+            "The topic's mirror.source does not match this source.");
     }
     const TopicId id = topic->topic->id;
     keyrings::CopiedKeyring copied =
@@ -203,7 +205,7 @@ port::Task<Response> handle_copy_keyring(Request request) {
         co_return reject_secrets_request<CopyKeyringResponse>(request, copied.code,
                                                               std::move(copied.message));
     }
-    // An answer without the keyring gives no secret away.
+    // A response without the keyring discloses no secret, so it is not audited.
     note_dry_run(request, !is_import && copied.bytes.empty());
     CopyKeyringResponse response;
     response.version = std::move(copied.version);

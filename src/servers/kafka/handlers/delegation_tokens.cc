@@ -3,7 +3,6 @@
 #include "metadata/delegation_tokens.h"
 
 #include <algorithm>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -12,9 +11,9 @@
 #include "base/bytes.h"
 #include "base/random_bytes.h"
 #include "control/controller.h"
-#include "kafka/handlers/access.h"
-#include "kafka/handlers/respond.h"
 #include "kafka/authorization.h"
+#include "kafka/handlers/access_handlers.h"
+#include "kafka/handlers/respond.h"
 #include "node/core.h"
 #include "port/clock.h"
 #include "port/entropy.h"
@@ -31,11 +30,11 @@ using access::Operation;
 using access::ResourceType;
 using protocol::ErrorCode;
 
-/// Kafka's in place of a time where there is none.
+/// Kafka's value for a missing timestamp.
 constexpr std::int64_t kNoTime = -1;
 
-/// Kafka refuses clients that it does not know, and those that a token let in: whoever steals one
-/// cannot make others of it.
+/// Kafka rejects anonymous clients and clients that authenticated with a token, so that a stolen
+/// token cannot be used to create more.
 bool may_ask_for_tokens(const Request& request) {
     const access::Caller& caller = *request.caller;
     return caller.is_owner || (!caller.has_token && !caller.principal.is_anonymous());
@@ -45,7 +44,7 @@ std::string principal_text(const std::string& type, const std::string& name) {
     return access::Principal{.type = type, .name = name}.text();
 }
 
-/// Puts a principal into the two fields that a message has for it.
+/// Splits a principal into a message's type and name fields.
 void set_principal(std::string_view text, std::string& type, std::string& name) {
     auto principal = access::parse_principal(text);
     if (!principal) return;
@@ -61,11 +60,11 @@ metadata::TokenClaim claim_of(const Request& request, ByteView password) {
 
 template <class Message>
 Response token_response(const Request& request, const metadata::TokenReply& reply) {
-    const auto& [token, refusal] = reply;
+    const auto& [token, rejection] = reply;
     Message response;
-    response.error_code = refusal.code;
-    response.expiry_timestamp_ms = refusal.code == ErrorCode::kNone ? token.expires.ms : kNoTime;
-    if (refusal.code == ErrorCode::kNone)
+    response.error_code = rejection.code;
+    response.expiry_timestamp_ms = rejection.code == ErrorCode::kNone ? token.expires.ms : kNoTime;
+    if (rejection.code == ErrorCode::kNone)
         note_subject(request, "delegation-token of " + token.owner);
     return respond(request, response);
 }
@@ -75,8 +74,8 @@ Response reject_token_request(const Request& request, ErrorCode code) {
     return token_response<Message>(request, {{}, {code, {}}});
 }
 
-/// Why the client may not have this token; kNone when it may.
-ErrorCode refusal_of(const Request& request, const std::string& owner) {
+/// Returns kNone if the client may create a token for `owner`, or else the error.
+ErrorCode rejection_of(const Request& request, const std::string& owner) {
     if (!may_ask_for_tokens(request)) return ErrorCode::kDelegationTokenRequestNotAllowed;
     const access::Principal nobody;
     if (owner == nobody.text()) return ErrorCode::kDelegationTokenRequestNotAllowed;
@@ -104,7 +103,7 @@ protocol::DescribeDelegationTokenResponse::DescribedDelegationToken token_descri
     return result;
 }
 
-/// Owner, requester and renewers.
+/// Whether `principal` is the token's owner, requester or one of its renewers.
 bool belongs_to(const metadata::DelegationToken& token, const std::string& principal) {
     return token.requester == principal || token.is_renewed_by(principal);
 }
@@ -136,13 +135,13 @@ port::Task<Response> handle_create_delegation_token(Request request) {
     response.expiry_timestamp_ms = kNoTime;
     response.max_timestamp_ms = kNoTime;
     note_subject(request, "delegation-token of " + wanted.owner);
-    response.error_code = refusal_of(request, wanted.owner);
+    response.error_code = rejection_of(request, wanted.owner);
     if (response.error_code != ErrorCode::kNone) co_return respond(request, response);
 
     const std::string id = wanted.id;
-    const auto [token, refusal] = co_await control::change(core, std::move(wanted));
-    response.error_code = refusal.code;
-    if (refusal.code != ErrorCode::kNone) co_return respond(request, response);
+    const auto [token, rejection] = co_await control::change(core, std::move(wanted));
+    response.error_code = rejection.code;
+    if (rejection.code != ErrorCode::kNone) co_return respond(request, response);
     const digest::Bytes password = metadata::token_password(core.view->state(), id);
     response.issue_timestamp_ms = token.issued.ms;
     response.expiry_timestamp_ms = token.expires.ms;
@@ -153,15 +152,15 @@ port::Task<Response> handle_create_delegation_token(Request request) {
 }
 
 port::Task<Response> handle_renew_delegation_token(Request request) {
-    using Answer = protocol::RenewDelegationTokenResponse;
+    using ResponseType = protocol::RenewDelegationTokenResponse;
     node::Core& core = *request.core;
     const auto body = decode_request<protocol::RenewDelegationTokenRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     if (!may_ask_for_tokens(request)) {
-        co_return reject_token_request<Answer>(request,
-                                               ErrorCode::kDelegationTokenRequestNotAllowed);
+        co_return reject_token_request<ResponseType>(request,
+                                                     ErrorCode::kDelegationTokenRequestNotAllowed);
     }
-    co_return token_response<Answer>(
+    co_return token_response<ResponseType>(
         request, co_await control::change(
                      core, metadata::RenewToken{.claim = claim_of(request, body->hmac),
                                                 .period_ms = body->renew_period_ms,
@@ -170,15 +169,15 @@ port::Task<Response> handle_renew_delegation_token(Request request) {
 }
 
 port::Task<Response> handle_expire_delegation_token(Request request) {
-    using Answer = protocol::ExpireDelegationTokenResponse;
+    using ResponseType = protocol::ExpireDelegationTokenResponse;
     node::Core& core = *request.core;
     const auto body = decode_request<protocol::ExpireDelegationTokenRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     if (!may_ask_for_tokens(request)) {
-        co_return reject_token_request<Answer>(request,
-                                               ErrorCode::kDelegationTokenRequestNotAllowed);
+        co_return reject_token_request<ResponseType>(request,
+                                                     ErrorCode::kDelegationTokenRequestNotAllowed);
     }
-    co_return token_response<Answer>(
+    co_return token_response<ResponseType>(
         request, co_await control::change(
                      core, metadata::ExpireToken{.claim = claim_of(request, body->hmac),
                                                  .period_ms = body->expiry_time_period_ms,
@@ -190,7 +189,7 @@ port::Task<Response> handle_describe_delegation_token(Request request) {
     const auto body = decode_request<protocol::DescribeDelegationTokenRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     if (!may_ask_for_tokens(request)) {
-        co_return refuse_all<protocol::DescribeDelegationTokenResponse>(
+        co_return reject_all<protocol::DescribeDelegationTokenResponse>(
             request, ErrorCode::kDelegationTokenRequestNotAllowed);
     }
     std::vector<std::string> owners;
@@ -201,7 +200,7 @@ port::Task<Response> handle_describe_delegation_token(Request request) {
     }
     const std::string self = request.caller->principal.text();
     const Timestamp now = core.ports.clock.wall_now();
-    const node::ViewPtr view = core.view;
+    const node::MetadataPtr view = core.view;
     const auto is_shown = [&](std::string_view id, const metadata::DelegationToken& token) {
         const bool is_asked =
             !body->owners || std::ranges::any_of(owners, [&](const std::string& owner) {

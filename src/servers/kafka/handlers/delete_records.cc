@@ -1,9 +1,9 @@
-/// DeleteRecords: moves the start of partitions forward.
+/// DeleteRecords: advances the log start offset of partitions.
 #include <optional>
 #include <vector>
 
 #include "kafka/handlers/handlers.h"
-#include "kafka/handlers/owners.h"
+#include "kafka/handlers/partition_routing.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/internal_topics.h"
 #include "node/errors.h"
@@ -16,15 +16,15 @@ namespace {
 using protocol::DeleteRecordsRequest;
 using protocol::DeleteRecordsResponse;
 using protocol::ErrorCode;
-using DeletionPart = AskedPartition<DeleteRecordsRequest::DeleteRecordsPartition,
-                                    DeleteRecordsResponse::DeleteRecordsPartitionResult>;
+using DeletionPart = RequestedPartition<DeleteRecordsRequest::DeleteRecordsPartition,
+                                        DeleteRecordsResponse::DeleteRecordsPartitionResult>;
 
-/// The meaning of an offset below 0: all committed records.
+/// The special offset that means all committed records.
 constexpr std::int64_t kHighWatermark = -1;
-/// How long other replicas may take to follow.
+/// How long to wait for the other replicas to commit the new log start offset.
 constexpr Duration kQuorumPatience = seconds(10);
 
-/// On the partition's core.
+/// Runs on the partition's core.
 port::Task<void> delete_records(node::Core* owner, DeletionPart* part) {
     const auto partition =
         owner->shard.find(part->topic_id, PartitionId(part->asked->partition_index));
@@ -39,7 +39,7 @@ port::Task<void> delete_records(node::Core* owner, DeletionPart* part) {
     const node::TopicView* const topic = owner->view->find(part->topic_id);
     const bool is_repair = topic != nullptr && topic->is_internal;
     if (!partition->config().deletes_old && !is_repair) {
-        // Compaction alone decides what is kept of such a topic.
+        // Only compaction may remove records from a compact-only topic.
         part->answer->error_code = ErrorCode::kPolicyViolation;
         co_return;
     }

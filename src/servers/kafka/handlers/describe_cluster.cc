@@ -1,9 +1,9 @@
 /// DescribeCluster: the nodes and the controller.
 #include "protocol/messages/describe_cluster.h"
+#include "kafka/authorization.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/partition_leaders.h"
-#include "kafka/authorization.h"
 #include "node/core.h"
 
 namespace dlog::kafka {
@@ -23,17 +23,17 @@ port::Task<Response> handle_describe_cluster(Request request) {
     if (!body) co_return undecodable(request, body.error());
     protocol::DescribeClusterResponse response;
     response.endpoint_type = body->endpoint_type;
-    response.cluster_id = core.shared.folder.meta.cluster_id;
+    response.cluster_id = core.shared.dir.meta.cluster_id;
     if (body->endpoint_type != kBrokerEndpoints) {
         response.error_code = body->endpoint_type == kControllerEndpoints
                                   ? ErrorCode::kMismatchedEndpointType
                                   : ErrorCode::kUnsupportedEndpointType;
-        response.error_message = "This endpoint is for clients of brokers.";
+        response.error_message = "This is a broker endpoint.";
         co_return respond(request, response);
     }
     response.controller_id = core.config.node_id.value;
-    const node::ViewPtr view = core.view;
-    const PartitionLeaders leaders = co_await see_leaders(core, view, {});
+    const node::MetadataPtr view = core.view;
+    const PartitionLeaders leaders = co_await get_leaders(core, view, {});
     for (const auto& [id, node] : view->state().nodes()) {
         const bool is_fenced = !leaders.is_live(id);
         if (is_fenced && !body->include_fenced_brokers) continue;

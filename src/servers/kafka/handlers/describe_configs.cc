@@ -1,5 +1,5 @@
-/// DescribeConfigs: the settings of topics and of this broker, where each value comes from and what
-/// it means.
+/// DescribeConfigs: the settings of topics and of this broker, with their sources and
+/// documentation.
 #include <algorithm>
 #include <optional>
 #include <string>
@@ -11,11 +11,11 @@
 #include "access/rule.h"
 #include "base/joined.h"
 #include "base/rank.h"
-#include "kafka/handlers/distinct.h"
+#include "kafka/authentication.h"
+#include "kafka/authorization.h"
+#include "kafka/handlers/duplicates.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
-#include "kafka/authorization.h"
-#include "kafka/authentication.h"
 #include "metadata/alter_configs.h"
 #include "metadata/group_config.h"
 #include "metadata/roles.h"
@@ -50,8 +50,9 @@ bool is_asked(const DescribeConfigsRequest::DescribeConfigsResource& asked, std:
            std::ranges::find(*asked.configuration_keys, name) != asked.configuration_keys->end();
 }
 
-/// A reader needs these settings to interpret a topic's records, so DESCRIBE is enough for them.
-/// The request has to include the strategy: requests for Kafka's settings alone follow its rules.
+/// A reader needs these settings to interpret a topic's records, so the Describe privilege is
+/// enough for them. The request must include `compaction.strategy`; a request for Kafka settings
+/// alone is subject to Kafka's ACL rules.
 bool may_read_table_settings(const Request& request,
                              const DescribeConfigsRequest::DescribeConfigsResource& asked) {
     const auto& keys = asked.configuration_keys;
@@ -135,7 +136,7 @@ void describe_settings(const metadata::BrokerConfigs& configs, const DescribeCon
         if (!is_asked(asked, setting.definition.name)) continue;
         answer.configs.push_back(broker_line(setting, configs, body));
     }
-    // Other settings that were changed while the node ran may be secrets: Kafka hides these too.
+    // Unknown dynamic settings may contain secrets, so their values are hidden, as in Kafka.
     for (const auto& [name, value] : configs.effective()) {
         if (metadata::find_setting(node::broker_settings(), name) != nullptr) continue;
         if (!is_asked(asked, name)) continue;
@@ -150,7 +151,7 @@ void describe_settings(const metadata::BrokerConfigs& configs, const DescribeCon
     }
 }
 
-/// There need be no group of the name: a setting may come first.
+/// The group need not exist: it can be configured before it is created.
 void describe_group(const node::Core& core, const DescribeConfigsRequest& body,
                     const DescribeConfigsRequest::DescribeConfigsResource& asked,
                     ConfigsResult& answer) {
@@ -182,7 +183,7 @@ void describe_group(const node::Core& core, const DescribeConfigsRequest& body,
     }
 }
 
-/// See metadata/roles.h.
+/// Describes a role, which DLog exposes as a config resource (metadata/roles.h).
 void describe_role(const node::Core& core, const std::string& role, ConfigsResult& answer) {
     const access::NameSet* const members = core.view->state().rules().roles().find(role);
     if (members == nullptr) {
@@ -200,10 +201,10 @@ void describe_role(const node::Core& core, const std::string& role, ConfigsResul
     line.value = std::move(lines);
 }
 
-/// As what the client has come in; empty for one that has not said who it is.
+/// Returns how the client authenticated, or an empty string for an anonymous client.
 std::string proof_of(const Request& request) {
     const access::Caller& caller = *request.caller;
-    if (caller.is_owner) return "the socket in the node's data folder";
+    if (caller.is_owner) return "the socket in the node's data directory";
     if (request.member != nullptr) {
         const std::string_view mechanism = sasl::name_of(request.member->session.mechanism);
         return caller.has_token ? "delegation token" : std::string(mechanism);
@@ -211,20 +212,20 @@ std::string proof_of(const Request& request) {
     return caller.principal.is_anonymous() ? "" : "certificate";
 }
 
-std::string_view rights_of(const node::Core& core, const access::Caller& caller) {
+std::string_view privileges_of(const node::Core& core, const access::Caller& caller) {
     switch (core.view->state().rules().without_rules(core.config.access, caller)) {
         case access::Reason::kOwner:
-            return access::kRightsOfOwner;
+            return access::kPrivilegesOfOwner;
         case access::Reason::kSuperUser:
-            return access::kRightsOfSuperUser;
+            return access::kPrivilegesOfSuperUser;
         case access::Reason::kNoRulesAtAll:
-            return access::kRightsOfAll;
+            return access::kPrivilegesOfAll;
         default:
-            return access::kRightsByRules;
+            return access::kPrivilegesByRules;
     }
 }
 
-/// See access::kCallerMay; nothing if it is no question.
+/// Evaluates a privilege check; see access::kCallerMay. Returns nothing if `question` is malformed.
 std::optional<bool> answer_question(const Request& request, std::string_view question) {
     const auto next_word = [&question] {
         const std::string_view word = question.substr(0, question.find(' '));
@@ -240,7 +241,7 @@ std::optional<bool> answer_question(const Request& request, std::string_view que
     return may(request, *operation, *type, question);
 }
 
-/// See access/caller_settings.h.
+/// Describes the client's own identity and privileges as settings (access/caller_settings.h).
 void describe_caller(const Request& request, std::string_view question, ConfigsResult& answer) {
     const access::Caller& caller = *request.caller;
     const auto add = [&](std::string_view name, std::string value) {
@@ -254,17 +255,17 @@ void describe_caller(const Request& request, std::string_view question, ConfigsR
         if (allowed) return add(access::kCallerMay, *allowed ? "true" : "false");
         return reject_resource(
             answer, ErrorCode::kInvalidRequest,
-            "Ask with an operation, a type and a name, as in \"write topic orders\".");
+            "Specify an operation, a resource type and a name, as in \"write topic orders\".");
     }
     add(access::kCallerPrincipal, caller.principal.text());
-    add(access::kCallerProof, proof_of(request));
+    add(access::kCallerMechanism, proof_of(request));
     add(access::kCallerHost, caller.host);
     add(access::kCallerGroups, joined(caller.groups, "\n"));
     add(access::kCallerRoles, joined(request.core->view->state().rules().roles_of(caller), "\n"));
-    add(access::kCallerRights, std::string(rights_of(*request.core, caller)));
+    add(access::kCallerPrivileges, std::string(privileges_of(*request.core, caller)));
 }
 
-/// The settings for all nodes that were made while they ran, and no others.
+/// Describes only the dynamic cluster-wide broker settings.
 void describe_every_node(const node::Core& core, const DescribeConfigsRequest& body,
                          const DescribeConfigsRequest::DescribeConfigsResource& asked,
                          ConfigsResult& answer) {
@@ -274,7 +275,7 @@ void describe_every_node(const node::Core& core, const DescribeConfigsRequest& b
                   [&](const Line& line) { return !configs.every_node.contains(line.name); });
 }
 
-/// The read-only settings of a node: its addresses, number, folder and rack.
+/// The read-only settings of a node: its addresses, id, data directory and rack.
 metadata::ConfigMap told_settings(const node::Core& core) {
     const node::NodeConfig& config = core.config;
     const std::string node = std::to_string(config.node_id.value);
@@ -350,9 +351,8 @@ port::Task<Response> handle_describe_configs(Request request) {
                 describe_caller(request, asked.resource_name, answer);
                 break;
             default:
-                reject_resource(
-                    answer, ErrorCode::kInvalidRequest,
-                    "Only topics (2), brokers (4) and groups (32) have a configuration here.");
+                reject_resource(answer, ErrorCode::kInvalidRequest,
+                                "Only topics (2), brokers (4) and groups (32) can be described.");
         }
     }
     co_return co_await respond_with_settings(&request, std::move(response), body->resources.size());

@@ -1,4 +1,4 @@
-/// DescribeLogDirs: how much the data folder holds, and what of it is whose.
+/// DescribeLogDirs: the disk usage of the data directory, by partition.
 #include <charconv>
 #include <map>
 #include <optional>
@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "control/replica_reconciler.h"
-#include "kafka/handlers/handlers.h"
-#include "kafka/handlers/owners.h"
-#include "kafka/handlers/respond.h"
 #include "kafka/authorization.h"
+#include "kafka/handlers/handlers.h"
+#include "kafka/handlers/partition_routing.h"
+#include "kafka/handlers/respond.h"
 #include "port/disk.h"
 #include "protocol/messages/describe_log_dirs.h"
 
@@ -19,12 +19,11 @@ namespace dlog::kafka {
 
 namespace {
 
-using protocol::DescribeLogDirsRequest;
 using protocol::DescribeLogDirsResponse;
-/// Bytes of each partition, by topic and number.
+/// The size in bytes, by topic name and partition number.
 using Sizes = std::map<std::string, std::map<std::int32_t, std::int64_t>>;
 
-/// Measures the partitions `asked` for, or all if that is null.
+/// Measures the partitions in `asked`, or all partitions if it is null.
 port::Task<Sizes> measure(node::Core* home, const NamedPartitions* asked) {
     Sizes sizes;
     node::Core* here = home;
@@ -33,7 +32,7 @@ port::Task<Sizes> measure(node::Core* home, const NamedPartitions* asked) {
         here = owner;
         for (const auto& partition : owner->shard.partitions()) {
             const partition::PartitionKey& key = partition->key();
-            // The metadata log and what is being removed are nobody's topics.
+            // Skip the metadata log and partitions that are being removed.
             if (owner->view->find(key.topic_id) == nullptr) continue;
             if (asked != nullptr && !asked->contains(key.topic, key.partition.value)) continue;
             sizes[key.topic][key.partition.value] =
@@ -44,39 +43,39 @@ port::Task<Sizes> measure(node::Core* home, const NamedPartitions* asked) {
     co_return sizes;
 }
 
-/// Returns the number of the partition whose folder has this name, as in "0-7d2f11ab".
-std::optional<std::int32_t> partition_in(std::string_view folder) {
+/// Parses the partition number from a directory name such as "0-7d2f11ab".
+std::optional<std::int32_t> partition_in(std::string_view dir) {
     std::int32_t number = 0;
-    const auto [end, error] = std::from_chars(folder.data(), folder.data() + folder.size(), number);
-    const bool is_one = error == std::errc() && end != folder.data() + folder.size() && *end == '-';
+    const auto [end, error] = std::from_chars(dir.data(), dir.data() + dir.size(), number);
+    const bool is_one = error == std::errc() && end != dir.data() + dir.size() && *end == '-';
     return is_one ? std::optional(number) : std::nullopt;
 }
 
-port::Task<std::int64_t> bytes_in(port::Disk* disk, std::string folder) {
+port::Task<std::int64_t> bytes_in(port::Disk* disk, std::string dir) {
     std::int64_t size = 0;
-    const auto files = co_await disk->list(folder);
+    const auto files = co_await disk->list(dir);
     for (const std::string& file : files.value_or(std::vector<std::string>())) {
-        const auto info = co_await disk->stat_path(folder + "/" + file);
+        const auto info = co_await disk->stat_path(dir + "/" + file);
         if (info) size += static_cast<std::int64_t>(info->size_bytes);
     }
     co_return size;
 }
 
-/// Replicas that began anew have left their old files (control/replica_reconciler.h). They are shown as
-/// a folder that is offline, since nobody is served from them.
+/// When a replica is reset, its old files are kept (control/replica_reconciler.h). They are
+/// reported as an offline log directory, because no requests are served from them.
 port::Task<std::optional<DescribeLogDirsResponse::DescribeLogDirsResult>> find_set_aside(
     node::Core* core) {
     port::Disk& disk = core->ports.disk;
-    DescribeLogDirsResponse::DescribeLogDirsResult folder;
-    folder.error_code = protocol::ErrorCode::kKafkaStorageError;
-    folder.log_dir = control::folder_set_aside(core->config.data_dir);
-    const std::string topics = folder.log_dir + "/topics";
+    DescribeLogDirsResponse::DescribeLogDirsResult dir;
+    dir.error_code = protocol::ErrorCode::kKafkaStorageError;
+    dir.log_dir = control::dir_set_aside(core->config.data_dir);
+    const std::string topics = dir.log_dir + "/topics";
     const auto names = co_await disk.list(topics);
     if (!names) co_return std::nullopt;
     for (const std::string& name : *names) {
         const auto partitions = co_await disk.list(topics + "/" + name);
         if (!partitions || partitions->empty()) continue;
-        auto& topic = folder.topics.emplace_back();
+        auto& topic = dir.topics.emplace_back();
         topic.name = name;
         for (const std::string& partition : *partitions) {
             const auto number = partition_in(partition);
@@ -86,18 +85,18 @@ port::Task<std::optional<DescribeLogDirsResponse::DescribeLogDirsResult>> find_s
             topic.partitions.push_back({.partition_index = *number, .partition_size = size});
         }
     }
-    if (folder.topics.empty()) co_return std::nullopt;
-    co_return folder;
+    if (dir.topics.empty()) co_return std::nullopt;
+    co_return dir;
 }
 
 }  // namespace
 
 port::Task<Response> handle_describe_log_dirs(Request request) {
     node::Core& core = *request.core;
-    const auto body = decode_request<DescribeLogDirsRequest>(request);
+    const auto body = decode_request<protocol::DescribeLogDirsRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     if (!may_use_cluster(request)) {
-        co_return refuse_all<protocol::DescribeLogDirsResponse>(
+        co_return reject_all<protocol::DescribeLogDirsResponse>(
             request, protocol::ErrorCode::kClusterAuthorizationFailed);
     }
     NamedPartitions asked;
@@ -108,18 +107,18 @@ port::Task<Response> handle_describe_log_dirs(Request request) {
     }
     const Sizes sizes = co_await measure(&core, body->topics ? &asked : nullptr);
     DescribeLogDirsResponse response;
-    auto& folder = response.results.emplace_back();
-    folder.log_dir = core.config.data_dir;
+    auto& dir = response.results.emplace_back();
+    dir.log_dir = core.config.data_dir;
     for (const auto& [name, partitions] : sizes) {
-        auto& topic = folder.topics.emplace_back();
+        auto& topic = dir.topics.emplace_back();
         topic.name = name;
         for (const auto& [index, size] : partitions) {
             topic.partitions.push_back({.partition_index = index, .partition_size = size});
         }
     }
     if (const auto space = co_await core.ports.disk.space(core.config.data_dir)) {
-        folder.total_bytes = static_cast<std::int64_t>(space->total_bytes);
-        folder.usable_bytes = static_cast<std::int64_t>(space->free_bytes);
+        dir.total_bytes = static_cast<std::int64_t>(space->total_bytes);
+        dir.usable_bytes = static_cast<std::int64_t>(space->free_bytes);
     }
     if (!body->topics) {
         if (auto changed = co_await find_set_aside(&core)) {

@@ -1,9 +1,8 @@
-/// DescribeProducers: the idempotent and transactional producers that partitions remember
-/// (KIP-664).
+/// DescribeProducers: the idempotent and transactional producers that partitions track (KIP-664).
 #include <vector>
 
 #include "kafka/handlers/handlers.h"
-#include "kafka/handlers/owners.h"
+#include "kafka/handlers/partition_routing.h"
 #include "kafka/handlers/respond.h"
 #include "protocol/messages/describe_producers.h"
 
@@ -11,12 +10,12 @@ namespace dlog::kafka {
 
 namespace {
 
-using protocol::DescribeProducersRequest;
 using protocol::DescribeProducersResponse;
 using protocol::ErrorCode;
-using ProducersPart = AskedPartition<std::int32_t, DescribeProducersResponse::PartitionResponse>;
+using ProducersPart =
+    RequestedPartition<std::int32_t, DescribeProducersResponse::PartitionResponse>;
 
-/// On the partition's core.
+/// Runs on the partition's core.
 port::Task<void> describe_partition_producers(node::Core* owner, ProducersPart* part) {
     const auto partition = owner->shard.find(part->topic_id, PartitionId(*part->asked));
     if (partition == nullptr) {
@@ -38,7 +37,7 @@ port::Task<void> describe_partition_producers(node::Core* owner, ProducersPart* 
     }
 }
 
-/// Says in words what is wrong with the request.
+/// Adds error messages to the error codes in the response.
 void explain(DescribeProducersResponse& response) {
     for (auto& topic : response.topics) {
         for (auto& partition : topic.partitions) {
@@ -55,7 +54,7 @@ void explain(DescribeProducersResponse& response) {
 
 port::Task<Response> handle_describe_producers(Request request) {
     node::Core& core = *request.core;
-    const auto body = decode_request<DescribeProducersRequest>(request);
+    const auto body = decode_request<protocol::DescribeProducersRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     DescribeProducersResponse response;
     NamedPartitions named;

@@ -1,13 +1,12 @@
-/// DescribeQuorum: who votes on the cluster's metadata, and how far each has come (KIP-595).
+/// DescribeQuorum: the voters of the metadata quorum and their replication progress (KIP-595).
 #include "protocol/messages/describe_quorum.h"
 
 #include <algorithm>
 #include <optional>
-#include <vector>
 
+#include "kafka/authorization.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
-#include "kafka/authorization.h"
 #include "metadata/topic_name.h"
 #include "node/core.h"
 #include "node/cross_core.h"
@@ -23,7 +22,7 @@ using protocol::ErrorCode;
 using Replica = DescribeQuorumResponse::ReplicaState;
 using Quorum = DescribeQuorumResponse::PartitionData;
 
-/// When the node was heard last, by the wall clock.
+/// Returns the wall-clock time of the last message from the node, in milliseconds.
 std::int64_t heard_at(const node::Core& home, NodeId node) {
     const consensus::raft::PeerState& peer =
         home.shared.cluster->at(home.id()).links().peers().of(node);
@@ -47,7 +46,7 @@ void add_followers(const node::Core& home, const replicas::Replica& replica, Quo
         follower.replica_id = node.value;
         follower.log_end_offset = progress.match().end.value;
         follower.last_fetch_timestamp = heard_at(home, node);
-        // A node that has everything had it when it was heard last.
+        // An up-to-date follower was caught up at the time of its last message.
         if (progress.match().end >= group.commit().end) {
             follower.last_caught_up_timestamp = follower.last_fetch_timestamp;
         }
@@ -56,7 +55,7 @@ void add_followers(const node::Core& home, const replicas::Replica& replica, Quo
     }
 }
 
-/// On the controller's core. Nothing if the metadata is led elsewhere.
+/// Runs on the controller's core. Returns nothing if another node leads the metadata log.
 std::optional<Quorum> see_quorum(const node::Core& home) {
     const auto& [topic, number] = replicas::kMetadataGroup;
     const partition::PartitionPtr log = home.shard.find(topic, number);
@@ -81,7 +80,7 @@ std::optional<Quorum> see_quorum(const node::Core& home) {
     return quorum;
 }
 
-/// Where the voters listen for each other.
+/// Adds the addresses of the voters' inter-node listeners.
 void add_voters_addresses(const node::Core& core, const Quorum& quorum,
                           DescribeQuorumResponse& response) {
     const auto& nodes = core.view->state().nodes();
@@ -103,7 +102,7 @@ port::Task<Response> handle_describe_quorum(Request request) {
     const auto body = decode_request<protocol::DescribeQuorumRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     if (!may_use_cluster(request)) {
-        co_return refuse_all<protocol::DescribeQuorumResponse>(
+        co_return reject_all<protocol::DescribeQuorumResponse>(
             request, protocol::ErrorCode::kClusterAuthorizationFailed);
     }
     DescribeQuorumResponse response;

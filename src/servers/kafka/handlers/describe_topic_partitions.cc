@@ -1,13 +1,13 @@
-/// DescribeTopicPartitions: topics in order of name, page by page (KIP-966).
+/// DescribeTopicPartitions: lists topics sorted by name, with pagination (KIP-966).
 #include <algorithm>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "kafka/authorization.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/partition_leaders.h"
-#include "kafka/authorization.h"
 #include "metadata/topic_name.h"
 #include "node/core.h"
 #include "protocol/messages/describe_topic_partitions.h"
@@ -19,13 +19,13 @@ namespace {
 using protocol::DescribeTopicPartitionsRequest;
 using protocol::DescribeTopicPartitionsResponse;
 using protocol::ErrorCode;
-using TopicAnswer = DescribeTopicPartitionsResponse::DescribeTopicPartitionsResponseTopic;
+using TopicResponse = DescribeTopicPartitionsResponse::DescribeTopicPartitionsResponseTopic;
 
 /// Kafka's max.request.partition.size.limit.
 constexpr std::int32_t kPartitionsMax = 2000;
 
 /// Adds the topic's partitions from `first` on, at most `limit`; returns the first one left out.
-std::int32_t add_partition_page(TopicAnswer& answer, const PartitionLeaders& leaders,
+std::int32_t add_partition_page(TopicResponse& answer, const PartitionLeaders& leaders,
                                 const node::TopicView& topic, std::int32_t first,
                                 std::int32_t limit) {
     const std::int32_t end = std::min(topic.partition_count(), first + limit);
@@ -38,7 +38,8 @@ std::int32_t add_partition_page(TopicAnswer& answer, const PartitionLeaders& lea
     return end;
 }
 
-std::set<std::string, std::less<>> names_from(const Request& request, const node::View& view,
+std::set<std::string, std::less<>> names_from(const Request& request,
+                                              const node::MetadataSnapshot& view,
                                               const DescribeTopicPartitionsRequest& body) {
     std::set<std::string, std::less<>> names;
     for (const auto& topic : body.topics) names.insert(topic.name);
@@ -58,11 +59,11 @@ port::Task<Response> handle_describe_topic_partitions(Request request) {
     const auto body = decode_request<DescribeTopicPartitionsRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     DescribeTopicPartitionsResponse response;
-    const node::ViewPtr view = core.view;
+    const node::MetadataPtr view = core.view;
     const std::set<std::string, std::less<>> names = names_from(request, *view, *body);
     std::vector<NamedTopic> topics;
     for (const std::string& name : names) topics.push_back(find_topic(request, *view, name));
-    const PartitionLeaders leaders = co_await see_leaders(core, view, found_among(topics));
+    const PartitionLeaders leaders = co_await get_leaders(core, view, found_among(topics));
     auto next = topics.begin();
     std::int32_t left = std::clamp(body->response_partition_limit, 1, kPartitionsMax);
     for (const std::string& name : names) {
@@ -71,7 +72,7 @@ port::Task<Response> handle_describe_topic_partitions(Request request) {
             response.next_cursor->topic_name = name;
             break;
         }
-        TopicAnswer& answer = response.topics.emplace_back();
+        TopicResponse& answer = response.topics.emplace_back();
         answer.name = name;
         const NamedTopic& named = *next++;
         const node::TopicView* const topic = named.topic;

@@ -1,16 +1,15 @@
-/// ElectLeaders: partitions go back to the leaders that are preferred (KIP-183). Or partitions
-/// that have lost their quorum go on with the replicas that are left (KIP-460).
-#include <map>
-#include <optional>
+/// ElectLeaders: a preferred election transfers leadership to the preferred replica (KIP-183). An
+/// unclean election recovers a partition that lost its quorum from the remaining replicas
+/// (KIP-460).
 #include <utility>
 #include <vector>
 
 #include "control/leadership_transfer.h"
 #include "control/unclean_recovery.h"
 #include "kafka/api_table.h"
+#include "kafka/authorization.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
-#include "kafka/authorization.h"
 #include "node/core.h"
 #include "protocol/messages/elect_leaders.h"
 
@@ -37,18 +36,18 @@ std::string text_of(ErrorCode code) {
         case ErrorCode::kUnknownTopicOrPartition:
             return "There is no such partition.";
         case ErrorCode::kElectionNotNeeded:
-            return "The leader is the preferred one.";
+            return "The preferred replica is already the leader.";
         case ErrorCode::kPreferredLeaderNotAvailable:
             return "The preferred leader is not in sync.";
         case ErrorCode::kEligibleLeadersNotAvailable:
-            return "Too few replicas live to elect a leader; they will as soon as they do.";
+            return "Too few replicas are alive; a leader will be elected once enough return.";
         default:
-            return "The preferred leader has not taken over in time.";
+            return "The leadership transfer to the preferred replica timed out.";
     }
 }
 
-/// All partitions when the request names none.
-std::vector<ElectionTarget> election_targets(const node::View& view,
+/// Returns all partitions if the request names none.
+std::vector<ElectionTarget> election_targets(const node::MetadataSnapshot& view,
                                              const ElectLeadersRequest& body,
                                              ElectLeadersResponse& response) {
     std::vector<ElectionTarget> asked;
@@ -78,7 +77,7 @@ std::vector<ElectionTarget> election_targets(const node::View& view,
 }
 
 port::Task<ElectLeadersResponse> elect_unclean(node::Core* core, const ElectLeadersRequest* body) {
-    control::RescueRequest wanted;
+    control::RecoveryRequest wanted;
     if (body->topic_partitions) {
         wanted.partitions.emplace();
         for (const auto& named : *body->topic_partitions) {
@@ -93,15 +92,15 @@ port::Task<ElectLeadersResponse> elect_unclean(node::Core* core, const ElectLead
         response.error_code = reply.error().code;
         co_return response;
     }
-    for (const control::RescueOutcome& outcome : *reply) {
+    for (const control::RecoveryOutcome& outcome : *reply) {
         auto& results = response.replica_election_results;
         if (results.empty() || results.back().topic != outcome.topic) {
             results.emplace_back().topic = outcome.topic;
         }
         auto& answer = results.back().partition_result.emplace_back();
         answer.partition_id = outcome.partition;
-        answer.error_code = outcome.refusal.code;
-        if (answer.error_code != ErrorCode::kNone) answer.error_message = outcome.refusal.message;
+        answer.error_code = outcome.rejection.code;
+        if (answer.error_code != ErrorCode::kNone) answer.error_message = outcome.rejection.message;
     }
     co_return response;
 }
@@ -109,7 +108,7 @@ port::Task<ElectLeadersResponse> elect_unclean(node::Core* core, const ElectLead
 }  // namespace
 
 bool is_unclean_election(const Request& request) {
-    // From version 1 on the type is the first byte.
+    // From version 1 on, the election type is the first byte of the body.
     return request.api->key == static_cast<std::int16_t>(protocol::ApiKey::kElectLeaders) &&
            request.version >= 1 && !request.body.empty() && request.body.front() == kUnclean;
 }
@@ -119,7 +118,7 @@ port::Task<Response> handle_elect_leaders(Request request) {
     const auto body = decode_request<ElectLeadersRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     if (!may_use_cluster(request)) {
-        co_return refuse_all<protocol::ElectLeadersResponse>(
+        co_return reject_all<protocol::ElectLeadersResponse>(
             request, protocol::ErrorCode::kClusterAuthorizationFailed);
     }
     ElectLeadersResponse response;
@@ -131,7 +130,7 @@ port::Task<Response> handle_elect_leaders(Request request) {
         response.error_code = ErrorCode::kInvalidRequest;
         co_return respond(request, response);
     }
-    const node::ViewPtr view = core.view;
+    const node::MetadataPtr view = core.view;
     const std::vector<ElectionTarget> asked = election_targets(*view, *body, response);
     std::vector<control::WantedLeader> wanted;
     for (const ElectionTarget& one : asked) {
@@ -141,7 +140,7 @@ port::Task<Response> handle_elect_leaders(Request request) {
     }
     const Instant deadline = core.ports.clock.now() + milliseconds(std::max(0, body->timeout_ms));
     const std::vector<ErrorCode> codes =
-        co_await control::hand_over_to(core, std::move(wanted), deadline);
+        co_await control::transfer_leaders(core, std::move(wanted), deadline);
     for (std::size_t i = 0; i < asked.size(); ++i) {
         const bool is_named = body->topic_partitions.has_value();
         if (codes[i] == ErrorCode::kElectionNotNeeded && !is_named) continue;

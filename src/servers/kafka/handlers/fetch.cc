@@ -1,5 +1,5 @@
-/// Fetch: reads each partition on the core that owns it, waits for more when there is too little,
-/// and answers with the bytes as they lie.
+/// Fetch: reads each partition on the core that owns it, waits until min_bytes are available, and
+/// returns the batches as stored.
 #include <algorithm>
 #include <list>
 #include <optional>
@@ -9,23 +9,22 @@
 #include <utility>
 #include <vector>
 
-#include "base/assert.h"
-#include "kafka/affinity.h"
+#include "kafka/authorization.h"
 #include "kafka/busy_time.h"
 #include "kafka/client_throttle.h"
+#include "kafka/core_affinity.h"
+#include "kafka/encrypted_values.h"
 #include "kafka/fetch_session.h"
 #include "kafka/gateway.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/isolation.h"
-#include "kafka/handlers/known_epoch.h"
+#include "kafka/handlers/leader_epoch_check.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/partition_leaders.h"
-#include "kafka/authorization.h"
-#include "kafka/encrypted_values.h"
 #include "kafka/topic_traffic.h"
 #include "node/core.h"
 #include "node/errors.h"
-#include "node/fetch_wait.h"
+#include "node/partition_watch.h"
 #include "port/entropy.h"
 #include "port/time_slice.h"
 #include "port/turn.h"
@@ -52,10 +51,10 @@ constexpr std::int16_t kFirstFetchVersionWithLeaderHint = 12;
 constexpr std::int16_t kFirstVersionWithTopicIds = 13;
 constexpr std::int16_t kFirstVersionWithEndpoints = 16;
 
-/// A node that does not answer within this time is no place to read from.
+/// Clients are not redirected to a replica whose node does not respond within this time.
 constexpr Duration kAnswersWithin = milliseconds(100);
 
-/// One partition of a fetch: what is asked, and what was read.
+/// One partition of a fetch: the request and the result.
 struct FetchPart {
     std::list<FetchItem>::iterator item;
     TopicId topic_id;
@@ -66,18 +65,18 @@ struct FetchPart {
     std::int64_t high_watermark = -1;
     std::int64_t last_stable_offset = -1;
     std::int64_t log_start_offset = -1;
-    /// Aborted transactions that may have records in the answer.
+    /// Aborted transactions that may have records in the response.
     std::vector<storage::AbortedTransaction> aborted;
     LeaderHint leader;
-    /// There is nothing to read here, but a new leader does not know that yet.
+    /// There is nothing to read yet, because a new leader does not yet know what is committed.
     bool is_settling = false;
-    /// Where the client is to read instead.
+    /// The preferred read replica, if the client should fetch from another node.
     std::optional<NodeId> nearer;
     std::vector<port::OutPart> records;
     std::size_t records_bytes = 0;
 
     [[nodiscard]] bool is_diverging() const { return diverging.epoch != kNoEpoch; }
-    /// Whether its result ends the wait for more records.
+    /// Whether this partition's result must be sent now, without waiting for min_bytes.
     [[nodiscard]] bool is_urgent() const {
         return error != ErrorCode::kNone || is_diverging() || nearer.has_value();
     }
@@ -86,8 +85,8 @@ struct FetchPart {
         aborted.clear();
         records_bytes = 0;
     }
-    /// Forgets what an earlier pass found.
-    void begin_anew() {
+    /// Clears the result of an earlier pass.
+    void restart_empty() {
         error = ErrorCode::kNone;
         diverging = {};
         nearer.reset();
@@ -102,17 +101,17 @@ struct FetchPart {
     }
 };
 
-/// One pass over the partitions.
+/// The state of one attempt to read all partitions of the fetch.
 struct Pass {
-    /// Taken so far: while the cores read, by the core that does; in the end, by the whole answer.
+    /// The bytes read so far: per core while the cores read, and for the whole response at the end.
     std::size_t bytes = 0;
     std::size_t bytes_max = 0;
     Isolation isolation = Isolation::kUncommitted;
     bool may_read_followers = false;
-    std::string_view rack;  // the client's
+    std::string_view rack;  // the client's rack
     bool must_answer = false;
     const access::Caller* caller = nullptr;
-    /// Runs except during waits, for request_percentage.
+    /// Measures the time spent working rather than waiting, for the request_percentage quota.
     BusyTime* busy = nullptr;
 };
 
@@ -141,8 +140,8 @@ FetchSessionRequest session_request(FetchRequest& body, bool uses_topic_ids) {
     return request;
 }
 
-/// Finds each partition's owner; unknown ones get their error here.
-std::vector<FetchPart> resolve(const Request& request, const node::View& view,
+/// Finds the core that owns each partition, and sets the error of unknown partitions.
+std::vector<FetchPart> resolve(const Request& request, const node::MetadataSnapshot& view,
                                FetchSession& session, bool uses_topic_ids) {
     std::vector<FetchPart> parts;
     parts.reserve(session.items().size());
@@ -164,7 +163,7 @@ std::vector<FetchPart> resolve(const Request& request, const node::View& view,
     return parts;
 }
 
-/// KIP-320: the reader's idea of the leader's epoch, and where its log and ours part.
+/// Checks the client's leader epoch, and detects where its log diverges from this one (KIP-320).
 bool check_epochs(const Partition& partition, FetchPart& part) {
     const FetchItem& item = *part.item;
     part.error = check_known_epoch(item.current_leader_epoch, partition.leader_epoch());
@@ -181,8 +180,8 @@ bool check_epochs(const Partition& partition, FetchPart& part) {
     return !is_diverging;
 }
 
-/// Whether `offset` can be read here at all. Of a follower (KIP-392) only what it has: a client
-/// that heard from it of an offset out of range would begin anew elsewhere.
+/// Whether `offset` can be read from this replica. A follower (KIP-392) never returns
+/// OFFSET_OUT_OF_RANGE, because the client would then reset its offset.
 bool check_range(const Partition& partition, FetchPart& part, Offset offset, Isolation isolation) {
     const partition::Leadership& leadership = partition.leadership();
     const bool is_beyond = offset > partition.log_end_offset();
@@ -192,8 +191,8 @@ bool check_range(const Partition& partition, FetchPart& part, Offset offset, Iso
         return false;
     }
     if (offset < partition.readable_to(isolation)) return true;
-    // A leader that may be deposed by now does not know that there is nothing new, nor does a
-    // follower that hears no leader.
+    // A leader that may have been deposed cannot be sure that there are no new records. Neither can
+    // a follower without a leader.
     const bool is_in_touch = leadership.is_here
                                  ? !leadership.knows_committed || partition.may_serve_reads()
                                  : leadership.leader.has_value();
@@ -201,13 +200,14 @@ bool check_range(const Partition& partition, FetchPart& part, Offset offset, Iso
         part.error = ErrorCode::kNotLeaderOrFollower;
         return false;
     }
-    // A new leader may have been cut off at once, and the client may have read from the next one.
-    // So the request waits until this leader knows what is committed, as at the log's end.
+    // A newly elected leader may already have been replaced, and the client may have read later
+    // offsets from its successor. So do not report OFFSET_OUT_OF_RANGE until this leader knows what
+    // is committed; wait as at the log end.
     if (is_beyond && leadership.knows_committed) part.error = ErrorCode::kOffsetOutOfRange;
     return part.error == ErrorCode::kNone;
 }
 
-/// Puts the values that clients wrote in the place of those that are stored.
+/// Replaces the stored values with the decrypted ones.
 port::Task<void> decrypt(node::Core* owner, FetchPart* part, partition::PartitionPtr partition,
                          const Pass* pass) {
     pass->busy->pause(owner->ports.clock);
@@ -225,7 +225,7 @@ port::Task<void> decrypt(node::Core* owner, FetchPart* part, partition::Partitio
     for (const port::OutPart& piece : part->records) part->records_bytes += port::size_of(piece);
 }
 
-/// On the partition's core. Reads what fits into what is left of the pass.
+/// Runs on the partition's core. Reads as much as the pass's remaining byte limit allows.
 port::Task<void> read_part(node::Core& owner, FetchPart& part, Pass& pass) {
     const partition::PartitionPtr partition =
         owner.shard.find(part.topic_id, PartitionId(part.item->key.partition));
@@ -283,8 +283,8 @@ port::Task<void> read_part(node::Core& owner, FetchPart& part, Pass& pass) {
     pass.bytes += part.records_bytes;
 }
 
-/// The partitions in the order in which they are read: those of `home` first, then each other
-/// core's together, so that a pass visits every core once.
+/// Returns the partitions in read order: those of `home` first, then grouped by core, so that a
+/// pass visits every core once.
 std::vector<FetchPart*> route_through(std::vector<FetchPart>& parts, const node::Core& home) {
     const std::uint32_t count = home.ports.spawn.core_count();
     std::vector<FetchPart*> route;
@@ -297,16 +297,16 @@ std::vector<FetchPart*> route_through(std::vector<FetchPart>& parts, const node:
     return route;
 }
 
-/// Reads every partition. Each core reads as much as if its partitions were alone.
+/// Reads every partition. Each core applies the full byte limit to its own partitions.
 port::Task<Pass> read_all(node::Core& home, std::span<FetchPart* const> route, Pass pass) {
     node::Core* here = &home;
     port::TimeSlice slice;
     for (FetchPart* const part : route) {
-        if (part->topic_id.is_zero()) {  // unknown: its error stays
+        if (part->topic_id.is_zero()) {  // unknown partition: keep its error
             pass.must_answer = true;
             continue;
         }
-        part->begin_anew();
+        part->restart_empty();
         pass.busy->pause(here->ports.clock);
         if (part->owner != here->id()) {
             node::Core* const owner = &home.other(part->owner);
@@ -325,9 +325,10 @@ port::Task<Pass> read_all(node::Core& home, std::span<FetchPart* const> route, P
     co_return pass;
 }
 
-/// Gives the bytes of the answer to the partitions in the order of the request or the session
-/// (KIP-74), whichever cores they lie on. The first that does not fit is read again within what is
-/// left; the others that do not fit wait for the next fetch, where they come before those served.
+/// Divides the response's byte limit among the partitions in request or session order (KIP-74),
+/// regardless of their cores. The first partition that does not fit is read again with the
+/// remaining bytes. Others that do not fit wait for the next fetch, where they precede the ones
+/// served now.
 port::Task<Pass> divide(node::Core& home, std::vector<FetchPart>& parts, Pass pass) {
     pass.bytes = 0;
     bool is_cut = false;
@@ -343,7 +344,7 @@ port::Task<Pass> divide(node::Core& home, std::vector<FetchPart>& parts, Pass pa
         pass.busy->pause(home.ports.clock);
         co_await port::hop(home.ports.spawn, part.owner);
         pass.busy->resume(owner.ports.clock);
-        part.begin_anew();
+        part.restart_empty();
         co_await read_part(owner, part, pass);
         pass.busy->pause(owner.ports.clock);
         co_await port::hop(owner.ports.spawn, home.id());
@@ -352,9 +353,8 @@ port::Task<Pass> divide(node::Core& home, std::vector<FetchPart>& parts, Pass pa
     co_return pass;
 }
 
-/// False when one of the nodes that the client is to read from does not answer. Their heartbeats
-/// tell of a death too late: librdkafka waits up to 30 seconds for a connection to a host that is
-/// gone.
+/// Returns false if a preferred read replica's node does not respond. Heartbeats detect a failure
+/// too late, and librdkafka waits up to 30 seconds to connect to a dead host.
 port::Task<bool> do_nearer_answer(node::Core& core, std::span<const FetchPart> parts,
                                   BusyTime* busy) {
     std::set<NodeId> nodes;
@@ -363,7 +363,7 @@ port::Task<bool> do_nearer_answer(node::Core& core, std::span<const FetchPart> p
     }
     for (const NodeId node : nodes) {
         busy->pause(core.ports.clock);
-        // Any node that lives answers this, and learns nothing from it.
+        // This RPC is only a ping: any live node responds, and it has no effect there.
         const auto answer = co_await core.shared.cluster->at(core.id()).links().call(
             node, replicas::kLeadership, replicas::encode_body(replicas::LeadershipRecord()),
             core.ports.clock.now() + kAnswersWithin);
@@ -397,7 +397,7 @@ FetchResponse::PartitionData partition_answer(const FetchPart& part, Isolation i
     answer.error_code = part.error;
     answer.high_watermark = part.high_watermark;
     answer.last_stable_offset = part.last_stable_offset;
-    // Null, as in Kafka, for readers that see them all.
+    // Null for read_uncommitted consumers, as in Kafka.
     answer.aborted_transactions.reset();
     if (isolation == Isolation::kCommitted) {
         auto& listed = answer.aborted_transactions.emplace();
@@ -415,7 +415,7 @@ FetchResponse::PartitionData partition_answer(const FetchPart& part, Isolation i
     return answer;
 }
 
-/// Puts the records' bytes where the encoder left room for them.
+/// Inserts the record bytes at the positions that the encoder reserved for them.
 Response splice(const std::vector<protocol::Splice>& places, const Buffer& head,
                 std::vector<FetchPart>& parts) {
     Response response;
@@ -464,7 +464,7 @@ Response fetch_response(const Request& request, FetchSession& session,
         data.records =
             protocol::Records::external(part.records_bytes, static_cast<std::uint32_t>(i));
         if (request.version >= kFirstFetchVersionWithLeaderHint && is_about_leader(part.error)) {
-            tell_leader(
+            add_leader_hint(
                 request, *core.view, part.leader, data.current_leader,
                 request.version >= kFirstVersionWithEndpoints ? &body.node_endpoints : nullptr);
         }
@@ -501,11 +501,11 @@ port::Task<Response> handle_fetch(Request request) {
     auto session =
         request.gateway->sessions().begin(std::move(wanted), begin, core.ports.entropy.next());
     if (!session) {
-        FetchResponse refusal;
-        refusal.error_code = session.error();
-        co_return respond(request, refusal);
+        FetchResponse rejection;
+        rejection.error_code = session.error();
+        co_return respond(request, rejection);
     }
-    node::ViewPtr view = core.view;
+    node::MetadataPtr view = core.view;
     std::vector<FetchPart> parts = resolve(request, *view, **session, uses_topic_ids);
     for (const FetchPart& part : parts) request.affinity->visited(part.owner, 1);
     *request.fetch_session_id = (*session)->id();
@@ -529,7 +529,7 @@ port::Task<Response> handle_fetch(Request request) {
                                        .caller = request.caller,
                                        .busy = &busy});
         if (!rack.empty() && !co_await do_nearer_answer(core, parts, &busy)) {
-            rack = {};  // Then this node serves the client itself.
+            rack = {};  // The preferred replica is down, so serve the client from this node.
             continue;
         }
         pass = co_await divide(core, parts, pass);

@@ -1,13 +1,12 @@
-/// FindCoordinator: whoever leads the partition that the records of a group or of a transactional
-/// id lie in.
+/// FindCoordinator: returns the leader of the partition that stores a group or a transactional id.
 #include "protocol/messages/find_coordinator.h"
 #include "coordinators/groups.h"
 #include "coordinators/partition_of.h"
 #include "coordinators/transactions.h"
+#include "kafka/authorization.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/partition_leaders.h"
-#include "kafka/authorization.h"
 #include "kafka/transactional_id.h"
 #include "node/core.h"
 
@@ -18,7 +17,7 @@ namespace {
 using protocol::ErrorCode;
 using protocol::FindCoordinatorResponse;
 
-// KIP-98 and KIP-932.
+// The key types of FindCoordinator (KIP-98, KIP-932).
 constexpr std::int8_t kGroupKey = 0;
 constexpr std::int8_t kTransactionKey = 1;
 constexpr std::int16_t kFirstFindCoordinatorBatchVersion = 4;
@@ -30,25 +29,24 @@ struct Place {
     NodeAddress address = {};
 };
 
-/// Makes the topic whose partitions' leaders coordinate keys of this type. Why none has a
-/// coordinator, or kNone.
+/// Creates the internal topic whose partition leaders coordinate keys of this type. Returns kNone,
+/// or the error that applies to all keys.
 port::Task<Place> ensure_topic(node::Core* core, std::int8_t key_type) {
     if (key_type == kGroupKey) {
         const ErrorCode code = co_await coordinators::ensure_offsets_topic(*core);
         if (code == ErrorCode::kNone) co_return Place{};
-        co_return Place{code, "The groups' topic cannot be made."};
+        co_return Place{code, "The consumer offsets topic cannot be created."};
     }
     if (key_type == kTransactionKey) {
         const ErrorCode code = co_await coordinators::ensure_transactions_topic(*core);
         if (code == ErrorCode::kNone) co_return Place{};
         if (code == ErrorCode::kUnsupportedVersion) {
-            co_return Place{code, "Some nodes of the cluster do not know transactions yet."};
+            co_return Place{code, "Some nodes of the cluster do not support transactions yet."};
         }
-        co_return Place{code, "The transactions' topic cannot be made."};
+        co_return Place{code, "The transaction state topic cannot be created."};
     }
     co_return Place{ErrorCode::kInvalidRequest,
-                    "This node has coordinators of groups (key type 0) and transactions (1), not "
-                    "of key type " +
+                    "Only group (0) and transaction (1) coordinators are supported, not key type " +
                         std::to_string(key_type) + "."};
 }
 
@@ -63,13 +61,14 @@ Place check_key(const Request& request, std::int8_t key_type, const std::string&
     if (!may_use_group(request, key)) {
         return {ErrorCode::kGroupAuthorizationFailed, "Group authorization failed."};
     }
-    if (key.empty()) return {ErrorCode::kInvalidGroupId, "A group's id cannot be empty."};
+    if (key.empty()) return {ErrorCode::kInvalidGroupId, "The group id must not be empty."};
     return {};
 }
 
-/// Where the key's coordinator is.
-Place find_place(const Request& request, const node::View& view, const node::TopicView* topic,
-                 const PartitionLeaders& leaders, const std::string& key) {
+/// Returns the node and address of the key's coordinator.
+Place find_place(const Request& request, const node::MetadataSnapshot& view,
+                 const node::TopicView* topic, const PartitionLeaders& leaders,
+                 const std::string& key) {
     NodeId leader{-1};
     if (request.core->shared.cluster == nullptr) {
         leader = request.core->config.node_id;
@@ -81,7 +80,7 @@ Place find_place(const Request& request, const node::View& view, const node::Top
     const auto node = view.state().nodes().find(leader);
     if (node == view.state().nodes().end()) {
         return {.code = ErrorCode::kCoordinatorNotAvailable,
-                .message = "The partition with the coordinator's records has no leader now."};
+                .message = "The coordinator's partition currently has no leader."};
     }
     return {.node = node->first, .address = address_for(request, node->first, node->second)};
 }
@@ -95,13 +94,13 @@ port::Task<Response> handle_find_coordinator(Request request) {
     const Place common = co_await ensure_topic(&core, body->key_type);
     const bool is_batch = request.version >= kFirstFindCoordinatorBatchVersion;
     if (!is_batch) body->coordinator_keys.push_back(std::move(body->key));
-    const node::ViewPtr view = core.view;
+    const node::MetadataPtr view = core.view;
     const node::TopicView* const topic =
         view->find(body->key_type == kGroupKey ? coordinators::kOffsetsTopicName
                                                : coordinators::kTransactionsTopicName);
     std::vector<const node::TopicView*> topics;
     if (topic != nullptr) topics.push_back(topic);
-    const PartitionLeaders leaders = co_await see_leaders(core, view, std::move(topics));
+    const PartitionLeaders leaders = co_await get_leaders(core, view, std::move(topics));
     FindCoordinatorResponse response;
     for (std::string& key : body->coordinator_keys) {
         Place place = check_key(request, body->key_type, key, common);
@@ -117,7 +116,7 @@ port::Task<Response> handle_find_coordinator(Request request) {
     if (!is_batch) {
         FindCoordinatorResponse::Coordinator& found = response.coordinators.at(0);
         response.error_code = found.error_code;
-        // Kafka says so in these versions, and clients' tests compare it.
+        // Kafka returns the message "NONE" in these versions, and client test suites check for it.
         response.error_message = found.error_code == ErrorCode::kNone
                                      ? std::string("NONE")
                                      : std::move(found.error_message);

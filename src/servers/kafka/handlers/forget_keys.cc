@@ -1,4 +1,4 @@
-/// ForgetKeys: destroys the keys by which the values of record keys are encrypted.
+/// ForgetKeys: destroys the encryption keys that protect the values of the given record keys.
 #include "protocol/messages/forget_keys.h"
 
 #include <algorithm>
@@ -9,9 +9,9 @@
 #include "base/result.h"
 #include "base/sorted.h"
 #include "control/remote_append.h"
+#include "kafka/authorization.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
-#include "kafka/authorization.h"
 #include "keyrings/keyrings.h"
 #include "node/core.h"
 #include "node/cross_core.h"
@@ -27,30 +27,30 @@ using protocol::ErrorCode;
 using protocol::ForgetKeysRequest;
 using protocol::ForgetKeysResponse;
 
-/// The reason in words why the request cannot be done; empty if it can.
+/// Returns the reason why the request is invalid, or an empty string if it is valid.
 std::string fault_of(const node::TopicView& topic, const ForgetKeysRequest& asked) {
     if (!topic.config.encrypts_values) {
-        return "The topic's values are not encrypted: that takes encryption=per-key when it is "
-               "made.";
+        return "The topic's values are not encrypted: it was not created with encryption=per-key.";
     }
-    // The source would go on to encrypt with a key that is destroyed here.
+    // The source cluster would keep encrypting with a key that is destroyed here.
     if (topic.config.is_copy) {
-        return "The topic is a copy: forget the keys at its source, and the mirror forgets them "
-               "here.";
+        return "The topic is a mirror: forget the keys in the source cluster, and the mirror "
+               "follows.";
     }
     std::size_t size = 0;
     for (const auto& one : asked.keys) size += one.key.size();
-    // The deletions of all keys of a request are one batch.
+    // The tombstones for all keys of a request must fit in one batch.
     const std::size_t count = asked.keys.size();
-    if (count == 0 || count > protocol::kForgetKeysMost || size > protocol::kForgetBytesMost) {
-        return "A request names 1 to " + std::to_string(protocol::kForgetKeysMost) + " keys, of " +
-               std::to_string(protocol::kForgetBytesMost) + " bytes together at most.";
+    if (count == 0 || count > protocol::kForgetKeysMax || size > protocol::kForgetBytesMax) {
+        return "A request must name 1 to " + std::to_string(protocol::kForgetKeysMax) +
+               " keys, with at most " + std::to_string(protocol::kForgetBytesMax) +
+               " bytes in total.";
     }
     return {};
 }
 
-/// A record without a value for each key, so that readers who keep the newest value of each hear of
-/// it, and compaction removes what nobody can read any more.
+/// Writes a tombstone for each key, so that consumers that keep the latest value see the deletion,
+/// and compaction removes the unreadable records.
 port::Task<ErrorCode> write_deletions(node::Core* core, const node::TopicView* topic,
                                       std::vector<std::string> keys, Instant deadline) {
     record::BatchBuilder builder({});
@@ -81,8 +81,7 @@ port::Task<ForgetKeysResponse> forget(node::Core* core, const node::TopicView* t
     response.error_code = co_await write_deletions(core, topic, std::move(keys), deadline);
     if (response.error_code != ErrorCode::kNone) {
         response.error_message =
-            "The values are forgotten, but not every partition took the record that deletes the "
-            "key.";
+            "The values are forgotten, but the tombstones could not be written to every partition.";
     }
     co_return response;
 }
@@ -93,7 +92,7 @@ port::Task<Response> handle_forget_keys(Request request) {
     node::Core& core = *request.core;
     const auto body = decode_request<ForgetKeysRequest>(request);
     if (!body) co_return undecodable(request, body.error());
-    const node::ViewPtr view = core.view;
+    const node::MetadataPtr view = core.view;
     ForgetKeysResponse response;
     const NamedTopic named = find_topic(request, *view, body->topic);
     response.error_code = named.error;
@@ -105,8 +104,8 @@ port::Task<Response> handle_forget_keys(Request request) {
     }
     std::vector<std::string> keys;
     for (const auto& one : body->keys) keys.emplace_back(as_text(one.key));
-    // To forget a key twice costs memory for nothing.
-    sort_without_repeats(keys);
+    // Duplicate keys would only waste memory.
+    sort_unique(keys);
     const Duration patience =
         std::min(milliseconds(std::max(body->timeout_ms, 0)), kRequestTimeoutMax);
     response =

@@ -6,11 +6,11 @@
 #include <vector>
 
 #include "coordinators/groups.h"
-#include "kafka/handlers/distinct.h"
+#include "kafka/authorization.h"
+#include "kafka/group_routing.h"
+#include "kafka/handlers/duplicates.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
-#include "kafka/group_routing.h"
-#include "kafka/authorization.h"
 #include "node/core.h"
 #include "port/spawn.h"
 #include "port/time_slice.h"
@@ -28,7 +28,7 @@ using protocol::ErrorCode;
 
 constexpr std::int16_t kFirstVersionWithGroupIdNotFound = 6;
 
-/// The buffers that the views of several replies point into.
+/// The buffers that several coordinator replies point into.
 using Backing = std::vector<std::vector<Buffer>>;
 
 }  // namespace
@@ -42,7 +42,7 @@ port::Task<Response> handle_describe_groups(Request request) {
     Backing backing;
     for (const std::string& group_id : body->groups) {
         co_await share_loop(&request);
-        coordinators::GroupAnswer reply = co_await ask_about_group(
+        coordinators::GroupResult reply = co_await route_group_request(
             request, group_id, coordination::Describe{.group_id = group_id});
         Described group;
         if (reply) {
@@ -52,7 +52,7 @@ port::Task<Response> handle_describe_groups(Request request) {
             group.group_id = group_id;
             group.error_code = reply.error();
         }
-        // Before KIP-1043 a group that is not there was a dead one.
+        // Before KIP-1043, a missing group was reported as Dead, without an error.
         if (request.version < kFirstVersionWithGroupIdNotFound) {
             if (group.error_code == ErrorCode::kGroupIdNotFound) {
                 group.error_code = ErrorCode::kNone;
@@ -72,7 +72,7 @@ namespace {
 
 using DescribedConsumers = protocol::ConsumerGroupDescribeResponse::DescribedGroup;
 
-/// Whether the client may hear of all topics that members have or are to have.
+/// Whether the client may describe all topics in the members' current and target assignments.
 bool may_hear_of(const Request& request, const DescribedConsumers& group) {
     const auto is_known = [&](const auto& topic) {
         return may(request, access::Operation::kDescribe, access::ResourceType::kTopic,
@@ -94,7 +94,7 @@ port::Task<Response> handle_consumer_group_describe(Request request) {
     protocol::ConsumerGroupDescribeResponse response;
     for (const std::string& group_id : body->group_ids) {
         co_await share_loop(&request);
-        coordinators::GroupAnswer reply = co_await ask_about_group(
+        coordinators::GroupResult reply = co_await route_group_request(
             request, group_id, coordination::ConsumerDescribe{.group_id = group_id});
         Described group;
         if (reply) {
@@ -131,7 +131,7 @@ port::Task<Response> handle_list_groups(Request request) {
         auto& groups = owner->part<coordinators::Groups>();
         for (const PartitionId partition : groups.partitions()) {
             co_await slice.yield_if_due(owner->ports);
-            const coordinators::GroupAnswer reply =
+            const coordinators::GroupResult reply =
                 co_await groups.ask(partition, coordination::List{.request = *body});
             if (!reply) {
                 response.error_code = reply.error();
@@ -155,8 +155,8 @@ port::Task<Response> handle_delete_groups(Request request) {
     protocol::DeleteGroupsResponse response;
     for (const std::string& group_id : body->groups_names) {
         co_await share_loop(&request);
-        const coordinators::GroupAnswer reply =
-            co_await ask_about_group(request, group_id, coordination::Delete{.group_id = group_id});
+        const coordinators::GroupResult reply = co_await route_group_request(
+            request, group_id, coordination::Delete{.group_id = group_id});
         if (reply) {
             response.results.push_back(std::get<Result>(reply->message));
         } else {
@@ -168,7 +168,8 @@ port::Task<Response> handle_delete_groups(Request request) {
 
 namespace {
 
-/// Takes the topics out of `body` that the client may not read, and answers for them.
+/// Removes the topics that the client may not read from `body`, and adds their errors to
+/// `response`.
 void take_denied_deletions(const Request& request, protocol::OffsetDeleteRequest& body,
                            protocol::OffsetDeleteResponse& response) {
     std::erase_if(body.topics, [&](const auto& topic) {
@@ -190,9 +191,9 @@ port::Task<Response> handle_offset_delete(Request request) {
     if (!body) co_return undecodable(request, body.error());
     protocol::OffsetDeleteResponse response;
     take_denied_deletions(request, *body, response);
-    coordinators::GroupAnswer reply = co_await ask_about_group(
+    coordinators::GroupResult reply = co_await route_group_request(
         request, body->group_id, coordination::DeleteOffsets{.request = *body});
-    if (!reply) co_return refuse_all<protocol::OffsetDeleteResponse>(request, reply.error());
+    if (!reply) co_return reject_all<protocol::OffsetDeleteResponse>(request, reply.error());
     auto& deleted = std::get<protocol::OffsetDeleteResponse>(reply->message);
     std::ranges::move(response.topics, std::back_inserter(deleted.topics));
     co_return respond(request, deleted);

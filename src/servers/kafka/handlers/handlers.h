@@ -48,7 +48,7 @@ port::Task<Response> handle_consumer_group_describe(Request request);
 port::Task<Response> handle_alter_partition_reassignments(Request request);
 port::Task<Response> handle_list_partition_reassignments(Request request);
 port::Task<Response> handle_elect_leaders(Request request);
-/// True for an ElectLeaders that only the controller can answer.
+/// True for an unclean ElectLeaders request, which only the controller can handle.
 [[nodiscard]] bool is_unclean_election(const Request& request);
 port::Task<Response> handle_rescue_partitions(Request request);
 port::Task<Response> handle_unregister_broker(Request request);

@@ -6,10 +6,10 @@
 
 #include "control/producer_ids.h"
 #include "coordinators/transactions.h"
+#include "kafka/authorization.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/handlers/transaction_errors.h"
-#include "kafka/authorization.h"
 #include "kafka/transactional_id.h"
 #include "node/core.h"
 
@@ -53,7 +53,7 @@ port::Task<transaction::Outcome> start_transactional(const Request* request,
     if (has_id != has_epoch) co_return transaction::Outcome{ErrorCode::kInvalidRequest};
     const ErrorCode served = co_await coordinators::ensure_transactions_topic(*request->core);
     if (served != ErrorCode::kNone) co_return transaction::Outcome{served};
-    const coordinators::TransactionAnswer answer = co_await coordinators::ask_transaction(
+    const coordinators::TransactionResult answer = co_await coordinators::call_transaction(
         request->core, id,
         transaction::Start{.transactional_id = id,
                            .timeout_ms = body->transaction_timeout_ms,
@@ -73,7 +73,7 @@ port::Task<Response> handle_init_producer_id(Request request) {
     } else {
         outcome = co_await start_plain(&request);
     }
-    outcome.error = known_to_client(outcome.error, request.version >= kFirstInitVersionWithFenced);
+    outcome.error = compatible_error(outcome.error, request.version >= kFirstInitVersionWithFenced);
     InitProducerIdResponse response;
     response.producer_epoch = -1;
     answer_with(response, outcome);

@@ -7,7 +7,7 @@
 
 namespace dlog::kafka {
 
-/// Kafka, too, takes any other level for read_uncommitted.
+/// As in Kafka, any other level means read_uncommitted.
 [[nodiscard]] constexpr partition::Isolation isolation_of(std::int8_t level) {
     constexpr std::int8_t kReadCommitted = 1;
     return level == kReadCommitted ? partition::Isolation::kCommitted

@@ -1,13 +1,13 @@
-/// ListConfigResources: what DescribeConfigs can be asked about (KIP-1142).
+/// ListConfigResources: lists the resources that DescribeConfigs accepts (KIP-1142).
 #include "protocol/messages/list_config_resources.h"
 
 #include <algorithm>
 #include <string>
 #include <vector>
 
+#include "kafka/authorization.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
-#include "kafka/authorization.h"
 #include "metadata/alter_configs.h"
 #include "node/core.h"
 
@@ -21,11 +21,11 @@ constexpr std::int8_t kBrokers = 4;
 constexpr std::int8_t kBrokerLoggers = 8;
 constexpr std::int8_t kClientMetrics = 16;
 constexpr std::int8_t kGroups = 32;
-/// Ours. Kafka's clients do not know it, so it is told to whoever names it only.
+/// A DLog extension. Kafka clients do not know this type, so it is listed only on explicit request.
 constexpr auto kRoles = static_cast<std::int8_t>(metadata::ConfigResource::kRole);
 constexpr std::int8_t kKnownTypes[] = {kTopics,        kBrokers, kBrokerLoggers,
                                        kClientMetrics, kGroups,  kRoles};
-/// The first that names types; version 0 asks about client metrics.
+/// The first version with resource types. Version 0 lists only client metrics resources.
 constexpr std::int16_t kFirstTypedVersion = 1;
 
 }  // namespace
@@ -35,7 +35,7 @@ port::Task<Response> handle_list_config_resources(Request request) {
     const auto body = decode_request<protocol::ListConfigResourcesRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     if (!may_use_cluster(request)) {
-        co_return refuse_all<protocol::ListConfigResourcesResponse>(
+        co_return reject_all<protocol::ListConfigResourcesResponse>(
             request, protocol::ErrorCode::kClusterAuthorizationFailed);
     }
     const std::vector<std::int8_t>& types = body->resource_types;

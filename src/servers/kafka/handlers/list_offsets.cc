@@ -1,4 +1,4 @@
-/// ListOffsets: the first, the last, the newest, or the one for a time.
+/// ListOffsets: the earliest or latest offset, or the offset for a given or the maximum timestamp.
 #include <map>
 #include <string_view>
 #include <utility>
@@ -7,8 +7,8 @@
 #include "kafka/compute_pool.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/isolation.h"
-#include "kafka/handlers/known_epoch.h"
-#include "kafka/handlers/owners.h"
+#include "kafka/handlers/leader_epoch_check.h"
+#include "kafka/handlers/partition_routing.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/partition_leaders.h"
 #include "node/core.h"
@@ -24,9 +24,9 @@ using protocol::ErrorCode;
 using protocol::ListOffsetsRequest;
 using protocol::ListOffsetsResponse;
 using OffsetsResult = ListOffsetsResponse::ListOffsetsPartitionResponse;
-using OffsetsPart = AskedPartition<ListOffsetsRequest::ListOffsetsPartition, OffsetsResult>;
+using OffsetsPart = RequestedPartition<ListOffsetsRequest::ListOffsetsPartition, OffsetsResult>;
 
-// The meaning of a timestamp below 0.
+// The special negative timestamps.
 constexpr std::int64_t kLatest = -1;
 constexpr std::int64_t kEarliest = -2;
 constexpr std::int64_t kMaxTimestamp = -3;           // KIP-734, version 7
@@ -51,7 +51,7 @@ std::int16_t first_version_of(std::int64_t timestamp) {
     }
 }
 
-/// On the partition's core.
+/// Runs on the partition's core.
 void find_end_of_replica(const node::Core& owner, const OffsetsPart& part) {
     OffsetsResult& answer = *part.answer;
     const partition::PartitionPtr partition =
@@ -64,7 +64,7 @@ void find_end_of_replica(const node::Core& owner, const OffsetsPart& part) {
     answer.leader_epoch = partition->leader_epoch().value;
 }
 
-/// On the partition's core.
+/// Runs on the partition's core.
 port::Task<void> find_offset(node::Core* owner, OffsetsPart* part,
                              const ListOffsetsRequest* request, const access::Caller* caller) {
     const std::int64_t timestamp = part->asked->timestamp;
@@ -97,7 +97,7 @@ port::Task<void> find_offset(node::Core* owner, OffsetsPart* part,
             break;
         case kLatestTiered:
         case kEarliestPendingUpload:
-            break;  // nothing is tiered here: no such offset
+            break;  // no tiered storage, so no such offset
         case kMaxTimestamp:
             found = co_await partition->offset_of_max_timestamp(offload_for(*owner, *caller));
             break;
@@ -110,7 +110,7 @@ port::Task<void> find_offset(node::Core* owner, OffsetsPart* part,
         answer.error_code = node::error_code_of(found.error());
         co_return;
     }
-    // As in Kafka a record counts that the client could fetch, even one of an aborted transaction.
+    // As in Kafka, only records that the client could fetch match, including aborted ones.
     const bool is_found_by_time = timestamp >= 0 || timestamp == kMaxTimestamp;
     if (is_found_by_time && found->offset >= partition->readable_to(isolation)) co_return;
     answer.offset = found->offset.value;
@@ -125,7 +125,7 @@ port::Task<Response> handle_list_offsets(Request request) {
     const auto body = decode_request<ListOffsetsRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     ListOffsetsResponse response;
-    // Where a partition is named several times, Kafka refuses each of them.
+    // Kafka rejects every occurrence of a partition that is named more than once.
     std::map<std::pair<std::string_view, std::int32_t>, int> times_named;
     for (const auto& topic : body->topics) {
         for (const auto& asked : topic.partitions) {

@@ -1,10 +1,10 @@
-/// ListRanges: what a reader of committed records finds, and which transactions it sees.
+/// ListRanges: the offset ranges and transactions that are visible to a read_committed reader.
 #include <algorithm>
 #include <vector>
 
 #include "kafka/handlers/column_files.h"
 #include "kafka/handlers/handlers.h"
-#include "kafka/handlers/owners.h"
+#include "kafka/handlers/partition_routing.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/partition_leaders.h"
 #include "node/core.h"
@@ -15,15 +15,14 @@ namespace dlog::kafka {
 
 namespace {
 
-using protocol::ErrorCode;
 using protocol::ListRangesRequest;
 using protocol::ListRangesResponse;
 using RangesResult = ListRangesResponse::RangesPartitionResponse;
-using RangesPart = AskedPartition<ListRangesRequest::RangesPartition, RangesResult>;
+using RangesPart = RequestedPartition<ListRangesRequest::RangesPartition, RangesResult>;
 
-/// Finds the transactions that a range up to `end` has not seen, and the last ones that it has seen
-/// of the producers in `asked`, which is sorted. An end marker gives its producer the next epoch
-/// (KIP-890).
+/// Finds the transactions that a read_committed reader of the offsets up to `end` does not see.
+/// Also finds the last visible transaction of each producer in `asked`, which is sorted. A commit
+/// or abort marker bumps its producer's epoch (KIP-890).
 void compare(const std::vector<partition::ProducerStatus>& producers, Offset end,
              const std::vector<std::int64_t>& asked, RangesResult& answer) {
     for (const partition::ProducerStatus& producer : producers) {
@@ -42,7 +41,7 @@ void compare(const std::vector<partition::ProducerStatus>& producers, Offset end
     }
 }
 
-/// On the partition's core. `producers` are those that the request names, sorted.
+/// Runs on the partition's core. `producers` holds the request's producer ids, sorted.
 port::Task<void> find_range(node::Core* owner, RangesPart* part,
                             const std::vector<std::int64_t>* producers) {
     RangesResult& answer = *part->answer;
@@ -60,7 +59,8 @@ port::Task<void> find_range(node::Core* owner, RangesPart* part,
     answer.record_count = range.record_count.value_or(-1);
     answer.is_plain = !partition->has_transactions();
     answer.epoch = range.epoch.value;
-    // An epoch of which the log has nothing ends where the one before it does.
+    // For an epoch without records in the log, `end_of_epoch` returns the end of the previous
+    // epoch.
     const LeaderEpoch epoch{part->asked->epoch};
     const auto ended = partition->end_of_epoch(epoch);
     if (ended && ended->epoch == epoch) answer.epoch_end = ended->end_offset.value;

@@ -1,16 +1,15 @@
-/// Metadata: nodes, topics and leaders; topics that are asked for and missing are made when the
-/// settings say so.
+/// Metadata: nodes, topics and leaders. Missing topics are created if auto-creation is enabled.
 #include <optional>
 #include <set>
 #include <utility>
 #include <vector>
 
 #include "control/controller_calls.h"
-#include "kafka/handlers/distinct.h"
+#include "kafka/authorization.h"
+#include "kafka/handlers/duplicates.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/partition_leaders.h"
-#include "kafka/authorization.h"
 #include "metadata/topic_name.h"
 #include "node/core.h"
 #include "protocol/messages/metadata.h"
@@ -54,7 +53,7 @@ MetadataResponse::MetadataResponseTopic unknown(const Request& request,
     return answer;
 }
 
-MetadataResponse cluster_answer(const Request& request, const node::View& view,
+MetadataResponse cluster_answer(const Request& request, const node::MetadataSnapshot& view,
                                 const PartitionLeaders& leaders, const MetadataRequest& body) {
     const node::Core& core = *request.core;
     MetadataResponse answer;
@@ -66,8 +65,8 @@ MetadataResponse cluster_answer(const Request& request, const node::View& view,
                                   .port = address.port,
                                   .rack = rack_of(node)});
     }
-    answer.cluster_id = core.shared.folder.meta.cluster_id;
-    // Any node passes on what is for the controller.
+    answer.cluster_id = core.shared.dir.meta.cluster_id;
+    // Any node can be named as the controller, because it forwards controller requests.
     const NodeId self = core.config.node_id;
     answer.controller_id = leaders.is_listed(self) ? self.value : -1;
     if (body.include_cluster_authorized_operations) {
@@ -86,15 +85,15 @@ std::pair<TopicId, std::optional<std::string>> key_of(
     return {TopicId(), asked.name};
 }
 
-NamedTopic find_asked(const Request& request, const node::View& view,
+NamedTopic find_asked(const Request& request, const node::MetadataSnapshot& view,
                       const MetadataRequest::MetadataRequestTopic& asked) {
     if (!asked.topic_id.is_zero()) return find_topic(request, view, asked.topic_id);
     return asked.name ? find_topic(request, view, *asked.name)
                       : NamedTopic{.error = ErrorCode::kInvalidRequest};
 }
 
-/// One for each topic that the answer will have, in its order.
-std::vector<NamedTopic> topics_of(const Request& request, const node::View& view,
+/// Returns one entry per topic of the response, in response order.
+std::vector<NamedTopic> topics_of(const Request& request, const node::MetadataSnapshot& view,
                                   const MetadataRequest& body, bool is_for_all) {
     std::vector<NamedTopic> topics;
     if (is_for_all) {
@@ -111,18 +110,18 @@ bool wants_all(const Request& request, const MetadataRequest& body) {
     return !body.topics || (request.version == 0 && body.topics->empty());
 }
 
-/// Makes the topics that are asked for by name and not there. Their refusals, by name.
+/// Auto-creates the named topics. Returns the errors by topic name.
 port::Task<std::map<std::string, ErrorCode>> create_missing(node::Core& core,
                                                             std::vector<std::string> names) {
     metadata::CreateTopics creation;
     for (std::string& name : names) creation.topics.push_back({.name = std::move(name)});
-    std::map<std::string, ErrorCode> refusals;
+    std::map<std::string, ErrorCode> rejections;
     const auto reply = co_await control::make_topics(core, std::move(creation));
     for (const auto& [name, outcome] : reply) {
         if (outcome || outcome.error().code == ErrorCode::kTopicAlreadyExists) continue;
-        refusals.emplace(name, outcome.error().code);
+        rejections.emplace(name, outcome.error().code);
     }
-    co_return refusals;
+    co_return rejections;
 }
 
 bool may_create(const Request& request, const std::string& name) {
@@ -132,14 +131,14 @@ bool may_create(const Request& request, const std::string& name) {
            may(request, Operation::kCreate, ResourceType::kTopic, name);
 }
 
-/// The topics that are to be created for the client; the refused ones are put into `refusals`.
+/// Returns the topics to auto-create. Topics that the client may not create go into `rejections`.
 std::vector<std::string> missing_names(const Request& request, const MetadataRequest& body,
-                                       std::map<std::string, ErrorCode>& refusals) {
+                                       std::map<std::string, ErrorCode>& rejections) {
     const node::Core& core = *request.core;
     std::set<std::string> names;
     if (!core.config.auto_create_topics || !body.allow_auto_topic_creation) return {};
     for (const auto& asked : *body.topics) {
-        // The answer notes what is refused.
+        // Denials are audited later, when the response is built.
         const bool is_missing = asked.topic_id.is_zero() && asked.name &&
                                 is_topic_listed(request, *asked.name) &&
                                 core.view->find(*asked.name) == nullptr;
@@ -149,7 +148,7 @@ std::vector<std::string> missing_names(const Request& request, const MetadataReq
         if (may_create(request, *asked.name)) {
             names.insert(*asked.name);
         } else {
-            refusals.emplace(*asked.name, ErrorCode::kTopicAuthorizationFailed);
+            rejections.emplace(*asked.name, ErrorCode::kTopicAuthorizationFailed);
         }
     }
     return {names.begin(), names.end()};
@@ -164,20 +163,21 @@ port::Task<Response> handle_metadata(Request request) {
     const bool with_operations = body->include_topic_authorized_operations;
     const bool is_for_all = wants_all(request, *body);
     if (!is_for_all) keep_distinct(*body->topics, &key_of);
-    std::map<std::string, ErrorCode> refusals;
+    std::map<std::string, ErrorCode> rejections;
     if (!is_for_all) {
-        std::vector<std::string> missing = missing_names(request, *body, refusals);
+        std::vector<std::string> missing = missing_names(request, *body, rejections);
         if (!missing.empty()) {
-            // Metadata has no error for this quota, so the client waits afterwards (KIP-599).
+            // Metadata has no error code for this quota, so the client is throttled afterwards
+            // (KIP-599).
             const auto partitions = static_cast<std::size_t>(core.config.num_partitions);
             (void)admit_mutations(request, missing.size() * partitions, false);
-            refusals.merge(co_await create_missing(core, std::move(missing)));
+            rejections.merge(co_await create_missing(core, std::move(missing)));
         }
     }
     co_await share_loop(&request);
-    const node::ViewPtr view = core.view;
+    const node::MetadataPtr view = core.view;
     const std::vector<NamedTopic> topics = topics_of(request, *view, *body, is_for_all);
-    const PartitionLeaders leaders = co_await see_leaders(core, view, found_among(topics));
+    const PartitionLeaders leaders = co_await get_leaders(core, view, found_among(topics));
     MetadataResponse answer = cluster_answer(request, *view, leaders, *body);
     for (std::size_t i = 0; i < topics.size(); ++i) {
         co_await share_loop(&request);
@@ -189,9 +189,9 @@ port::Task<Response> handle_metadata(Request request) {
         const auto& asked = (*body->topics)[i];
         ErrorCode code = topics[i].error;
         if (code == ErrorCode::kUnknownTopicOrPartition) {
-            const auto refusal = refusals.find(*asked.name);
-            if (refusal != refusals.end()) {
-                code = refusal->second;
+            const auto rejection = rejections.find(*asked.name);
+            if (rejection != rejections.end()) {
+                code = rejection->second;
             } else if (!metadata::check_topic_name(*asked.name)) {
                 code = ErrorCode::kInvalidTopicException;
             }

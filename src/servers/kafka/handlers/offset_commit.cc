@@ -1,14 +1,14 @@
 /// OffsetCommit, and TxnOffsetCommit, which commits offsets in a transaction (KIP-447). Unknown
-/// topics are refused here, the group decides on the others.
+/// topics are rejected here; the group coordinator handles the others.
 #include <utility>
 #include <vector>
 
 #include "base/assert.h"
 #include "coordinators/groups.h"
+#include "kafka/authorization.h"
+#include "kafka/group_routing.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
-#include "kafka/group_routing.h"
-#include "kafka/authorization.h"
 #include "kafka/transactional_id.h"
 #include "node/core.h"
 #include "protocol/messages/offset_commit.h"
@@ -26,17 +26,17 @@ constexpr std::int16_t kFirstCommitVersionWithIds = 10;
 constexpr std::int16_t kFirstTransactionalVersionWithIds = 6;
 /// From this version on clients know TRANSACTION_ABORTABLE (KIP-890).
 constexpr std::int16_t kFirstCommitVersionWithAbortable = 4;
-/// From this version on the coordinator learns of the group by the commit itself (KIP-890).
+/// From this version on, the commit implicitly adds the group to the transaction (KIP-890).
 constexpr std::int16_t kFirstCommitVersionThatAdds = 5;
 
-/// A request with the topics and partitions that exist, and every answer that is settled already.
+/// A request reduced to its valid partitions, and a response with the errors of the others.
 struct Sorted {
     OffsetCommitRequest known;
     OffsetCommitResponse response;
 };
 
 Sorted sort_out(const Request& request, const OffsetCommitRequest& body, bool is_by_id) {
-    const node::View& view = *request.core->view;
+    const node::MetadataSnapshot& view = *request.core->view;
     Sorted sorted;
     sorted.known.group_id = body.group_id;
     sorted.known.generation_id_or_member_epoch = body.generation_id_or_member_epoch;
@@ -65,7 +65,7 @@ Sorted sort_out(const Request& request, const OffsetCommitRequest& body, bool is
     return sorted;
 }
 
-/// Gives the answers that are still open, in their order, the group's.
+/// Copies the coordinator's results, in order, to the partitions that have no error yet.
 void merge(OffsetCommitResponse& response, const OffsetCommitResponse& from_group) {
     std::vector<ErrorCode> codes;
     for (const auto& topic : from_group.topics) {
@@ -82,7 +82,7 @@ void merge(OffsetCommitResponse& response, const OffsetCommitResponse& from_grou
     DLOG_ASSERT(next == codes.size(), next, codes.size());
 }
 
-/// Every answer that is still open, or every one.
+/// Sets `code` on the partitions that have no error yet, or on all if `is_for_all`.
 void reject_commit(OffsetCommitResponse& response, ErrorCode code, bool is_for_all = false) {
     for (auto& topic : response.topics) {
         for (auto& partition : topic.partitions) {
@@ -101,9 +101,9 @@ port::Task<Response> handle_offset_commit(Request request) {
         reject_commit(sorted.response, ErrorCode::kGroupAuthorizationFailed, true);
         co_return respond(request, sorted.response);
     }
-    // A request without topics asks whether the member is one: the group answers that too.
+    // A request without topics only checks membership, so it also goes to the coordinator.
     if (!sorted.known.topics.empty() || body->topics.empty()) {
-        const coordinators::GroupAnswer reply = co_await ask_own_group(
+        const coordinators::GroupResult reply = co_await route_member_request(
             request, body->group_id,
             coordination::Commit{.request = sorted.known, .version = request.version});
         if (reply) {
@@ -141,12 +141,12 @@ OffsetCommitRequest without_transaction(const TxnOffsetCommitRequest& body) {
 }
 
 ErrorCode transactional(ErrorCode code, std::int16_t version) {
-    // Transactional clients do not know of members' epochs.
+    // Transactional clients do not support member epochs.
     if (code == ErrorCode::kStaleMemberEpoch) return ErrorCode::kIllegalGeneration;
     if (code == ErrorCode::kTransactionAbortable && version < kFirstCommitVersionWithAbortable) {
         return ErrorCode::kInvalidTxnState;
     }
-    // The first of them do not know of loading either (KAFKA-7296).
+    // The oldest clients do not handle COORDINATOR_LOAD_IN_PROGRESS either (KAFKA-7296).
     const bool is_unknown = code == ErrorCode::kCoordinatorLoadInProgress && version < 2;
     return is_unknown ? ErrorCode::kCoordinatorNotAvailable : code;
 }
@@ -177,7 +177,7 @@ port::Task<Response> handle_txn_offset_commit(Request request) {
     } else if (!may_use_group(request, body->group_id)) {
         reject_commit(sorted.response, ErrorCode::kGroupAuthorizationFailed, true);
     } else if (!sorted.known.topics.empty()) {
-        const coordinators::GroupAnswer reply = co_await coordinators::commit_in_transaction(
+        const coordinators::GroupResult reply = co_await coordinators::commit_in_transaction(
             request.core, {.transactional_id = body->transactional_id,
                            .producer = {.id = ProducerId(body->producer_id),
                                         .epoch = ProducerEpoch(body->producer_epoch)},

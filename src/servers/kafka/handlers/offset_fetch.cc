@@ -1,13 +1,13 @@
-/// OffsetFetch: what groups have committed; several groups at a time from version 8 on (KIP-709).
+/// OffsetFetch: committed offsets. From version 8 on, a request can name several groups (KIP-709).
 #include <utility>
 #include <vector>
 
 #include "coordinators/groups.h"
-#include "kafka/handlers/distinct.h"
-#include "kafka/handlers/handlers.h"
-#include "kafka/handlers/owners.h"
-#include "kafka/handlers/respond.h"
 #include "kafka/authorization.h"
+#include "kafka/handlers/duplicates.h"
+#include "kafka/handlers/handlers.h"
+#include "kafka/handlers/partition_routing.h"
+#include "kafka/handlers/respond.h"
 #include "node/core.h"
 #include "protocol/messages/offset_fetch.h"
 
@@ -32,14 +32,14 @@ GroupResponse rejected_group(const GroupRequest& asked, ErrorCode code) {
     return answer;
 }
 
-/// The topics that the client may not see, or that are asked for by ids which no topic has: they
-/// are taken out of `asked` and answered here. Offsets of a topic that is gone are answered.
+/// Removes unauthorized topics and unknown topic ids from `asked`, and returns their errors.
+/// Unknown topic names stay, so the offsets of a deleted topic are still returned.
 std::vector<OffsetFetchResponse::OffsetFetchResponseTopics> take_rejected_topics(
     const Request& request, GroupRequest& asked, bool is_by_id) {
     std::vector<OffsetFetchResponse::OffsetFetchResponseTopics> answers;
     if (!asked.topics) return answers;
     std::erase_if(*asked.topics, [&](auto& topic) {
-        const node::View& view = *request.core->view;
+        const node::MetadataSnapshot& view = *request.core->view;
         const NamedTopic named = is_by_id ? find_topic(request, view, topic.topic_id)
                                           : find_topic(request, view, topic.name);
         if (is_by_id && named.topic != nullptr) topic.name = named.topic->topic->name;
@@ -60,8 +60,8 @@ std::vector<OffsetFetchResponse::OffsetFetchResponseTopics> take_rejected_topics
     return answers;
 }
 
-/// Gives the topics their ids; those that are gone have none and are left out.
-void fill_ids(const node::View& view, GroupResponse& answer) {
+/// Fills in the topic ids. Deleted topics have no id and are removed.
+void fill_ids(const node::MetadataSnapshot& view, GroupResponse& answer) {
     std::erase_if(answer.topics, [&](auto& topic) {
         const node::TopicView* known = view.find(topic.name);
         if (known != nullptr) topic.topic_id = known->topic->id;
@@ -69,7 +69,7 @@ void fill_ids(const node::View& view, GroupResponse& answer) {
     });
 }
 
-/// The answer for a partition may be much longer than its number: each is given once.
+/// Removes duplicate partitions, because a partition's result can be much larger than its index.
 void keep_distinct_partitions(GroupRequest& asked) {
     if (!asked.topics) return;
     NamedPartitions named;
@@ -79,7 +79,7 @@ void keep_distinct_partitions(GroupRequest& asked) {
     }
 }
 
-/// `request` lives until the answer is there.
+/// `request` must stay valid until this returns.
 port::Task<GroupResponse> fetch_group(const Request* request, GroupRequest asked, bool is_by_id,
                                       bool requires_stable) {
     node::Core& core = *request->core;
@@ -89,7 +89,7 @@ port::Task<GroupResponse> fetch_group(const Request* request, GroupRequest asked
     const bool is_for_all = !asked.topics.has_value();
     auto unknown = take_rejected_topics(*request, asked, is_by_id);
     keep_distinct_partitions(asked);
-    coordinators::GroupAnswer reply = co_await coordinators::ask_group(
+    coordinators::GroupResult reply = co_await coordinators::call_group(
         core, asked.group_id,
         coordination::FetchOffsets{.request = asked, .requires_stable = requires_stable});
     if (!reply) co_return rejected_group(asked, reply.error());
@@ -118,7 +118,7 @@ GroupRequest only_group(OffsetFetchRequest& body) {
     return group;
 }
 
-/// Version 1 has no place for an error but at each partition.
+/// Version 1 has no top-level error code, so the error is set on each partition.
 void spread_error(const GroupRequest& asked, GroupResponse& answer) {
     if (answer.error_code == ErrorCode::kNone || !asked.topics) return;
     answer.topics.clear();

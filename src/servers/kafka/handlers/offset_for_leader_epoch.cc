@@ -1,12 +1,12 @@
-/// OffsetForLeaderEpoch: where an epoch of the leader ended (KIP-320).
+/// OffsetForLeaderEpoch: the end offset of a leader epoch (KIP-320).
 #include <string_view>
 #include <vector>
 
-#include "kafka/handlers/handlers.h"
-#include "kafka/handlers/known_epoch.h"
-#include "kafka/handlers/owners.h"
-#include "kafka/handlers/respond.h"
 #include "kafka/authorization.h"
+#include "kafka/handlers/handlers.h"
+#include "kafka/handlers/leader_epoch_check.h"
+#include "kafka/handlers/partition_routing.h"
+#include "kafka/handlers/respond.h"
 #include "node/core.h"
 #include "node/errors.h"
 #include "protocol/messages/offset_for_leader_epoch.h"
@@ -18,12 +18,12 @@ namespace {
 using protocol::ErrorCode;
 using protocol::OffsetForLeaderEpochRequest;
 using protocol::OffsetForLeaderEpochResponse;
-using EpochPart = AskedPartition<OffsetForLeaderEpochRequest::OffsetForLeaderPartition,
-                                 OffsetForLeaderEpochResponse::EpochEndOffset>;
+using EpochPart = RequestedPartition<OffsetForLeaderEpochRequest::OffsetForLeaderPartition,
+                                     OffsetForLeaderEpochResponse::EpochEndOffset>;
 
-/// Replicas may ask about every topic, as in Kafka.
+/// As in Kafka, a client with the ClusterAction privilege may query every topic.
 NamedTopic find_for(const Request& request, std::string_view name) {
-    const node::View& view = *request.core->view;
+    const node::MetadataSnapshot& view = *request.core->view;
     const bool is_replica = may(request, access::Operation::kClusterAction,
                                 access::ResourceType::kCluster, access::kClusterName);
     if (!is_replica) return find_topic(request, view, name);
@@ -32,7 +32,7 @@ NamedTopic find_for(const Request& request, std::string_view name) {
     return {.topic = topic};
 }
 
-/// On the partition's core.
+/// Runs on the partition's core.
 port::Task<void> find_end(node::Core* owner, EpochPart* part) {
     const auto& asked = *part->asked;
     auto& answer = *part->answer;

@@ -1,18 +1,19 @@
-/// Produce: checks each batch, appends it on the core that owns its partition, and answers when all
-/// are safe.
+/// Produce: validates each batch, appends it on the core that owns its partition, and responds when
+/// all batches satisfy the requested acks.
 #include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "base/assert.h"
 #include "base/log.h"
 #include "base/result.h"
 #include "control/producer_ids.h"
 #include "coordinators/transactions.h"
-#include "kafka/affinity.h"
+#include "kafka/authorization.h"
 #include "kafka/client_throttle.h"
+#include "kafka/core_affinity.h"
+#include "kafka/encrypted_values.h"
 #include "kafka/gateway.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/produce_batch.h"
@@ -23,8 +24,6 @@
 #include "kafka/live_topics.h"
 #include "kafka/loop_budget.h"
 #include "kafka/partition_leaders.h"
-#include "kafka/authorization.h"
-#include "kafka/encrypted_values.h"
 #include "kafka/topic_traffic.h"
 #include "kafka/transactional_id.h"
 #include "metadata/copy_origin.h"
@@ -44,18 +43,21 @@ using protocol::ProduceRequest;
 using protocol::ProduceResponse;
 
 constexpr std::int16_t kFirstProduceVersionWithLeaderHint = 10;
-// KIP-890: clients know TRANSACTION_ABORTABLE, and later on no longer add partitions themselves.
+// KIP-890: the first version with TRANSACTION_ABORTABLE, and the first in which Produce implicitly
+// adds the partition to the transaction.
 constexpr std::int16_t kFirstProduceVersionWithAbortable = 11;
 constexpr std::int16_t kFirstProduceVersionThatAdds = 12;
 
-/// For so long a conditional batch waits while the keys of its partition are read. The reading goes
-/// on, and the client asks again.
+/// How long a conditional write waits for the partition's index of record keys to load. After that
+/// the client retries, while loading continues.
 constexpr Duration kKeysPatience = seconds(10);
 
-/// A call waits so long for its commit. Then a client takes over, which a stop of the node can end.
+/// How long an append from within the node waits for its commit. After that it is retried through
+/// an internal Kafka client, whose wait a node shutdown can cancel.
 constexpr Duration kInnerPatience = seconds(1);
 
-/// Kafka appends a batch even if its request has a timeout of 0.
+/// The minimum time that a batch may wait before its append. Kafka appends a batch even if its
+/// request has a timeout of 0.
 constexpr Duration kQueuePatienceMin = seconds(5);
 
 /// `client::is_disk_full` recognizes this message.
@@ -69,14 +71,15 @@ void reject_append(ProduceResult& answer, partition::Error error) {
     reject_produce(answer, node::error_code_of(error), is_full ? kDiskFullText : "");
 }
 
-/// False when the batch expects what is not so. That is answered once the log that says so is as
-/// safe as an append would be.
+/// Checks a conditional write, and returns false if a condition fails. The conflict is reported
+/// only once the records that caused it are as durable as an append would be.
 bool meets_expectations(node::Core& owner, ProducePart& part,
                         const partition::PartitionPtr& partition) {
     if (is_live(*part.topic)) {
-        // The writer reads the topic again after this, so the answer need not wait.
+        // A live view's writer rereads the topic after a conflict, so this conflict can be reported
+        // without waiting for durability.
         auto conflict =
-            find_other_end(part.batch.view(), partition->log_end_offset(), owner.scratch);
+            find_end_conflict(part.batch.view(), partition->log_end_offset(), owner.scratch);
         if (conflict) reject_produce(*part.answer, ErrorCode::kInvalidRecord, *conflict);
         if (conflict) return false;
     }
@@ -94,7 +97,7 @@ bool meets_expectations(node::Core& owner, ProducePart& part,
     return false;
 }
 
-/// Encrypts the values of a topic that wants that. False when the batch is refused.
+/// Encrypts the values if the topic requires it. Returns false if the batch is rejected.
 bool seal(node::Core& owner, ProducePart& part, const partition::Partition& partition) {
     if (!part.topic->config.encrypts_values) return true;
     if (!knows_value_keys(owner, partition)) {
@@ -113,7 +116,7 @@ bool seal(node::Core& owner, ProducePart& part, const partition::Partition& part
     return part.stage == BatchStage::kAppend;
 }
 
-/// No other append comes between the look at the keys and this one.
+/// Checks the conditions and appends without suspending, so no other append comes in between.
 void write_part(node::Core& owner, ProducePart& part, partition::PartitionPtr partition,
                 Timestamp now) {
     ProduceResult& answer = *part.answer;
@@ -132,14 +135,15 @@ void write_part(node::Core& owner, ProducePart& part, partition::PartitionPtr pa
         ++owner.metrics.produce_errors;
         return reject_append(answer, admitted.error());
     }
-    // A batch that is sent again lies before the end, and is not counted twice.
+    // A retried duplicate does not advance the log end, so it is not counted twice.
     const std::int64_t records = std::max<std::int64_t>(0, admitted->next_offset.since(end_before));
     owner.part<TopicTraffic>().add(part.topic_id,
                                    {.records_in = static_cast<std::uint64_t>(records),
                                     .bytes_in = records > 0 ? size_bytes : 0});
     if (part.watch != nullptr) part.watch->appended(*partition, *admitted, records);
     answer.base_offset = admitted->base_offset.value;
-    // Clients take this for success without an offset. It is told once the batch is committed.
+    // Clients treat this error as success without an offset. It is sent once the batch is
+    // committed.
     if (admitted->base_offset == kNoOffset) answer.error_code = ErrorCode::kDuplicateSequenceNumber;
     answer.log_append_time_ms = admitted->log_append_time.ms;
     answer.log_start_offset = admitted->log_start_offset.value;
@@ -147,7 +151,7 @@ void write_part(node::Core& owner, ProducePart& part, partition::PartitionPtr pa
     part.appended_to = std::move(partition);
 }
 
-/// The error for a batch that is in no open transaction, or whose transaction is not known.
+/// Maps a transaction coordinator error to the Produce error for this request version.
 ErrorCode join_error(ErrorCode code, std::int16_t version) {
     switch (code) {
         case ErrorCode::kProducerFenced:
@@ -157,7 +161,7 @@ ErrorCode join_error(ErrorCode code, std::int16_t version) {
                                                                 : ErrorCode::kInvalidTxnState;
         case ErrorCode::kConcurrentTransactions:
             return version >= kFirstProduceVersionThatAdds ? code : ErrorCode::kNotEnoughReplicas;
-        // Clients ask again after this one, and do not look for another leader.
+        // Clients retry after NOT_ENOUGH_REPLICAS without looking for another leader.
         case ErrorCode::kNetworkException:
         case ErrorCode::kCoordinatorLoadInProgress:
         case ErrorCode::kCoordinatorNotAvailable:
@@ -174,18 +178,19 @@ coordinators::Joins::Key join_key(const ProducePart& part, const ProduceWork& wo
             .producer = part.producer.id.value < 0 ? work.connection_id : part.producer.id};
 }
 
-/// The coordinator has to be asked about the batch (KIP-890).
+/// Whether the transaction coordinator must verify or add the partition first (KIP-890).
 bool has_to_join(const ProducePart& part, const partition::Partition& partition) {
     return part.is_transactional &&
            !partition.has_open_transaction(part.producer.id, part.producer.epoch);
 }
 
-/// The keys have to be read before the batch can be judged.
+/// Whether the partition's index of record keys must be loaded before a conditional write can be
+/// checked.
 bool lacks_keys(const ProducePart& part, const partition::Partition& partition) {
     return part.is_conditional() && !partition.knows_keys();
 }
 
-/// The values cannot be encrypted yet.
+/// Whether the encryption keys are not available yet.
 bool lacks_value_keys(node::Core& owner, const ProducePart& part,
                       const partition::Partition& partition) {
     return part.topic->config.encrypts_values && !knows_value_keys(owner, partition);
@@ -197,7 +202,8 @@ bool needs_pool_to_seal(const node::Core& owner, const ProducePart& part,
            !has_current_keys(owner, partition, part.sealed);
 }
 
-/// True also for a batch whose producer has an earlier one that waits.
+/// Whether the batch must wait before its append. It also waits if an earlier batch of the same
+/// producer is waiting.
 bool has_to_wait(node::Core& owner, const ProducePart& part, const ProduceWork& work,
                  const partition::Partition& partition) {
     if (part.stage != BatchStage::kAppend) return true;
@@ -207,22 +213,21 @@ bool has_to_wait(node::Core& owner, const ProducePart& part, const ProduceWork& 
            needs_pool_to_seal(owner, part, partition) || has_to_join(part, partition);
 }
 
-/// False when the batch is refused.
+/// Loads the partition's index of record keys. Returns false if the batch is rejected.
 port::Task<bool> learn_keys(node::Core* owner, ProducePart* part, partition::Partition* partition) {
     const auto learned = co_await partition->learn_keys(owner->ports.clock.now() + kKeysPatience);
     if (learned) co_return true;
     if (learned.error() == partition::Error::kTimedOut) {
-        // Clients ask again after this one, and do not look for another leader.
-        reject_produce(
-            *part->answer, ErrorCode::kNotEnoughReplicas,
-            "The keys of the partition are being read, for its first conditional record.");
+        // Clients retry after NOT_ENOUGH_REPLICAS without looking for another leader.
+        reject_produce(*part->answer, ErrorCode::kNotEnoughReplicas,
+                       "The partition's keys are still loading for its first conditional record.");
     } else {
         reject_produce(*part->answer, node::error_code_of(learned.error()));
     }
     co_return false;
 }
 
-/// False when the batch is refused.
+/// Verifies or adds the partition in the transaction. Returns false if the batch is rejected.
 port::Task<bool> join(node::Core* owner, ProducePart* part, const ProduceWork* work) {
     const ErrorCode code = co_await coordinators::join_transaction(
         owner, {.transactional_id = work->transactional_id,
@@ -234,7 +239,8 @@ port::Task<bool> join(node::Core* owner, ProducePart* part, const ProduceWork* w
     co_return code == ErrorCode::kNone;
 }
 
-/// Waits for all that the append of a validated batch needs. False when the batch is rejected.
+/// Waits for all prerequisites of a validated batch's append. Returns false if the batch is
+/// rejected.
 port::Task<bool> get_ready(node::Core* owner, ProducePart* part, const ProduceWork* work,
                            partition::PartitionPtr partition) {
     // The keyring can change during any of these waits. The batch is then encrypted again.
@@ -243,23 +249,26 @@ port::Task<bool> get_ready(node::Core* owner, ProducePart* part, const ProduceWo
             co_return false;
         if (lacks_value_keys(*owner, *part, *partition) &&
             !co_await learn_value_keys(owner, partition)) {
-            // Retriable, and no reason for clients to look for another leader.
-            reject_produce(*part->answer, ErrorCode::kNotEnoughReplicas,
-                           "Most nodes have to agree on the topic's keys before it is written to.");
+            // Clients retry after this error without looking for another leader.
+            reject_produce(
+                *part->answer, ErrorCode::kNotEnoughReplicas,
+                "A majority of nodes has not yet agreed on the topic's encryption keys.");
             co_return false;
         }
         if (needs_pool_to_seal(*owner, *part, *partition) &&
             !co_await encrypt_in_pool(owner, part, work, partition.get()))
             co_return false;
-        // Many batches can become ready at once.
+        // Yield if necessary, because many batches can become ready at once and would stall the
+        // event loop.
         co_await port::await_short_turn(&owner->ports);
-        // Last: the transaction may end while something else is waited for.
+        // This step is last, because the transaction may end during any other wait.
         if (has_to_join(*part, *partition) && !co_await join(owner, part, work)) co_return false;
     } while (needs_pool_to_seal(*owner, *part, *partition));
     co_return true;
 }
 
-/// Takes its place before it first waits, so that batches of one producer stay in order.
+/// Joins the producer's queue before it first suspends, so that the producer's batches stay in
+/// order.
 port::Task<void> wait_and_write(node::Core* owner, ProducePart* part, const ProduceWork* work,
                                 partition::PartitionPtr partition) {
     {
@@ -270,7 +279,7 @@ port::Task<void> wait_and_write(node::Core* owner, ProducePart* part, const Prod
         if (part->stage != BatchStage::kAppend) {
             co_await prepare_in_pool(owner, part, work, partition.get());
         }
-        // During a stop, an earlier batch of this producer may have been left unfinished.
+        // During shutdown, an earlier batch of this producer may have been left unfinished.
         bool is_ready = part->stage == BatchStage::kAppend && !owner->stopping.is_raised();
         if (!is_ready && part->stage != BatchStage::kRejected) {
             reject_produce(*part->answer, ErrorCode::kNotLeaderOrFollower);
@@ -318,7 +327,7 @@ void check_and_write(node::Core& owner, ProducePart& part, const ProduceWork& wo
     owner.ports.spawn.spawn(wait_and_write(&owner, &part, &work, std::move(partition)));
 }
 
-/// On the owner's core; never waits.
+/// Runs on the core that owns the partitions, and never suspends.
 void append_parts(node::Core& owner, std::span<ProducePart> parts, const ProduceWork& work) {
     const Timestamp now = owner.ports.clock.wall_now();
     std::size_t budget = kLoopBudgetBytes;
@@ -326,13 +335,14 @@ void append_parts(node::Core& owner, std::span<ProducePart> parts, const Produce
         if (part.watch != nullptr) part.watch->begin(owner.ports.clock);
         check_and_write(owner, part, work, now, budget);
         if (part.watch == nullptr) continue;
-        // The compute pool may be writing the response of a batch that waits.
+        // Do not read the error code of a waiting batch, because a compute pool thread may be
+        // writing it.
         part.watch->tried(part.is_waiting() ? ErrorCode::kNone : part.answer->error_code);
     }
 }
 
-/// Waits on the owner's core until the appends of `parts` are as safe as the client asks for: on
-/// this replica, or on as many as the topic says.
+/// Waits on the owning core until the appends of `parts` satisfy the requested acks: stored on this
+/// replica, or committed on as many replicas as the topic requires.
 port::Task<void> await_safe(node::Core* owner, std::span<ProducePart> parts,
                             const ProduceWork* work) {
     for (ProducePart& part : parts) {
@@ -345,7 +355,7 @@ port::Task<void> await_safe(node::Core* owner, std::span<ProducePart> parts,
                               ? co_await part.appended_to->committed(part.admitted, work->deadline)
                               : co_await part.appended_to->stored(part.admitted);
         if (!safe) {
-            part.leader = {};  // it has another leader by now
+            part.leader = {};  // the leader hint may be stale by now
             reject_append(*part.answer, safe.error());
         } else if (!part.unmet.empty() && !part.appended_to->may_serve_reads()) {
             // Without a lease this node may have lost the partition to a leader whose log differs.
@@ -356,9 +366,8 @@ port::Task<void> await_safe(node::Core* owner, std::span<ProducePart> parts,
     }
 }
 
-/// The parts of another core: goes there, appends, waits, comes back. It leaves for the other core
-/// before anything else of this connection is read, so appends of one connection reach a partition
-/// in their order.
+/// Hops to the core that owns `parts`, appends, waits for the acks, and hops back. The hop starts
+/// before the connection reads another request, so its appends reach a partition in order.
 port::Task<void> produce_elsewhere(node::Core* home, node::Core* owner, ProduceWork* work,
                                    std::span<ProducePart> parts) {
     co_await port::hop(home->ports.spawn, owner->id());
@@ -380,7 +389,7 @@ bool accepts_writer(const node::TopicView& topic, std::string_view transactional
     return writer == configs.end() || writer->second.empty() || writer->second == transactional_id;
 }
 
-/// Finds the partition and takes its batch, or answers at once.
+/// Resolves the partition and adds its batch to `work`, or sets its error immediately.
 void add_part(ProduceWork& work, const NamedTopic& named, Buffer& frame,
               const protocol::Records& records, ProduceResult& answer) {
     const ErrorCode error = named.error_of(answer.index);
@@ -403,10 +412,11 @@ void add_part(ProduceWork& work, const NamedTopic& named, Buffer& frame,
         return reject_produce(answer, ErrorCode::kInvalidRequiredAcks);
     }
     if (records.size() == 0) {
-        return reject_produce(answer, ErrorCode::kInvalidRecord,
-                              "A partition of a produce request has exactly one record batch.");
+        return reject_produce(
+            answer, ErrorCode::kInvalidRecord,
+            "A Produce request must have exactly one record batch per partition.");
     }
-    // Kafka's clients name a partition once.
+    // Limits duplicate partitions in a request. Kafka's own clients name each partition only once.
     constexpr std::size_t kRepetitionsMax = 1024;
     if (work.parts.size() >= work.view->state().partition_count() + kRepetitionsMax) {
         return reject_produce(answer, ErrorCode::kInvalidRequest,
@@ -425,7 +435,7 @@ void add_part(ProduceWork& work, const NamedTopic& named, Buffer& frame,
 void plan_produce(ProduceWork& work, ProduceRequest& body, Request& request,
                   ProduceResponse& response) {
     const bool is_by_id = request.version >= 13;
-    // The answers are pointed at: their vectors have their final sizes before the first pointer.
+    // The parts point into these vectors, so each gets its final size before any pointer is taken.
     response.responses.resize(body.topic_data.size());
     for (std::size_t i = 0; i < body.topic_data.size(); ++i) {
         ProduceRequest::TopicProduceData& asked = body.topic_data[i];
@@ -447,13 +457,13 @@ void plan_produce(ProduceWork& work, ProduceRequest& body, Request& request,
     if (work.parts.size() > 1) std::ranges::sort(work.parts, {}, owner_then_order);
 }
 
-/// Has the first batches measured, if the request is.
+/// Traces the first batches of the request, if the request is traced.
 void watch_parts(const Request& request, ProduceWork& work) {
     if (work.parts.empty()) return;
     follow_first_record(request, work.parts.front().batch.view());
     RequestTrace* const trace = request.trace->get();
     if (trace == nullptr) return;
-    trace->appends.resize(std::min(work.parts.size(), AppendWatch::kWatchedMost));
+    trace->appends.resize(std::min(work.parts.size(), AppendWatch::kWatchedMax));
     for (std::size_t i = 0; i < trace->appends.size(); ++i) {
         ProducePart& part = work.parts[i];
         const std::size_t replicas = part.topic->partition(part.partition).replicas.size();
@@ -465,7 +475,7 @@ void watch_parts(const Request& request, ProduceWork& work) {
     }
 }
 
-/// Starts every core's share; returns this core's own.
+/// Starts the appends on every core involved. Returns the parts that this core owns.
 std::span<ProducePart> start_parts(node::Core& home, ProduceWork& work, Affinity& affinity) {
     const std::span<ProducePart> all = work.parts;
     std::span<ProducePart> own;
@@ -487,12 +497,12 @@ std::span<ProducePart> start_parts(node::Core& home, ProduceWork& work, Affinity
     return own;
 }
 
-/// Kafka closes the connection of a producer that wants no answers when something is refused.
+/// With acks=0 there is no response, so on an error the connection is closed, as in Kafka.
 Response answer_without_acks(const ProduceResponse& response) {
     for (const auto& topic : response.responses) {
         for (const ProduceResult& answer : topic.partition_responses) {
             if (answer.error_code == ErrorCode::kNone) continue;
-            return broken_request("a produce request with acks=0 was refused: " +
+            return broken_request("a Produce request with acks=0 was rejected: " +
                                   std::string(protocol::error_code_name(answer.error_code)) +
                                   " for " + topic.name + "-" + std::to_string(answer.index));
         }
@@ -500,8 +510,9 @@ Response answer_without_acks(const ProduceResponse& response) {
     return {};
 }
 
-/// Null if the batch has to come in a request, which is then refused or slowed down.
-const node::TopicView* find_inner_topic(const node::Core& home, const node::InnerAppend& wanted) {
+/// Returns null if the batch must be sent as a regular request, to be rejected or throttled there.
+const node::TopicView* find_inner_topic(const node::Core& home,
+                                        const node::InternalAppend& wanted) {
     if (home.view == nullptr || home.stopping.is_raised()) return nullptr;
     const node::TopicView* const topic = home.view->find(wanted.topic);
     if (topic == nullptr || topic->is_internal || !topic->has(wanted.partition)) return nullptr;
@@ -513,8 +524,8 @@ const node::TopicView* find_inner_topic(const node::Core& home, const node::Inne
     return is_free ? topic : nullptr;
 }
 
-/// Returns false if there is no id for a new producer now.
-port::Task<bool> begin_next_epoch(node::Core* home, node::InnerProducer* producer) {
+/// Bumps the producer's epoch. Returns false if a new producer id is needed and unavailable.
+port::Task<bool> begin_next_epoch(node::Core* home, node::InternalProducer* producer) {
     if (producer->id != kNoProducer && producer->epoch.value < INT16_MAX - 1) {
         ++producer->epoch.value;
         co_return true;
@@ -524,28 +535,30 @@ port::Task<bool> begin_next_epoch(node::Core* home, node::InnerProducer* produce
     co_return id.has_value();
 }
 
-/// On the owner's core.
-port::Task<node::InnerAppended> append_inner(node::Core* owner, ProducePart* part,
-                                             const ProduceWork* work) {
-    using Outcome = node::InnerAppended::Outcome;
+/// Runs on the partition's core.
+port::Task<node::InternalAppended> append_inner(node::Core* owner, ProducePart* part,
+                                                const ProduceWork* work) {
+    using Outcome = node::InternalAppended::Outcome;
     const ProduceResult& answer = *part->answer;
     append_parts(*owner, std::span(part, 1), *work);
     const partition::PartitionPtr written = part->unmet.empty() ? part->appended_to : nullptr;
     co_await await_safe(owner, std::span(part, 1), work);
     if (answer.error_code != ErrorCode::kNone) {
-        // No other replica can have the batch, or take over the partition.
+        // A full disk is a definite failure if the partition has one replica: no other replica can
+        // have the batch or become leader.
         const bool is_final = answer.error_message == kDiskFullText &&
                               part->topic->partition(part->partition).holders().size() == 1;
         if (!is_final && written != nullptr)
-            co_return node::InnerAppended{.outcome = Outcome::kUndecided};
-        if (!is_final && protocol::is_retriable(answer.error_code)) co_return node::InnerAppended();
-        co_return node::InnerAppended{.outcome = Outcome::kRefused,
-                                      .error = answer.error_code,
-                                      .message = answer.error_message.value_or("")};
+            co_return node::InternalAppended{.outcome = Outcome::kUndecided};
+        if (!is_final && protocol::is_retriable(answer.error_code))
+            co_return node::InternalAppended();
+        co_return node::InternalAppended{.outcome = Outcome::kRefused,
+                                         .error = answer.error_code,
+                                         .message = answer.error_message.value_or("")};
     }
     const partition::Admitted& admitted = part->admitted;
     DLOG_ASSERT(written != nullptr && admitted.base_offset != kNoOffset);
-    co_return node::InnerAppended{
+    co_return node::InternalAppended{
         .outcome = Outcome::kCommitted,
         .first = admitted.base_offset,
         .epoch = admitted.leader_epoch,
@@ -555,16 +568,16 @@ port::Task<node::InnerAppended> append_inner(node::Core* owner, ProducePart* par
 
 }  // namespace
 
-port::Task<node::InnerAppended> produce_inner(node::Core* home, node::InnerAppend* wanted) {
+port::Task<node::InternalAppended> produce_inner(node::Core* home, node::InternalAppend* wanted) {
     const port::Gate::Hold hold = home->work.enter();
-    if (!co_await begin_next_epoch(home, &wanted->producer)) co_return node::InnerAppended();
+    if (!co_await begin_next_epoch(home, &wanted->producer)) co_return node::InternalAppended();
     ProduceResult answer;
     ProducePart part;
     part.topic = find_inner_topic(*home, *wanted);
-    if (part.topic == nullptr) co_return node::InnerAppended();
+    if (part.topic == nullptr) co_return node::InternalAppended();
     wanted->records.set_producer(wanted->producer.id, wanted->producer.epoch, 0);
     auto batch = wanted->records.build();
-    if (!batch) co_return node::InnerAppended();
+    if (!batch) co_return node::InternalAppended();
     part.topic_id = wanted->topic;
     part.partition = wanted->partition;
     part.batch = *std::move(batch);
@@ -577,8 +590,9 @@ port::Task<node::InnerAppended> produce_inner(node::Core* home, node::InnerAppen
     work.deadline = home->ports.clock.now() + kInnerPatience;
     node::Core& owner = home->other(part.topic->owner(part.partition));
     co_await port::hop(home->ports.spawn, owner.id());
-    node::InnerAppended appended = co_await append_inner(&owner, &part, &work);
-    // Even on the same core: the partition has resumed this, and the caller may go on for long.
+    node::InternalAppended appended = co_await append_inner(&owner, &part, &work);
+    // Yield even on the same core: the partition resumed this coroutine, and the caller may run for
+    // a long time.
     if (&owner == home) co_await port::yield(home->ports.spawn);
     co_await port::hop(owner.ports.spawn, home->id());
     co_return appended;
@@ -606,8 +620,7 @@ port::Task<void> handle_produce(Request request, ReplyTo reply) {
     }
     work.may_write_internal = may_change_internal_topics(request);
     work.may_write_live = request.caller->is_owner;
-    // As in Kafka the time is the one to await all replicas; acks=1 waits as long as the disk
-    // takes.
+    // As in Kafka, the timeout applies only to acks=all; acks=1 waits as long as the disk takes.
     if (work.acks == kAcksAll) {
         work.deadline = core.ports.clock.now() + milliseconds(std::max(0, body->timeout_ms));
     }
@@ -619,7 +632,7 @@ port::Task<void> handle_produce(Request request, ReplyTo reply) {
     const std::span<ProducePart> own = start_parts(core, work, *request.affinity);
     const Instant arrived = request.frame.arrived;
     if (std::ranges::any_of(own, &ProducePart::is_waiting)) reply.charge_memory();
-    // The batches hold what is left of the frame's block; the rest of it is free from here on.
+    // Release the frame. From here on only the batches keep its block alive.
     request.frame = {};
     co_await await_safe(&core, own, &work);
     while (work.cores_left > 0) co_await work.core_done.wait();
@@ -629,8 +642,8 @@ port::Task<void> handle_produce(Request request, ReplyTo reply) {
     if (request.version >= kFirstProduceVersionWithLeaderHint) {
         for (const ProducePart& part : work.parts) {
             if (!is_about_leader(part.answer->error_code)) continue;
-            tell_leader(request, *work.view, part.leader, part.answer->current_leader,
-                        &response.node_endpoints);
+            add_leader_hint(request, *work.view, part.leader, part.answer->current_leader,
+                            &response.node_endpoints);
         }
     }
     if (request.trace != nullptr) note_outcome(request, response, arrived, work.frame_bytes);

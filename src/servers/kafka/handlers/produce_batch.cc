@@ -23,7 +23,8 @@ namespace {
 
 using protocol::ErrorCode;
 
-/// How many times a byte counts against kLoopBudgetBytes if each record is decoded and checked.
+/// If each record is decoded and checked, each byte counts this many times against
+/// kLoopBudgetBytes.
 constexpr std::size_t kRecordCheckWeight = 8;
 /// Other jobs of the compute pool, such as password hashing, run between steps of this size.
 constexpr std::size_t kCompressionStepBytes = 64 << 10;
@@ -62,11 +63,13 @@ std::optional<int> level_of(const metadata::TopicConfig& config, codec::Compress
     DLOG_UNREACHABLE();
 }
 
-/// How many times a byte counts against kLoopBudgetBytes if it is compressed for this topic.
+/// Returns how many times each byte counts against kLoopBudgetBytes when it is compressed for this
+/// topic.
 std::size_t compression_weight(const metadata::TopicConfig& config, codec::Compression target) {
     constexpr std::size_t kFast = 8;
     constexpr std::size_t kSlow = 256;
-    // High levels take microseconds for a byte of crafted input, so they never run on the loop.
+    // High compression levels can take microseconds per byte of crafted input, so they never run on
+    // the event loop.
     constexpr std::size_t kUnbounded = kLoopBudgetBytes;
     switch (target) {
         case codec::Compression::kNone:
@@ -93,8 +96,8 @@ struct Validation {
     Timestamp now;
 };
 
-/// Walks the batch, and lists rejected records in the response. Returns nothing if the budget does
-/// not suffice.
+/// Validates each record, and lists rejected records in the response. Returns nothing if the budget
+/// is too small.
 std::optional<record::Result<record::CheckedBatch>> check_records(ProducePart& part,
                                                                   const Validation& validation) {
     RecordChecks checks(
@@ -111,7 +114,7 @@ std::optional<record::Result<record::CheckedBatch>> check_records(ProducePart& p
         record::validate_for_produce(part.batch.view(), limits, validation.scratch.decompressor,
                                      is_observed ? &checks : nullptr);
     if (!checked) {
-        // The failure may have come with the last byte.
+        // The failure may have occurred at the last byte, so charge the whole budget.
         budget = 0;
         if (is_capped && checked.error() == record::Error::kBomb) return std::nullopt;
         return checked;
@@ -121,11 +124,12 @@ std::optional<record::Result<record::CheckedBatch>> check_records(ProducePart& p
     budget -= walked_bytes * (is_observed ? kRecordCheckWeight : 1);
     part.keys = checks.take_keys(checked->header);
     if (!checks.errors().is_empty())
-        checks.errors().refuse(ErrorCode::kInvalidRecord, *part.answer);
+        checks.errors().reject(ErrorCode::kInvalidRecord, *part.answer);
     return checked;
 }
 
-/// Bounds the record errors of the whole response. Without the list, a client fails the batch.
+/// Limits the number of record errors in the whole response. If the list is dropped, the client
+/// fails the whole batch.
 void limit_record_errors(ProducePart& part, const ProduceWork& work) {
     constexpr std::size_t kListedMax = 32'768;
     auto& errors = part.answer->record_errors;
@@ -135,15 +139,17 @@ void limit_record_errors(ProducePart& part, const ProduceWork& work) {
     }
 }
 
-/// Completes the keys of a validated batch. Returns kAppend if the batch may go on.
+/// Finishes collecting the record keys of a validated batch. Returns kAppend if the batch can
+/// proceed.
 BatchStage finish_keys(ProducePart& part, const Validation& validation) {
     if (part.record_count > kKeyedBatchRecordsMax) {
         const bool is_allowed = !part.is_conditional() && !part.topic->config.encrypts_values;
-        // The partition forgets its keys, and reads them in the compute pool when it needs them.
+        // The partition drops its cached keys, and reloads them in the compute pool when it needs
+        // them.
         part.keys.reset();
         if (is_allowed) return BatchStage::kAppend;
         reject_produce(*part.answer, ErrorCode::kMessageTooLarge,
-                       "An encrypted or conditional batch may have " +
+                       "An encrypted or conditional batch may have at most " +
                            std::to_string(kKeyedBatchRecordsMax) +
                            " records. Send smaller batches.");
         return BatchStage::kRejected;
@@ -164,11 +170,11 @@ BatchStage validate_batch(ProducePart& part, const ProduceWork& work, Validation
     const auto size = record::read_batch_size(part.batch.view());
     if (size && *size < part.batch.size()) {
         reject_produce(*part.answer, ErrorCode::kInvalidRecord,
-                       "A partition of a produce request has exactly one record batch.");
+                       "A Produce request must have exactly one record batch per partition.");
         return BatchStage::kRejected;
     }
     auto walked = check_records(part, validation);
-    // The first conditional batch of a partition is walked twice.
+    // The first conditional batch of a partition is validated a second time, to collect its keys.
     if (walked && *walked && (*walked)->is_conditional && !validation.reads_keys) {
         validation.reads_keys = true;
         walked = check_records(part, validation);
@@ -189,7 +195,7 @@ BatchStage validate_batch(ProducePart& part, const ProduceWork& work, Validation
         const std::size_t cost = checked.records_bytes * kRecordCheckWeight;
         if (cost > validation.budget) return BatchStage::kValidate;
         validation.budget -= cost;
-        refuse_records(rules, part.batch.view(), part.topic->limits,
+        reject_records(rules, part.batch.view(), part.topic->limits,
                        validation.scratch.decompressor, *part.answer);
     }
     limit_record_errors(part, work);
@@ -207,14 +213,14 @@ BatchStage validate_batch(ProducePart& part, const ProduceWork& work, Validation
 
 BatchStage take_recompressed(ProducePart& part, record::Result<Buffer> batch) {
     if (!batch) return reject_batch(part, batch.error());
-    if (batch->size() > record::kBatchBytesMost)
-        return reject_batch(part, record::Error::kTooLarge);
+    if (batch->size() > record::kBatchBytesMax) return reject_batch(part, record::Error::kTooLarge);
     part.batch = *std::move(batch);
     return BatchStage::kAppend;
 }
 
-/// Producers do not retry with acks=0. A partition accepts any sequence number from an unknown
-/// producer, so that producer's next batch would overtake a dropped one.
+/// Whether a waiting batch may be dropped. It may not with acks=0, where producers do not retry.
+/// Nor may it if the producer is unknown: the partition would accept any sequence number, so the
+/// producer's next batch would overtake the dropped one.
 bool may_drop(const ProducePart& part, const ProduceWork& work,
               const partition::Partition& partition) {
     return work.acks != kAcksNone &&
@@ -233,7 +239,8 @@ port::Task<std::optional<guard::MemoryBudget::Hold>> take_slot(
     const partition::Partition* partition) {
     port::Clock& clock = owner->ports.clock;
     const Instant deadline = may_drop(*part, *work, *partition) ? work->queue_deadline : kNever;
-    // The work on a batch is finished once it has begun, or else no retry might ever succeed.
+    // Once work on a batch has started it runs to completion; otherwise no retry might ever
+    // succeed.
     const Instant limit = part->offloaded.ns > 0 ? kNever : deadline;
     if (clock.now() < limit) {
         auto slot = co_await owner->part<Gateway>().compute_slots().take_until(
@@ -268,7 +275,7 @@ void prepare_on_loop(node::Core& owner, ProducePart& part, const ProduceWork& wo
     part.stage = validate_batch(
         part, work, {owner.scratch, budget, partition.key_secret(), partition.knows_keys(), now});
     if (part.stage == BatchStage::kValidate) {
-        // The batch has to keep its place among those of its producer.
+        // The producer id is needed to keep the batch in order with its producer's other batches.
         const auto header = record::read_batch_header(part.batch.view());
         part.producer.id = header ? header->producer_id : kNoProducer;
     }
@@ -339,7 +346,7 @@ port::Task<bool> encrypt_in_pool(node::Core* owner, ProducePart* part, const Pro
 port::Task<void> report_conflicts(node::Core* owner, ProducePart* part, const ProduceWork* work) {
     constexpr std::size_t kMessageBytes = 64;
     const auto write = [&](record::ReaderScratch& scratch) {
-        refuse_unmet(part->unmet, part->batch.view(), scratch, *part->answer);
+        reject_unmet(part->unmet, part->batch.view(), scratch, *part->answer);
         limit_record_errors(*part, *work);
     };
     co_await port::yield_if_due(owner->ports);

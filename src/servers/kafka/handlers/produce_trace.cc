@@ -17,9 +17,9 @@ namespace {
 using protocol::ErrorCode;
 using protocol::ProduceResponse;
 
-/// No topic has a longer name, but a client may ask for one.
-constexpr std::size_t kTopicBytesMost = 249;
-constexpr std::size_t kMessageBytesMost = 500;
+/// No topic has a longer name, but a request may contain one.
+constexpr std::size_t kTopicBytesMax = 249;
+constexpr std::size_t kMessageBytesMax = 500;
 
 std::optional<protocol::TraceContext> context_in(ByteView batch, record::ReaderScratch& scratch) {
     const auto header = record::read_batch_header(batch);
@@ -36,7 +36,7 @@ std::optional<protocol::TraceContext> context_in(ByteView batch, record::ReaderS
     return std::nullopt;
 }
 
-/// The partition that stands for a request: the first one that was refused, or else the first one.
+/// The partition that represents a request: the first rejected one, or else the first one.
 struct Outcome {
     const ProduceResponse::TopicProduceResponse* topic = nullptr;
     const ProduceResponse::PartitionProduceResponse* partition = nullptr;
@@ -100,7 +100,7 @@ void AppendWatch::end(ErrorCode error) {
 }
 
 void follow_first_record(const Request& request, ByteView batch) {
-    // A record without headers ends with their count, so most batches cost no more than this.
+    // A record without headers ends with a header count of 0, so most batches stop here.
     if (batch.empty() || batch.back() == 0) return;
     RequestTracePtr& trace = *request.trace;
     Tracer& tracer = *request.gateway->tracer();
@@ -125,13 +125,13 @@ void note_outcome(const Request& request, const ProduceResponse& response, Insta
     }
     const node::TopicView* const by_id = request.core->view->find(outcome.topic->topic_id);
     trace->topic =
-        by_id != nullptr ? by_id->topic->name : outcome.topic->name.substr(0, kTopicBytesMost);
+        by_id != nullptr ? by_id->topic->name : outcome.topic->name.substr(0, kTopicBytesMax);
     trace->partition = outcome.partition->index;
     trace->partition_count = outcome.partition_count;
     if (!outcome.has_failed) return;
     trace->error = protocol::error_code_name(outcome.partition->error_code);
     if (const auto& message = outcome.partition->error_message) {
-        trace->error += ": " + message->substr(0, kMessageBytesMost);
+        trace->error += ": " + message->substr(0, kMessageBytesMax);
     }
 }
 

@@ -1,4 +1,4 @@
-/// Measures the steps of a produce request, on a node that has a Tracer.
+/// Traces the steps of a Produce request, on a node that has a Tracer.
 #pragma once
 
 #include <cstddef>
@@ -15,19 +15,19 @@
 
 namespace dlog::kafka {
 
-/// Notes when a batch is appended, stored and committed. It only listens, so a request takes the
-/// same way with it as without. All calls happen on the core that owns the partition.
+/// Records when a batch is appended, stored and committed. It only observes, so tracing does not
+/// change how a request is handled. Call it only on the core that owns the partition.
 class AppendWatch final : private port::Notifier::Listener {
   public:
-    /// A trace has the first batches of a request, up to this many.
-    static constexpr std::size_t kWatchedMost = 4;
+    /// The maximum number of batches that are traced per request.
+    static constexpr std::size_t kWatchedMax = 4;
 
     explicit AppendWatch(AppendTrace& trace) : trace_(trace) {}
 
     void begin(const port::Clock& clock);
-    /// The first attempt is over: the batch is appended, is refused, or waits.
+    /// Records the end of the first attempt: the batch was appended, was rejected, or is waiting.
     void tried(protocol::ErrorCode error);
-    /// `partition` lives until `end`.
+    /// `partition` must stay valid until `end`.
     void appended(partition::Partition& partition, const partition::Admitted& admitted,
                   std::int64_t records);
     void end(protocol::ErrorCode error);
@@ -41,12 +41,12 @@ class AppendWatch final : private port::Notifier::Listener {
     Offset next_offset_;
 };
 
-/// Follows the request if the first record of `batch` has a sampled `traceparent`, as the
-/// instrumentations of OpenTelemetry write it. A compressed batch is not opened for that.
+/// Traces the request if the first record of `batch` has a sampled `traceparent` header, as written
+/// by OpenTelemetry instrumentation. Compressed batches are not inspected.
 void follow_first_record(const Request& request, ByteView batch);
 
-/// Notes the request's partitions and its first error. A request that was not measured gets a
-/// trace now if it has failed or was slow. `arrived` and `frame_bytes` are those of its frame.
+/// Records the request's partitions and its first error. An untraced request gets a trace now if it
+/// failed or was slow. `arrived` and `frame_bytes` describe its frame.
 void note_outcome(const Request& request, const protocol::ProduceResponse& response,
                   Instant arrived, std::size_t frame_bytes);
 

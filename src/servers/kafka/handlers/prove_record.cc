@@ -1,16 +1,17 @@
-/// ProveRecord, a receipt for one record of a verified topic, and ProveLeaves, the hashes of many.
+/// ProveRecord returns a receipt (inclusion proof) for one record of a verified topic. ProveLeaves
+/// returns the leaf hashes of many records.
 #include "protocol/messages/prove_record.h"
 
 #include <algorithm>
 #include <string>
 #include <utility>
 
+#include "kafka/authorization.h"
 #include "kafka/compute_pool.h"
+#include "kafka/forwarding.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/partition_leaders.h"
-#include "kafka/forwarding.h"
-#include "kafka/authorization.h"
 #include "ledger/leaf_blocks.h"
 #include "ledger/ledgers.h"
 #include "ledger/receipts.h"
@@ -20,7 +21,7 @@
 #include "port/clock.h"
 #include "proof/hashing.h"
 #include "protocol/messages/prove_leaves.h"
-#include "replicas/owner.h"
+#include "replicas/partition_owner.h"
 
 namespace dlog::kafka {
 
@@ -37,10 +38,11 @@ Instant deadline_of(const node::Core& owner, std::int32_t timeout_ms) {
     return owner.ports.clock.now() + patience;
 }
 
-/// On the partition's core. Returns nullptr if there is no tree, and `answer` says why.
-template <class Answer>
+/// Runs on the partition's core. If there is no Merkle tree, sets the error in `answer` and returns
+/// nullptr.
+template <class ResponseType>
 port::Task<ledger::LedgerPtr> find_ledger(node::Core* owner, TopicId topic, PartitionId partition,
-                                          Answer* answer) {
+                                          ResponseType* answer) {
     if (const auto log = co_await find_latest(*owner, topic, partition); !log) {
         answer->error_code = log.error();
         co_return nullptr;
@@ -49,12 +51,12 @@ port::Task<ledger::LedgerPtr> find_ledger(node::Core* owner, TopicId topic, Part
     if (ledger == nullptr) {
         answer->error_code = ErrorCode::kInvalidRequest;
         answer->error_message =
-            "The topic is not verified: that takes verification=true when it is made.";
+            "The topic is not verified: it was not created with verification=true.";
     }
     co_return ledger;
 }
 
-/// On the partition's core.
+/// Runs on the partition's core.
 port::Task<ProveRecordResponse> prove(node::Core& owner, TopicId topic, ProveRecordRequest asked,
                                       const access::Caller* caller,
                                       ledger::Result<std::string>* receipt) {
@@ -72,11 +74,11 @@ port::Task<ProveRecordResponse> prove(node::Core& owner, TopicId topic, ProveRec
     co_return answer;
 }
 
-/// The log of the cluster's metadata is no topic. The controller proves its records.
+/// The metadata log is not a topic, so the controller proves its records.
 port::Task<Response> prove_metadata(Request request, ProveRecordRequest asked) {
     node::Core& core = *request.core;
     ProveRecordResponse response;
-    ledger::Result<std::string> receipt;  // The response views it.
+    ledger::Result<std::string> receipt;  // The response points into it.
     if (!may_use_topic(request, asked.topic)) {
         response.error_code = ErrorCode::kTopicAuthorizationFailed;
     } else if (asked.partition != 0 || asked.offset < 0) {
@@ -88,7 +90,8 @@ port::Task<Response> prove_metadata(Request request, ProveRecordRequest asked) {
                              &receipt);
             });
         if (response.error_code == ErrorCode::kNotLeaderOrFollower) {
-            if (auto answer = co_await ask_other_controller(&request)) co_return *std::move(answer);
+            if (auto answer = co_await forward_to_controller(&request))
+                co_return *std::move(answer);
         }
         if (receipt) response.receipt = as_bytes(*receipt);
     }
@@ -102,7 +105,7 @@ struct LeavesFound {
     std::string growth;
 };
 
-/// On the partition's core.
+/// Runs on the partition's core.
 port::Task<ProveLeavesResponse> find_leaves(node::Core& owner, TopicId topic,
                                             ProveLeavesRequest asked, LeavesFound* found) {
     ProveLeavesResponse answer;
@@ -167,7 +170,7 @@ port::Task<Response> handle_prove_record(Request request) {
     if (response.error_code == ErrorCode::kNone && body->offset < 0) {
         response.error_code = ErrorCode::kOffsetOutOfRange;
     }
-    ledger::Result<std::string> receipt;  // The response views it.
+    ledger::Result<std::string> receipt;  // The response points into it.
     if (response.error_code == ErrorCode::kNone) {
         node::Core& owner = core.other(named.topic->owner(body->partition));
         const TopicId topic = named.topic->topic->id;

@@ -1,13 +1,13 @@
-/// AlterPartitionReassignments and ListPartitionReassignments: partitions that move to other nodes
+/// AlterPartitionReassignments and ListPartitionReassignments: moving replicas between nodes
 /// (KIP-455).
 #include <optional>
 #include <utility>
 #include <vector>
 
 #include "control/controller.h"
+#include "kafka/authorization.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
-#include "kafka/authorization.h"
 #include "metadata/reassignment.h"
 #include "node/core.h"
 #include "protocol/messages/alter_partition_reassignments.h"
@@ -18,10 +18,7 @@ namespace dlog::kafka {
 namespace {
 
 using protocol::AlterPartitionReassignmentsRequest;
-using protocol::AlterPartitionReassignmentsResponse;
 using protocol::ErrorCode;
-using protocol::ListPartitionReassignmentsRequest;
-using protocol::ListPartitionReassignmentsResponse;
 
 std::vector<std::int32_t> numbers_of(const std::vector<NodeId>& nodes) {
     std::vector<std::int32_t> numbers;
@@ -46,12 +43,12 @@ port::Task<Response> handle_alter_partition_reassignments(Request request) {
     auto body = decode_request<AlterPartitionReassignmentsRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     if (!may_use_cluster(request)) {
-        co_return refuse_all<protocol::AlterPartitionReassignmentsResponse>(
+        co_return reject_all<protocol::AlterPartitionReassignmentsResponse>(
             request, protocol::ErrorCode::kClusterAuthorizationFailed);
     }
     metadata::AlterPartitionReassignments wanted{.allow_replication_factor_change =
                                                      body->allow_replication_factor_change};
-    AlterPartitionReassignmentsResponse response;
+    protocol::AlterPartitionReassignmentsResponse response;
     response.allow_replication_factor_change = body->allow_replication_factor_change;
     for (auto& topic : body->topics) {
         auto& answer = response.responses.emplace_back();
@@ -61,13 +58,13 @@ port::Task<Response> handle_alter_partition_reassignments(Request request) {
         }
         answer.name = std::move(topic.name);
     }
-    const auto refusals = co_await control::change(core, std::move(wanted));
+    const auto rejections = co_await control::change(core, std::move(wanted));
     std::size_t next = 0;
     for (auto& topic : response.responses) {
         for (auto& partition : topic.partitions) {
-            const metadata::Refusal& refusal = refusals.at(next++);
-            partition.error_code = refusal.code;
-            if (refusal.code != ErrorCode::kNone) partition.error_message = refusal.message;
+            const metadata::Rejection& rejection = rejections.at(next++);
+            partition.error_code = rejection.code;
+            if (rejection.code != ErrorCode::kNone) partition.error_message = rejection.message;
         }
     }
     co_return respond(request, response);
@@ -75,10 +72,10 @@ port::Task<Response> handle_alter_partition_reassignments(Request request) {
 
 port::Task<Response> handle_list_partition_reassignments(Request request) {
     const node::Core& core = *request.core;
-    auto body = decode_request<ListPartitionReassignmentsRequest>(request);
+    auto body = decode_request<protocol::ListPartitionReassignmentsRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     if (!may_use_cluster(request)) {
-        co_return refuse_all<protocol::ListPartitionReassignmentsResponse>(
+        co_return reject_all<protocol::ListPartitionReassignmentsResponse>(
             request, protocol::ErrorCode::kClusterAuthorizationFailed);
     }
     std::optional<std::vector<metadata::ListedTopic>> asked;
@@ -89,7 +86,7 @@ port::Task<Response> handle_list_partition_reassignments(Request request) {
                 {.name = std::move(topic.name), .partitions = std::move(topic.partition_indexes)});
         }
     }
-    ListPartitionReassignmentsResponse response;
+    protocol::ListPartitionReassignmentsResponse response;
     for (const auto& move : metadata::list_reassignments(core.view->state(), asked)) {
         if (response.topics.empty() || response.topics.back().name != move.topic) {
             response.topics.emplace_back().name = move.topic;

@@ -1,14 +1,13 @@
-/// RescuePartitions: unclean leader elections that tell what may be lost, for `dlog cluster
-/// rescue`.
+/// RescuePartitions: unclean leader elections that report the possible data loss, for `dlog cluster
+/// recover`.
 #include "protocol/messages/rescue_partitions.h"
 
 #include <utility>
 
 #include "control/unclean_recovery.h"
+#include "kafka/authorization.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
-#include "kafka/authorization.h"
-#include "node/core.h"
 
 namespace dlog::kafka {
 
@@ -17,12 +16,12 @@ namespace {
 using protocol::ErrorCode;
 using protocol::RescuePartitionsResponse;
 
-RescuePartitionsResponse::RescuedPartition answer_of(const control::RescueOutcome& outcome) {
+RescuePartitionsResponse::RescuedPartition answer_of(const control::RecoveryOutcome& outcome) {
     RescuePartitionsResponse::RescuedPartition answer;
     answer.topic = outcome.topic;
     answer.partition_index = outcome.partition;
-    answer.error_code = outcome.refusal.code;
-    if (answer.error_code != ErrorCode::kNone) answer.error_message = outcome.refusal.message;
+    answer.error_code = outcome.rejection.code;
+    if (answer.error_code != ErrorCode::kNone) answer.error_message = outcome.rejection.message;
     for (const NodeId node : outcome.replicas) answer.replicas.push_back(node.value);
     for (const NodeId node : outcome.silent) answer.silent.push_back(node.value);
     answer.survivor = outcome.survivor.value;
@@ -40,10 +39,10 @@ port::Task<Response> handle_rescue_partitions(Request request) {
     if (!body) co_return undecodable(request, body.error());
     note_dry_run(request, body->is_dry_run);
     if (!may_use_cluster(request)) {
-        co_return refuse_all<RescuePartitionsResponse>(request,
+        co_return reject_all<RescuePartitionsResponse>(request,
                                                        ErrorCode::kClusterAuthorizationFailed);
     }
-    control::RescueRequest wanted{.is_dry_run = body->is_dry_run, .includes_verified = true};
+    control::RecoveryRequest wanted{.is_dry_run = body->is_dry_run, .includes_verified = true};
     if (body->partitions) {
         wanted.partitions.emplace();
         for (const auto& asked : *body->partitions) {
@@ -59,7 +58,7 @@ port::Task<Response> handle_rescue_partitions(Request request) {
         response.error_message = reply.error().message;
         co_return respond(request, response);
     }
-    for (const control::RescueOutcome& outcome : *reply) {
+    for (const control::RecoveryOutcome& outcome : *reply) {
         response.partitions.push_back(answer_of(outcome));
     }
     co_return respond(request, response);

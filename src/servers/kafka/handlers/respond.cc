@@ -21,19 +21,19 @@ std::string protocol_error_text(const Request& request, std::string_view what,
 std::size_t request_elements_max(const Request& request) {
     // A reassignment has an element for the partition, and usually three for its replicas.
     constexpr std::size_t kPerPartition = 4;
-    const node::ViewPtr& view = request.core->view;
+    const node::MetadataPtr& view = request.core->view;
     const std::size_t grown = view == nullptr ? 0 : kPerPartition * view->state().partition_count();
-    // The controller decides large changes in the compute pool.
+    // The controller processes large changes in the compute pool.
     if (request.api->is_for_controller) return kRequestElementsBase + grown;
     return std::max(kRequestElementsBase, grown);
 }
 
 Response undecodable(const Request& request, const protocol::Error& error) {
-    return broken_request(protocol_error_text(request, "cannot be read", error));
+    return broken_request(protocol_error_text(request, "request cannot be decoded", error));
 }
 
 Response unencodable(const Request& request, const protocol::Error& error) {
-    return broken_request(protocol_error_text(request, "cannot be answered", error));
+    return broken_request(protocol_error_text(request, "response cannot be encoded", error));
 }
 
 }  // namespace dlog::kafka

@@ -1,11 +1,11 @@
-/// From a request's bytes to a message, and from a message to a response's bytes.
+/// Decodes request bodies and encodes responses.
 #pragma once
 
 #include <string>
 #include <utility>
 
 #include "base/time.h"
-#include "kafka/audited.h"
+#include "kafka/audit_events.h"
 #include "kafka/client_throttle.h"
 #include "kafka/compute_pool.h"
 #include "kafka/request.h"
@@ -16,10 +16,11 @@
 
 namespace dlog::kafka {
 
-/// The memory that one request may take once decoded.
+/// The maximum memory of one decoded request.
 inline constexpr std::size_t kDecodedBytesMax = std::size_t{64} << 20;
 
-/// The limit grows with the cluster, so that a request can always name all partitions.
+/// Returns the maximum number of array elements in a request. It grows with the cluster, so that a
+/// request can always name all partitions.
 [[nodiscard]] std::size_t request_elements_max(const Request& request);
 
 template <class Message>
@@ -29,7 +30,7 @@ template <class Message>
     return protocol::decode_body<Message>(reader, request.version);
 }
 
-/// The connection is closed with the fault in its log line.
+/// These return a response that closes the connection and logs the error.
 [[nodiscard]] Response undecodable(const Request& request, const protocol::Error& error);
 [[nodiscard]] Response unencodable(const Request& request, const protocol::Error& error);
 
@@ -45,7 +46,8 @@ template <class Message>
     return response;
 }
 
-/// Says in `message` how long the client is throttled, where the message has a place for it.
+/// Sets the throttle time, if the message has that field, and records the outcome for the audit
+/// log.
 template <class Message>
 void complete_response(const Request& request, Message& message) {
     if constexpr (requires { message.throttle_time_ms; }) {
@@ -60,8 +62,8 @@ template <class Message>
     return encode_response(request, message);
 }
 
-/// Like `respond`, for a message that lists all settings of `count` resources. If these are many,
-/// the compute pool encodes and frees it.
+/// Like `respond`, for a message that lists all settings of `count` resources. If there are many,
+/// the message is encoded and freed in the compute pool.
 template <class Message>
 [[nodiscard]] port::Task<Response> respond_with_settings(const Request* request, Message message,
                                                          std::size_t count) {
@@ -74,9 +76,9 @@ template <class Message>
     co_return response;
 }
 
-/// Refuses the whole request, where its response has a place for that.
+/// Rejects the whole request. The response type must have a top-level error code.
 template <class Message>
-[[nodiscard]] Response refuse_all(const Request& request, protocol::ErrorCode code) {
+[[nodiscard]] Response reject_all(const Request& request, protocol::ErrorCode code) {
     Message message;
     message.error_code = code;
     return respond(request, message);

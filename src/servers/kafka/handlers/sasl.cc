@@ -1,9 +1,8 @@
-/// SaslHandshake and SaslAuthenticate of a client that is served already: it
-/// signs in again before its session ends (KIP-368). Those of a client that is
-/// not come to the entrance.
+/// SaslHandshake and SaslAuthenticate for re-authentication before a session expires (KIP-368). The
+/// initial authentication is in handshake.cc.
+#include "kafka/authentication.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
-#include "kafka/authentication.h"
 #include "protocol/messages/sasl_authenticate.h"
 #include "protocol/messages/sasl_handshake.h"
 
@@ -16,8 +15,8 @@ port::Task<Response> handle_sasl_handshake(Request request) {
     if (!asked) co_return undecodable(request, asked.error());
     protocol::SaslHandshakeResponse body;
     Member* const member = request.member;
-    // Kafka refuses it too where no sign-in is asked for, or where it does not
-    // end.
+    // As in Kafka, the handshake is rejected if the listener has no SASL or the session never
+    // expires.
     const bool is_due = member != nullptr && member->session.ends != kNever;
     if (is_due && asked->mechanism == sasl::name_of(member->session.mechanism)) {
         body = greet(member->again, asked->mechanism, member->caller->principal.name);
@@ -36,9 +35,10 @@ port::Task<Response> handle_sasl_authenticate(Request request) {
         body.error_code = ErrorCode::kIllegalSaslState;
         co_return respond(request, body);
     }
-    SignIn::Answer answer = co_await member->again.answer(std::string(as_text(asked->auth_bytes)));
-    if (answer.outcome == SignIn::Outcome::kNobodyKnows)
-        co_return broken_request("the directory of users does not answer");
+    Authenticator::StepResult answer =
+        co_await member->again.answer(std::string(as_text(asked->auth_bytes)));
+    if (answer.outcome == Authenticator::Outcome::kUnverifiable)
+        co_return broken_request("the LDAP directory does not respond");
     if (answer.caller) {
         *member->caller = *std::move(answer.caller);
         member->session = answer.session;

@@ -9,10 +9,10 @@
 
 #include "base/bytes.h"
 #include "control/controller.h"
-#include "kafka/audited.h"
-#include "kafka/handlers/access.h"
-#include "kafka/handlers/respond.h"
+#include "kafka/audit_events.h"
 #include "kafka/authorization.h"
+#include "kafka/handlers/access_handlers.h"
+#include "kafka/handlers/respond.h"
 #include "node/core.h"
 #include "protocol/messages/alter_user_scram_credentials.h"
 #include "protocol/messages/describe_user_scram_credentials.h"
@@ -45,7 +45,7 @@ DescribeUserScramCredentialsResponse::DescribeUserScramCredentialsResult credent
     return result;
 }
 
-/// Every user that is to be altered, once.
+/// Returns one authorization error for each distinct user in the request.
 metadata::AlterUserScramCredentialsReply credentials_rejection(
     const metadata::AlterUserScramCredentials& wanted) {
     std::set<std::string> users;
@@ -53,8 +53,8 @@ metadata::AlterUserScramCredentialsReply credentials_rejection(
     for (const auto& upsertion : wanted.upsertions) users.insert(upsertion.user);
     metadata::AlterUserScramCredentialsReply reply;
     for (const std::string& user : users) {
-        reply.emplace_back(user, metadata::Refusal{ErrorCode::kClusterAuthorizationFailed,
-                                                   "Authorization failed."});
+        reply.emplace_back(user, metadata::Rejection{ErrorCode::kClusterAuthorizationFailed,
+                                                     "Authorization failed."});
     }
     return reply;
 }
@@ -66,7 +66,7 @@ port::Task<Response> handle_describe_user_scram_credentials(Request request) {
     const auto body = decode_request<protocol::DescribeUserScramCredentialsRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     if (!may_use_cluster(request)) {
-        co_return refuse_all<DescribeUserScramCredentialsResponse>(
+        co_return reject_all<DescribeUserScramCredentialsResponse>(
             request, ErrorCode::kClusterAuthorizationFailed);
     }
     DescribeUserScramCredentialsResponse response;
@@ -122,12 +122,12 @@ port::Task<Response> handle_alter_user_scram_credentials(Request request) {
         may_use_cluster(request) ? co_await control::change(core, std::move(wanted))
                                  : credentials_rejection(wanted);
     protocol::AlterUserScramCredentialsResponse response;
-    for (auto& [user, refusal] : reply) {
+    for (auto& [user, rejection] : reply) {
         auto& result = response.results.emplace_back();
         result.user = std::move(user);
-        result.error_code = refusal.code;
+        result.error_code = rejection.code;
         result.error_message.reset();
-        if (refusal.code != ErrorCode::kNone) result.error_message = std::move(refusal.message);
+        if (rejection.code != ErrorCode::kNone) result.error_message = std::move(rejection.message);
     }
     co_return respond(request, response);
 }

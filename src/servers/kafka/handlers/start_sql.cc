@@ -1,4 +1,4 @@
-/// StartSql: a client that has signed in goes on in SQL.
+/// StartSql: switches an authenticated connection to SQL.
 #include "protocol/messages/start_sql.h"
 #include "kafka/gateway.h"
 #include "kafka/handlers/handlers.h"
@@ -12,7 +12,7 @@ port::Task<Response> handle_start_sql(Request request) {
     protocol::StartSqlResponse answer;
     if (!request.gateway->has_sql()) {
         answer.error_code = protocol::ErrorCode::kUnsupportedVersion;
-        answer.error_message = "This node does not answer SQL.";
+        answer.error_message = "This node does not serve SQL.";
     }
     Response response = respond(request, answer);
     response.begins_sql = answer.error_code == protocol::ErrorCode::kNone;

@@ -1,4 +1,4 @@
-/// CreateTopics, DeleteTopics and CreatePartitions: requests to the controller and back.
+/// CreateTopics, DeleteTopics and CreatePartitions, which the controller executes.
 #include <algorithm>
 #include <iterator>
 #include <optional>
@@ -6,12 +6,12 @@
 #include <vector>
 
 #include "control/controller.h"
-#include "kafka/audited.h"
+#include "kafka/audit_events.h"
+#include "kafka/authorization.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/internal_topics.h"
 #include "kafka/live_topics.h"
-#include "kafka/authorization.h"
 #include "metadata/copy_origin.h"
 #include "metadata/topic_config.h"
 #include "metadata/topic_name.h"
@@ -24,24 +24,20 @@ namespace dlog::kafka {
 
 namespace {
 
-using protocol::CreatePartitionsRequest;
-using protocol::CreatePartitionsResponse;
 using protocol::CreateTopicsRequest;
 using protocol::CreateTopicsResponse;
-using protocol::DeleteTopicsRequest;
-using protocol::DeleteTopicsResponse;
 using protocol::ErrorCode;
 
-// Versions that know THROTTLING_QUOTA_EXCEEDED (KIP-599).
+// The first versions that support THROTTLING_QUOTA_EXCEEDED (KIP-599).
 constexpr std::int16_t kFirstThrottledCreateTopics = 6;
 constexpr std::int16_t kFirstThrottledDeleteTopics = 5;
 constexpr std::int16_t kFirstThrottledCreatePartitions = 3;
 
-metadata::Refusal over_quota() {
+metadata::Rejection over_quota() {
     return {ErrorCode::kThrottlingQuotaExceeded, "The throttling quota has been exceeded."};
 }
 
-/// Whether the client's quota lets it make this topic.
+/// Whether the client's mutation quota allows it to create this topic.
 bool admit(const Request& request, const metadata::NewTopic& topic) {
     const node::Core& core = *request.core;
     if (core.view->find(topic.name) != nullptr) return true;  // no topic will be created
@@ -52,34 +48,36 @@ bool admit(const Request& request, const metadata::NewTopic& topic) {
                            request.version >= kFirstThrottledCreateTopics);
 }
 
-metadata::Refusal not_allowed() {
+metadata::Rejection not_allowed() {
     return {ErrorCode::kTopicAuthorizationFailed, "Authorization failed."};
 }
 
-/// For a deletion: whoever may see which topics there are is told that this one is missing.
-metadata::Refusal not_deletable(const Request& request, const std::string& name) {
+/// The error for a denied deletion. A client that may describe the topic learns if it does not
+/// exist.
+metadata::Rejection not_deletable(const Request& request, const std::string& name) {
     const bool is_seen =
         may(request, access::Operation::kDescribe, access::ResourceType::kTopic, name);
     if (!is_seen || request.core->view->find(name) != nullptr) return not_allowed();
     return {ErrorCode::kUnknownTopicOrPartition, "There is no topic with this name."};
 }
 
-/// To make a topic of this name, or to delete it, as the request does.
+/// Whether the client may create or delete, depending on the request, a topic with this name.
 bool may_change_topic(const Request& request, std::string_view name) {
     if (may_use_topic(request, name)) return true;
-    // A right on every topic is none on the audit, which nobody makes or deletes.
+    // A cluster-wide privilege does not cover the audit topic, which clients must not create or
+    // delete.
     return !metadata::is_for_super_users(name) && is_cluster_described(request);
 }
 
-/// Groups would lose what they committed with the topic, and most of them with more partitions,
-/// which they would be looked for in.
-metadata::Refusal internal_topic() {
+/// Deleting an internal topic would lose the groups' committed offsets. Adding partitions would
+/// lose most of them, because the groups would hash to other partitions.
+metadata::Rejection internal_topic() {
     return {ErrorCode::kInvalidTopicException, std::string(kInternalTopicText)};
 }
 
-/// Checks a deletion before the controller is asked; kNone if it may go on.
-metadata::Refusal check_topic_change(const Request& request,
-                                     const metadata::TopicReference& topic) {
+/// Checks a deletion before it goes to the controller. Returns kNone if it may proceed.
+metadata::Rejection check_topic_change(const Request& request,
+                                       const metadata::TopicReference& topic) {
     if (!topic.name.empty() && !may_change_topic(request, topic.name)) {
         return not_deletable(request, topic.name);
     }
@@ -88,7 +86,7 @@ metadata::Refusal check_topic_change(const Request& request,
             request.version < 3 ? ErrorCode::kInvalidRequest : ErrorCode::kTopicDeletionDisabled,
             "delete.topic.enable is false on this node."};
     }
-    const node::View& view = *request.core->view;
+    const node::MetadataSnapshot& view = *request.core->view;
     const node::TopicView* const found =
         topic.name.empty() ? view.find(topic.id) : view.find(topic.name);
     if (found == nullptr) return {};
@@ -97,12 +95,12 @@ metadata::Refusal check_topic_change(const Request& request,
     const bool is_admitted =
         admit_mutations(request, static_cast<std::size_t>(found->partition_count()),
                         request.version >= kFirstThrottledDeleteTopics);
-    return is_admitted ? metadata::Refusal{} : over_quota();
+    return is_admitted ? metadata::Rejection{} : over_quota();
 }
 
-/// Checks a request for more partitions before the controller is asked; kNone if it may go on.
-metadata::Refusal check_topic_change(const Request& request, const metadata::MorePartitions& more,
-                                     bool validate_only) {
+/// Checks a partition increase before it goes to the controller. Returns kNone if it may proceed.
+metadata::Rejection check_topic_change(const Request& request, const metadata::MorePartitions& more,
+                                       bool validate_only) {
     if (!may_use_topic(request, more.name)) return not_allowed();
     const node::TopicView* const found = request.core->view->find(more.name);
     if (found == nullptr || more.count <= found->partition_count()) return {};
@@ -112,7 +110,7 @@ metadata::Refusal check_topic_change(const Request& request, const metadata::Mor
     const bool is_admitted =
         validate_only ||
         admit_mutations(request, added, request.version >= kFirstThrottledCreatePartitions);
-    return is_admitted ? metadata::Refusal{} : over_quota();
+    return is_admitted ? metadata::Rejection{} : over_quota();
 }
 
 std::vector<NodeId> node_ids(const std::vector<std::int32_t>& numbers) {
@@ -150,7 +148,7 @@ std::vector<CreateTopicsResponse::CreatableTopicConfigs> config_descriptions(
 
 CreateTopicsResponse::CreatableTopicResult creation_answer(
     const Request& request, std::string name,
-    std::expected<metadata::CreatedTopic, metadata::Refusal> outcome) {
+    std::expected<metadata::CreatedTopic, metadata::Rejection> outcome) {
     CreateTopicsResponse::CreatableTopicResult answer;
     answer.name = std::move(name);
     if (!outcome) {
@@ -172,8 +170,8 @@ CreateTopicsResponse::CreatableTopicResult creation_answer(
     return answer;
 }
 
-/// A verified topic is signed for under the name of its origin. So whoever chooses that can have
-/// the cluster sign a second history of another log.
+/// A verified topic's checkpoints (signed Merkle roots) carry a log name, the origin. A client that
+/// could choose the origin could make the cluster sign conflicting checkpoints for another log.
 bool may_name_origin(const Request& request, const metadata::NewTopic& topic) {
     bool has_origin = false;
     bool is_verified = false;
@@ -219,7 +217,7 @@ port::Task<Response> handle_create_topics(Request request) {
 
 port::Task<Response> handle_delete_topics(Request request) {
     node::Core& core = *request.core;
-    auto body = decode_request<DeleteTopicsRequest>(request);
+    auto body = decode_request<protocol::DeleteTopicsRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     std::vector<metadata::TopicReference> asked;
     for (auto& name : body->topic_names) asked.push_back({.name = std::move(name)});
@@ -231,27 +229,27 @@ port::Task<Response> handle_delete_topics(Request request) {
     metadata::DeleteTopicsReply refused;
     for (metadata::TopicReference& topic : asked) {
         co_await share_loop(&request);
-        metadata::Refusal refusal = check_topic_change(request, topic);
-        if (refusal.code == ErrorCode::kNone) {
+        metadata::Rejection rejection = check_topic_change(request, topic);
+        if (rejection.code == ErrorCode::kNone) {
             deletion.topics.push_back(std::move(topic));
         } else {
             refused.push_back(
-                {.name = std::move(topic.name), .id = topic.id, .refusal = std::move(refusal)});
+                {.name = std::move(topic.name), .id = topic.id, .rejection = std::move(rejection)});
         }
     }
     metadata::DeleteTopicsReply reply;
     if (!deletion.topics.empty()) reply = co_await control::change(core, std::move(deletion));
     std::ranges::move(refused, std::back_inserter(reply));
-    DeleteTopicsResponse response;
+    protocol::DeleteTopicsResponse response;
     for (metadata::DeletedTopic& deleted : reply) {
         co_await share_loop(&request);
         auto& answer = response.responses.emplace_back();
-        // A name that was not given is null where the version has null.
+        // A missing name is null in the versions that allow null.
         if (!deleted.name.empty() || request.version < 6) answer.name = std::move(deleted.name);
         answer.topic_id = deleted.id;
-        answer.error_code = deleted.refusal.code;
-        if (deleted.refusal.code != ErrorCode::kNone) {
-            answer.error_message = std::move(deleted.refusal.message);
+        answer.error_code = deleted.rejection.code;
+        if (deleted.rejection.code != ErrorCode::kNone) {
+            answer.error_message = std::move(deleted.rejection.message);
         }
     }
     co_return respond(request, response);
@@ -259,7 +257,7 @@ port::Task<Response> handle_delete_topics(Request request) {
 
 port::Task<Response> handle_create_partitions(Request request) {
     node::Core& core = *request.core;
-    auto body = decode_request<CreatePartitionsRequest>(request);
+    auto body = decode_request<protocol::CreatePartitionsRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     note_dry_run(request, body->validate_only);
     metadata::CreatePartitions creation{.validate_only = body->validate_only};
@@ -273,22 +271,22 @@ port::Task<Response> handle_create_partitions(Request request) {
                 assignments.push_back(node_ids(one.broker_ids));
             }
         }
-        metadata::Refusal refusal = check_topic_change(request, more, body->validate_only);
-        if (refusal.code == ErrorCode::kNone) {
+        metadata::Rejection rejection = check_topic_change(request, more, body->validate_only);
+        if (rejection.code == ErrorCode::kNone) {
             creation.topics.push_back(std::move(more));
         } else {
-            refused.emplace_back(std::move(more.name), std::move(refusal));
+            refused.emplace_back(std::move(more.name), std::move(rejection));
         }
     }
     auto reply = co_await control::change(core, std::move(creation));
     std::ranges::move(refused, std::back_inserter(reply));
-    CreatePartitionsResponse response;
-    for (auto& [name, refusal] : reply) {
+    protocol::CreatePartitionsResponse response;
+    for (auto& [name, rejection] : reply) {
         co_await share_loop(&request);
         auto& answer = response.results.emplace_back();
         answer.name = std::move(name);
-        answer.error_code = refusal.code;
-        if (refusal.code != ErrorCode::kNone) answer.error_message = std::move(refusal.message);
+        answer.error_code = rejection.code;
+        if (rejection.code != ErrorCode::kNone) answer.error_message = std::move(rejection.message);
     }
     co_return respond(request, response);
 }

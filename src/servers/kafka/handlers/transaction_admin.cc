@@ -2,17 +2,16 @@
 #include <algorithm>
 #include <functional>
 #include <iterator>
-#include <map>
 #include <utility>
 #include <variant>
 #include <vector>
 
 #include "coordinators/marker_writer.h"
 #include "coordinators/transactions.h"
-#include "kafka/handlers/distinct.h"
+#include "kafka/authorization.h"
+#include "kafka/handlers/duplicates.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/handlers/transaction_handlers.h"
-#include "kafka/authorization.h"
 #include "kafka/transactional_id.h"
 #include "node/core.h"
 #include "port/spawn.h"
@@ -30,7 +29,7 @@ using protocol::WriteTxnMarkersResponse;
 namespace transaction = coordination::transaction;
 
 /// How long markers may take to be committed: Kafka's request.timeout.ms.
-constexpr Duration kMarkerPatience = seconds(30);
+constexpr Duration kMarkerWaitTimeout = seconds(30);
 
 void deny_markers(WriteTxnMarkersResponse& response) {
     for (auto& marker : response.markers) {
@@ -58,7 +57,7 @@ port::Task<Response> handle_describe_transactions(Request request) {
             response.transaction_states.push_back(std::move(told));
             continue;
         }
-        coordinators::TransactionAnswer answer = co_await coordinators::ask_transaction(
+        coordinators::TransactionResult answer = co_await coordinators::call_transaction(
             request.core, id, transaction::Describe{.transactional_id = id});
         if (answer) {
             told = std::get<Described>(std::move(answer->message));
@@ -87,7 +86,7 @@ port::Task<Response> handle_list_transactions(Request request) {
         co_await port::hop(home.ports.spawn, owner->id());
         auto& transactions = owner->part<coordinators::Transactions>();
         for (const PartitionId partition : transactions.partitions()) {
-            coordinators::TransactionAnswer answer =
+            coordinators::TransactionResult answer =
                 co_await transactions.ask(partition, transaction::List{.request = *body});
             const ErrorCode error =
                 answer ? std::get<Listed>(answer->message).error_code : answer.error();
@@ -103,23 +102,24 @@ port::Task<Response> handle_list_transactions(Request request) {
         }
         co_await port::hop(owner->ports.spawn, home.id());
     }
-    // Kafka tells all or why not.
+    // As in Kafka, the result is either complete or an error.
     if (response.error_code != ErrorCode::kNone) response.transaction_states.clear();
     co_return respond(request, response);
 }
 
 namespace {
 
-/// The partitions of a request that are here, and where their errors go.
+/// The markers for the request's existing partitions, with pointers to their error codes.
 struct MarkerWork {
     std::vector<coordinators::PlacedMarker> markers;
     std::vector<ErrorCode*> errors;
 };
 
-MarkerWork plan_markers(const node::View& view, const WriteTxnMarkersRequest& body,
+MarkerWork plan_markers(const node::MetadataSnapshot& view, const WriteTxnMarkersRequest& body,
                         WriteTxnMarkersResponse& response) {
     MarkerWork work;
-    // The errors are pointed at: their vectors have their final sizes before the first pointer.
+    // `work.errors` points into these vectors, so each gets its final size before any pointer is
+    // taken.
     response.markers.resize(body.markers.size());
     for (std::size_t i = 0; i < body.markers.size(); ++i) {
         const auto& asked = body.markers[i];
@@ -156,18 +156,19 @@ port::Task<Response> handle_write_txn_markers(Request request) {
     const auto body = decode_request<WriteTxnMarkersRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     WriteTxnMarkersResponse response;
-    // Brokers that act for each other may do it too, as in Kafka.
+    // As in Kafka, the inter-broker privilege ClusterAction is also enough.
     const bool is_broker = may(request, access::Operation::kClusterAction,
                                access::ResourceType::kCluster, access::kClusterName);
     if (!is_broker && !may_use_cluster(request)) {
-        // The response has no place for an error of the request as a whole.
+        // The response has no top-level error code.
         (void)plan_markers(*request.core->view, *body, response);
         deny_markers(response);
         co_return respond(request, response);
     }
     MarkerWork work = plan_markers(*request.core->view, *body, response);
-    const auto errors = co_await coordinators::write_markers(
-        request.core, std::move(work.markers), request.core->ports.clock.now() + kMarkerPatience);
+    const auto errors =
+        co_await coordinators::write_markers(request.core, std::move(work.markers),
+                                             request.core->ports.clock.now() + kMarkerWaitTimeout);
     for (std::size_t i = 0; i < errors.size(); ++i) *work.errors[i] = errors[i];
     co_return respond(request, response);
 }

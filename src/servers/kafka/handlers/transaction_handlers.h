@@ -1,4 +1,4 @@
-/// The handlers of the APIs that are about transactions alone.
+/// The handlers of the transaction APIs.
 #pragma once
 
 #include "kafka/request.h"

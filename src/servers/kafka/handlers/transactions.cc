@@ -8,10 +8,10 @@
 
 #include "coordinators/groups.h"
 #include "coordinators/partition_of.h"
+#include "kafka/authorization.h"
 #include "kafka/handlers/respond.h"
 #include "kafka/handlers/transaction_errors.h"
 #include "kafka/handlers/transaction_handlers.h"
-#include "kafka/authorization.h"
 #include "kafka/transactional_id.h"
 #include "node/core.h"
 #include "protocol/messages/add_offsets_to_txn.h"
@@ -28,15 +28,16 @@ using protocol::ErrorCode;
 using TopicResult = AddPartitionsToTxnResponse::AddPartitionsToTxnTopicResult;
 namespace transaction = coordination::transaction;
 
-/// The first version of each of the three APIs that answers PRODUCER_FENCED.
+/// The first version of each of the three APIs that can return PRODUCER_FENCED.
 constexpr std::int16_t kFirstTxnVersionWithFenced = 2;
-/// From here on AddPartitionsToTxn is for brokers, and has several transactions.
+/// From this version on, AddPartitionsToTxn is an inter-broker API and can carry several
+/// transactions.
 constexpr std::int16_t kFirstAddPartitionsBatchVersion = 4;
-/// Clients that send these count on a raised epoch at each end (KIP-890).
+/// From these versions on, clients expect an epoch bump at the end of each transaction (KIP-890).
 constexpr std::int16_t kFirstRaisingAddVersion = 5;
 constexpr std::int16_t kFirstRaisingEndVersion = 5;
 
-/// One transaction of a request, whichever version said it.
+/// One transaction of a request, independent of the request version.
 struct RequestedTransaction {
     std::string transactional_id;
     transaction::Producer producer;
@@ -64,10 +65,10 @@ std::vector<RequestedTransaction> transactions_of(AddPartitionsToTxnRequest& bod
     return all;
 }
 
-/// Why the partition cannot be added; kNone when it can.
+/// Returns kNone if the partition can be added, or else the error.
 ErrorCode check_partition(const Request& request, const std::string& topic_name,
                           std::int32_t partition) {
-    const node::View& view = *request.core->view;
+    const node::MetadataSnapshot& view = *request.core->view;
     const node::TopicView* const topic = view.find(topic_name);
     if (request.version >= kFirstAddPartitionsBatchVersion) {
         const bool is_there = topic != nullptr && topic->has(partition);
@@ -77,7 +78,7 @@ ErrorCode check_partition(const Request& request, const std::string& topic_name,
     return find_topic(request, view, topic_name).error_of(partition);
 }
 
-/// Fills `results` with an error for each partition; false when not all are kNone.
+/// Fills `results` with an error code for each partition. Returns true if all are kNone.
 bool check_partitions(const Request& request, const RequestedTransaction& asked,
                       std::vector<TopicResult>& results) {
     bool are_all_good = true;
@@ -94,7 +95,7 @@ bool check_partitions(const Request& request, const RequestedTransaction& asked,
     return are_all_good;
 }
 
-/// Gives `error` to all that have none of their own.
+/// Sets `error` on all partitions that have no error yet.
 void fill_in(std::vector<TopicResult>& results, ErrorCode error) {
     for (TopicResult& topic : results) {
         for (auto& partition : topic.results_by_partition) {
@@ -115,7 +116,7 @@ transaction::Partitions transaction_partitions(const RequestedTransaction& asked
 port::Task<ErrorCode> verify(node::Core* core, const RequestedTransaction* asked,
                              std::vector<TopicResult>* results) {
     const transaction::Partitions partitions = transaction_partitions(*asked);
-    const coordinators::TransactionAnswer answer = co_await coordinators::ask_transaction(
+    const coordinators::TransactionResult answer = co_await coordinators::call_transaction(
         core, asked->transactional_id,
         transaction::Verify{.transactional_id = asked->transactional_id,
                             .producer = asked->producer,
@@ -136,7 +137,7 @@ port::Task<ErrorCode> verify(node::Core* core, const RequestedTransaction* asked
 port::Task<ErrorCode> add(node::Core* core, const RequestedTransaction* asked,
                           std::int16_t client_version) {
     const transaction::Partitions partitions = transaction_partitions(*asked);
-    const coordinators::TransactionAnswer answer = co_await coordinators::ask_transaction(
+    const coordinators::TransactionResult answer = co_await coordinators::call_transaction(
         core, asked->transactional_id,
         transaction::Add{.transactional_id = asked->transactional_id,
                          .producer = asked->producer,
@@ -169,8 +170,8 @@ port::Task<std::vector<TopicResult>> add_to_transaction(const Request* request,
     const ErrorCode error =
         asked->verify_only
             ? co_await verify(request->core, asked, &results)
-            : co_await add(request->core, asked, is_raising ? transaction::kRaisingVersion : 0);
-    fill_in(results, known_to_client(error, request->version >= kFirstTxnVersionWithFenced));
+            : co_await add(request->core, asked, is_raising ? transaction::kEpochBumpVersion : 0);
+    fill_in(results, compatible_error(error, request->version >= kFirstTxnVersionWithFenced));
     co_return results;
 }
 
@@ -181,7 +182,7 @@ port::Task<Response> handle_add_partitions_to_txn(Request request) {
     if (!body) co_return undecodable(request, body.error());
     const bool is_batch = request.version >= kFirstAddPartitionsBatchVersion;
     if (is_batch && !may_use_cluster(request)) {
-        co_return refuse_all<AddPartitionsToTxnResponse>(request,
+        co_return reject_all<AddPartitionsToTxnResponse>(request,
                                                          ErrorCode::kClusterAuthorizationFailed);
     }
     AddPartitionsToTxnResponse response;
@@ -201,23 +202,23 @@ port::Task<Response> handle_add_partitions_to_txn(Request request) {
 port::Task<Response> handle_add_offsets_to_txn(Request request) {
     const auto body = decode_request<protocol::AddOffsetsToTxnRequest>(request);
     if (!body) co_return undecodable(request, body.error());
-    using Answer = protocol::AddOffsetsToTxnResponse;
+    using ResponseType = protocol::AddOffsetsToTxnResponse;
     if (!may_use_transactional_id(request, body->transactional_id)) {
-        co_return refuse_all<Answer>(request, ErrorCode::kTransactionalIdAuthorizationFailed);
+        co_return reject_all<ResponseType>(request, ErrorCode::kTransactionalIdAuthorizationFailed);
     }
     if (!may_use_group(request, body->group_id)) {
-        co_return refuse_all<Answer>(request, ErrorCode::kGroupAuthorizationFailed);
+        co_return reject_all<ResponseType>(request, ErrorCode::kGroupAuthorizationFailed);
     }
     node::Core& core = *request.core;
     const ErrorCode served = co_await coordinators::ensure_offsets_topic(core);
     const node::TopicView* const topic = core.view->find(coordinators::kOffsetsTopicName);
     if (served != ErrorCode::kNone || topic == nullptr) {
-        co_return refuse_all<Answer>(request, ErrorCode::kCoordinatorNotAvailable);
+        co_return reject_all<ResponseType>(request, ErrorCode::kCoordinatorNotAvailable);
     }
     const transaction::Partitions partitions{
         {std::string(coordinators::kOffsetsTopicName),
          {coordinators::partition_of(body->group_id, topic->partition_count())}}};
-    const coordinators::TransactionAnswer answer = co_await coordinators::ask_transaction(
+    const coordinators::TransactionResult answer = co_await coordinators::call_transaction(
         &core, body->transactional_id,
         transaction::Add{.transactional_id = body->transactional_id,
                          .producer = {.id = ProducerId(body->producer_id),
@@ -225,8 +226,8 @@ port::Task<Response> handle_add_offsets_to_txn(Request request) {
                          .partitions = partitions});
     const ErrorCode error =
         answer ? std::get<transaction::Outcome>(answer->message).error : answer.error();
-    co_return refuse_all<Answer>(
-        request, known_to_client(error, request.version >= kFirstTxnVersionWithFenced));
+    co_return reject_all<ResponseType>(
+        request, compatible_error(error, request.version >= kFirstTxnVersionWithFenced));
 }
 
 port::Task<Response> handle_end_txn(Request request) {
@@ -238,14 +239,14 @@ port::Task<Response> handle_end_txn(Request request) {
         co_return respond(request, response);
     }
     const bool is_raising = request.version >= kFirstRaisingEndVersion;
-    const coordinators::TransactionAnswer answer = co_await coordinators::ask_transaction(
+    const coordinators::TransactionResult answer = co_await coordinators::call_transaction(
         request.core, body->transactional_id,
         transaction::End{
             .transactional_id = body->transactional_id,
             .producer = {.id = ProducerId(body->producer_id),
                          .epoch = ProducerEpoch(body->producer_epoch)},
             .is_commit = body->committed,
-            .client_version = is_raising ? transaction::kRaisingVersion : std::int16_t{0}});
+            .client_version = is_raising ? transaction::kEpochBumpVersion : std::int16_t{0}});
     if (answer) {
         const auto& outcome = std::get<transaction::Outcome>(answer->message);
         response.error_code = outcome.error;
@@ -255,7 +256,7 @@ port::Task<Response> handle_end_txn(Request request) {
         response.error_code = answer.error();
     }
     response.error_code =
-        known_to_client(response.error_code, request.version >= kFirstTxnVersionWithFenced);
+        compatible_error(response.error_code, request.version >= kFirstTxnVersionWithFenced);
     co_return respond(request, response);
 }
 

@@ -1,9 +1,9 @@
-/// UnregisterBroker: a node that is gone for good is forgotten (KIP-631).
+/// UnregisterBroker: removes a permanently stopped node from the cluster (KIP-631).
 #include "protocol/messages/unregister_broker.h"
 #include "control/controller.h"
+#include "kafka/authorization.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
-#include "kafka/authorization.h"
 #include "node/core.h"
 
 namespace dlog::kafka {
@@ -13,15 +13,15 @@ port::Task<Response> handle_unregister_broker(Request request) {
     const auto body = decode_request<protocol::UnregisterBrokerRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     if (!may_use_cluster(request)) {
-        co_return refuse_all<protocol::UnregisterBrokerResponse>(
+        co_return reject_all<protocol::UnregisterBrokerResponse>(
             request, protocol::ErrorCode::kClusterAuthorizationFailed);
     }
-    metadata::Refusal refusal =
+    metadata::Rejection rejection =
         co_await control::change(core, metadata::RemoveNode{.node = NodeId(body->broker_id)});
     protocol::UnregisterBrokerResponse response;
-    response.error_code = refusal.code;
-    if (refusal.code != protocol::ErrorCode::kNone) {
-        response.error_message = std::move(refusal.message);
+    response.error_code = rejection.code;
+    if (rejection.code != protocol::ErrorCode::kNone) {
+        response.error_message = std::move(rejection.message);
     }
     co_return respond(request, response);
 }

@@ -1,10 +1,10 @@
-/// UpdateFeatures: what all nodes understand by now may be used (KIP-584).
+/// UpdateFeatures: enables a feature level that all nodes support (KIP-584).
 #include "protocol/messages/update_features.h"
 
 #include "control/controller.h"
+#include "kafka/authorization.h"
 #include "kafka/handlers/handlers.h"
 #include "kafka/handlers/respond.h"
-#include "kafka/authorization.h"
 #include "metadata/features.h"
 #include "metadata/nodes.h"
 #include "node/core.h"
@@ -13,19 +13,19 @@ namespace dlog::kafka {
 
 namespace {
 
-using metadata::Refusal;
+using metadata::Rejection;
 using protocol::ErrorCode;
 
-/// The only feature, if the request asks to raise it.
-Refusal check_feature_update(const protocol::UpdateFeaturesRequest& request) {
+/// Checks that the request updates exactly one feature, dlog.version.
+Rejection check_feature_update(const protocol::UpdateFeaturesRequest& request) {
     if (request.feature_updates.size() != 1) {
-        return {ErrorCode::kInvalidRequest, "One feature is updated at a time."};
+        return {ErrorCode::kInvalidRequest, "A request must update exactly one feature."};
     }
     const std::string& name = request.feature_updates.front().feature;
     if (name == metadata::kFeatureName) return {};
     if (name == metadata::kTransactionFeatureName) {
         return {ErrorCode::kInvalidUpdateVersion,
-                "transaction.version follows dlog.version: update that one."};
+                "transaction.version follows dlog.version: update dlog.version instead."};
     }
     return {ErrorCode::kInvalidUpdateVersion, "There is no feature '" + name + "', only '" +
                                                   std::string(metadata::kFeatureName) + "'."};
@@ -38,23 +38,23 @@ port::Task<Response> handle_update_features(Request request) {
     const auto body = decode_request<protocol::UpdateFeaturesRequest>(request);
     if (!body) co_return undecodable(request, body.error());
     if (!may_use_cluster(request)) {
-        co_return refuse_all<protocol::UpdateFeaturesResponse>(
+        co_return reject_all<protocol::UpdateFeaturesResponse>(
             request, protocol::ErrorCode::kClusterAuthorizationFailed);
     }
-    Refusal refusal = check_feature_update(*body);
-    if (refusal.code == ErrorCode::kNone) {
+    Rejection rejection = check_feature_update(*body);
+    if (rejection.code == ErrorCode::kNone) {
         const metadata::UpgradeFeature wanted{.level =
                                                   body->feature_updates.front().max_version_level};
-        refusal = body->validate_only && core.view != nullptr
-                      ? metadata::decide(core.view->state(), wanted).reply
-                      : co_await control::change(core, wanted);
+        rejection = body->validate_only && core.view != nullptr
+                        ? metadata::decide(core.view->state(), wanted).reply
+                        : co_await control::change(core, wanted);
     }
     protocol::UpdateFeaturesResponse response;
-    response.error_code = refusal.code;
-    if (refusal.code != ErrorCode::kNone) response.error_message = refusal.message;
+    response.error_code = rejection.code;
+    if (rejection.code != ErrorCode::kNone) response.error_message = rejection.message;
     if (!body->feature_updates.empty() && request.version < 2) {
         response.results.push_back({.feature = body->feature_updates.front().feature,
-                                    .error_code = refusal.code,
+                                    .error_code = rejection.code,
                                     .error_message = response.error_message});
     }
     co_return respond(request, response);

@@ -1,0 +1,33 @@
+/// Extracts topic names from the SQL queries that are stored in topic settings.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/sql_lexer.h"
+#include "transfer/topics.h"
+
+namespace dlog::transfer {
+
+/// Reads a name and the token after it. Returns the name's last part: `public.orders` is the topic
+/// orders.
+[[nodiscard]] std::string take_relation(SqlLexer& lexer);
+
+/// Returns the topic that a continuous query appends to, or an empty string for any other topic.
+[[nodiscard]] std::string target_of(const TopicDefinition& definition);
+
+/// Returns the topics that are named after `topic` and belong to it: its conflict table and its
+/// late-record topic. They need not exist.
+[[nodiscard]] std::vector<std::string> attached_topics(const std::string& topic);
+
+/// Returns true if `needed`, a dependency of `topic`, belongs to it: it is one of its
+/// `attached_topics`, or the sequence of one of its columns. Other dependencies must not be
+/// selected automatically, because a topic's owner can name any topic in its settings, without a
+/// privilege on it.
+[[nodiscard]] bool is_part_of(const TopicDefinition& needed, const std::string& topic);
+
+/// Returns the names in the FROM clauses of a query. Some may be those of its own subqueries.
+[[nodiscard]] std::vector<std::string> relations_in(std::string_view query);
+
+}  // namespace dlog::transfer

@@ -1,0 +1,103 @@
+#include "instance/column_builder.h"
+
+#include <string>
+
+#include "base/sqlstate.h"
+#include "columnar/build_request.h"
+#include "columnstore/column_copies.h"
+#include "duck/errors.h"
+
+namespace dlog::duck {
+namespace {
+
+[[noreturn]] void raise_build_failure(std::string_view reason, const Pause& pause) {
+    if (!pause()) throw duckdb::InterruptException();
+    raise(sqlstate::kSystemError, "the column builder failed: " + std::string(reason),
+          "The job will be retried. Set columns=never on the topic to stop the retries.");
+}
+
+/// Validates the builder's response. Its offsets may differ from the job's: the builder may end a
+/// file early, and it exports a keyed table at its own snapshot.
+bool is_result_of(const ColumnJob& job, const columnar::BuildResponse& response) {
+    const bool is_keyed = job.target.partition == kRowsPartition;
+    columnar::FileName expected = job.target;
+    expected.checksum = response.name.checksum;
+    if (is_keyed) expected.epoch = response.name.epoch;
+    if (is_keyed || response.name.offsets.end < expected.offsets.end)
+        expected.offsets.end = response.name.offsets.end;
+    return response.name == expected &&
+           std::ssize(response.sources) == (is_keyed ? job.topic->partition_count : 0);
+}
+
+BuiltFile request_build(const ColumnJob& job, ColumnStore& store, contract::Log& log,
+                        const Pause& pause) {
+    columnar::BuildRequest request{.topic = job.topic->name, .target = job.target};
+    for (const ColumnFilePtr& input : job.inputs) request.inputs.push_back(input->name());
+    const auto copy = log.find_copy(job.topic, request.text(), 0);
+    if (!copy) raise_build_failure("it did not accept the job", pause);
+    const std::string_view head = next_piece(*copy, pause).value_or("it exited during the job");
+    const auto response = columnar::parse_build_response(head);
+    if (!response) raise_build_failure(head, pause);
+    if (!is_result_of(job, *response)) raise_build_failure("it sent the wrong file", pause);
+    BuiltFile built{.file = receive_file(*copy, store, response->name, job.replaced_bytes, pause),
+                    .row_count = response->row_count};
+    if (!built.file) raise_build_failure("its file arrived incomplete", pause);
+    for (const auto& [offsets, epoch] : response->sources)
+        built.ranges.push_back({.first = offsets.first, .end = offsets.end, .epoch = epoch});
+    return built;
+}
+
+/// Whether the topic still has the definition for which the file was requested.
+bool is_target_current(const columnar::FileName& target, const contract::Topic& topic) {
+    if (topic.id != target.topic_id || !topic.secrecy.empty()) return false;
+    if (target.partition == kRowsPartition)
+        return topic.is_keyed() && target.columns == hash_of_table(topic);
+    return may_have_files(topic) && target.columns == hash_of_columns(topic);
+}
+
+}  // namespace
+
+BuiltFile ColumnBuilder::build(const ColumnJob& job, ColumnStore& store, contract::Log& log,
+                               const Pause& pause) const {
+    if (options_.uses_builder) return request_build(job, store, log, pause);
+    const auto session = connect_(log);
+    if (job.target.partition == kRowsPartition)
+        return write_table_file(*session, store, *job.topic, job.replaced_bytes,
+                                options_.column_group_rows, pause);
+    begin_transaction(*session);
+    const ColumnWriter maker{.context = session->context(),
+                             .store = store,
+                             .topic = job.topic,
+                             .target = job.target,
+                             .replaced_bytes = job.replaced_bytes,
+                             .group_rows = options_.column_group_rows,
+                             .pause = pause};
+    if (job.inputs.empty()) return maker.make(log);
+    return job.target.sorted_by == 0 ? maker.merge(job.inputs) : maker.sort(*job.inputs.front());
+}
+
+std::unique_ptr<contract::TableCopy> ColumnBuilder::serve(std::string_view request,
+                                                          contract::Log& log,
+                                                          const Pause& pause) const {
+    const auto parsed = columnar::parse_build_request(request);
+    if (!parsed) return nullptr;
+    try {
+        ColumnJob job{.topic = value_or_raise(log.find(parsed->topic)), .target = parsed->target};
+        if (!job.topic || !is_target_current(job.target, *job.topic))
+            return stream_file("the topic changed after the job was planned", nullptr);
+        for (const columnar::FileName& name : parsed->inputs)
+            job.inputs.push_back(std::make_shared<ColumnFile>(options_.columns_dir, name));
+        ColumnStore scratch(options_.spill_dir, options_.columns_bytes);
+        const BuiltFile built = build(job, scratch, log, pause);
+        // The file stays on disk until the stream releases it.
+        scratch.remove(built.file);
+        columnar::BuildResponse response{.name = built.file->name(), .row_count = built.row_count};
+        for (const contract::OffsetRange& range : built.ranges)
+            response.sources.push_back({{range.first, range.end}, range.epoch});
+        return stream_file(response.text(), built.file);
+    } catch (const std::exception& thrown) {
+        return stream_file(error_from(duckdb::ErrorData(thrown), {}).message, nullptr);
+    }
+}
+
+}  // namespace dlog::duck

@@ -1,0 +1,62 @@
+#include "operators/writable_catalog.h"
+
+#include "duck/errors.h"
+#include "operators/keyed_write.h"
+#include "operators/truncation.h"
+#include "rowstore/store_transaction.h"
+
+#include <duckdb/planner/operator/logical_delete.hpp>
+#include <duckdb/planner/operator/logical_merge_into.hpp>
+#include <duckdb/planner/operator/logical_update.hpp>
+
+namespace dlog::duck {
+
+using duckdb::ClientContext;
+
+constexpr const char* kNeverChange = "rows of a table without a PRIMARY KEY never change";
+
+duckdb::PhysicalOperator& WritableCatalog::PlanDelete(ClientContext& /*context*/,
+                                                      duckdb::PhysicalPlanGenerator& planner,
+                                                      duckdb::LogicalDelete& op,
+                                                      duckdb::PhysicalOperator& plan) {
+    check_writable(op.table);
+    if (is_keyed(op.table)) return plan_keyed_delete(planner, op, plan);
+    if (auto* const emptying = plan_truncation(planner, op, plan)) return *emptying;
+    reject(std::string(kNeverChange) + ": DELETE is not possible with WHERE or RETURNING",
+           "An unconditional DELETE removes all records. The topic's retention removes old ones.");
+}
+
+duckdb::PhysicalOperator& WritableCatalog::PlanUpdate(ClientContext& /*context*/,
+                                                      duckdb::PhysicalPlanGenerator& planner,
+                                                      duckdb::LogicalUpdate& op,
+                                                      duckdb::PhysicalOperator& plan) {
+    check_writable(op.table);
+    if (is_keyed(op.table)) return plan_keyed_update(planner, op, plan);
+    reject(std::string(kNeverChange) + ": UPDATE is not possible", "INSERT a new record instead.");
+}
+
+duckdb::PhysicalOperator& WritableCatalog::PlanMergeInto(ClientContext& context,
+                                                         duckdb::PhysicalPlanGenerator& planner,
+                                                         duckdb::LogicalMergeInto& op,
+                                                         duckdb::PhysicalOperator& plan) {
+    check_writable(op.table);
+    if (is_keyed(op.table)) return plan_keyed_merge(context, planner, op, plan);
+    reject(std::string(kNeverChange) + ": MERGE is not possible");
+}
+
+void register_log(duckdb::DBConfig& config) {
+    auto storage = duckdb::make_shared_ptr<duckdb::StorageExtension>();
+    storage->attach = [](duckdb::optional_ptr<duckdb::StorageExtensionInfo>, ClientContext&,
+                         duckdb::AttachedDatabase& db, const std::string&, duckdb::AttachInfo&,
+                         duckdb::AttachOptions&) -> duckdb::unique_ptr<duckdb::Catalog> {
+        return duckdb::make_uniq<WritableCatalog>(db);
+    };
+    storage->create_transaction_manager =
+        [](duckdb::optional_ptr<duckdb::StorageExtensionInfo>, duckdb::AttachedDatabase& db,
+           duckdb::Catalog&) -> duckdb::unique_ptr<duckdb::TransactionManager> {
+        return duckdb::make_uniq<StoreTransactionManager>(db);
+    };
+    duckdb::StorageExtension::Register(config, "dlog", std::move(storage));
+}
+
+}  // namespace dlog::duck

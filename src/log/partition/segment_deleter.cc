@@ -1,0 +1,101 @@
+#include "partition/segment_deleter.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "base/log.h"
+#include "partition/log_writer.h"
+#include "partition/partition_state.h"
+#include "partition/services.h"
+#include "port/clock.h"
+#include "storage/log.h"
+
+namespace dlog::partition {
+
+using port::Task;
+
+LogRetention::LogRetention(PartitionState& state, LogWriter& writer)
+    : state_(state), services_(state.services), log_(*state.log), writer_(writer) {}
+
+Task<void> LogRetention::apply() {
+    if (state_.is_closed) co_return;
+    const PartitionState::Work work = state_.begin_work();
+    co_await writer_.wait_for_write_gap();
+    const Timestamp now = services_.ports.clock.wall_now();
+    (void)log_.expire_producers(now);
+    // Only the leader applies retention, so that one clock decides for all replicas.
+    const bool decides = state_.consensus == nullptr || state_.leadership.is_here;
+    const Offset end = std::min(state_.high_watermark, state_.kept_from);
+    const storage::Retired retired =
+        decides ? log_.apply_retention(now, end) : log_.delete_before(log_.log_start_offset());
+    co_await remove_segments(&retired);
+}
+
+/// Deletes the files of dropped segments, including any that an earlier call failed to delete.
+Task<void> LogRetention::remove_segments(const storage::Retired* retired) {
+    if (state_.consensus != nullptr) state_.consensus->trimmed();
+    if (log_.has_unwritten()) writer_.start_writing();
+    if (!retired->segments.empty()) {
+        services_.metrics.deleted_segments += retired->segments.size();
+        state_.notify_readers();
+        services_.ports.log.info("deleting old segments",
+                                 {{"folder", state_.dir.path()},
+                                  {"segments", retired->segments.size()},
+                                  {"bytes", retired->size_bytes},
+                                  {"log_start_offset", retired->log_start_offset}});
+    }
+    for (const storage::Segment& segment : retired->segments) {
+        retired_.push_back(segment.base_offset);
+    }
+    if (retired_.empty()) co_return;
+    const Offset last = retired_.back();
+    std::vector<storage::WriteStep> indexes;
+    std::vector<storage::WriteStep> files;
+    for (const Offset segment : retired_) {
+        indexes.emplace_back(storage::RemoveIndexes{segment});
+        files.emplace_back(storage::RemoveSegment{segment});
+    }
+    // Delete the indexes first: recovery does not need them, and on a full disk that frees space
+    // for the checkpoint. Delete the segments only after the checkpoint no longer lists them.
+    auto removed = co_await state_.dir.perform(std::move(indexes));
+    if (removed) removed = co_await writer_.write_checkpoint(false);
+    if (removed) removed = co_await state_.dir.perform(std::move(files));
+    if (removed) {
+        std::erase_if(retired_, [&](Offset segment) { return segment <= last; });
+        co_return;
+    }
+    services_.ports.log.warn(
+        "old segments could not be removed; will retry",
+        {{"folder", state_.dir.path()}, {"error", port::disk_error_name(removed.error())}});
+}
+
+Task<Result<Offset>> LogRetention::delete_records(std::optional<Offset> before) {
+    if (state_.is_closed) co_return unexpected(Error::kClosed);
+    const PartitionState::Work work = state_.begin_work();
+    const Offset start = before.value_or(state_.high_watermark);
+    if (start < Offset{0} || start > state_.high_watermark) {
+        co_return unexpected(Error::kOffsetOutOfRange);
+    }
+    // Under write.caching, committed records may be unsynced, but the log must be durable up to its
+    // start offset.
+    const std::uint64_t generation = log_.generation();
+    while (log_.persisted_offset() < start) {
+        writer_.start_syncing();
+        co_await state_.progress.wait();
+        if (state_.is_closed) co_return unexpected(Error::kClosed);
+        if (generation != log_.generation()) co_return unexpected(Error::kStorageFailed);
+    }
+    co_await writer_.wait_for_write_gap();
+    const storage::Retired retired = log_.delete_before(start);
+    state_.notify_readers();
+    co_await remove_segments(&retired);
+    // Retention may have advanced the start further. Return only an offset that survives a crash.
+    const Offset answered = log_.log_start_offset();
+    while (writer_.persisted_start() < answered) {
+        if (!co_await writer_.write_checkpoint(false)) co_return unexpected(Error::kStorageFailed);
+    }
+    co_return answered;
+}
+
+}  // namespace dlog::partition

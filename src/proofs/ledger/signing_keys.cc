@@ -1,0 +1,96 @@
+#include "ledger/signing_keys.h"
+
+#include <cstdint>
+#include <utility>
+
+#include "base/bytes.h"
+#include "base/random_bytes.h"
+#include "base/result.h"
+#include "digest/hash.h"
+#include "node/core.h"
+#include "port/clock.h"
+#include "port/entropy.h"
+
+namespace dlog::ledger {
+
+namespace {
+
+Result<proof::SignerKey> make_signer(std::string_view name, ByteView seed) {
+    auto signer = proof::SignerKey::make(proof::KeyKind::kLog, name, seed);
+    if (!signer) return unexpected(signer.error().reason);
+    return *std::move(signer);
+}
+
+/// Derives the first key from the cluster secret. Later keys are random, so the secret alone does
+/// not reveal them.
+Result<proof::SignerKey> first_signer(const metadata::State& state, std::string_view name) {
+    if (state.secret().empty()) {
+        return unexpected(
+            std::string("the cluster has no signing key yet: run `dlog cluster upgrade` once all "
+                        "nodes run this version"));
+    }
+    return make_signer(name, digest::hmac(digest::Hash::kSha256, as_bytes(state.secret()),
+                                          as_bytes(std::string_view("the key of logs, 1"))));
+}
+
+/// Returns null unless the name starts with the id of a cluster whose key was imported.
+const metadata::AdoptedKeys::value_type* find_adopted(const metadata::State& state,
+                                                      std::string_view name) {
+    const auto found = state.adopted_keys().find(name.substr(0, name.find('/')));
+    return found == state.adopted_keys().end() ? nullptr : &*found;
+}
+
+Result<KeyChainPtr> make_chain(const proof::VerifierKey& first, const metadata::LogKeys* keys) {
+    proof::KeyChain chain(first);
+    for (std::size_t i = 0; keys != nullptr && i < keys->notes.size(); ++i) {
+        const auto added = chain.add(keys->notes[i]);
+        if (!added) return unexpected("a log signing key is corrupt: " + added.error().reason);
+    }
+    return std::make_shared<const proof::KeyChain>(std::move(chain));
+}
+
+}  // namespace
+
+Result<proof::SignerKey> signer_for(const node::Core& core, std::string_view name) {
+    const metadata::State& state = core.view->state();
+    if (const auto* const adopted = find_adopted(state, name)) {
+        return make_signer(name, as_bytes(adopted->second->keys.seed));
+    }
+    const metadata::LogKeysPtr& keys = state.log_keys();
+    return keys == nullptr ? first_signer(state, name) : make_signer(name, as_bytes(keys->seed));
+}
+
+Result<metadata::RotateLogKey> generate_log_key(const node::Core& core) {
+    const std::string& cluster = core.shared.dir.meta.cluster_id;
+    DLOG_TRY_ASSIGN(const proof::SignerKey before, signer_for(core, cluster));
+    const auto seed = random_bytes<digest::SigningKey::kSeedBytes>(core.ports.entropy);
+    DLOG_TRY_ASSIGN(const proof::SignerKey after, make_signer(cluster, seed));
+    const metadata::LogKeysPtr& keys = core.view->state().log_keys();
+    const std::size_t rotations = keys == nullptr ? 0 : keys->notes.size();
+    return metadata::RotateLogKey{
+        .number = static_cast<std::int32_t>(rotations + 1),
+        .seed = std::string(as_text(seed)),
+        .note = proof::sign_key_rotation(before, after, core.ports.clock.wall_now())};
+}
+
+Result<KeyChainPtr> LogKeyChain::get(std::string_view name) {
+    const metadata::State& state = core_.view->state();
+    if (const auto* const adopted = find_adopted(state, name)) {
+        const auto& [cluster_id, key] = *adopted;
+        Adopted& known = adopted_[cluster_id];
+        if (known.key == key) return known.chain;
+        const auto first = proof::VerifierKey::parse(key->first_key);
+        if (!first) return unexpected("a log signing key is corrupt: " + first.error().reason);
+        DLOG_TRY_ASSIGN(known.chain, make_chain(*first, &key->keys));
+        known.key = key;
+        return known.chain;
+    }
+    if (chain_ != nullptr && keys_ == state.log_keys()) return chain_;
+    DLOG_TRY_ASSIGN(const proof::SignerKey first,
+                    first_signer(state, core_.shared.dir.meta.cluster_id));
+    DLOG_TRY_ASSIGN(chain_, make_chain(first.verifier(), state.log_keys().get()));
+    keys_ = state.log_keys();
+    return chain_;
+}
+
+}  // namespace dlog::ledger

@@ -1,0 +1,226 @@
+#include "builtins/operator_syntax.h"
+
+#include <algorithm>
+#include <array>
+#include <initializer_list>
+#include <utility>
+
+#include "base/ascii.h"
+#include "base/sql_lexer.h"
+#include "base/sql_reader.h"
+
+namespace dlog::builtins {
+namespace {
+
+using Kind = SqlToken::Kind;
+
+// PostgreSQL 15 §4.1.3
+constexpr std::string_view kOperatorSigns = "+-*/<>=~!@#%^&|`?";
+constexpr std::string_view kRareSigns = "~!@#%^&|`?";
+constexpr std::size_t kOperatorBytesMax = 63;
+
+bool is_any(const SqlToken& token, std::initializer_list<std::string_view> words) {
+    return std::ranges::any_of(words, [&](std::string_view word) { return token.is(word); });
+}
+
+/// Whether a `?` after this token is an operator rather than a parameter.
+bool ends_operand(const SqlToken& token) {
+    if (token.kind == Kind::kSign) return token.is_sign(')') || token.is_sign(']');
+    return token.kind != Kind::kEnd &&
+           !is_any(token, {"select", "where",    "and",  "or",    "not",    "when",     "then",
+                           "else",   "case",     "like", "ilike", "limit",  "offset",   "between",
+                           "by",     "having",   "on",   "from",  "escape", "distinct", "zone",
+                           "in",     "interval", "for",  "to",    "first",  "returning"});
+}
+
+/// Returns the zero-based position of the lambda argument of a DuckDB function.
+std::optional<int> place_of_lambda(const SqlToken& function) {
+    if (function.is("columns")) return 0;
+    const bool takes_one =
+        is_any(function, {"apply", "filter", "reduce", "list_apply", "list_filter", "list_reduce",
+                          "list_transform", "array_apply", "array_filter", "array_reduce",
+                          "array_transform"});
+    return takes_one ? std::optional(1) : std::nullopt;
+}
+
+/// A quick check that lets most statements skip the lexer.
+bool may_need_stand_ins(std::string_view text) {
+    for (std::size_t at = 0; at < text.size(); ++at) {
+        const auto is_here = [&](std::string_view word) {
+            return equal_ignoring_case(text.substr(at, word.size()), word);
+        };
+        const char c = lower_ascii(text[at]);
+        if (c == '#' || c == '?' || c == '~' || (c == '-' && is_here("->")) ||
+            (c == 'l' && is_here("like")) || (c == '_' && is_here("_to_record")) ||
+            (c == 'v' && is_here("variadic")) ||
+            (c == 's' && (is_here("similar") || is_here("symmetric"))))
+            return true;
+    }
+    return false;
+}
+
+/// Consumes a list item up to the comma or parenthesis that ends it, and returns the item.
+std::string_view take_part(SqlReader& reader) {
+    const char* const begin = reader.peek().text.data();
+    const char* end = begin;
+    for (int depth = 0; !reader.is_at_end(); reader.skip()) {
+        const SqlToken& token = reader.peek();
+        if (depth == 0 && (token.is_sign(',') || token.is_sign(')'))) break;
+        if (token.is_sign('(') || token.is_sign('[')) ++depth;
+        if (token.is_sign(')') || token.is_sign(']')) --depth;
+        end = token.text.end();
+    }
+    return {begin, end};
+}
+
+class Speller {
+  public:
+    explicit Speller(std::string_view text) : text_(text), reader_(text) {}
+
+    std::optional<std::string> spell() {
+        while (!reader_.is_at_end()) {
+            const SqlToken token = reader_.peek();
+            reader_.skip();
+            const bool was_match = std::exchange(is_after_match_, false);
+            if (token.kind == Kind::kWord) read_word(token, was_match);
+            if (token.kind == Kind::kSign) read_sign(token);
+            previous_ = token;
+        }
+        return std::move(result_);
+    }
+
+  private:
+    /// The contents of a pair of parentheses or brackets.
+    struct List {
+        std::optional<int> lambda_place;
+        int place = 0;
+    };
+
+    [[nodiscard]] std::size_t offset_of(std::string_view part) const {
+        return static_cast<std::size_t>(part.data() - text_.data());
+    }
+
+    void replace(std::string_view part, std::string_view stand_in) {
+        if (!result_) result_ = text_;
+        std::string padded(stand_in);
+        padded.resize(part.size(), ' ');
+        result_->replace(offset_of(part), part.size(), padded);
+    }
+
+    void read_word(const SqlToken& word, bool is_behind_match) {
+        const SqlToken next = reader_.peek();
+        if (word.is("similar") && next.is("to")) {
+            replace(word.text, "LIKE");
+            replace(next.text, "");
+        } else if (word.is("symmetric") && previous_.is("between")) {
+            replace(word.text, "");
+        } else if (word.is("variadic") && (previous_.is_sign('(') || previous_.is_sign(','))) {
+            replace(word.text, kOperatorPlaceholder);
+        } else if (is_any(word, {"like", "ilike"})) {
+            is_after_match_ = true;
+        } else if (is_behind_match && next.is_sign('(') && is_any(word, {"any", "some", "all"})) {
+            replace(word.text, kQuantifierPlaceholder);
+        } else if (next.is_sign('(') && offset_of(word.text) >= declared_until_ &&
+                   makes_records(word.text)) {
+            const auto types = declared_types_at(text_, offset_of(word.text));
+            for (const std::string_view type : types) replace(type, "");
+            // Ensures that each byte is scanned once, even for nested calls.
+            declared_until_ = types.empty() ? text_.size() : offset_of(types.back());
+        }
+    }
+
+    void read_sign(const SqlToken& token) {
+        if (token.is_sign('(') || token.is_sign('['))
+            return lists_.push_back({.lambda_place = place_of_lambda(previous_)});
+        if (!lists_.empty() && token.is_sign(',')) ++lists_.back().place;
+        if (!lists_.empty() && (token.is_sign(')') || token.is_sign(']'))) lists_.pop_back();
+        const std::string_view sign = operator_at(text_, offset_of(token.text));
+        for (std::size_t i = 1; i < sign.size(); ++i) reader_.skip();
+        is_after_match_ = sign.contains('~');
+        if (needs_stand_in(sign)) replace(sign, kOperatorPlaceholder);
+    }
+
+    bool needs_stand_in(std::string_view sign) {
+        if (sign == "->" && !lists_.empty() && lists_.back().lambda_place == lists_.back().place) {
+            lists_.back().lambda_place.reset();
+            return false;
+        }
+        if (sign == "?" || sign == "#") return ends_operand(previous_);
+        constexpr std::array kAlways = {"->", "->>", "#>", "#>>", "#-", "?|", "?&", "@?"};
+        return std::ranges::find(kAlways, sign) != kAlways.end();
+    }
+
+    std::string_view text_;
+    SqlReader reader_;
+    SqlToken previous_;
+    bool is_after_match_ = false;
+    std::size_t declared_until_ = 0;
+    std::vector<List> lists_;
+    std::optional<std::string> result_;
+};
+
+SqlReader reader_at(std::string_view text, std::size_t at) {
+    return SqlReader(text.substr(std::min(at, text.size())));
+}
+
+}  // namespace
+
+std::optional<std::string> with_placeholders(std::string_view text) {
+    if (!may_need_stand_ins(text)) return std::nullopt;
+    return Speller(text).spell();
+}
+
+std::string_view operator_at(std::string_view text, std::size_t at) {
+    if (at >= text.size()) return {};
+    if (is_letter(text[at])) {
+        SqlReader reader = reader_at(text, at);
+        if (!reader.take({"operator"}) || !reader.take_sign('(')) return {};
+        if (reader.take_name() && !reader.take_sign('.')) return {};
+        at = static_cast<std::size_t>(reader.peek().text.data() - text.data());
+    }
+    std::string_view sign = text.substr(at, kOperatorBytesMax);
+    sign = sign.substr(0, sign.find_first_not_of(kOperatorSigns));
+    sign = sign.substr(0, std::min(sign.find("--"), sign.find("/*")));
+    if (sign.find_first_of(kRareSigns) == sign.npos)
+        while (sign.size() > 1 && (sign.ends_with('+') || sign.ends_with('-')))
+            sign.remove_suffix(1);
+    return sign;
+}
+
+bool is_word_at(std::string_view text, std::size_t at, std::string_view word) {
+    SqlReader reader = reader_at(text, at);
+    reader.take({"not"});
+    return reader.peek().is(word);
+}
+
+bool is_symmetric_at(std::string_view text, std::size_t at) {
+    SqlReader reader = reader_at(text, at);
+    reader.take({"not"});
+    return reader.take({"between", "symmetric"});
+}
+
+bool makes_records(std::string_view function) {
+    constexpr std::array kNames = {"json_to_record", "json_to_recordset", "jsonb_to_record",
+                                   "jsonb_to_recordset"};
+    return std::ranges::any_of(
+        kNames, [&](const char* name) { return equal_ignoring_case(function, name); });
+}
+
+std::vector<std::string_view> declared_types_at(std::string_view text, std::size_t at) {
+    SqlReader reader = reader_at(text, at);
+    while (reader.take_name() && reader.take_sign('.')) {
+    }
+    if (!reader.take_sign('(')) return {};
+    take_part(reader);
+    if (!reader.take_sign(')')) return {};
+    reader.take({"as"});
+    if (!reader.take_name() || !reader.take_sign('(')) return {};
+    std::vector<std::string_view> types;
+    do {
+        if (!reader.take_name()) return {};
+        types.push_back(take_part(reader));
+    } while (reader.take_sign(','));
+    return types;
+}
+
+}  // namespace dlog::builtins

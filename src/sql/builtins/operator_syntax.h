@@ -1,0 +1,44 @@
+/// Handles PostgreSQL operators and phrases that DuckDB's parser rejects or gives a different
+/// precedence. Each is replaced by a placeholder of the same length, so positions are preserved and
+/// the original can be looked up from the position of a placeholder in the parse tree.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace dlog::builtins {
+
+/// Placeholder for `->`, `->>`, `#`, `#>`, `#>>`, `#-`, `?`, `?|`, `?&`, `@?` and VARIADIC.
+inline constexpr std::string_view kOperatorPlaceholder = "`";
+/// Placeholder function for ANY, SOME and ALL after LIKE and `~`.
+inline constexpr std::string_view kQuantifierPlaceholder = "_q_";
+
+/// Returns `nullopt` if the SQL needs no placeholders. In addition to the two above:
+///
+/// - LIKE replaces SIMILAR TO.
+/// - Spaces replace SYMMETRIC, and the types in `jsonb_to_record(x) AS t(a int)`.
+///
+/// DuckDB's lambda arrow and the parameter marker `?` are left unchanged.
+[[nodiscard]] std::optional<std::string> with_placeholders(std::string_view text);
+
+/// The operator that begins at this byte, as PostgreSQL reads it; empty if there is none. For
+/// `OPERATOR(pg_catalog.~)` it is `~`.
+[[nodiscard]] std::string_view operator_at(std::string_view text, std::size_t at);
+
+/// Whether the keyword `word`, optionally preceded by NOT, starts at this byte.
+[[nodiscard]] bool is_word_at(std::string_view text, std::size_t at, std::string_view word);
+
+/// Whether BETWEEN SYMMETRIC, perhaps after NOT, begins at this byte.
+[[nodiscard]] bool is_symmetric_at(std::string_view text, std::size_t at);
+
+/// Whether this is `json_to_record` or a variant, whose columns are declared in the query.
+[[nodiscard]] bool makes_records(std::string_view function);
+
+/// The types in `jsonb_to_record(x) AS t(a int, b text)`, which begins at this byte.
+[[nodiscard]] std::vector<std::string_view> declared_types_at(std::string_view text,
+                                                              std::size_t at);
+
+}  // namespace dlog::builtins

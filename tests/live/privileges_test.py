@@ -1,0 +1,149 @@
+"""A live view has the rights of its owner, and nobody gets others by it."""
+
+import subprocess
+
+import psycopg
+import pytest
+from following import described, dlog, error_of
+from node import BINARY, Node, answers, free_port
+from sql_clients import connect
+from waiting import PATIENCE_S, eventually
+
+PASSWORD = "pw-0123456789"
+
+
+class Users:
+    """`root` may do everything. `ann` may read `salaries`, and both she and `eve` have the topics with their prefix."""
+
+    def __init__(self, folder):
+        self.port = free_port()
+        self.node = Node(folder / "node", {"postgres": f"sasl://127.0.0.1:{self.port}"})
+        (folder / "password").write_text(PASSWORD)
+        for user in ["root", "ann", "eve"]:
+            assert dlog(self.node, "user", "add", user, "--password-file", str(folder / "password")).returncode == 0
+        for user in ["ANONYMOUS", "root"]:
+            self.rule("add", user, "--operation", "all", "--cluster", "--topic", "*", "--group", "*")
+        for user in ["ann", "eve"]:
+            self.rule("add", user, "--operation", "all", "--topic", f"{user}_*")
+        self.rule("add", "ann", "--operation", "read", "--topic", "salaries")
+        self.rule("add", "eve", "--operation", "read", "--topic", "ann_total")
+        eventually(lambda: answers(self.port), "the port is open")
+
+    def rule(self, verb: str, user: str, *words: str) -> None:
+        ran = dlog(self.node, "acl", verb, "--allow", user, *words)
+        assert ran.returncode == 0, ran.stderr
+
+    def connect(self, user: str) -> psycopg.Connection:
+        return psycopg.connect(f"postgresql://{user}:{PASSWORD}@127.0.0.1:{self.port}/dlog", autocommit=True)
+
+
+@pytest.fixture(scope="module")
+def users(tmp_path_factory):
+    made = Users(tmp_path_factory.mktemp("rights"))
+    with made.node, made.connect("root") as root:
+        root.execute("CREATE TABLE salaries (n INT); INSERT INTO salaries VALUES (1)")
+        yield made
+
+
+def test_a_view_reads_with_its_owners_rights_and_stops_without_them(users):
+    with users.connect("ann") as ann:
+        ann.execute("CREATE MATERIALIZED VIEW ann_total AS SELECT sum(n) FROM salaries")
+    with users.connect("eve") as eve, users.connect("root") as root:
+        assert eve.execute("FROM ann_total").fetchall() == [(1,)]
+        assert described(users.node, "ann_total")["owner"] == "User:ann"
+        users.rule("delete", "ann", "--operation", "read", "--topic", "salaries")
+        eventually(lambda: "permission denied for table salaries" in error_of(eve, "FROM ann_total"), "it stops")
+        root.execute("INSERT INTO salaries VALUES (2)")
+        assert eve.execute("FROM ann_total AT (TIMESTAMP => now())").fetchall() == [(1,)]
+        users.rule("add", "ann", "--operation", "read", "--topic", "salaries")
+        eventually(lambda: not error_of(eve, "FROM ann_total"), "it goes on")
+        eventually(lambda: eve.execute("FROM ann_total").fetchall(), equals=[(3,)])
+
+
+def test_nobody_has_a_query_run_with_the_rights_of_another(users):
+    with users.connect("eve") as eve, users.connect("root") as root:
+        for statement in [
+            "CREATE MATERIALIZED VIEW eve_loot AS FROM salaries",
+            "SUBSCRIBE salaries",
+            "CREATE CONTINUOUS QUERY eve_q INTO eve_loot AS FROM salaries",
+        ]:
+            assert error_of(eve, statement).startswith("42501"), statement
+        forged = (
+            "'live.query' = 'FROM salaries', 'live.inputs' = 'salaries', model = 'table', 'cleanup.policy' = 'compact'"
+        )
+        assert error_of(eve, f"CREATE TABLE eve_loot (n INT) WITH ({forged}, 'live.owner' = 'User:root')").startswith(
+            "42501"
+        )
+        eve.execute(f"CREATE TABLE eve_loot (n INT) WITH ({forged})")
+        eventually(lambda: "permission denied" in error_of(eve, "FROM eve_loot"), "it stops")
+        assert error_of(root, "REFRESH MATERIALIZED VIEW eve_loot") == '42501 must be owner of "eve_loot"'
+        change = [BINARY, "topic", "alter", "eve_loot", "-b", users.node.bootstrap, "--config", "live.owner=User:root"]
+        assert "creation" in subprocess.run(change, capture_output=True, text=True, timeout=PATIENCE_S).stderr
+        # A view of root's over one of eve's, which she then points at the secret.
+        eve.execute("CREATE VIEW eve_harmless AS SELECT 0 AS n")
+        root.execute("CREATE MATERIALIZED VIEW eve_copy AS FROM eve_harmless")
+        assert dlog(users.node, "topic", "alter", "eve_harmless", "--config", "view=FROM salaries").returncode == 0
+        eventually(lambda: "not the table or view" in error_of(eve, "FROM eve_copy"), "it stops")
+        assert eve.execute("FROM eve_copy AT (TIMESTAMP => now())").fetchall() == [(0,)]
+
+
+def test_nobody_takes_the_rows_of_a_continuous_query_by_a_name_in_other_capitals(users):
+    with users.connect("eve") as eve, users.connect("root") as root:
+        root.execute('CREATE TABLE "EVE_OUT" (n INT)')
+        root.execute("CREATE CONTINUOUS QUERY forward INTO eve_out AS FROM salaries")
+        root.execute("REFRESH CONTINUOUS QUERY forward")
+        root.execute('DROP TABLE "EVE_OUT"')
+        eve.execute("CREATE TABLE eve_out (n INT)")
+        root.execute("INSERT INTO salaries VALUES (0)")
+        eventually(lambda: described(users.node, "forward")["state"], equals="broken")
+        assert eve.execute("FROM eve_out").fetchall() == []
+
+
+def test_views_and_defaults_have_no_more_privileges_than_their_author(users):
+    for name, setting in [("eve_peek", "view=FROM salaries"), ("eve_ids", "schema=n INT DEFAULT nextval('ids')")]:
+        with users.connect("eve") as eve:
+            key, value = setting.split("=")
+            eve.execute(f"CREATE TABLE {name} (n INT)")
+            eve.execute(f'ALTER TABLE {name} SET ("{key}" = $${value}$$)')
+    with users.connect("root") as root:
+        root.execute("CREATE SEQUENCE ids; ALTER TABLE eve_ids ADD COLUMN note TEXT")
+        insert = "INSERT INTO eve_ids (note) VALUES ('a')"
+        for statement in ["FROM eve_peek", "CREATE MATERIALIZED VIEW eve_leak AS FROM eve_peek", insert]:
+            assert "the author of" in error_of(root, statement), statement
+        privilege = ("eve", "--operation", "all", "--topic", "ids")
+        users.rule("add", *privilege)
+        eventually(lambda: not error_of(root, insert), "the default works")
+        users.rule("delete", *privilege)
+        eventually(lambda: "the author of" in error_of(root, insert), "it fails again")
+        assert dlog(users.node, "topic", "alter", "eve_peek", "--delete-config", "sql.authors").returncode == 0
+        eventually(lambda: not error_of(root, "FROM eve_peek"), "the view has a new author")
+
+
+def test_a_definition_that_a_tenant_writes_again_has_no_privilege_until_it_is_adopted(users):
+    with users.connect("root") as root, users.connect("eve") as eve:
+        root.execute("CREATE SEQUENCE eve_numbers; CREATE TABLE eve_old (n INT DEFAULT nextval('eve_numbers'), m INT)")
+        eventually(lambda: not error_of(eve, "ALTER TABLE eve_old RENAME TO eve_new"), "it is renamed")
+        insert = "INSERT INTO eve_new (m) VALUES (1)"
+        with pytest.raises(psycopg.errors.InsufficientPrivilege, match="is unknown") as denied:
+            eve.execute(insert)
+        assert dlog(users.node, *denied.value.diag.message_hint.split("`")[1].split()[1:]).returncode == 0
+        eventually(lambda: not error_of(eve, insert), "the default is adopted")
+
+
+def test_a_view_of_an_open_cluster_survives_the_first_rule():
+    with Node() as node:
+        assert dlog(node, "sql", "-c", "CREATE TABLE t (n INT)", "-c", "CREATE VIEW v AS FROM t").returncode == 0
+        assert dlog(node, "acl", "add", "--allow", "ANONYMOUS", "--operation", "read", "--topic", "*").returncode == 0
+        with connect(node) as sql:
+            assert error_of(sql, "FROM v") == ""
+
+
+def test_a_restore_does_not_omit_authors_that_are_too_many_to_record(users, tmp_path):
+    columns = ", ".join(f"c{n} INT DEFAULT {n}" for n in range(900))
+    with users.connect("eve") as eve:
+        eve.execute("CREATE TABLE eve_wide (n INT)")
+        eve.execute(f"ALTER TABLE eve_wide SET (\"schema\" = '{columns}')")
+    assert dlog(users.node, "backup", "create", str(tmp_path), "eve_wide").returncode == 0
+    assert dlog(users.node, "topic", "delete", "eve_wide").returncode == 0
+    restore = dlog(users.node, "backup", "restore", str(tmp_path), "eve_wide")
+    assert restore.returncode == 1 and "sql.authors would exceed" in restore.stderr
